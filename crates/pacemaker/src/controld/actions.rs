@@ -8,15 +8,14 @@ use ::cib::settings::{CLUSTER_INFRASTRUCTURE, CLUSTER_NAME, DC_VERSION, HAVE_WAT
 use base::log::Priority;
 use xml::Element;
 
-use super::core::{
-    CONNECT_TRIES_MAX, CibCall, CibRequest, Controller, Output, Service, cib_option,
-};
+use super::core::{CONNECT_TRIES_MAX, CibCall, Controller};
 use super::executor::Ask;
-use super::fsm::{Action, Actions, Cause, Input, State};
-use super::graph::{Completion, INFINITY};
+use super::fsm::{Action, Actions, Cause, FsmInput, State};
 use super::members::join::Phase;
 use super::members::status::Facts;
 use super::options::{Options, watchdog_nodes};
+use super::output::{CibRequest, Output, Service, cib_option};
+use super::transition::graph::{Completion, INFINITY};
 use crate::alerts::Alerts;
 use crate::cluster::election::{Outcome, Phase as ElectionPhase};
 use crate::cluster::peers::Peer;
@@ -44,7 +43,7 @@ impl Controller {
                 );
                 let priority =
                     if action == Action::Error { Priority::Error } else { Priority::Warning };
-                self.note(priority, text);
+                self.log(priority, text);
             }
             Action::Log => {}
             Action::Exit0 => self.exit(0),
@@ -75,7 +74,7 @@ impl Controller {
             Action::DcTimerStart => {
                 self.timers.dc = self.after(self.options.dc_deadtime);
                 if self.flags.the_dc {
-                    self.input(Input::Election, Cause::Internal, "do_timer_control");
+                    self.input(FsmInput::Election, Cause::Internal, "do_timer_control");
                 }
             }
             Action::IntegrateTimerStop => self.timers.integrate = None,
@@ -92,9 +91,9 @@ impl Controller {
                 }
             }
             Action::Recover => {
-                self.note(Priority::Warning, "Fast-tracking shutdown in response to errors");
+                self.log(Priority::Warning, "Fast-tracking shutdown in response to errors");
                 self.flags.in_recovery = true;
-                self.input_first(Input::Terminate, Cause::Internal, "do_recover");
+                self.input_first(FsmInput::Terminate, Cause::Internal, "do_recover");
             }
             Action::ClJoinResult => {
                 if let Some(message) = message {
@@ -108,7 +107,7 @@ impl Controller {
             }
             Action::ShutdownReq => {
                 self.flags.shutdown = true;
-                self.note(
+                self.log(
                     Priority::Info,
                     format!(
                         "Sending shutdown request to all peers (DC is {})",
@@ -174,7 +173,7 @@ impl Controller {
             Action::CibStop => self.cib_stop(),
             Action::Stop => {
                 self.output(Output::CloseIpc);
-                self.input(Input::Terminate, Cause::Internal, "do_stop");
+                self.input(FsmInput::Terminate, Cause::Internal, "do_stop");
             }
         }
     }
@@ -193,11 +192,11 @@ impl Controller {
         }
         let tries = self.connect_tries.get(&service).copied().unwrap_or(0);
         if tries >= CONNECT_TRIES_MAX {
-            self.note(
+            self.log(
                 Priority::Error,
                 format!("Could not connect to {service:?} after {tries} attempts"),
             );
-            self.error(Input::Error, "connect");
+            self.error(FsmInput::Error, "connect");
             return;
         }
         // The shell tries at once and reports back; until then this action waits, unless a
@@ -229,17 +228,17 @@ impl Controller {
     pub(super) fn configured(&mut self, rc: i32, output: Option<&Element>) {
         // ENXIO: nothing is configured.
         if rc != 0 && rc != -6 {
-            self.note(Priority::Error, format!("Local CIB query resulted in an error: {rc}"));
-            self.error(Input::Error, "config_query_callback");
+            self.log(Priority::Error, format!("Local CIB query resulted in an error: {rc}"));
+            self.error(FsmInput::Error, "config_query_callback");
             return;
         }
-        let now = i64::try_from(self.clock.epoch).unwrap_or(i64::MAX);
+        let now = self.now.epoch;
         self.alerts = output.map(|found| Alerts::read(found, now)).unwrap_or_default();
-        let clock = scheduler::Input { now, ..scheduler::Input::default() };
-        let options = output.map(|found| scheduler::rules::options(found, clock));
+        let context = scheduler::Input { now, ..scheduler::Input::default() };
+        let options = output.map(|found| scheduler::rules::options(found, context));
         let options = options.unwrap_or_default();
         for text in options.complaints(Reader::Controller) {
-            self.note(Priority::Error, text);
+            self.log(Priority::Error, text);
         }
         self.options = Options::read(&options);
         self.election.set_period(self.options.election_timeout);
@@ -272,11 +271,11 @@ impl Controller {
         self.output(Output::OpenIpc);
         self.output(Output::Connect(Service::Fencer));
         self.flags.started = true;
-        self.note(
+        self.log(
             Priority::Notice,
             "Pacemaker controller successfully started and accepting connections",
         );
-        self.input(Input::Pending, Cause::Internal, "do_started");
+        self.input(FsmInput::Pending, Cause::Internal, "do_started");
     }
 
     fn cib_stop(&mut self) {
@@ -322,7 +321,7 @@ impl Controller {
             self.send_peer(Some(&to), &no_vote);
         }
         if outcome.won {
-            self.input(Input::ElectionDc, Cause::Internal, "election_win_cb");
+            self.input(FsmInput::ElectionDc, Cause::Internal, "election_win_cb");
         }
     }
 
@@ -331,24 +330,23 @@ impl Controller {
             self.fsm.state(),
             State::Starting | State::Recovery | State::Stopping | State::Terminate
         ) {
-            let input = if self.flags.the_dc { Input::ReleaseDc } else { Input::Pending };
+            let input = if self.flags.the_dc { FsmInput::ReleaseDc } else { FsmInput::Pending };
             self.input(input, Cause::Internal, "do_election_vote");
             return;
         }
-        let clock = self.clock;
         self.election.speak(self.spoken.set());
-        let outcome = self.election.vote(clock.now, clock.epoch, clock.age, self.group.peers());
+        let outcome =
+            self.election.vote(self.now.mono, self.epoch(), self.cpu_time, self.group.peers());
         self.election_out(outcome);
     }
 
     fn count_vote(&mut self, message: &Element) {
-        let clock = self.clock;
         let can_win = self.fsm.state() != State::Starting;
         self.election.speak(self.spoken.set());
         let outcome = self.election.count(
-            clock.now,
-            clock.epoch,
-            clock.age,
+            self.now.mono,
+            self.epoch(),
+            self.cpu_time,
             self.group.peers(),
             message,
             can_win,
@@ -357,15 +355,15 @@ impl Controller {
         self.election_out(outcome);
         match self.election.phase() {
             ElectionPhase::Start => {
-                self.input(Input::Election, Cause::Internal, "do_election_count_vote");
+                self.input(FsmInput::Election, Cause::Internal, "do_election_count_vote");
             }
             ElectionPhase::Lost if lost => {
                 self.forget_dc();
                 if self.flags.the_dc {
-                    self.input(Input::ReleaseDc, Cause::Internal, "do_election_count_vote");
+                    self.input(FsmInput::ReleaseDc, Cause::Internal, "do_election_count_vote");
                     self.cib_primary(false);
                 } else if self.fsm.state() != State::Starting {
-                    self.input(Input::Pending, Cause::Internal, "do_election_count_vote");
+                    self.input(FsmInput::Pending, Cause::Internal, "do_election_count_vote");
                 }
             }
             _ => {}
@@ -383,7 +381,7 @@ impl Controller {
     // --- being the DC -------------------------------------------------------------------------
 
     fn take_over(&mut self) {
-        self.note(Priority::Info, "Taking over DC status for this partition");
+        self.log(Priority::Info, "Taking over DC status for this partition");
         self.flags.the_dc = true;
         self.fencing.ledger.apart();
         self.fencing_cleanup();
@@ -397,7 +395,7 @@ impl Controller {
         let is_complete = peers.n_active() >= n_configured && peers.iter().all(Peer::is_active);
         self.spoken.leads(is_complete);
         let feature_set = self.spoken.set().to_string();
-        self.note(Priority::Info, format!("The cluster speaks feature set {feature_set}"));
+        self.log(Priority::Info, format!("The cluster speaks feature set {feature_set}"));
         let cib = Element::new("cib").with("crm_feature_set", feature_set);
         self.cib_modify(CibCall::Takeover, "cib", 0, cib);
         let watchdog = if self.setup.have_watchdog { "true" } else { "false" };
@@ -455,6 +453,6 @@ impl Controller {
                 self.cib_modify(CibCall::Quiet("node state"), "status", 0, status);
             }
         }
-        self.input(Input::ReleaseSuccess, Cause::Internal, "do_dc_release");
+        self.input(FsmInput::ReleaseSuccess, Cause::Internal, "do_dc_release");
     }
 }

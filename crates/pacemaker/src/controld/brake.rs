@@ -216,7 +216,7 @@ impl Brake {
     }
 
     /// Time passes. Returns true when a wait is over: a plan is due.
-    pub fn timed_out(&mut self, now: Time) -> bool {
+    pub fn handle_timeout(&mut self, now: Time) -> bool {
         self.pause(now);
         let due = matches!(self.phase, Phase::Held { until } if until <= now);
         if due {
@@ -225,7 +225,7 @@ impl Brake {
         due
     }
 
-    /// When [`timed_out`](Self::timed_out) is wanted.
+    /// When [`handle_timeout`](Self::handle_timeout) is wanted.
     pub fn next_deadline(&self) -> Option<Time> {
         match self.phase {
             Phase::Held { until } => Some(until),

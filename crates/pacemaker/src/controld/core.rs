@@ -16,28 +16,87 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use base::log::Priority;
-use base::{NodeId, Time};
+use base::{NodeId, Now, Time};
+use pacemaker_client::remote::executor::Report;
 use xml::Element;
-
-pub use super::calls::{Attempt, CibRequest, Clock, Order, Output, Service, cib_option};
 
 use super::brake::Brake;
 use super::executor::Ask;
-use super::executor::nodes::Executors;
-use super::fencing::Fencing;
-use super::fsm::{Action, Actions, Cause, Event, Fsm, Input, State, Step};
-use super::graph::Graph;
+use super::executor::connection::Failure;
+use super::executor::set::ExecutorSet;
+use super::fencing::{Answer, Fencing};
+use super::fsm::{Action, Actions, Cause, Event, Fsm, FsmInput, State, Step};
 use super::members::join::Join;
 use super::members::since::Since;
 use super::members::spoken::Spoken;
 use super::options::Options;
-use super::throttle::Throttle;
+pub use super::output::{Attempt, Order, Service};
+use super::output::{CibRequest, Output, cib_option};
+use super::transition::graph::Graph;
 use super::transition::planning::Planning;
+use super::transition::throttle::{Sample, Throttle};
 use crate::alerts::{self, Alerts};
-use crate::cluster::election::Election;
+use crate::cluster::election::{Age, Election};
 use crate::cluster::envelope::{self, References, Request};
 use crate::cluster::group::{Event as GroupEvent, Group};
 use crate::cluster::message::Kind;
+
+/// An event for the controller.
+pub enum Input<'a> {
+    /// The CPU time that this process has used, which decides elections. The shell sends it before
+    /// every other input and before every timeout.
+    CpuTime(Age),
+    /// The process has started.
+    Start,
+    /// The result of [`Output::Connect`].
+    ConnectResult { service: Service, ok: bool },
+    /// The connection to a daemon was lost.
+    Disconnected(Service),
+    /// The process received SIGTERM or SIGINT.
+    Shutdown,
+    /// The result of [`Output::ReadLoad`].
+    Load(Sample),
+    /// A message or membership change in the controllers' CPG group.
+    Group(&'a GroupEvent),
+    /// The nodes that leave in the CPG membership change whose events follow.
+    GroupLeaving(&'a [NodeId]),
+    /// A notification from Corosync's quorum service.
+    Quorum { quorate: bool, ring: u64, members: &'a [NodeId] },
+    /// A request from the IPC client with id `client`, running as `user`.
+    ClientMessage { client: &'a str, user: &'a str, message: &'a Element },
+    /// A client disconnected; these ids are still connected.
+    ClientsRemaining(&'a [String]),
+    /// The reply to [`Output::Cib`].
+    CibReply { tag: u64, rc: i32, output: Option<&'a Element> },
+    /// A patch set was applied to the CIB.
+    CibChanged(&'a Element),
+    /// The CIB was replaced. Bit mask of changed sections: 1 nodes, 2 alerts, 4 status.
+    CibReplaced(u32),
+    /// The reply to [`Output::Scheduler`].
+    SchedulerMessage(&'a Element),
+    /// The reply to [`Output::Fencer`].
+    FencerReply { tag: u64, reply: &'a Answer },
+    /// A fencing operation ended, or the fencing history was synchronized.
+    FencerNotification(&'a Element),
+    /// The reply to [`Output::Executor`]: a call id, 0, or a negative error code.
+    ExecutorReply { tag: u64, rc: i32 },
+    /// A local operation finished, or a recurring one changed its result.
+    ExecutorNotification(&'a Element),
+    /// The result of [`Output::Metadata`]; `None` if the agent returned none.
+    Metadata { key: &'a str, text: Option<&'a str> },
+    /// The result of an attempt to connect to a remote node.
+    RemoteOpened { node: &'a str, link: u64, result: Result<Report, Failure> },
+    /// A remote node's executor replied to a command.
+    RemoteReply { node: &'a str, link: u64, tag: u64, reply: &'a Element },
+    /// A notification from a remote node's executor.
+    RemoteEvent { node: &'a str, link: u64, event: &'a Element },
+    /// The link to a remote node broke.
+    RemoteLost { node: &'a str, link: u64 },
+    /// A remote node requests permission to shut down.
+    RemoteShutdownRequest(&'a str),
+    /// A tool on a remote node opened a proxy session.
+    RemoteSession(&'a str),
+}
 
 /// What an answer of the CIB manager is for.
 #[derive(Clone, Debug)]
@@ -154,7 +213,7 @@ pub struct Controller {
     /// The CPG group and the peers.
     pub group: Group,
     pub(super) setup: Setup,
-    pub(super) clock: Clock,
+    pub(super) now: Now,
     pub(super) fsm: Fsm,
     /// The event whose actions are executed.
     pub(super) current: Event,
@@ -190,7 +249,7 @@ pub struct Controller {
     pub(super) brake: Brake,
     pub(super) pass_wanted: bool,
     pub(super) planning: Planning,
-    pub(super) executors: Executors,
+    pub(super) executors: ExecutorSet,
     /// What a connection wants is being done.
     pub(super) granting: bool,
     pub(super) fencing: Fencing,
@@ -198,7 +257,7 @@ pub struct Controller {
     pub(super) clients: BTreeMap<String, String>,
     pub(super) node_cache: BTreeMap<String, String>,
     pub(super) exit_code: i32,
-    pub(super) throttle_wanted: bool,
+    pub(super) cpu_time: Age,
     fast_armed: bool,
     /// The process is about to end: nothing more is done.
     halted: bool,
@@ -219,9 +278,9 @@ impl Controller {
             election: Election::new(&own_name, &own_uuid, Duration::from_secs(60)),
             group,
             setup,
-            clock: Clock::default(),
+            now: Now::default(),
             fsm: Fsm::default(),
-            current: internal(Input::Null, "startup"),
+            current: internal(FsmInput::Null, "startup"),
             flags: Flags::default(),
             timers: Timers::default(),
             options: Options::default(),
@@ -247,14 +306,14 @@ impl Controller {
             brake: Brake::default(),
             pass_wanted: false,
             planning: Planning::default(),
-            executors: Executors::new(own_uuid, own_name),
+            executors: ExecutorSet::new(own_uuid, own_name),
             granting: false,
             fencing: Fencing::default(),
             throttle,
             clients: BTreeMap::new(),
             node_cache: BTreeMap::new(),
             exit_code: 0,
-            throttle_wanted: false,
+            cpu_time: Age::default(),
             fast_armed: false,
             halted: false,
             outputs: VecDeque::new(),
@@ -282,6 +341,6 @@ const CONNECT_RETRY: Duration = Duration::from_millis(50);
 /// How often, before it counts as broken: for a minute.
 pub(super) const CONNECT_TRIES_MAX: u32 = 1200;
 
-pub(super) fn internal(input: Input, origin: &'static str) -> Event {
+pub(super) fn internal(input: FsmInput, origin: &'static str) -> Event {
     Event { input, cause: Cause::Internal, actions: Actions::NONE, message: None, origin }
 }

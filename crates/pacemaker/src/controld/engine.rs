@@ -10,12 +10,14 @@ mod results;
 use base::log::Priority;
 use xml::Element;
 
-use super::core::{CibCall, CibRequest, Controller, Output, Service, cib_option};
+use super::core::{CibCall, Controller};
 use super::executor::Ask;
-use super::fsm::{Action, Actions, Cause, Input, State};
-use super::graph::{Completion, Graph, GraphAction, INFINITY, Kind, Pass};
-use super::history::{OpRecord, is_recordable, status};
-use super::key::Key;
+use super::executor::history::{OpRecord, is_recordable, status};
+use super::fsm::{Action, Actions, Cause, FsmInput, State};
+use super::output::{CibRequest, Output, Service, cib_option};
+use super::transition::action::{GraphAction, Kind};
+use super::transition::graph::{Completion, Graph, INFINITY, Pass};
+use super::transition::key::Key;
 use super::transition::planning::{Answer, Awaited};
 use crate::cluster::envelope;
 
@@ -27,13 +29,13 @@ impl Controller {
 
     pub(super) fn invoke_scheduler(&mut self) {
         if !self.flags.the_dc {
-            self.note(Priority::Error, "Not invoking scheduler because not DC");
+            self.log(Priority::Error, "Not invoking scheduler because not DC");
             return;
         }
         if !self.connected.contains(&Service::Scheduler) {
             if self.flags.shutdown {
-                self.note(Priority::Error, "Cannot shut down gracefully without the scheduler");
-                self.input_first(Input::Terminate, Cause::Internal, "do_pe_invoke");
+                self.log(Priority::Error, "Cannot shut down gracefully without the scheduler");
+                self.input_first(FsmInput::Terminate, Cause::Internal, "do_pe_invoke");
             } else {
                 self.stall(Action::PeInvoke);
                 self.fsm.add(Actions::of(&[Action::PeStart]));
@@ -44,11 +46,11 @@ impl Controller {
             return;
         }
         if !self.flags.have_cib {
-            self.note(Priority::Error, "Attempted to invoke scheduler without consistent CIB");
-            self.input_first(Input::Election, Cause::Internal, "do_pe_invoke");
+            self.log(Priority::Error, "Attempted to invoke scheduler without consistent CIB");
+            self.input_first(FsmInput::Election, Cause::Internal, "do_pe_invoke");
             return;
         }
-        self.brake.wanted(self.clock.now);
+        self.brake.wanted(self.now.mono);
         let obstacle = if !self.grace.is_empty() {
             Some(Awaited::Controller)
         } else {
@@ -96,8 +98,8 @@ impl Controller {
             return;
         }
         let Some(cib) = cib.filter(|_| rc == 0) else {
-            self.note(Priority::Error, format!("Could not retrieve the CIB: error {rc}"));
-            self.error(Input::Error, "do_pe_invoke_callback");
+            self.log(Priority::Error, format!("Could not retrieve the CIB: error {rc}"));
+            self.error(FsmInput::Error, "do_pe_invoke_callback");
             return;
         };
         if self.n_cib_writes() > 0 {
@@ -121,7 +123,7 @@ impl Controller {
             cib.set("no-quorum-panic", "1");
         }
         let request = self.request("pe_calc", None, "pengine", "dc", Some(cib));
-        let deadline = self.clock.now + SCHEDULER_TIMEOUT;
+        let deadline = self.now.mono + SCHEDULER_TIMEOUT;
         self.planning.asked(request.get("reference").unwrap_or(""), deadline);
         self.output(Output::Scheduler(request));
     }
@@ -145,29 +147,26 @@ impl Controller {
         }
     }
 
-    /// The scheduler sent something.
-    pub fn scheduler_message(&mut self, clock: super::core::Clock, message: &Element) {
-        self.clock = clock;
+    pub(super) fn on_scheduler_message(&mut self, message: &Element) {
         if message.get("crm_task") == Some("pe_calc") && message.get("subt") == Some("response") {
             match self.planning.answered(message.get("reference")) {
                 Answer::Plan if self.grace.is_empty() => {
-                    self.input_message(Input::PeSuccess, message, "handle_response");
+                    self.input_message(FsmInput::PeSuccess, message, "handle_response");
                 }
                 Answer::Plan => {
                     // Its actions for that node would go to nobody.
-                    self.note(Priority::Info, "Plan ignored: a controller died meanwhile");
+                    self.log(Priority::Info, "Plan ignored: a controller died meanwhile");
                     self.planning.want(Some(Awaited::Controller));
                 }
                 Answer::Outdated { again } => {
-                    self.note(Priority::Info, "Superseded scheduler reply ignored");
+                    self.log(Priority::Info, "Superseded scheduler reply ignored");
                     if again {
                         self.plan_again();
                     }
                 }
-                Answer::Unasked => self.note(Priority::Info, "Unexpected scheduler reply ignored"),
+                Answer::Unasked => self.log(Priority::Info, "Unexpected scheduler reply ignored"),
             }
         }
-        self.run();
     }
 
     /// What a plan waited for is over.
@@ -181,8 +180,8 @@ impl Controller {
         }
         let source = message.get("crm-tgraph-in").unwrap_or("unknown").to_owned();
         let Some(xml) = envelope::data(message) else {
-            self.note(Priority::Error, "No graph in the scheduler's reply");
-            self.input(Input::PeCalc, Cause::Internal, "do_te_invoke");
+            self.log(Priority::Error, "No graph in the scheduler's reply");
+            self.input(FsmInput::PeCalc, Cause::Internal, "do_te_invoke");
             return;
         };
         if !self.graph.complete {
@@ -190,15 +189,15 @@ impl Controller {
             return;
         }
         if self.timers.transition.is_some() {
-            self.note(Priority::Debug, "The transition timer wins over this new graph");
+            self.log(Priority::Debug, "The transition timer wins over this new graph");
             return;
         }
         // What failed before comes after everything else. Its next failure ends the transition, and
         // where few actions may run at a time (under load), others would never have their turn.
         let failed = |a: &GraphAction| self.brake.has_failed(a.full_key(), a.on_node());
         let Some(graph) = Graph::unpack(xml, &source, failed) else {
-            self.note(Priority::Error, "The scheduler's graph makes no sense");
-            self.error(Input::Error, "do_te_invoke");
+            self.log(Priority::Error, "The scheduler's graph makes no sense");
+            self.error(FsmInput::Error, "do_te_invoke");
             return;
         };
         let text = format!(
@@ -206,7 +205,7 @@ impl Controller {
             graph.id,
             message.get("reference").unwrap_or("")
         );
-        self.note(Priority::Info, text);
+        self.log(Priority::Info, text);
         self.graph = graph;
         self.flags.in_transition = true;
         self.pass_wanted = true;
@@ -267,7 +266,7 @@ impl Controller {
             counts.incomplete,
             self.graph.source
         );
-        self.note(priority, text);
+        self.log(priority, text);
         self.brake_hears_end();
         self.flags.in_transition = false;
         let completion = std::mem::replace(&mut self.graph.completion, Completion::Done);
@@ -275,13 +274,13 @@ impl Controller {
         match completion {
             Completion::Done | Completion::Wait => {
                 if state == State::TransitionEngine {
-                    self.input(Input::TeSuccess, Cause::Internal, "notify_crmd");
+                    self.input(FsmInput::TeSuccess, Cause::Internal, "notify_crmd");
                 }
             }
             Completion::Restart => {
                 if state == State::TransitionEngine {
                     if self.options.transition_delay.is_zero() {
-                        self.input(Input::PeCalc, Cause::Internal, "notify_crmd");
+                        self.input(FsmInput::PeCalc, Cause::Internal, "notify_crmd");
                     } else {
                         self.timers.transition = self.after(self.options.transition_delay);
                     }
@@ -290,7 +289,7 @@ impl Controller {
                 }
             }
             Completion::Shutdown => {
-                let input = if self.flags.shutdown { Input::Stop } else { Input::Terminate };
+                let input = if self.flags.shutdown { FsmInput::Stop } else { FsmInput::Terminate };
                 self.input(input, Cause::Internal, "notify_crmd");
             }
         }
@@ -304,13 +303,13 @@ impl Controller {
         self.planning.outdate();
         if self.graph.complete {
             // One change may have hundreds of reasons.
-            if self.fsm.is_queued(Input::PeCalc) {
+            if self.fsm.is_queued(FsmInput::PeCalc) {
                 return;
             }
             let text = format!("Transition {} aborted: {reason} | complete=true", self.graph.id);
-            self.note(Priority::Info, text);
+            self.log(Priority::Info, text);
             if self.options.transition_delay.is_zero() {
-                self.input(Input::PeCalc, Cause::Internal, "abort_transition_graph");
+                self.input(FsmInput::PeCalc, Cause::Internal, "abort_transition_graph");
             } else {
                 self.timers.transition = self.after(self.options.transition_delay);
             }
@@ -327,7 +326,7 @@ impl Controller {
                 self.graph.id,
                 self.graph.completion.as_str()
             );
-            self.note(Priority::Notice, text);
+            self.log(Priority::Notice, text);
         }
         self.pass_wanted = true;
     }

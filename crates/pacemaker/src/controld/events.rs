@@ -4,16 +4,15 @@ use ::cib::FeatureSet;
 use base::log::Priority;
 use xml::Element;
 
-use super::core::{CibCall, Clock, Controller};
-use super::diff;
-use super::fsm::State;
-use super::graph::{Completion, INFINITY};
+use super::core::{CibCall, Controller};
+use super::fsm::{Action, Actions, Cause, FsmInput, State};
+use super::output::Service;
+use super::transition::diff;
+use super::transition::graph::{Completion, INFINITY};
 use super::transition::planning::Awaited;
 
 impl Controller {
-    /// The CIB changed: `diff` is the patch set.
-    pub fn cib_changed(&mut self, clock: Clock, diff: &Element) {
-        self.clock = clock;
+    pub(super) fn on_cib_changed(&mut self, diff: &Element) {
         if diff::touches(diff, "crm_config") || diff::touches(diff, "alerts") {
             self.read_config();
         }
@@ -25,7 +24,6 @@ impl Controller {
         if diff::brings_history(diff, &self.own_uuid()) {
             self.release_history();
         }
-        self.run();
     }
 
     /// Should we lead next: whom the DC had fenced is known from the fencer, too, unless ours was away
@@ -40,16 +38,14 @@ impl Controller {
 
     /// The document was replaced as a whole. `sections`: 1 nodes, 2 alerts, 4 status. The status
     /// that came with it may lack what the nodes know: everybody joins anew and tells.
-    pub fn cib_replaced(&mut self, clock: Clock, sections: u32) {
-        self.clock = clock;
+    pub(super) fn on_cib_replaced(&mut self, sections: u32) {
         let settled =
             matches!(self.fsm.state(), State::Idle | State::PolicyEngine | State::TransitionEngine);
         if self.flags.the_dc && settled && sections & 0x5 != 0 {
-            self.note(Priority::Notice, "The CIB was replaced: all nodes join anew");
+            self.log(Priority::Notice, "The CIB was replaced: all nodes join anew");
             self.populate_nodes();
-            self.input(super::fsm::Input::Election, super::fsm::Cause::Internal, "do_cib_replaced");
+            self.input(FsmInput::Election, Cause::Internal, "do_cib_replaced");
         }
-        self.run();
     }
 
     pub(super) fn name_of_uuid(&self, uuid: &str) -> String {
@@ -63,16 +59,13 @@ impl Controller {
 
     // --- answers of the CIB manager -----------------------------------------------------------
 
-    /// The CIB manager answered.
-    pub fn cib_reply(&mut self, clock: Clock, tag: u64, rc: i32, output: Option<&Element>) {
-        self.clock = clock;
-        let Some(call) = self.cib_calls.remove(&tag) else { return };
+    pub(super) fn on_cib_reply(&mut self, call: CibCall, rc: i32, output: Option<&Element>) {
         match call {
             CibCall::Quiet(what) => {
                 // ENXIO: what was to be deleted is not there.
                 if rc != 0 && rc != -6 {
                     let text = format!("Update of the CIB ({what}) failed: error {rc}");
-                    self.note(Priority::Warning, text);
+                    self.log(Priority::Warning, text);
                 }
             }
             CibCall::FeatureSet => {
@@ -85,48 +78,48 @@ impl Controller {
             CibCall::JoinSync { join_id } => self.join_synced(join_id, rc),
             CibCall::JoinConfirmed { join_id } => {
                 if rc == 0 {
-                    self.note(
+                    self.log(
                         Priority::Debug,
                         format!("join-{join_id} node history update complete"),
                     );
                     self.check_join_state("join_update_complete_callback");
                 } else {
                     let text = format!("join-{join_id} node history update failed: error {rc}");
-                    self.note(Priority::Error, text);
-                    self.error(super::fsm::Input::Error, "join_update_complete_callback");
+                    self.log(Priority::Error, text);
+                    self.error(FsmInput::Error, "join_update_complete_callback");
                 }
             }
             CibCall::Schedule => self.schedule(rc, output),
             CibCall::Takeover => {
                 if rc != 0 {
-                    self.note(Priority::Error, format!("Could not update feature set: error {rc}"));
-                    self.error(super::fsm::Input::Error, "feature_update_callback");
+                    self.log(Priority::Error, format!("Could not update feature set: error {rc}"));
+                    self.error(FsmInput::Error, "feature_update_callback");
                 }
             }
             CibCall::ClusterName => self.cluster_name_queried(rc),
             CibCall::Down { target } => {
                 if rc != 0 {
                     let text = format!("Could not record that {target} was fenced: error {rc}");
-                    self.note(Priority::Crit, text);
+                    self.log(Priority::Crit, text);
                     self.abort_transition(INFINITY, Completion::Shutdown, "CIB update failed");
                 }
             }
             CibCall::Adopted { node } => {
                 if let (Some(executor), Some(found)) = (self.executors.of(&node), output) {
-                    executor.adopt(clock, found);
+                    executor.adopt(self.now, found);
                 }
                 self.heed();
             }
             CibCall::Rejoined { node } => {
                 let remote = self.executors.remote_mut(&node).filter(|r| r.connection.is_open());
                 if let (Some(remote), Some(lrm)) = (remote, output.filter(|_| rc == 0)) {
-                    remote.executor.catch_up(clock, lrm);
+                    remote.executor.catch_up(self.now, lrm);
                 }
                 self.heed();
             }
             CibCall::Executor { node, ask } => {
                 if let Some(executor) = self.executors.of(&node) {
-                    executor.answered(clock, ask, rc);
+                    executor.answered(self.now, ask, rc);
                 }
                 self.heed();
             }
@@ -134,48 +127,36 @@ impl Controller {
         if self.n_cib_writes() == 0 && self.planning.over(Awaited::Updates) {
             self.invoke_scheduler();
         }
-        self.run();
     }
 
-    /// The connection to a daemon is gone.
-    pub fn disconnected(&mut self, clock: Clock, service: super::core::Service) {
-        use super::core::Service;
-        use super::fsm::{Cause, Input};
-        self.clock = clock;
-        if !self.connected.remove(&service) {
-            return;
-        }
+    pub(super) fn on_disconnected(&mut self, service: Service) {
         match service {
             Service::Cib => {
                 self.cib_calls.clear();
                 self.planning.not_fetched();
                 if !self.flags.shutdown {
-                    self.note(Priority::Crit, "Lost connection to the CIB manager, shutting down");
+                    self.log(Priority::Crit, "Lost connection to the CIB manager, shutting down");
                 }
-                self.input(Input::Error, Cause::Internal, "handle_cib_disconnect");
+                self.input(FsmInput::Error, Cause::Internal, "handle_cib_disconnect");
             }
             Service::Executor => {
                 if !self.flags.shutdown {
-                    self.note(Priority::Crit, "Lost connection to local executor");
+                    self.log(Priority::Crit, "Lost connection to local executor");
                 }
-                self.input(Input::Error, Cause::Internal, "lrm_connection_destroy");
+                self.input(FsmInput::Error, Cause::Internal, "lrm_connection_destroy");
             }
             Service::Scheduler => {
                 let waiting = self.planning.unanswered();
                 if self.flags.pe_required {
                     // Its answer, if one is due, will not come: ask the next one.
-                    self.note(Priority::Error, "Lost connection to the scheduler");
+                    self.log(Priority::Error, "Lost connection to the scheduler");
                     if waiting || self.fsm.state() == State::PolicyEngine {
-                        self.queue_actions(
-                            super::fsm::Actions::of(&[super::fsm::Action::PeInvoke]),
-                            None,
-                        );
+                        self.queue_actions(Actions::of(&[Action::PeInvoke]), None);
                     }
                 }
             }
             Service::Fencer => self.fencer_lost(),
             Service::Attributes => {}
         }
-        self.run();
     }
 }

@@ -14,10 +14,12 @@ use cib::presence::Place;
 use pacemaker_client::fenced::Outcome;
 use xml::Element;
 
-use super::core::{CibCall, Clock, Controller, Output, Service, cib_option};
-use super::graph::{Completion, GraphAction, INFINITY};
-use super::history::status;
+use super::core::{CibCall, Controller};
+use super::executor::history::status;
 use super::members::join::Phase;
+use super::output::{Output, Service, cib_option};
+use super::transition::action::GraphAction;
+use super::transition::graph::{Completion, INFINITY};
 use crate::alerts;
 use crate::cluster::peers::{Change, PeerChange, State as PeerState};
 use ledger::{Fenced, Ledger};
@@ -252,7 +254,7 @@ impl Controller {
             let is_member = members.any(|member| member.eq_ignore_ascii_case(name))
                 || self.group.peers().by_name(name).is_some();
             if !is_member {
-                self.note(Priority::Notice, format!("{name} is being fenced: its end is awaited"));
+                self.log(Priority::Notice, format!("{name} is being fenced: its end is awaited"));
                 self.remote_fencing_begins(name);
             }
         }
@@ -264,7 +266,7 @@ impl Controller {
         let target = action.on_node().to_owned();
         let uuid = action.on_node_uuid().to_owned();
         if target.is_empty() || uuid.is_empty() {
-            self.note(Priority::Error, "Corrupt fencing action in the graph");
+            self.log(Priority::Error, "Corrupt fencing action in the graph");
             if let Some(action) = self.graph.action_mut(action.id) {
                 action.failed = true;
             }
@@ -289,12 +291,12 @@ impl Controller {
         if let Some((transition, number)) = open {
             (*transition, *number) = (self.graph.id, action.id);
             let text = format!("Fencing ({kind}) of {target} is under way already: waiting for it");
-            self.note(Priority::Notice, text);
+            self.log(Priority::Notice, text);
             return;
         }
         if !self.connected.contains(&Service::Fencer) {
             // No attempt: all would be used up before it is back.
-            self.note(Priority::Warning, format!("Fencing of {target} waits for the fencer"));
+            self.log(Priority::Warning, format!("Fencing of {target} waits for the fencer"));
             self.fencing.is_awaited = true;
             return self.fail_fencing(action.id, Completion::Wait, "No connection to the fencer");
         }
@@ -307,7 +309,7 @@ impl Controller {
         let alone = self.join.count(Phase::Confirmed) == 1;
         let options = TIMEOUT_UPDATES | if alone { ALLOW_SELF } else { 0 };
         let how = if alone { " (self-fencing allowed)" } else { "" };
-        self.note(
+        self.log(
             Priority::Notice,
             format!(
                 "Requesting fencing ({kind}) targeting node {target}{how} | action={} timeout={timeout}s",
@@ -337,11 +339,8 @@ impl Controller {
         self.fencer_command("st_fence", options, timeout, Some(data), call);
     }
 
-    /// The fencer answered a command.
-    pub fn fencer_reply(&mut self, clock: Clock, tag: u64, answer: &Answer) {
-        self.clock = clock;
+    pub(super) fn on_fencer_reply(&mut self, tag: u64, answer: &Answer) {
         self.finish_fencing(tag, answer);
-        self.run();
     }
 
     fn finish_fencing(&mut self, tag: u64, answer: &Answer) {
@@ -356,7 +355,7 @@ impl Controller {
         let ok = answer.status == status::DONE && answer.rc == 0;
         let current = transition == self.graph.id && !self.graph.complete;
         if ok {
-            self.note(Priority::Notice, format!("Fence operation {tag} for {target} passed"));
+            self.log(Priority::Notice, format!("Fence operation {tag} for {target} passed"));
             self.fencing.failures.remove(&target);
             self.fencing.settled(&target);
             let is_old = kind != "on" && outlived && answer.outlived != Some(false);
@@ -370,7 +369,7 @@ impl Controller {
             if is_old {
                 let text =
                     format!("{target} may have come back from this fencing and been lost again");
-                self.note(Priority::Notice, text);
+                self.log(Priority::Notice, text);
                 return self.fail_fencing(
                     action,
                     Completion::Restart,
@@ -378,7 +377,7 @@ impl Controller {
                 );
             }
             if kind == "on" {
-                let now = self.clock.epoch.to_string();
+                let now = self.now.epoch.to_string();
                 self.set_attribute(&target, "#node-unfenced", Some(&now));
                 for (name, meta) in [
                     ("#digests-all", "CRM_meta_digests_all"),
@@ -406,7 +405,7 @@ impl Controller {
         };
         let no_device = answer.status == status::NO_FENCE_DEVICE;
         let completion = if no_device || too_many { Completion::Wait } else { Completion::Restart };
-        self.note(
+        self.log(
             Priority::Warning,
             format!(
                 "Fence operation {tag} for {target} failed: {why} (aborting transition{})",
@@ -436,7 +435,7 @@ impl Controller {
         if self.flags.shutdown {
             return;
         }
-        self.note(Priority::Error, "Lost fencer connection (will attempt to reconnect)");
+        self.log(Priority::Error, "Lost fencer connection (will attempt to reconnect)");
         let open: Vec<u64> = self.fencing.calls.keys().copied().collect();
         let answer = Answer::none(status::NOT_CONNECTED, "fencer connection was lost");
         for tag in open {
@@ -446,15 +445,12 @@ impl Controller {
         self.timers.fencer = self.after(Duration::from_millis(500));
     }
 
-    /// The fencer tells that somebody was fenced (or could not be).
-    pub fn fencer_notification(&mut self, clock: Clock, notification: &Element) {
-        self.clock = clock;
+    pub(super) fn on_fencer_notification(&mut self, notification: &Element) {
         match notification.get("subt") {
             Some("st_notify_fence") => self.fence_notification(notification),
             Some("st_notify_history_synced") => self.timers.fence_history = None,
             _ => {}
         }
-        self.run();
     }
 
     fn fence_notification(&mut self, notification: &Element) {
@@ -483,7 +479,7 @@ impl Controller {
         let task = notification.get("subt").unwrap_or("st_notify_fence");
         self.alert(&alerts::Event::Fencing { target: &target, task, text: &story, rc });
         if action == "on" {
-            self.note(
+            self.log(
                 Priority::Notice,
                 format!(
                     "{target} was {}unfenced by {executioner} at the request of {client}@{origin}",
@@ -496,11 +492,11 @@ impl Controller {
         let unseen = data.get("st_unseen") == Some("true") || !self.flags.join_ok;
         if ok && self.is_own(&target) && self.fencing.ledger.is_of_earlier_life(unseen) {
             let text = "This node was fenced before it started: that is done with";
-            self.note(Priority::Notice, text);
+            self.log(Priority::Notice, text);
             return;
         }
         if ok && self.is_own(&target) {
-            self.note(
+            self.log(
                 Priority::Crit,
                 format!("We were allegedly just fenced by {executioner} for {origin}!"),
             );
@@ -511,7 +507,7 @@ impl Controller {
             }
             return;
         }
-        self.note(
+        self.log(
             Priority::Notice,
             format!(
                 "Peer {target} was {}terminated ({action}) by {executioner} on behalf of {client}@{origin}: {}",
@@ -559,7 +555,7 @@ impl Controller {
         };
         let (id, uuid) = (peer.id, peer.uuid());
         self.fencing.settled(&target);
-        let now = self.clock.now;
+        let now = self.now.mono;
         let outlived = outlived(data).map(|said| said && self.fencing.ledger.was_back(now, id));
         if self.flags.the_dc {
             if self.fenced(&target, &uuid, outlived) && !is_own {
@@ -582,9 +578,9 @@ impl Controller {
 
     /// A remote node was fenced, at that time by this host's clock: a link of before is dead.
     fn drop_connection(&mut self, target: &str, ended: Option<Time>) {
-        let clock = self.clock;
+        let now = self.now;
         if let Some(remote) = self.executors.remote_mut(target) {
-            remote.connection.fenced(clock, ended);
+            remote.connection.fenced(now, ended);
             self.heed();
         }
     }
@@ -593,14 +589,14 @@ impl Controller {
     /// it is.
     fn fenced(&mut self, target: &str, uuid: &str, outlived: Option<bool>) -> bool {
         let means = match uuid.parse() {
-            Ok(id) => self.fencing.ledger.fenced(self.clock.now, id, outlived),
+            Ok(id) => self.fencing.ledger.fenced(self.now.mono, id, outlived),
             Err(_) => Fenced::Down,
         };
         match means {
             Fenced::Down => self.mark_down(target, uuid),
             Fenced::BackAlready => {
                 let text = format!("{target} was fenced and has already come back");
-                self.note(Priority::Notice, text);
+                self.log(Priority::Notice, text);
             }
         }
         means == Fenced::Down
@@ -655,7 +651,7 @@ impl Controller {
     pub(super) fn fencing_cleanup(&mut self) {
         for target in std::mem::take(&mut self.fencing.cleanup) {
             let Some(uuid) = self.group.id_of(&target).map(|id| id.to_string()) else { continue };
-            self.note(
+            self.log(
                 Priority::Notice,
                 format!("Marking {target}, target of a previous fencing action, as clean"),
             );

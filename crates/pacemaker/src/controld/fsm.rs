@@ -53,7 +53,7 @@ words! {
 
 words! {
     /// What may happen to it.
-    Input {
+    FsmInput {
         Null = "I_NULL",
         CibOp = "I_CIB_OP",
         CibUpdate = "I_CIB_UPDATE",
@@ -266,7 +266,7 @@ impl Cause {
 #[derive(Clone, Debug)]
 pub struct Event {
     /// The input.
-    pub input: Input,
+    pub input: FsmInput,
     /// Why.
     pub cause: Cause,
     /// Actions besides those of the table.
@@ -320,7 +320,7 @@ impl Default for Fsm {
 }
 
 /// The table: next state and actions.
-pub fn look_up(input: Input, state: State) -> (State, Actions) {
+pub fn look_up(input: FsmInput, state: State) -> (State, Actions) {
     fsm_table::rows(input)
         .iter()
         .find(|(states, ..)| states.contains(&state))
@@ -334,7 +334,7 @@ impl Fsm {
     }
 
     /// Whether that input waits in the queue.
-    pub fn is_queued(&self, input: Input) -> bool {
+    pub fn is_queued(&self, input: FsmInput) -> bool {
         self.queue.iter().any(|event| event.input == input)
     }
 
@@ -352,7 +352,7 @@ impl Fsm {
     pub fn interrupt(&mut self, event: Event) {
         if !self.pending.is_empty() {
             let rest = Event {
-                input: Input::Null,
+                input: FsmInput::Null,
                 cause: Cause::Internal,
                 actions: std::mem::take(&mut self.pending),
                 message: None,
@@ -380,7 +380,7 @@ impl Fsm {
         let known = current.message.is_none()
             && self.waiting.iter().any(|w| w.actions == actions && w.message.is_none());
         if !known {
-            self.waiting.push(Event { input: Input::Null, actions, ..current.clone() });
+            self.waiting.push(Event { input: FsmInput::Null, actions, ..current.clone() });
         }
     }
 
@@ -417,7 +417,7 @@ mod tests {
 
     #[test]
     fn the_table_is_complete_and_unambiguous() {
-        for input in Input::ALL {
+        for input in FsmInput::ALL {
             for state in State::ALL {
                 let n = fsm_table::rows(input).iter().filter(|row| row.0.contains(&state)).count();
                 assert_eq!(n, 1, "{} in {}", input.as_str(), state.as_str());
@@ -425,14 +425,14 @@ mod tests {
         }
     }
 
-    fn event(input: Input) -> Event {
+    fn event(input: FsmInput) -> Event {
         Event { input, cause: Cause::Internal, actions: Actions::NONE, message: None, origin: "t" }
     }
 
     #[test]
     fn actions_come_in_their_fixed_order() {
         let mut fsm = Fsm::default();
-        fsm.push(event(Input::Startup));
+        fsm.push(event(FsmInput::Startup));
         let mut done = Vec::new();
         while let Some(step) = fsm.step() {
             if let Step::Do(action) = step {
@@ -456,16 +456,16 @@ mod tests {
     #[test]
     fn a_stalled_action_is_tried_again_and_the_rest_waits() {
         let mut fsm = Fsm::default();
-        fsm.push(event(Input::Startup));
+        fsm.push(event(FsmInput::Startup));
         let mut stalled = false;
         let mut done = Vec::new();
         for _ in 0..100 {
             match fsm.step() {
                 Some(Step::Do(Action::CibStart)) if !stalled => {
-                    fsm.stall(Action::CibStart, &event(Input::Null));
+                    fsm.stall(Action::CibStart, &event(FsmInput::Null));
                     stalled = true;
                     // Others are not held up.
-                    fsm.push(event(Input::Router));
+                    fsm.push(event(FsmInput::Router));
                     assert!(matches!(fsm.step(), Some(Step::Took(..))));
                     assert!(matches!(fsm.step(), Some(Step::Do(Action::MsgRoute))));
                     assert!(fsm.step().is_none());
@@ -484,14 +484,14 @@ mod tests {
     fn a_lone_node_becomes_the_dc() {
         let mut state = State::Starting;
         for (input, want) in [
-            (Input::Startup, State::Starting),
-            (Input::Pending, State::Pending),
-            (Input::DcTimeout, State::Election),
-            (Input::ElectionDc, State::Integration),
-            (Input::Integrated, State::FinalizeJoin),
-            (Input::Finalized, State::PolicyEngine),
-            (Input::PeSuccess, State::TransitionEngine),
-            (Input::TeSuccess, State::Idle),
+            (FsmInput::Startup, State::Starting),
+            (FsmInput::Pending, State::Pending),
+            (FsmInput::DcTimeout, State::Election),
+            (FsmInput::ElectionDc, State::Integration),
+            (FsmInput::Integrated, State::FinalizeJoin),
+            (FsmInput::Finalized, State::PolicyEngine),
+            (FsmInput::PeSuccess, State::TransitionEngine),
+            (FsmInput::TeSuccess, State::Idle),
         ] {
             state = look_up(input, state).0;
             assert_eq!(state, want);

@@ -2,7 +2,7 @@
 //!
 //! Source: `spec/pacemaker-cluster.md` §4.3–4.4, row by row.
 
-use super::fsm::{Action as A, Actions, Input as I, State as S};
+use super::fsm::{Action as A, Actions, FsmInput as I, State as S};
 
 /// What one input does in some states: the next state (`None`: stay) and the actions added.
 pub(super) type Row = (&'static [S], Option<S>, Actions);

@@ -6,17 +6,17 @@
 mod actions;
 mod agents;
 mod brake;
-mod calls;
 pub mod core;
 mod engine;
 mod events;
 pub mod executor;
-mod executors;
 pub mod fencing;
 pub mod fsm;
 mod fsm_table;
 mod members;
+mod operations;
 mod options;
+pub mod output;
 pub mod proxy;
 mod routing;
 pub mod shell;
@@ -24,5 +24,4 @@ pub mod shell;
 mod tests;
 pub mod transition;
 
-pub use executor::{history, metadata};
-pub use transition::{diff, graph, key, throttle};
+pub use transition::diff;

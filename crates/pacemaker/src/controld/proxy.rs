@@ -17,7 +17,7 @@ const OWN_SERVICE: &str = "crmd";
 
 /// What is to be done for a tool.
 #[derive(Clone, PartialEq, Debug)]
-pub enum Step {
+pub enum Output {
     /// Connect to that daemon in the session's name.
     Connect {
         /// The session.
@@ -62,40 +62,44 @@ pub struct Sessions(BTreeMap<String, Session>);
 
 impl Sessions {
     /// The remote node said something.
-    pub fn hear(&mut self, node: &str, said: ToCluster) -> Vec<Step> {
+    pub fn handle_message(&mut self, node: &str, said: ToCluster) -> Vec<Output> {
         match said {
             ToCluster::New { session, service } => {
                 let is_own = service == OWN_SERVICE;
                 if !is_own && !SERVICES.contains(&service.as_str()) {
-                    return vec![Step::Tell(ToRemote::Destroy { session })];
+                    return vec![Output::Tell(ToRemote::Destroy { session })];
                 }
                 self.0.insert(session.clone(), Session { is_own, last_request: 0 });
-                if is_own { Vec::new() } else { vec![Step::Connect { session, service }] }
+                if is_own { Vec::new() } else { vec![Output::Connect { session, service }] }
             }
             ToCluster::Destroy { session } => {
                 self.0.remove(&session);
-                vec![Step::Disconnect(session)]
+                vec![Output::Disconnect(session)]
             }
-            ToCluster::ShutdownRequest => vec![Step::Shutdown],
+            ToCluster::ShutdownRequest => vec![Output::Shutdown],
             ToCluster::Request { session, id, flags, mut message, .. } => {
                 let Some(known) = self.0.get_mut(&session) else {
-                    return vec![Step::Tell(ToRemote::Destroy { session })];
+                    return vec![Output::Tell(ToRemote::Destroy { session })];
                 };
                 known.last_request = id;
                 act_for(node, &mut message);
                 if !known.is_own {
-                    return vec![Step::Forward { session, message, flags: flags | flags::PROXIED }];
+                    return vec![Output::Forward {
+                        session,
+                        message,
+                        flags: flags | flags::PROXIED,
+                    }];
                 }
-                let mut steps = Vec::new();
+                let mut outputs = Vec::new();
                 if flags & flags::CLIENT_RESPONSE != 0 {
                     let ack = Element::new("ack")
                         .with("function", "crmd_remote_proxy_cb")
                         .with("line", line!().to_string());
                     let session = session.clone();
-                    steps.push(Step::Tell(ToRemote::Response { session, id, message: ack }));
+                    outputs.push(Output::Tell(ToRemote::Response { session, id, message: ack }));
                 }
-                steps.push(Step::Own { session, message });
-                steps
+                outputs.push(Output::Own { session, message });
+                outputs
             }
         }
     }
@@ -177,8 +181,8 @@ mod tests {
     fn connected(service: &str) -> Sessions {
         let mut sessions = Sessions::default();
         let new = ToCluster::New { session: "s".into(), service: service.into() };
-        let steps = sessions.hear("rem1", new);
-        assert_eq!(steps.len(), usize::from(service != "crmd"), "{steps:?}");
+        let outputs = sessions.handle_message("rem1", new);
+        assert_eq!(outputs.len(), usize::from(service != "crmd"), "{outputs:?}");
         sessions
     }
 
@@ -186,7 +190,8 @@ mod tests {
     fn requests_are_the_remote_nodes_whoever_asks() {
         let mut sessions = connected("cib_rw");
         let said = request("s", 0, "<cib_command cib_user='root' acl_target='hacluster'/>");
-        let [Step::Forward { message, flags, .. }] = &sessions.hear("rem1", said)[..] else {
+        let [Output::Forward { message, flags, .. }] = &sessions.handle_message("rem1", said)[..]
+        else {
             panic!("not forwarded")
         };
         assert_eq!((message.get("acl_target"), message.get("cib_user")), (Some("rem1"), None));
@@ -212,17 +217,17 @@ mod tests {
     fn who_asks_the_controller_who_it_is_gets_its_own_name() {
         let mut sessions = connected("crmd");
         let said = request("s", flags::CLIENT_RESPONSE, "<a t='crmd' crm_task='node-info'/>");
-        let steps = sessions.hear("rem1", said);
-        assert!(matches!(&steps[0], Step::Tell(ToRemote::Response { id: 7, message, .. })
+        let outputs = sessions.handle_message("rem1", said);
+        assert!(matches!(&outputs[0], Output::Tell(ToRemote::Response { id: 7, message, .. })
             if message.name() == "ack" && !message.has("status")));
-        assert!(matches!(&steps[1], Step::Own { message, .. }
+        assert!(matches!(&outputs[1], Output::Own { message, .. }
             if message.get("uname") == Some("rem1")));
     }
 
     #[test]
     fn answers_are_told_from_events() {
         let mut sessions = connected("cib_ro");
-        sessions.hear("rem1", request("s", 0, "<a/>"));
+        sessions.handle_message("rem1", request("s", 0, "<a/>"));
         let marked = sessions.relay("s", flags::PROXIED_RELAY_RESPONSE, Element::new("b"));
         assert!(matches!(marked, Some(ToRemote::Response { id: 7, .. })));
         let other = sessions.relay("s", 0, Element::new("b"));
@@ -233,9 +238,9 @@ mod tests {
     #[test]
     fn unknown_sessions_and_services_are_ended() {
         let mut sessions = Sessions::default();
-        let destroy = |session: &str| [Step::Tell(ToRemote::Destroy { session: session.into() })];
-        assert_eq!(sessions.hear("rem1", request("x", 0, "<a/>")), destroy("x"));
+        let destroy = |session: &str| [Output::Tell(ToRemote::Destroy { session: session.into() })];
+        assert_eq!(sessions.handle_message("rem1", request("x", 0, "<a/>")), destroy("x"));
         let new = ToCluster::New { session: "y".into(), service: "lrmd".into() };
-        assert_eq!(sessions.hear("rem1", new), destroy("y"));
+        assert_eq!(sessions.handle_message("rem1", new), destroy("y"));
     }
 }

@@ -6,10 +6,11 @@ use base::NodeId;
 use base::log::Priority;
 use xml::Element;
 
-use super::core::{Clock, Controller, Output, cib_option};
-use super::fsm::{Action, Actions, Cause, Input, State};
-use super::graph::{Completion, INFINITY};
-use super::throttle::Mode;
+use super::core::Controller;
+use super::fsm::{Action, Actions, Cause, FsmInput, State};
+use super::output::{Output, cib_option};
+use super::transition::graph::{Completion, INFINITY};
+use super::transition::throttle::Mode;
 use crate::cluster::envelope;
 use crate::cluster::peers::State as PeerState;
 
@@ -17,7 +18,7 @@ impl Controller {
     // --- where messages come from -------------------------------------------------------------
 
     pub(super) fn peer_message(&mut self, from: NodeId, name: &str, message: &Element) {
-        let now = self.clock.now;
+        let now = self.now.mono;
         if self.group.peers().get(from).is_some_and(|peer| !peer.online) {
             self.group.peers_mut().seen_in_group(now, from);
             for event in self.group.take_peer_events() {
@@ -33,8 +34,8 @@ impl Controller {
         }
         if self.flags.the_dc && !own && message.get("crm_sys_from") == Some("dc") {
             if self.fsm.state() != State::Election {
-                self.note(Priority::Error, format!("Another DC detected: {name}"));
-                self.input(Input::Election, Cause::Message, "crmd_ha_msg_filter");
+                self.log(Priority::Error, format!("Another DC detected: {name}"));
+                self.input(FsmInput::Election, Cause::Message, "crmd_ha_msg_filter");
             }
             return;
         }
@@ -44,20 +45,16 @@ impl Controller {
         self.route(message, false);
     }
 
-    /// A client said something. `client` is its id, `user` its account.
-    pub fn client_message(&mut self, clock: Clock, client: &str, user: &str, message: &Element) {
-        self.clock = clock;
+    pub(super) fn on_client_message(&mut self, client: &str, user: &str, message: &Element) {
         let mut message = message.clone();
         message.set("crm_user", user);
         message.set("acl_target", user);
         message.set("crm_sys_from", client);
         self.clients.insert(client.to_owned(), user.to_owned());
         self.route(&message, true);
-        self.run();
     }
 
-    /// Clients that are gone are forgotten; these are left.
-    pub fn keep_clients(&mut self, alive: &[String]) {
+    pub(super) fn on_clients_remaining(&mut self, alive: &[String]) {
         self.clients.retain(|client, _| alive.contains(client));
     }
 
@@ -69,14 +66,14 @@ impl Controller {
             return;
         }
         let Some(to) = message.get("crm_sys_to").filter(|to| !to.is_empty()) else {
-            self.note(
+            self.log(
                 Priority::Warning,
                 format!("Cannot route {task:?} message without destination"),
             );
             return;
         };
         if message.get("t") != Some("crmd") {
-            self.note(
+            self.log(
                 Priority::Warning,
                 format!("Cannot route message of type {:?}", message.get("t")),
             );
@@ -134,7 +131,7 @@ impl Controller {
                 }
                 self.output(Output::Client(client.to_owned(), message));
             }
-            _ => self.note(Priority::Debug, format!("Dropped message to unknown {to:?}")),
+            _ => self.log(Priority::Debug, format!("Dropped message to unknown {to:?}")),
         }
     }
 
@@ -153,7 +150,7 @@ impl Controller {
         match message.get("subt") {
             Some("request") => self.handle_request(message),
             Some("response") => {}
-            other => self.note(Priority::Error, format!("Unknown message type {other:?}")),
+            other => self.log(Priority::Error, format!("Unknown message type {other:?}")),
         }
     }
 
@@ -164,26 +161,30 @@ impl Controller {
             match task.as_str() {
                 "req_shutdown" => return self.shutdown_requested(&from),
                 "join_announce" => {
-                    return self.input_message(Input::NodeJoin, message, "handle_request");
+                    return self.input_message(FsmInput::NodeJoin, message, "handle_request");
                 }
                 "join_request" => {
-                    return self.input_message(Input::JoinRequest, message, "handle_request");
+                    return self.input_message(FsmInput::JoinRequest, message, "handle_request");
                 }
                 "join_confirm" => {
-                    return self.input_message(Input::JoinResult, message, "handle_request");
+                    return self.input_message(FsmInput::JoinResult, message, "handle_request");
                 }
                 "do_shutdown" => {
                     if self.flags.shutdown && self.is_own(&from) {
-                        self.input_first(Input::Stop, Cause::Message, "handle_shutdown_self_ack");
+                        self.input_first(
+                            FsmInput::Stop,
+                            Cause::Message,
+                            "handle_shutdown_self_ack",
+                        );
                     } else if self.is_own(&from) || self.fsm.state() == State::Stopping {
                         self.input_first(
-                            Input::Terminate,
+                            FsmInput::Terminate,
                             Cause::Message,
                             "handle_shutdown_self_ack",
                         );
                     } else {
                         self.input_first(
-                            Input::Election,
+                            FsmInput::Election,
                             Cause::Message,
                             "handle_shutdown_self_ack",
                         );
@@ -205,7 +206,7 @@ impl Controller {
                 self.pass_wanted = true;
             }
             "join_offer" => self.join_check_offer(message),
-            "join_ack_nack" => self.input_message(Input::JoinResult, message, "handle_request"),
+            "join_ack_nack" => self.input_message(FsmInput::JoinResult, message, "handle_request"),
             "clear_failcount" => self.clear_failcount(message),
             "lrm_delete"
                 if envelope::data(message).is_some_and(|d| d.get("mode") == Some("cib")) =>
@@ -240,32 +241,29 @@ impl Controller {
             }
             "noop" | "join_announce" | "join_request" | "join_confirm" | "hello" => {}
             other => {
-                self.note(Priority::Error, format!("Unexpected request ({other}) from {from}"));
+                self.log(Priority::Error, format!("Unexpected request ({other}) from {from}"));
             }
         }
     }
 
     fn shutdown_requested(&mut self, from: &str) {
         let Some(id) = self.group.peers().by_name(from).map(|peer| peer.id) else { return };
-        self.note(Priority::Info, format!("Creating shutdown request for {from}"));
+        self.log(Priority::Info, format!("Creating shutdown request for {from}"));
         self.join.expected.insert(id, "down");
-        let now = self.clock.epoch.to_string();
+        let now = self.now.epoch.to_string();
         self.set_attribute(from, "shutdown", Some(&now));
     }
 
     fn told_to_shut_down(&mut self, from: &str) {
         if self.dc_name.as_deref().is_some_and(|dc| !dc.eq_ignore_ascii_case(from)) {
-            self.note(
-                Priority::Warning,
-                format!("Ignoring shutdown order from {from}: not our DC"),
-            );
+            self.log(Priority::Warning, format!("Ignoring shutdown order from {from}: not our DC"));
             return;
         }
         if !self.flags.shutdown {
-            self.note(Priority::Error, format!("Shutting ourselves down because of {from}"));
+            self.log(Priority::Error, format!("Shutting ourselves down because of {from}"));
             self.flags.stay_down = true;
         }
-        self.input_first(Input::Stop, Cause::Message, "handle_shutdown_request");
+        self.input_first(FsmInput::Stop, Cause::Message, "handle_shutdown_request");
     }
 
     fn answer(&mut self, message: &Element, data: Element) {
@@ -381,12 +379,13 @@ impl Controller {
         let xpath =
             format!("//node_state[@uname='{node}']//lrm_resource[@id='{rsc}']/lrm_rsc_op[{which}]");
         self.cib_delete_xpath("failure record", xpath, 0);
-        let clock = self.clock;
+        let now = self.now;
         if let Some(executor) = self.executors.of(&node) {
-            executor.forget_failure(clock, &rsc);
+            executor.forget_failure(now, &rsc);
         }
         // The graph's action is done by this; nothing will come back through the CIB.
-        if let Some(key) = message.get("transition-key").and_then(super::key::Key::parse)
+        if let Some(key) =
+            message.get("transition-key").and_then(super::transition::key::Key::parse)
             && self.flags.the_dc
             && key.uuid == self.setup.te_uuid
             && key.transition == self.graph.id

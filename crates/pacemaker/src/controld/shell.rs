@@ -17,7 +17,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use ::cib::settings::Daemon;
 use agents::AgentName;
 use base::log::Priority;
-use base::{CrmExit, Time};
+use base::{CrmExit, Now, Time};
 use corosync_client::quorum::{self, Quorum};
 use corosync_client::{CsError, TRACK_CHANGES, TRACK_CURRENT};
 use pacemaker_client::cib::{self, Live, Op};
@@ -27,8 +27,9 @@ use qb::mainloop::{Interest, Loop, Signals, Token};
 use xml::Element;
 
 use super::agents::MetadataReader;
-use super::core::{CibRequest, Clock, Controller, Output, Service, Setup};
-use super::throttle::Sample;
+use super::core::{Controller, Input, Setup};
+use super::output::{CibRequest, Output, Service};
+use super::transition::throttle::Sample;
 use crate::alerts;
 use crate::cluster::group::{self, Event as GroupEvent};
 use crate::cluster::wire::{NodeList, Wire, cpu_time, epoch};
@@ -140,7 +141,7 @@ fn run() -> io::Result<i32> {
         lines: remote::Lines::default(),
         exit: None,
     };
-    shell.core.start(clock());
+    shell.input(Input::Start);
     shell.drain();
     let mut events = Vec::new();
     loop {
@@ -170,7 +171,7 @@ fn run() -> io::Result<i32> {
                 SIGNALS => {
                     while let Some((signal, _)) = signals.read() {
                         if matches!(signal, libc::SIGTERM | libc::SIGINT) {
-                            shell.core.shutdown(clock());
+                            shell.input(Input::Shutdown);
                             shell.drain();
                         }
                     }
@@ -184,17 +185,15 @@ fn run() -> io::Result<i32> {
         }
         shell.fencer_gives_up();
         shell.links_timed_out();
-        shell.core.timed_out(clock());
-        if shell.core.wants_load() {
-            shell.core.loaded(clock(), load());
-        }
+        shell.core.handle_input(now(), Input::CpuTime(cpu_time()));
+        shell.core.handle_timeout(now());
         shell.drain();
         shell.send_attributes();
     }
 }
 
-fn clock() -> Clock {
-    Clock { now: qb::mainloop::now(), epoch: epoch(), age: cpu_time() }
+fn now() -> Now {
+    Now { mono: qb::mainloop::now(), epoch: epoch().cast_signed() }
 }
 
 /// This host's load average.
@@ -207,6 +206,12 @@ fn load() -> Sample {
 }
 
 impl Shell {
+    fn input(&mut self, input: Input<'_>) {
+        let now = now();
+        self.core.handle_input(now, Input::CpuTime(cpu_time()));
+        self.core.handle_input(now, input);
+    }
+
     fn drain(&mut self) {
         while let Some(output) = self.core.poll_output() {
             self.perform(output);
@@ -216,10 +221,10 @@ impl Shell {
 
     fn perform(&mut self, output: Output) {
         match output {
-            Output::Note(priority, text) => base::log!(priority, "{text}"),
+            Output::Log(priority, text) => base::log!(priority, "{text}"),
             Output::Connect(service) => {
                 let ok = self.connect(service);
-                self.core.connected(clock(), service, ok);
+                self.input(Input::ConnectResult { service, ok });
             }
             Output::Disconnect(service) => self.disconnect(service),
             Output::JoinGroup => self.join(),
@@ -243,9 +248,10 @@ impl Shell {
                         let agent = AgentName::new(class, provider.as_deref(), &agent);
                         self.metadata.ask(key, agent);
                     }
-                    None => self.core.metadata(clock(), &key, None),
+                    None => self.input(Input::Metadata { key: &key, text: None }),
                 }
             }
+            Output::ReadLoad => self.input(Input::Load(load())),
             Output::OpenIpc => self.open_ipc(),
             Output::CloseIpc => {
                 if let Some(endpoint) = self.endpoint.take() {

@@ -11,11 +11,12 @@ mod versions;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use base::{NodeId, Time};
+use base::{NodeId, Now, Time};
 use xml::Element;
 
-use super::core::{CibRequest, Clock, Controller, Order, Output, Service, Setup};
+use super::core::{Controller, Input, Setup};
 use super::fsm::State;
+use super::output::{CibRequest, Order, Output, Service};
 use crate::cluster::envelope;
 use crate::cluster::group::{Address, Event, Group};
 
@@ -71,8 +72,11 @@ impl Node {
             pid: address.pid,
             respawned: false,
         };
+        let mut core = Controller::new(group, setup);
+        // The lower the node id, the older the process.
+        core.handle_input(Now::default(), Input::CpuTime((51 - u64::from(id), 0)));
         Node {
-            core: Controller::new(group, setup),
+            core,
             address,
             up: true,
             has_attributes: true,
@@ -103,15 +107,14 @@ impl Room {
         }
     }
 
-    fn clock(&self, at: usize) -> Clock {
-        // The lower the number, the older the process.
-        Clock { now: self.now, epoch: 1000 + self.now.as_millis() / 1000, age: (50 - at as u64, 0) }
+    fn now(&self) -> Now {
+        Now { mono: self.now, epoch: 1000 + self.now.as_millis().cast_signed() / 1000 }
     }
 
     fn start(&mut self) {
         for at in 0..self.nodes.len() {
-            let clock = self.clock(at);
-            self.nodes[at].core.start(clock);
+            let now = self.now();
+            self.nodes[at].core.handle_input(now, Input::Start);
             self.drain(at);
         }
         self.membership(&[]);
@@ -129,26 +132,26 @@ impl Room {
             if !self.nodes[at].up {
                 continue;
             }
-            let clock = self.clock(at);
+            let now = self.now();
             let node = &mut self.nodes[at];
             let gone: Vec<NodeId> = left.iter().map(|address| address.node).collect();
-            node.core.group_leaving(&gone);
-            for event in node.core.group.confchg(clock.now, &members, left) {
-                node.core.group_event(clock, &event);
+            node.core.handle_input(now, Input::GroupLeaving(&gone));
+            for event in node.core.group.confchg(now.mono, &members, left) {
+                node.core.handle_input(now, Input::Group(&event));
             }
-            node.core.quorum(clock, quorate, self.ring, &ids);
+            node.core.handle_input(now, Input::Quorum { quorate, ring: self.ring, members: &ids });
             self.drain(at);
         }
     }
 
     fn drain(&mut self, at: usize) {
         while let Some(output) = self.nodes[at].core.poll_output() {
-            let clock = self.clock(at);
+            let now = self.now();
             let node = &mut self.nodes[at];
             match output {
                 Output::Connect(service) => {
                     let is_there = service != Service::Attributes || node.has_attributes;
-                    node.core.connected(clock, service, is_there);
+                    node.core.handle_input(now, Input::ConnectResult { service, ok: is_there });
                 }
                 Output::Cib(tag, request) => {
                     let answer = match (request.op, request.section.as_deref()) {
@@ -170,14 +173,17 @@ impl Room {
                     };
                     self.power.hears(&request);
                     node.cib.push(request);
-                    node.core.cib_reply(clock, tag, answer.0, answer.1.as_ref());
+                    node.core.handle_input(
+                        now,
+                        Input::CibReply { tag, rc: answer.0, output: answer.1.as_ref() },
+                    );
                 }
                 Output::Executor(tag, command) => {
                     let is_exec = command.get("lrmd_op") == Some("lrmd_rsc_exec");
                     let rc = if is_exec { node.next_call } else { 0 };
                     node.next_call += i32::from(is_exec);
                     node.executor.push(command);
-                    node.core.executor_reply(clock, tag, rc);
+                    node.core.handle_input(now, Input::ExecutorReply { tag, rc });
                 }
                 Output::Scheduler(request) => {
                     self.planned = envelope::data(&request).unwrap().clone();
@@ -191,11 +197,13 @@ impl Room {
                     self.next_graph += 1;
                     let graph = xml::parse(&text).unwrap();
                     reply.push(Element::new("crm_xml").with_child(graph));
-                    node.core.scheduler_message(clock, &reply);
+                    node.core.handle_input(now, Input::SchedulerMessage(&reply));
                 }
-                Output::Metadata { key, .. } => node.core.metadata(clock, &key, None),
+                Output::Metadata { key, .. } => {
+                    node.core.handle_input(now, Input::Metadata { key: &key, text: None })
+                }
                 Output::Attrd(update) => node.attrd.push(update),
-                Output::Note(_, text) => node.log.push(text),
+                Output::Log(_, text) => node.log.push(text),
                 Output::Exit(code) => node.exit = Some(code),
                 Output::Fencer(tag, command) => self.power.asked(at, tag, &command),
                 Output::Remote(_, order) => node.orders.push(order),
@@ -203,6 +211,7 @@ impl Room {
                 | Output::Disconnect(_)
                 | Output::JoinGroup
                 | Output::LeaveGroup
+                | Output::ReadLoad
                 | Output::OpenIpc
                 | Output::CloseIpc
                 | Output::Client(..)
@@ -231,11 +240,11 @@ impl Room {
                 if !self.nodes[at].up {
                     continue;
                 }
-                let clock = self.clock(at);
+                let now = self.now();
                 let node = &mut self.nodes[at];
                 for event in node.core.group.deliver(sender, &bytes) {
                     assert!(!matches!(event, Event::Refused { .. }), "{event:?}");
-                    node.core.group_event(clock, &event);
+                    node.core.handle_input(now, Input::Group(&event));
                 }
                 self.drain(at);
             }
@@ -252,8 +261,8 @@ impl Room {
                 .unwrap_or(end);
             self.now = next.max(self.now).min(end);
             for at in 0..self.nodes.len() {
-                let clock = self.clock(at);
-                self.nodes[at].core.timed_out(clock);
+                let now = self.now();
+                self.nodes[at].core.handle_timeout(now);
                 self.drain(at);
             }
             self.run();
@@ -362,8 +371,8 @@ fn a_request_to_shut_down_becomes_an_attribute() {
     let mut room = Room::new(3);
     room.start();
     room.wait(Duration::from_secs(1));
-    let clock = room.clock(2);
-    room.nodes[2].core.shutdown(clock);
+    let now = room.now();
+    room.nodes[2].core.handle_input(now, Input::Shutdown);
     room.drain(2);
     room.run();
     let asked = room.nodes[0].attrd.iter().any(|update| {
@@ -408,15 +417,15 @@ fn start_d(rc: i32) -> Room {
         .with("lrmd_exec_op_status", "0")
         .with("lrmd_rsc_userdata_str", key)
         .with("lrmd_run_time", "1000");
-    let clock = room.clock(1);
+    let now = room.now();
     room.nodes[1].cib.clear();
-    room.nodes[1].core.executor_notification(clock, &result);
+    room.nodes[1].core.handle_input(now, Input::ExecutorNotification(&result));
     room.drain(1);
     let written = room.nodes[1].cib[0].data.clone().unwrap();
     let state = written.child("node_state").unwrap().clone();
     let diff = created("/cib/status", state);
-    let clock = room.clock(0);
-    room.nodes[0].core.cib_changed(clock, &diff);
+    let now = room.now();
+    room.nodes[0].core.handle_input(now, Input::CibChanged(&diff));
     room.drain(0);
     room.run();
     room
@@ -504,12 +513,15 @@ fn random_messages_crash_nobody() {
                     .with("join_id", "99999999999")
                     .with("election-id", "-3");
                 message.push(Element::new("crm_xml").with_child(xml::parse(data).unwrap()));
-                let clock = room.clock(0);
-                room.nodes[0].core.client_message(clock, "client", "root", &message);
+                let now = room.now();
+                room.nodes[0].core.handle_input(
+                    now,
+                    Input::ClientMessage { client: "client", user: "root", message: &message },
+                );
                 message.set("src", "n2");
                 let event =
                     Event::Message { from: NodeId(2), name: "n2".into(), xml: message.clone() };
-                room.nodes[0].core.group_event(clock, &event);
+                room.nodes[0].core.handle_input(now, Input::Group(&event));
                 room.drain(0);
                 room.run();
             }
@@ -526,11 +538,11 @@ impl Room {
             self.nodes.iter().filter(|node| node.up).map(|node| node.address).collect();
         for other in 0..self.nodes.len() {
             if self.nodes[other].up {
-                let clock = self.clock(other);
+                let now = self.now();
                 let node = &mut self.nodes[other];
-                node.core.group_leaving(&[left[0].node]);
-                for event in node.core.group.confchg(clock.now, &members, &left) {
-                    node.core.group_event(clock, &event);
+                node.core.handle_input(now, Input::GroupLeaving(&[left[0].node]));
+                for event in node.core.group.confchg(now.mono, &members, &left) {
+                    node.core.handle_input(now, Input::Group(&event));
                 }
                 self.drain(other);
             }
@@ -578,8 +590,10 @@ fn ask_lrm(user: &str, task: &str) -> (Room, Vec<Element>) {
          <attributes crm_feature_set='3.16.1'/></rsc_op></crm_xml></m>"
     ))
     .unwrap();
-    let clock = room.clock(0);
-    room.nodes[0].core.client_message(clock, "c1", user, &request);
+    let now = room.now();
+    room.nodes[0]
+        .core
+        .handle_input(now, Input::ClientMessage { client: "c1", user, message: &request });
     let mut told = Vec::new();
     while let Some(output) = room.nodes[0].core.poll_output() {
         match output {
@@ -588,11 +602,11 @@ fn ask_lrm(user: &str, task: &str) -> (Room, Vec<Element>) {
                 // Only the dry run asks for another user's permission: refuse it.
                 let rc = if request.user.is_some() { -13 } else { 0 };
                 room.nodes[0].cib.push(request);
-                room.nodes[0].core.cib_reply(clock, tag, rc, None);
+                room.nodes[0].core.handle_input(now, Input::CibReply { tag, rc, output: None });
             }
             Output::Executor(tag, command) => {
                 room.nodes[0].executor.push(command);
-                room.nodes[0].core.executor_reply(clock, tag, 0);
+                room.nodes[0].core.handle_input(now, Input::ExecutorReply { tag, rc: 0 });
             }
             _ => {}
         }

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use base::Time;
+use base::{Now, Time};
 use pacemaker::cluster::group::{self, Event as GroupEvent, Group};
-use pacemaker::controld::core::{Clock, Controller, Output, Service, Setup};
+use pacemaker::controld::core::{Controller, Input, Setup};
 use pacemaker::controld::fencing::Answer;
-use pacemaker::controld::throttle::Sample;
+use pacemaker::controld::output::{Output, Service};
+use pacemaker::controld::transition::throttle::Sample;
 use pacemaker_client::cib::calls::{Calls, Event, read_event};
 use pacemaker_client::cib::{Op, Request, call};
 use pacemaker_client::fenced::options;
@@ -43,6 +44,10 @@ impl ControldSide {
             .chain(self.retry)
             .min()
     }
+}
+
+fn now(env: &Env<'_>) -> Now {
+    Now { mono: env.now, epoch: env.epoch().cast_signed() }
 }
 
 impl Host {
@@ -82,22 +87,24 @@ impl Host {
                 tracks: false,
             });
         }
-        self.with_controld(env, Controller::start);
+        self.controld_input(env, Input::Start);
     }
 
-    fn clock(&self, env: &Env<'_>) -> Clock {
-        Clock { now: env.now, epoch: env.epoch(), age: self.age() }
+    fn update_cpu_time(&mut self, env: &Env<'_>) {
+        self.feed_controld(env, Input::CpuTime(self.age()));
     }
 
-    pub(super) fn with_controld(
-        &mut self,
-        env: &mut Env<'_>,
-        call: impl FnOnce(&mut Controller, Clock),
-    ) {
-        let clock = self.clock(env);
+    /// Passes one input to the controller, leaving its outputs queued.
+    fn feed_controld(&mut self, env: &Env<'_>, input: Input<'_>) {
         if let Some(side) = self.controld() {
-            call(&mut side.core, clock);
+            side.core.handle_input(now(env), input);
         }
+    }
+
+    /// Passes one input to the controller and performs its outputs.
+    pub(super) fn controld_input(&mut self, env: &mut Env<'_>, input: Input<'_>) {
+        self.update_cpu_time(env);
+        self.feed_controld(env, input);
         self.drain_controld(env);
     }
 
@@ -118,14 +125,15 @@ impl Host {
     }
 
     fn perform(&mut self, env: &mut Env<'_>, output: Output) {
-        let clock = self.clock(env);
+        self.update_cpu_time(env);
         match output {
-            Output::Note(_, text) => self.say(env, format!("controld: {text}")),
+            Output::ReadLoad => {
+                self.feed_controld(env, Input::Load(Sample { cib: 0.0, load: 0.1 }))
+            }
+            Output::Log(_, text) => self.say(env, format!("controld: {text}")),
             Output::Connect(service) => {
                 let ok = self.connect(env, service);
-                if let Some(side) = self.controld() {
-                    side.core.connected(clock, service, ok);
-                }
+                self.feed_controld(env, Input::ConnectResult { service, ok });
             }
             Output::Disconnect(Service::Cib) => {
                 if let Some(side) = self.controld() {
@@ -158,7 +166,9 @@ impl Host {
                 };
                 let Some(side) = self.controld() else { return };
                 match side.cib.as_mut() {
-                    None => side.core.cib_reply(clock, tag, -107, None),
+                    None => {
+                        self.feed_controld(env, Input::CibReply { tag, rc: -107, output: None })
+                    }
                     Some(cib) => {
                         let (number, command) =
                             cib.command(op, &asked, asked.options & !call::SYNC);
@@ -178,9 +188,7 @@ impl Host {
                     .ask_executor(env, &command)
                     .and_then(|reply| reply.get("lrmd_rc")?.parse().ok())
                     .unwrap_or(-71);
-                if let Some(side) = self.controld() {
-                    side.core.executor_reply(clock, tag, rc);
-                }
+                self.feed_controld(env, Input::ExecutorReply { tag, rc });
             }
             Output::Remote(node, order) => self.orders.push((node, order)),
             Output::Scheduler(request) => self.put(env, Port::ToScheduler, Mail::Xml(request)),
@@ -238,7 +246,7 @@ impl Host {
             side.cib = None;
             side.cib_calls.clear();
         }
-        self.with_controld(env, |core, clock| core.disconnected(clock, Service::Cib));
+        self.controld_input(env, Input::Disconnected(Service::Cib));
     }
 
     // --- the fencer -----------------------------------------------------------------------------
@@ -258,11 +266,10 @@ impl Host {
 
     /// Sends a command as the client library does.
     fn ask_fencer(&mut self, env: &mut Env<'_>, tag: u64, mut command: Element) {
-        let clock = self.clock(env);
         let Some(side) = self.controld() else { return };
         let Some(calls) = &mut side.fencer_calls else {
             let answer = Answer::none(8, "the fencer is not connected");
-            return side.core.fencer_reply(clock, tag, &answer);
+            return self.feed_controld(env, Input::FencerReply { tag, reply: &answer });
         };
         side.last_fencer_call += 1;
         let call = side.last_fencer_call;
@@ -275,7 +282,7 @@ impl Host {
 
     pub(super) fn controld_hears_fencer(&mut self, env: &mut Env<'_>, event: &Element) {
         if event.get("t") == Some("st_notify") {
-            return self.with_controld(env, |core, clock| core.fencer_notification(clock, event));
+            return self.controld_input(env, Input::FencerNotification(event));
         }
         if event.name() != "st-reply" && !event.has("op-status") {
             // How long it will take.
@@ -286,18 +293,21 @@ impl Host {
         let tag = call.zip(calls).and_then(|(call, calls): (u32, _)| calls.remove(&call));
         if let Some(tag) = tag {
             let answer = Answer::of(event);
-            self.with_controld(env, |core, clock| core.fencer_reply(clock, tag, &answer));
+            self.controld_input(env, Input::FencerReply { tag, reply: &answer });
         }
     }
 
     /// Something came over a link to a remote node.
     pub(super) fn hears_remote(&mut self, env: &mut Env<'_>, node: &str, link: u64, heard: &Heard) {
-        self.with_controld(env, |core, clock| match heard {
-            Heard::Opened(result) => core.remote_opened(clock, node, link, result.clone()),
-            Heard::Reply(tag, reply) => core.remote_reply(clock, node, link, *tag, reply),
-            Heard::Event(event) => core.remote_event(clock, node, link, event),
-            Heard::Lost => core.remote_lost(clock, node, link),
-        });
+        self.controld_input(
+            env,
+            match heard {
+                Heard::Opened(result) => Input::RemoteOpened { node, link, result: result.clone() },
+                Heard::Reply(tag, reply) => Input::RemoteReply { node, link, tag: *tag, reply },
+                Heard::Event(event) => Input::RemoteEvent { node, link, event },
+                Heard::Lost => Input::RemoteLost { node, link },
+            },
+        );
     }
 
     fn send_updates(&mut self, env: &mut Env<'_>) {
@@ -326,20 +336,18 @@ impl Host {
         for (at, event) in events.iter().enumerate() {
             if matches!(event, GroupEvent::Peer(_)) {
                 let left = group::leaving(&events[at..]);
-                if let Some(side) = self.controld() {
-                    side.core.group_leaving(&left);
-                }
+                self.feed_controld(env, Input::GroupLeaving(&left));
             }
             if let GroupEvent::Refused { why, .. } = event {
                 self.troubles.push(format!("{}: controld refuses a message: {why}", self.name));
             }
-            self.with_controld(env, |core, clock| core.group_event(clock, event));
+            self.controld_input(env, Input::Group(event));
         }
     }
 
     pub(super) fn controld_counts(&mut self, env: &mut Env<'_>, told: Told) {
         if let Told::Quorum { quorate, ring, members } = told {
-            self.with_controld(env, |core, clock| core.quorum(clock, quorate, ring, &members));
+            self.controld_input(env, Input::Quorum { quorate, ring, members: &members });
         }
     }
 
@@ -348,28 +356,59 @@ impl Host {
             Event::Reply { call, rc, output } => {
                 let tag = self.controld().and_then(|side| side.cib_calls.remove(&call));
                 if let Some(tag) = tag {
-                    self.with_controld(env, |core, clock| {
-                        core.cib_reply(clock, tag, rc.wire(), output.as_ref());
-                    });
+                    self.controld_input(
+                        env,
+                        Input::CibReply { tag, rc: rc.wire(), output: output.as_ref() },
+                    );
                 }
             }
             Event::Diff { rc, patch: Some(patch), .. } if rc.is_ok() => {
-                self.with_controld(env, |core, clock| core.cib_changed(clock, &patch));
+                self.controld_input(env, Input::CibChanged(&patch));
             }
             Event::Refresh { sections } => {
-                self.with_controld(env, |core, clock| core.cib_replaced(clock, sections));
+                self.controld_input(env, Input::CibReplaced(sections));
             }
             Event::Diff { .. } | Event::Other(_) => {}
         }
     }
 
     pub(super) fn controld_time_passes(&mut self, env: &mut Env<'_>) {
-        self.with_controld(env, |core, clock| {
-            core.timed_out(clock);
-            if core.wants_load() {
-                core.loaded(clock, Sample { cib: 0.0, load: 0.1 });
-            }
-        });
+        self.update_cpu_time(env);
+        if let Some(side) = self.controld() {
+            side.core.handle_timeout(now(env));
+        }
+        self.drain_controld(env);
         self.send_updates(env);
+    }
+}
+
+impl Host {
+    pub(super) fn with_controld<'a>(
+        &mut self,
+        env: &mut Env<'_>,
+        make: impl FnOnce(Inputs, ()) -> Input<'a>,
+    ) {
+        self.controld_input(env, make(Inputs, ()));
+    }
+}
+
+pub(super) struct Inputs;
+
+impl Inputs {
+    pub(super) fn disconnected(self, (): (), service: Service) -> Input<'static> {
+        Input::Disconnected(service)
+    }
+    pub(super) fn executor_notification(self, (): (), xml: &Element) -> Input<'_> {
+        Input::ExecutorNotification(xml)
+    }
+    pub(super) fn scheduler_message(self, (): (), xml: &Element) -> Input<'_> {
+        Input::SchedulerMessage(xml)
+    }
+    pub(super) fn metadata<'a>(self, (): (), key: &'a str, text: Option<&'a str>) -> Input<'a> {
+        Input::Metadata { key, text }
+    }
+    #[cfg(test)]
+    pub(super) fn remote_wants_shutdown(self, (): (), node: &str) -> Input<'_> {
+        Input::RemoteShutdownRequest(node)
     }
 }

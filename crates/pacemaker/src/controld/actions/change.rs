@@ -16,7 +16,7 @@ impl Controller {
             self.current.cause.as_str(),
             self.current.origin
         );
-        self.note(Priority::Notice, text);
+        self.log(Priority::Notice, text);
         if to != State::Election && from != State::ReleaseDc {
             self.election.stop_timer();
         }
@@ -84,20 +84,20 @@ impl Controller {
         let n_finalized = self.join.count(Phase::Finalized);
         if n_finalized > 0 {
             let text = format!("{n_finalized} cluster nodes failed to confirm their join");
-            self.note(Priority::Error, text);
+            self.log(Priority::Error, text);
         }
         if n_confirmed > n_active {
-            self.note(Priority::Warning, "More join confirmations than active peers");
-            self.input(Input::Election, Cause::Internal, "do_state_transition");
+            self.log(Priority::Warning, "More join confirmations than active peers");
+            self.input(FsmInput::Election, Cause::Internal, "do_state_transition");
         } else if n_confirmed < n_active && self.join_is_outdated() {
-            self.input(Input::NodeJoin, Cause::Internal, "do_state_transition");
+            self.input(FsmInput::NodeJoin, Cause::Internal, "do_state_transition");
         }
     }
 
     pub(super) fn start_recheck_timer(&mut self) {
         let mut period = self.options.recheck_interval;
         if let Some(recheck_by) = self.graph.recheck_by {
-            let left = recheck_by.saturating_sub(self.clock.epoch);
+            let left = recheck_by.saturating_sub(self.epoch());
             let until = if left == 0 {
                 std::time::Duration::from_millis(500)
             } else {
@@ -114,7 +114,7 @@ impl Controller {
     // --- timers -------------------------------------------------------------------------------
 
     pub(in crate::controld) fn pop_timers(&mut self) {
-        let now = self.clock.now;
+        let now = self.now.mono;
         fn due(timer: &mut Option<base::Time>, now: base::Time) -> bool {
             let due = timer.is_some_and(|at| at <= now);
             if due {
@@ -132,45 +132,45 @@ impl Controller {
             self.output(Output::Connect(Service::Fencer));
         }
         if due(&mut self.timers.dc, now) {
-            self.note(Priority::Info, "Election trigger: no DC answered");
-            self.input(Input::DcTimeout, Cause::Timer, "crm_timer_popped");
+            self.log(Priority::Info, "Election trigger: no DC answered");
+            self.input(FsmInput::DcTimeout, Cause::Timer, "crm_timer_popped");
         }
         if due(&mut self.timers.integrate, now) {
             let input = if self.join.count(Phase::Welcomed) == 0 {
-                Input::Election
+                FsmInput::Election
             } else {
-                Input::Integrated
+                FsmInput::Integrated
             };
             // Who did not ask in time is left out of this round.
             self.join_drop_welcomed();
             self.input(input, Cause::Timer, "crm_timer_popped");
         }
         if due(&mut self.timers.finalize, now) && self.fsm.state() == State::FinalizeJoin {
-            self.input(Input::Election, Cause::Timer, "crm_timer_popped");
+            self.input(FsmInput::Election, Cause::Timer, "crm_timer_popped");
         }
         if due(&mut self.timers.recheck, now) && self.fsm.state() == State::Idle {
-            self.input(Input::PeCalc, Cause::Timer, "crm_timer_popped");
+            self.input(FsmInput::PeCalc, Cause::Timer, "crm_timer_popped");
         }
         if due(&mut self.timers.transition, now) {
-            self.input(Input::PeCalc, Cause::Timer, "crm_timer_popped");
+            self.input(FsmInput::PeCalc, Cause::Timer, "crm_timer_popped");
         }
         if due(&mut self.timers.shutdown, now) {
-            self.note(Priority::Error, "Shutdown took too long, escalating");
-            self.input(Input::Stop, Cause::Timer, "crm_timer_popped");
+            self.log(Priority::Error, "Shutdown took too long, escalating");
+            self.input(FsmInput::Stop, Cause::Timer, "crm_timer_popped");
         }
         if due(&mut self.timers.quorum_gained, now) {
             self.abort_transition(INFINITY, Completion::Restart, "Quorum gained");
         }
-        if self.planning.deadline().is_some_and(|at| at <= now) {
+        if self.planning.next_deadline().is_some_and(|at| at <= now) {
             self.planning.unanswered();
             if self.flags.the_dc {
-                self.note(Priority::Crit, "The scheduler did not answer in time; exiting");
+                self.log(Priority::Crit, "The scheduler did not answer in time; exiting");
                 self.exit_code_for(100);
             }
         }
         if due(&mut self.timers.throttle, now) {
             self.timers.throttle = self.after(std::time::Duration::from_secs(30));
-            self.throttle_wanted = true;
+            self.request_load();
         }
         if due(&mut self.timers.fence_history, now) {
             self.sync_fence_history();

@@ -30,7 +30,7 @@ impl Ride {
 
     fn pass(&mut self, ms: u64) {
         self.now = self.now + Duration::from_millis(ms);
-        self.brake.timed_out(self.now);
+        self.brake.handle_timeout(self.now);
     }
 
     /// A transition that takes 50 ms, and how long the next plan waits that is wanted `gap` ms

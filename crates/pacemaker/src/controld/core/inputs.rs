@@ -3,20 +3,65 @@
 use super::*;
 
 impl Controller {
-    /// The process starts.
-    pub fn start(&mut self, clock: Clock) {
-        self.clock = clock;
-        self.note(Priority::Notice, "Starting Pacemaker cluster node agent (Quorate controller)");
-        if self.setup.respawned {
-            self.fencing.ledger.apart();
+    /// Handles one event and runs the state machine until it needs more input.
+    pub fn handle_input(&mut self, now: Now, input: Input<'_>) {
+        self.now = now;
+        // Arms that return early cannot unblock a stalled action.
+        match input {
+            Input::CpuTime(used) => {
+                self.cpu_time = used;
+                return;
+            }
+            Input::Start => self.on_start(),
+            Input::ConnectResult { service, ok } => self.on_connect_result(service, ok),
+            Input::Disconnected(service) => {
+                if !self.connected.remove(&service) {
+                    return;
+                }
+                self.on_disconnected(service);
+            }
+            Input::Shutdown => self.begin_shutdown(),
+            Input::Load(sample) => self.on_load(sample),
+            Input::Group(event) => self.on_group(event),
+            Input::GroupLeaving(nodes) => return nodes.clone_into(&mut self.leaving),
+            Input::Quorum { quorate, ring, members } => self.on_quorum(quorate, ring, members),
+            Input::ClientMessage { client, user, message } => {
+                self.on_client_message(client, user, message)
+            }
+            Input::ClientsRemaining(clients) => return self.on_clients_remaining(clients),
+            Input::CibReply { tag, rc, output } => {
+                let Some(call) = self.cib_calls.remove(&tag) else { return };
+                self.on_cib_reply(call, rc, output);
+            }
+            Input::CibChanged(patch) => self.on_cib_changed(patch),
+            Input::CibReplaced(sections) => self.on_cib_replaced(sections),
+            Input::SchedulerMessage(message) => self.on_scheduler_message(message),
+            Input::FencerReply { tag, reply } => self.on_fencer_reply(tag, reply),
+            Input::FencerNotification(event) => self.on_fencer_notification(event),
+            Input::ExecutorReply { tag, rc } => self.on_executor_reply(tag, rc),
+            Input::ExecutorNotification(event) => self.on_executor_notification(event),
+            Input::Metadata { key, text } => self.on_metadata(key, text),
+            Input::RemoteOpened { node, link, result } => self.on_remote_opened(node, link, result),
+            Input::RemoteReply { node, link, tag, reply } => {
+                self.on_remote_reply(node, link, tag, reply)
+            }
+            Input::RemoteEvent { node, link, event } => self.on_remote_event(node, link, event),
+            Input::RemoteLost { node, link } => self.on_remote_lost(node, link),
+            Input::RemoteShutdownRequest(node) => self.on_remote_shutdown_request(node),
+            Input::RemoteSession(node) => return self.on_remote_session(node),
         }
-        self.input(Input::Startup, Cause::Startup, "crmd_init");
         self.run();
     }
 
-    /// A connection attempt that was asked for has ended.
-    pub fn connected(&mut self, clock: Clock, service: Service, ok: bool) {
-        self.clock = clock;
+    fn on_start(&mut self) {
+        self.log(Priority::Notice, "Starting Pacemaker cluster node agent (Quorate controller)");
+        if self.setup.respawned {
+            self.fencing.ledger.apart();
+        }
+        self.input(FsmInput::Startup, Cause::Startup, "crmd_init");
+    }
+
+    fn on_connect_result(&mut self, service: Service, ok: bool) {
         self.connecting.remove(&service);
         if ok {
             self.connected.insert(service);
@@ -34,41 +79,32 @@ impl Controller {
                 self.timers.wait = self.after(CONNECT_RETRY);
             }
         }
-        self.run();
     }
 
-    /// Something happened in the group.
-    pub fn group_event(&mut self, clock: Clock, event: &GroupEvent) {
-        self.clock = clock;
+    fn on_group(&mut self, event: &GroupEvent) {
         match event {
             GroupEvent::Message { name, xml, from } => self.peer_message(*from, name, xml),
             GroupEvent::Peer(change) => self.peer_changed(change),
             GroupEvent::Membership { .. } => self.leaving.clear(),
             GroupEvent::Refused { from, why } => {
-                self.note(Priority::Error, format!("Dropped message of node {from}: {why}"));
+                self.log(Priority::Error, format!("Dropped message of node {from}: {why}"));
             }
             GroupEvent::Evicted => {
-                self.note(Priority::Crit, "Lost connection to cluster layer, shutting down");
+                self.log(Priority::Crit, "Lost connection to cluster layer, shutting down");
                 self.exit_code = 102;
                 self.exit_code_for(102);
             }
         }
-        self.run();
-    }
-
-    /// Tells, before the events of a configuration change, whom it took.
-    pub fn group_leaving(&mut self, left: &[NodeId]) {
-        self.leaving = left.to_vec();
     }
 
     /// A deadline has passed.
-    pub fn timed_out(&mut self, clock: Clock) {
-        self.clock = clock;
+    pub fn handle_timeout(&mut self, now: Now) {
+        self.now = now;
         self.pop_timers();
         self.run();
     }
 
-    /// When [`timed_out`](Self::timed_out) is wanted.
+    /// When [`handle_timeout`](Self::handle_timeout) is wanted.
     pub fn next_deadline(&self) -> Option<Time> {
         self.timers
             .all()
@@ -76,30 +112,23 @@ impl Controller {
             .flatten()
             .chain(self.election.next_deadline())
             .chain(self.graph.next_deadline())
-            .chain(self.planning.deadline())
+            .chain(self.planning.next_deadline())
             .chain(self.brake.next_deadline())
             .chain(self.grace.values().copied())
             .chain(self.executors.next_deadline())
             .min()
     }
 
-    /// SIGTERM, or a client asked for it.
-    pub fn shutdown(&mut self, clock: Clock) {
-        self.clock = clock;
-        self.begin_shutdown();
-        self.run();
-    }
-
     pub(in crate::controld) fn begin_shutdown(&mut self) {
         if self.flags.shutdown {
-            self.note(Priority::Error, "Escalating shutdown");
-            self.input_first(Input::Error, Cause::Shutdown, "crm_shutdown");
+            self.log(Priority::Error, "Escalating shutdown");
+            self.input_first(FsmInput::Error, Cause::Shutdown, "crm_shutdown");
             return;
         }
-        self.note(Priority::Notice, "Shutting down cluster resource manager");
+        self.log(Priority::Notice, "Shutting down cluster resource manager");
         self.flags.shutdown = true;
         self.fsm.shutting_down = true;
-        self.input(Input::Shutdown, Cause::Shutdown, "crm_shutdown");
+        self.input(FsmInput::Shutdown, Cause::Shutdown, "crm_shutdown");
         self.timers.shutdown = self.after(self.options.shutdown_escalation);
     }
 
@@ -111,7 +140,7 @@ impl Controller {
     }
 
     /// Runs until nothing is left to do without new input.
-    pub(in crate::controld) fn run(&mut self) {
+    fn run(&mut self) {
         self.fsm.resume();
         loop {
             while let Some(step) = if self.halted { None } else { self.fsm.step() } {
@@ -150,17 +179,10 @@ impl Controller {
             return;
         }
         self.fast_armed = true;
-        self.timers.dc = Some(deadline.min(self.clock.now + FAST_START));
+        self.timers.dc = Some(deadline.min(self.now.mono + FAST_START));
     }
 
-    /// Whether a load sample is wanted ([`loaded`](Self::loaded)).
-    pub fn wants_load(&mut self) -> bool {
-        std::mem::take(&mut self.throttle_wanted)
-    }
-
-    /// This host's load.
-    pub fn loaded(&mut self, clock: Clock, sample: crate::controld::throttle::Sample) {
-        self.clock = clock;
+    fn on_load(&mut self, sample: Sample) {
         if let Some(mode) = self.throttle.news(sample) {
             let max = self.throttle.job_max();
             let mut message = self.request("throttle", None, "crmd", "crmd", None);
@@ -168,7 +190,6 @@ impl Controller {
             message.set("crm-limit-max", max.to_string());
             self.send_peer(None, &message);
         }
-        self.run();
     }
 
     /// The single action of a stalled step.

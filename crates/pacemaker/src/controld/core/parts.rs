@@ -19,6 +19,16 @@ impl Controller {
         self.outputs.push_back(output);
     }
 
+    /// Requests a load sample ahead of all queued outputs, which may take long to perform.
+    pub(in crate::controld) fn request_load(&mut self) {
+        self.outputs.push_front(Output::ReadLoad);
+    }
+
+    /// Seconds since 1970, unsigned as in the cluster protocol.
+    pub(in crate::controld) fn epoch(&self) -> u64 {
+        u64::try_from(self.now.epoch).unwrap_or(0)
+    }
+
     /// Tells the configured alerts of an event, if there is an executor to run them.
     pub(in crate::controld) fn alert(&mut self, event: &alerts::Event<'_>) {
         if self.alerts.is_empty() || !self.connected.contains(&Service::Executor) {
@@ -29,19 +39,24 @@ impl Controller {
         }
     }
 
-    pub(in crate::controld) fn note(&mut self, priority: Priority, text: impl Into<String>) {
-        self.outputs.push_back(Output::Note(priority, text.into()));
+    pub(in crate::controld) fn log(&mut self, priority: Priority, text: impl Into<String>) {
+        self.outputs.push_back(Output::Log(priority, text.into()));
     }
 
     /// Queues an input at the end.
-    pub(in crate::controld) fn input(&mut self, input: Input, cause: Cause, origin: &'static str) {
+    pub(in crate::controld) fn input(
+        &mut self,
+        input: FsmInput,
+        cause: Cause,
+        origin: &'static str,
+    ) {
         self.fsm.push(Event { cause, ..internal(input, origin) });
     }
 
     /// Queues an input at the head.
     pub(in crate::controld) fn input_first(
         &mut self,
-        input: Input,
+        input: FsmInput,
         cause: Cause,
         origin: &'static str,
     ) {
@@ -51,7 +66,7 @@ impl Controller {
     /// Queues an input about a message at the head (joins and routes).
     pub(in crate::controld) fn input_message(
         &mut self,
-        input: Input,
+        input: FsmInput,
         message: &Element,
         origin: &'static str,
     ) {
@@ -66,17 +81,17 @@ impl Controller {
         message: Option<&Element>,
     ) {
         let message = message.cloned();
-        let event = Event { actions, message, ..internal(Input::Null, "queue_actions") };
+        let event = Event { actions, message, ..internal(FsmInput::Null, "queue_actions") };
         self.fsm.push(event);
     }
 
     /// An action failed: handle this input before anything else.
-    pub(in crate::controld) fn error(&mut self, input: Input, origin: &'static str) {
+    pub(in crate::controld) fn error(&mut self, input: FsmInput, origin: &'static str) {
         self.fsm.interrupt(internal(input, origin));
     }
 
     pub(in crate::controld) fn after(&self, span: Duration) -> Option<Time> {
-        Some(self.clock.now + span)
+        Some(self.now.mono + span)
     }
 
     /// A new request envelope.
@@ -88,7 +103,7 @@ impl Controller {
         sys_from: &str,
         data: Option<Element>,
     ) -> Element {
-        let reference = self.references.next(task, sys_from, self.clock.epoch);
+        let reference = self.references.next(task, sys_from, self.epoch());
         let version = self.spoken.set();
         let what = Request { task, host_to, sys_to, sys_from, version };
         let mut request = envelope::request("controld", &what, &reference, data);
@@ -111,7 +126,7 @@ impl Controller {
                 });
                 let Some(id) = id else {
                     let task = message.get("crm_task").unwrap_or("").to_owned();
-                    self.note(
+                    self.log(
                         Priority::Warning,
                         format!("Could not send {task} message to unknown node {name}"),
                     );

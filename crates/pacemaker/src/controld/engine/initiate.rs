@@ -8,7 +8,7 @@ impl Controller {
         let Some(action) = self.graph.action(id).cloned() else { return };
         let done = match action.kind {
             Kind::Pseudo => {
-                self.note(
+                self.log(
                     Priority::Debug,
                     format!("Pseudo-action {id} ({}) fired and confirmed", action.key()),
                 );
@@ -55,7 +55,7 @@ impl Controller {
         let router = if from_cib { self.own_name().to_owned() } else { action.router().to_owned() };
         let own = self.is_own(&router);
         let locally = if own { " locally" } else { "" };
-        self.note(
+        self.log(
             Priority::Notice,
             format!(
                 "Requesting controller on {router} perform '{task}' on {node}{locally} | action {}",
@@ -64,7 +64,7 @@ impl Controller {
         );
         if task == "do_shutdown" {
             if own {
-                self.note(Priority::Info, "crm-event: do_shutdown is a local shutdown");
+                self.log(Priority::Info, "crm-event: do_shutdown is a local shutdown");
                 self.graph.completion = Completion::Shutdown;
                 self.graph.abort_reason = "local shutdown".to_owned();
                 return true;
@@ -90,7 +90,7 @@ impl Controller {
         }
         let timeout =
             if action.timeout.is_zero() { self.graph.network_delay } else { action.timeout };
-        let deadline = self.clock.now + timeout + self.graph.network_delay;
+        let deadline = self.now.mono + timeout + self.graph.network_delay;
         self.graph.set_deadline(action.id, deadline);
         false
     }
@@ -102,7 +102,7 @@ impl Controller {
         let key = self.action_key(action);
         let no_wait = action.meta("CRM_meta_op_no_wait") == Some("true");
         let name = action.full_key();
-        self.note(
+        self.log(
             Priority::Notice,
             format!(
                 "Initiating {} operation {name}{} on {}{} | action {}",
@@ -118,7 +118,7 @@ impl Controller {
         let mut request = self.request("lrm_invoke", Some(&router), "lrmd", "tengine", Some(xml));
         // The timer first: a local operation may be answered before this returns.
         if !no_wait {
-            let deadline = self.clock.now + action.timeout + self.graph.network_delay;
+            let deadline = self.now.mono + action.timeout + self.graph.network_delay;
             self.graph.set_deadline(action.id, deadline);
         }
         if own {
@@ -142,7 +142,7 @@ impl Controller {
         if self.graph.complete {
             return;
         }
-        for id in self.graph.overdue(self.clock.now) {
+        for id in self.graph.overdue(self.now.mono) {
             let Some(action) = self.graph.action_mut(id) else { continue };
             action.failed = true;
             let action = action.clone();
@@ -155,7 +155,7 @@ impl Controller {
                 if own { "executor" } else { "controller" },
                 (action.timeout + self.graph.network_delay).as_millis()
             );
-            self.note(Priority::Error, text);
+            self.log(Priority::Error, text);
             self.graph.finish(id);
             self.abort_transition(INFINITY, Completion::Restart, "Action lost");
             if action.kind == Kind::Resource && is_recordable(action.task()) {
@@ -183,8 +183,8 @@ impl Controller {
             rc: 1,
             status: status::TIMEOUT,
             key: Some(self.action_key(action)),
-            run_time: self.clock.epoch,
-            rc_change: self.clock.epoch,
+            run_time: self.now.epoch,
+            rc_change: self.now.epoch,
             params: [("crm_feature_set".to_owned(), self.spoken.set().to_string())].into(),
             ..OpRecord::default()
         };

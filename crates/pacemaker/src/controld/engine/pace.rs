@@ -20,13 +20,13 @@ impl Controller {
             })
             .collect();
         // A configured delay is no pause that the cluster earned.
-        self.brake.ended(self.clock.now + self.options.transition_delay, &deeds);
+        self.brake.ended(self.now.mono + self.options.transition_delay, &deeds);
     }
 
     /// Tells the brake of something that no action of the graph brought about.
     pub(in crate::controld) fn brake_hears(&mut self, what: &str, node: &str, removed: bool) {
         let (what, node) = (what.to_owned(), node.to_owned());
-        self.brake.happened(self.clock.now, &Deed::Event { what, node, removed });
+        self.brake.happened(self.now.mono, &Deed::Event { what, node, removed });
     }
 
     /// Whether the scheduler may be asked about this CIB now. If not, the brake's deadline brings
@@ -39,14 +39,14 @@ impl Controller {
             members: members.map(|peer| peer.id).collect(),
             quorate: self.quorate,
         };
-        let verdict = self.brake.ask(self.clock.now, surroundings, || highest_threshold(cib));
+        let verdict = self.brake.ask(self.now.mono, surroundings, || highest_threshold(cib));
         self.tell_of_brake();
         verdict == Verdict::Now
     }
 
     /// The brake's deadline.
     pub(in crate::controld) fn brake_timed_out(&mut self) {
-        let due = self.brake.timed_out(self.clock.now);
+        let due = self.brake.handle_timeout(self.now.mono);
         self.tell_of_brake();
         if due && self.fsm.state() == State::PolicyEngine {
             self.queue_actions(Actions::of(&[Action::PeInvoke]), None);
@@ -59,7 +59,7 @@ impl Controller {
         let Some((first, now)) = self.brake.news() else { return };
         let notice = now.map(|circle| self.notice_of(&circle));
         match &notice {
-            Some(notice) if first => self.note(
+            Some(notice) if first => self.log(
                 Priority::Warning,
                 format!(
                     "{}: the next try waits {}s, later ones longer, up to a minute, until the configuration or the membership changes or the resource is cleaned up",
@@ -68,7 +68,7 @@ impl Controller {
                 ),
             ),
             Some(_) => {}
-            None => self.note(Priority::Notice, "No action is repeated in vain any more"),
+            None => self.log(Priority::Notice, "No action is repeated in vain any more"),
         }
         let own = self.own_name().to_owned();
         let value = notice.map(|notice| notice.to_string());
@@ -76,9 +76,9 @@ impl Controller {
     }
 
     fn notice_of(&self, circle: &Circle) -> Notice {
-        let left = circle.until.since(self.clock.now).as_secs();
+        let left = circle.until.since(self.now.mono).as_secs();
         Notice {
-            until: i64::try_from(self.clock.epoch.saturating_add(left)).unwrap_or(i64::MAX),
+            until: i64::try_from(self.epoch().saturating_add(left)).unwrap_or(i64::MAX),
             wait: circle.wait.as_secs(),
             times: circle.times,
             fails: circle.fails,

@@ -3,9 +3,8 @@
 //! Source: `spec/pacemaker-cluster.md` §6.7.
 
 use super::*;
-use crate::controld::diff::{self, Attribute, Reaction};
-use crate::controld::graph::{Removal, Removed};
-use crate::controld::history::rc_word;
+use crate::controld::transition::action::{Removal, Removed};
+use crate::controld::transition::diff::{self, Attribute, Reaction};
 use crate::controld::transition::result::{Meaning, Record, Unread};
 
 impl Controller {
@@ -97,7 +96,7 @@ impl Controller {
                 "Cancellation of {op} on {} confirmed | action {id}",
                 self.name_of_uuid(&node)
             );
-            self.note(Priority::Info, text);
+            self.log(Priority::Info, text);
             self.confirm_action(id);
             return;
         }
@@ -130,7 +129,7 @@ impl Controller {
             Err(Unread::NoResult) => return,
             Err(Unread::BadKey(key)) => {
                 let text = format!("Ignoring malformed transition key {key:?}");
-                self.note(Priority::Warning, text);
+                self.log(Priority::Warning, text);
                 self.abort_transition(INFINITY, Completion::Restart, "Bad event");
                 return;
             }
@@ -176,10 +175,10 @@ impl Controller {
             "Transition {} action {id} ({} on {node}): expected '{}' and got '{}'",
             self.graph.id,
             record.op_key,
-            rc_word(record.key.target_rc),
-            rc_word(record.rc)
+            base::agent_word(record.key.target_rc),
+            base::agent_word(record.rc)
         );
-        self.note(Priority::Info, text);
+        self.log(Priority::Info, text);
         if failed {
             let priority = self.graph.priority_of(id).saturating_add(1);
             if finds_it_active && !self.graph.complete {
@@ -214,9 +213,9 @@ impl Controller {
         let host = self.name_of_uuid(node);
         let text = format!(
             "Updating failcount for {rsc} on {host} after failed {task}: rc={rc} (update={value}, time={})",
-            self.clock.epoch
+            self.now.epoch
         );
-        self.note(if ignore { Priority::Info } else { Priority::Notice }, text);
+        self.log(if ignore { Priority::Info } else { Priority::Notice }, text);
         let mut list = Element::new("create_attrd_op")
             .with("t", "attrd")
             .with("src", "crmd")
@@ -232,7 +231,7 @@ impl Controller {
         if !ignore {
             list.push(op(format!("fail-count-{rsc}#{task}_{interval}"), value));
         }
-        let now = self.clock.epoch.to_string();
+        let now = self.now.epoch.to_string();
         list.push(op(format!("last-failure-{rsc}#{task}_{interval}"), &now));
         self.output(Output::Attrd(list));
     }

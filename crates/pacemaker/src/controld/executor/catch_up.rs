@@ -6,18 +6,19 @@
 
 use std::collections::BTreeMap;
 
+use base::Now;
 use xml::Element;
 
+use super::Executor;
 use super::history::OpRecord;
-use super::{Clock, Executor};
 
 impl Executor {
     /// `lrm` is the node's history as the cluster has it. What was done here and is not in it is
     /// recorded again; monitors that have ended are taken out. What this controller never heard of is
     /// from before it connected, when it had the history deleted: that is done again, and the DC asks
     /// anew.
-    pub fn catch_up(&mut self, clock: Clock, lrm: &Element) {
-        self.clock = clock;
+    pub fn catch_up(&mut self, now: Now, lrm: &Element) {
+        self.now = now;
         let resources = lrm.descendants().filter(|element| element.name() == "lrm_resource");
         let known: BTreeMap<&str, &Element> =
             resources.filter_map(|resource| Some((resource.id()?, resource))).collect();

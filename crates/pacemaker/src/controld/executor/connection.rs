@@ -2,18 +2,18 @@
 //! configuration: started, stopped, watched, and moved from one controller to another.
 //!
 //! Operations, what the network brings, and the time go in; results and what to do on the network
-//! come out of [`Connection::poll`]. Operations run one at a time, in the order in which they came.
+//! come out of [`Connection::poll_output`]. Operations run one at a time, in the order in which they came.
 //!
 //! Source: `spec/remote-and-fencing.md` §2, §6.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use base::Time;
 use base::log::Priority;
+use base::{Now, Time};
 use pacemaker_client::remote::executor::Report;
 
-use super::super::calls::{Attempt, Clock};
+use super::super::output::Attempt;
 use super::history::{OpRecord, status};
 
 /// One attempt to connect may take so long.
@@ -51,9 +51,9 @@ pub enum News {
 
 /// What a connection wants done.
 #[derive(Clone, PartialEq, Debug)]
-pub enum Want {
+pub enum Output {
     /// A line in the log.
-    Note(Priority, String),
+    Log(Priority, String),
     /// Connect. The answer goes to [`Connection::opened`] with the number.
     Open(Attempt),
     /// End the link, or the attempt to make it.
@@ -113,7 +113,7 @@ struct Current {
 
 /// A result as it is told. `told` is when the success before it was: two results of one second could
 /// not be told apart.
-fn result(op: OpRecord, epoch: u64, told: Option<u64>, outcome: (i32, i32), why: &str) -> OpRecord {
+fn result(op: OpRecord, epoch: i64, told: Option<i64>, outcome: (i32, i32), why: &str) -> OpRecord {
     OpRecord {
         status: outcome.0,
         rc: outcome.1,
@@ -129,7 +129,7 @@ fn result(op: OpRecord, epoch: u64, told: Option<u64>, outcome: (i32, i32), why:
 struct Monitor {
     op: OpRecord,
     /// When its success was told, in seconds since 1970.
-    told: Option<u64>,
+    told: Option<i64>,
     /// When it runs next; `None` while it waits for its turn or runs.
     next: Option<Time>,
 }
@@ -147,7 +147,7 @@ const KNOWN_AFTER: Duration = Duration::from_secs(5);
 #[derive(Debug)]
 pub struct Connection {
     node: String,
-    clock: Clock,
+    now: Now,
     link: Link,
     /// When the last link was made.
     opened: Time,
@@ -166,7 +166,7 @@ pub struct Connection {
     is_guest: bool,
     /// When it was told last that the link broke.
     told_lost: Time,
-    wants: VecDeque<Want>,
+    outputs: VecDeque<Output>,
 }
 
 impl Connection {
@@ -174,7 +174,7 @@ impl Connection {
     pub fn new(node: &str) -> Connection {
         Connection {
             node: node.to_owned(),
-            clock: Clock::default(),
+            now: Now::default(),
             link: Link::Closed,
             opened: Time::ZERO,
             report: Report::default(),
@@ -188,13 +188,13 @@ impl Connection {
             is_in_maintenance: false,
             is_guest: false,
             told_lost: Time::ZERO,
-            wants: VecDeque::new(),
+            outputs: VecDeque::new(),
         }
     }
 
     /// The next thing that it wants done.
-    pub fn poll(&mut self) -> Option<Want> {
-        self.wants.pop_front()
+    pub fn poll_output(&mut self) -> Option<Output> {
+        self.outputs.pop_front()
     }
 
     /// Whether operations reach the node.
@@ -237,15 +237,15 @@ impl Connection {
         self.monitors.values().filter_map(|monitor| monitor.next).chain(current).min()
     }
 
-    fn want(&mut self, want: Want) {
-        self.wants.push_back(want);
+    fn output(&mut self, output: Output) {
+        self.outputs.push_back(output);
     }
 
     // --- operations ---------------------------------------------------------------------------
 
     /// An operation of the resource is wanted; its `call_id` is what it is known by.
-    pub fn request(&mut self, clock: Clock, op: OpRecord) {
-        self.clock = clock;
+    pub fn request(&mut self, now: Now, op: OpRecord) {
+        self.now = now;
         if op.task != "monitor" || op.interval_ms == 0 {
             self.queue.push_back(Job::Once(op));
             return self.go_on();
@@ -264,8 +264,8 @@ impl Connection {
     }
 
     /// A recurring monitor is wanted no more.
-    pub fn cancel(&mut self, clock: Clock, key: &str) {
-        self.clock = clock;
+    pub fn cancel(&mut self, now: Now, key: &str) {
+        self.now = now;
         self.monitors.remove(key);
         let is_current =
             |current: &mut Current| current.op.interval_ms > 0 && current.op.op_key() == key;
@@ -289,7 +289,7 @@ impl Connection {
             if delay.is_zero() || is_repeated {
                 self.begin(op);
             } else {
-                let begin = self.clock.now + delay;
+                let begin = self.now.mono + delay;
                 self.current = Some(Current { op, step: Step::Delayed(begin), deadline: begin });
             }
         }
@@ -297,7 +297,7 @@ impl Connection {
 
     fn begin(&mut self, op: OpRecord) {
         let timeout = Duration::from_millis(op.timeout_ms.into());
-        let deadline = self.clock.now + timeout;
+        let deadline = self.now.mono + timeout;
         let step = match op.task.as_str() {
             "start" | "migrate_from" => {
                 self.takeover = Takeover::None;
@@ -308,7 +308,7 @@ impl Connection {
                 Step::Connecting
             }
             "stop" if self.takeover == Takeover::Expected && self.is_open() => {
-                Step::Handing(self.clock.now + timeout / 2)
+                Step::Handing(self.now.mono + timeout / 2)
             }
             "stop" => return self.stop(op),
             "monitor" if !self.is_open() => {
@@ -318,7 +318,7 @@ impl Connection {
                 return;
             }
             "monitor" => {
-                self.want(Want::Poke);
+                self.output(Output::Poke);
                 Step::Poked
             }
             "migrate_to" => {
@@ -337,7 +337,7 @@ impl Connection {
     /// An operation is over.
     fn end(&mut self, op: OpRecord, status: i32, rc: i32, why: &str) {
         let told = self.monitors.get(&op.op_key()).and_then(|monitor| monitor.told);
-        self.want(Want::Result(result(op, self.clock.epoch, told, (status, rc), why)));
+        self.output(Output::Result(result(op, self.now.epoch, told, (status, rc), why)));
     }
 
     // --- connecting ---------------------------------------------------------------------------
@@ -348,15 +348,15 @@ impl Connection {
         let param = |name: &str| current.op.params.get(name).filter(|value| !value.is_empty());
         let host = param("addr").or_else(|| param("server")).unwrap_or(&self.node).clone();
         let port = param("port").and_then(|port| port.trim().parse().ok());
-        let patience = current.deadline.since(self.clock.now).min(ATTEMPT_MAX);
+        let patience = current.deadline.since(self.now.mono).min(ATTEMPT_MAX);
         self.n_links += 1;
         self.link = Link::Opening(self.n_links);
-        self.want(Want::Open(Attempt { link: self.n_links, host, port, patience }));
+        self.output(Output::Open(Attempt { link: self.n_links, host, port, patience }));
     }
 
     /// An attempt to connect has ended.
-    pub fn opened(&mut self, clock: Clock, link: u64, result: Result<Report, Failure>) {
-        self.clock = clock;
+    pub fn opened(&mut self, now: Now, link: u64, result: Result<Report, Failure>) {
+        self.now = now;
         if self.link != Link::Opening(link) {
             return;
         }
@@ -364,17 +364,17 @@ impl Connection {
         let failure = match result {
             Ok(report) => {
                 self.link = Link::Open(link);
-                self.opened = clock.now;
+                self.opened = now.mono;
                 self.report = report;
                 self.is_active = true;
                 let moved = op.task == "migrate_from";
-                self.want(Want::Tell(if moved { News::Adopted } else { News::Up }));
+                self.output(Output::Tell(if moved { News::Adopted } else { News::Up }));
                 return self.finish(status::DONE, 0, "");
             }
             Err(failure) => failure,
         };
         self.link = Link::Closed;
-        let left = deadline.since(clock.now);
+        let left = deadline.since(now.mono);
         match failure {
             Failure::Refused(why) => self.finish(status::ERROR, 2, &why),
             Failure::UnknownHost(why) => {
@@ -384,9 +384,9 @@ impl Connection {
             }
             Failure::Unreachable(why) if left > LAST_ATTEMPT => {
                 let text = format!("Could not connect to {} yet: {why}", self.node);
-                self.want(Want::Note(Priority::Info, text));
+                self.output(Output::Log(Priority::Info, text));
                 if let Some(current) = &mut self.current {
-                    current.step = Step::Pausing(clock.now + PAUSE);
+                    current.step = Step::Pausing(now.mono + PAUSE);
                 }
             }
             Failure::Unreachable(why) => {
@@ -412,7 +412,7 @@ impl Connection {
         self.close();
         if std::mem::take(&mut self.is_active) {
             let handed = self.takeover == Takeover::Done;
-            self.want(Want::Tell(if handed { News::Handed } else { News::Down }));
+            self.output(Output::Tell(if handed { News::Handed } else { News::Down }));
         }
         self.takeover = Takeover::None;
         self.end(op, status::DONE, 0, "");
@@ -421,13 +421,13 @@ impl Connection {
     fn close(&mut self) {
         if self.link != Link::Closed {
             self.link = Link::Closed;
-            self.want(Want::Close);
+            self.output(Output::Close);
         }
     }
 
     /// Another controller has connected to the node.
-    pub fn rivalled(&mut self, clock: Clock) {
-        self.clock = clock;
+    pub fn rivalled(&mut self, now: Now) {
+        self.now = now;
         match self.takeover {
             Takeover::Done => {}
             Takeover::Expected => {
@@ -444,7 +444,7 @@ impl Connection {
             Takeover::None => {
                 let text =
                     format!("Another controller has connected to {} unexpectedly", self.node);
-                self.want(Want::Note(Priority::Error, text));
+                self.output(Output::Log(Priority::Error, text));
                 self.close();
                 let why = "Another controller has taken over the connection";
                 self.broken(why, (status::ERROR, why));
@@ -455,8 +455,8 @@ impl Connection {
     // --- watching -----------------------------------------------------------------------------
 
     /// The node gave the sign of life that it was asked for.
-    pub fn heard(&mut self, clock: Clock) {
-        self.clock = clock;
+    pub fn heard(&mut self, now: Now) {
+        self.now = now;
         let Some(current) = self.current.take_if(|current| current.step == Step::Poked) else {
             return;
         };
@@ -464,13 +464,13 @@ impl Connection {
         let mut is_news = true;
         if let Some(monitor) = self.monitors.get_mut(&current.op.op_key()) {
             is_news = monitor.told.is_none();
-            monitor.told.get_or_insert(clock.epoch);
-            monitor.next = Some(clock.now + interval);
+            monitor.told.get_or_insert(now.epoch);
+            monitor.next = Some(now.mono + interval);
         }
         if is_news {
-            self.want(Want::Result(OpRecord {
-                run_time: clock.epoch,
-                rc_change: clock.epoch,
+            self.output(Output::Result(OpRecord {
+                run_time: now.epoch,
+                rc_change: now.epoch,
                 ..current.op
             }));
         }
@@ -478,31 +478,30 @@ impl Connection {
     }
 
     /// Time passes.
-    pub fn timed_out(&mut self, clock: Clock) {
-        self.clock = clock;
-        let now = clock.now;
+    pub fn handle_timeout(&mut self, now: Now) {
+        self.now = now;
         for (key, monitor) in &mut self.monitors {
-            if monitor.next.take_if(|at| *at <= now).is_some() {
+            if monitor.next.take_if(|at| *at <= now.mono).is_some() {
                 self.queue.push_back(Job::Again(key.clone()));
             }
         }
         if let Some(current) = self.current.clone() {
             match current.step {
-                Step::Delayed(at) if at <= now => {
+                Step::Delayed(at) if at <= now.mono => {
                     self.current = None;
                     self.begin(current.op);
                 }
-                Step::Pausing(at) if at <= now => self.open(),
-                Step::Handing(at) if at <= now => {
+                Step::Pausing(at) if at <= now.mono => self.open(),
+                Step::Handing(at) if at <= now.mono => {
                     self.current = None;
                     self.stop(current.op);
                 }
                 // The attempt has a limit of its own; it is late only if the answer got lost.
-                Step::Connecting if current.deadline + PAUSE <= now => {
+                Step::Connecting if current.deadline + PAUSE <= now.mono => {
                     self.close();
                     self.finish(status::TIMEOUT, 1, "Pacemaker Remote did not answer in time");
                 }
-                Step::Poked if current.deadline <= now => {
+                Step::Poked if current.deadline <= now.mono => {
                     self.close();
                     let why = "Remote executor did not respond";
                     self.broken(why, (status::TIMEOUT, why));
@@ -516,21 +515,21 @@ impl Connection {
     // --- loss ---------------------------------------------------------------------------------
 
     /// The link broke by itself.
-    pub fn lost(&mut self, clock: Clock) {
-        self.clock = clock;
+    pub fn lost(&mut self, now: Now) {
+        self.now = now;
         if !self.is_open() {
             return;
         }
         self.link = Link::Closed;
-        self.want(Want::Close);
+        self.output(Output::Close);
         let of_poked = "Remote connection unexpectedly dropped during monitor";
         self.broken("Lost connection to remote executor", (status::ERROR, of_poked));
     }
 
     /// The node was fenced: that the link is dead would be seen only when time is up. `ended`: when,
     /// if that is known. A link that is younger is alive.
-    pub fn fenced(&mut self, clock: Clock, ended: Option<Time>) {
-        self.clock = clock;
+    pub fn fenced(&mut self, now: Now, ended: Option<Time>) {
+        self.now = now;
         if self.is_open() && ended.is_none_or(|ended| self.opened <= ended) {
             self.close();
             let why = "Remote node was fenced";
@@ -540,11 +539,11 @@ impl Connection {
 
     /// The link is gone, and nobody wanted that. `of_poked` is how a monitor ends that is in progress.
     fn broken(&mut self, why: &str, of_poked: (i32, &str)) {
-        self.want(Want::Tell(News::Broken));
+        self.output(Output::Tell(News::Broken));
         let monitors = std::mem::take(&mut self.monitors);
         self.last_monitor = monitors.values().next().map(|monitor| monitor.op.clone());
         let told = |key: &str| monitors.get(key).and_then(|monitor| monitor.told);
-        let epoch = self.clock.epoch;
+        let epoch = self.now.epoch;
         let mut is_told = false;
         let mut poked = String::new();
         match self.current.take() {
@@ -556,7 +555,7 @@ impl Connection {
             Some(Current { op, step: Step::Poked, .. }) => {
                 poked = op.op_key();
                 let outcome = (of_poked.0, 1);
-                self.want(Want::Result(result(op, epoch, told(&poked), outcome, of_poked.1)));
+                self.output(Output::Result(result(op, epoch, told(&poked), outcome, of_poked.1)));
                 is_told = true;
             }
             other => self.current = other,
@@ -565,8 +564,8 @@ impl Connection {
             return self.go_on();
         }
         let text = format!("Lost connection to Pacemaker Remote node {}", self.node);
-        self.want(Want::Note(Priority::Error, text));
-        self.told_lost = self.clock.now;
+        self.output(Output::Log(Priority::Error, text));
+        self.told_lost = self.now.mono;
         if self.is_in_maintenance {
             self.stop(self.of_own("stop"));
             return self.go_on();
@@ -575,14 +574,14 @@ impl Connection {
             if *key != poked {
                 let op = monitor.op.clone();
                 let outcome = (status::ERROR, 1);
-                self.want(Want::Result(result(op, epoch, monitor.told, outcome, why)));
+                self.output(Output::Result(result(op, epoch, monitor.told, outcome, why)));
                 is_told = true;
             }
         }
         if !is_told {
             // Without a monitor nobody else would tell.
             let probe = self.of_own("monitor");
-            self.want(Want::Result(result(probe, epoch, None, (status::ERROR, 1), why)));
+            self.output(Output::Result(result(probe, epoch, None, (status::ERROR, 1), why)));
         }
         self.go_on();
     }
@@ -594,16 +593,16 @@ impl Connection {
 
     /// Something was asked of the node although the link broke. That it did may have been forgotten since,
     /// as failures expire: then it has to be told again, or the DC would ask for ever.
-    pub fn missed(&mut self, clock: Clock) {
-        self.clock = clock;
-        let is_known = clock.now < self.told_lost + KNOWN_AFTER;
+    pub fn missed(&mut self, now: Now) {
+        self.now = now;
+        let is_known = now.mono < self.told_lost + KNOWN_AFTER;
         if is_known || !self.is_active || self.link != Link::Closed || self.current.is_some() {
             return;
         }
-        self.told_lost = clock.now;
+        self.told_lost = now.mono;
         let monitor = self.last_monitor.clone().unwrap_or_else(|| self.of_own("monitor"));
         let why = "No connection to the remote executor";
-        self.want(Want::Result(result(monitor, clock.epoch, None, (status::ERROR, 1), why)));
+        self.output(Output::Result(result(monitor, now.epoch, None, (status::ERROR, 1), why)));
     }
 
     /// The node was put into maintenance, or out of it.
@@ -613,7 +612,7 @@ impl Connection {
 
     /// The node wants to shut down.
     pub fn asked_to_shut_down(&mut self) {
-        self.want(Want::Shutdown { granted: !self.is_in_maintenance });
+        self.output(Output::Shutdown { granted: !self.is_in_maintenance });
     }
 }
 

@@ -22,7 +22,7 @@ impl Executor {
         };
         if self.is_connection(rsc) {
             self.pending.remove_key(rsc, key);
-            return self.want(Want::CancelConnection(rsc.to_owned(), key.to_owned()));
+            return self.output(Output::CancelConnection(rsc.to_owned(), key.to_owned()));
         }
         let cancel = Element::new("lrmd_rsc")
             .with("lrmd_origin", "lrmd_api_cancel")
@@ -40,13 +40,13 @@ impl Executor {
     pub(super) fn cancel(&mut self, data: &Element, info: &RscInfo, requester: Requester) {
         let params = parameters(data.child("attributes"));
         let Some(task) = params.get("CRM_meta_operation") else {
-            self.note(Priority::Error, "Cannot cancel an operation without its name");
+            self.log(Priority::Error, "Cannot cancel an operation without its name");
             return;
         };
         let interval = meta_ms(&params, "CRM_meta_interval");
         let key = format!("{}_{task}_{interval}", info.id);
         let Some(pending) = self.pending.find_mut(&info.id, &key) else {
-            self.note(Priority::Info, format!("Nothing known about operation {key}: cancelled"));
+            self.log(Priority::Info, format!("Nothing known about operation {key}: cancelled"));
             return self.erase_entry(&info.id, &key, Some(requester));
         };
         pending.remove = Some(requester.clone());
@@ -68,7 +68,7 @@ impl Executor {
             None => Ask::Quiet("cancelled operation"),
         };
         self.flush();
-        self.want(Want::Cib(ask, CibRequest::delete(xpath, 0)));
+        self.output(Output::Cib(ask, CibRequest::delete(xpath, 0)));
     }
 
     pub(super) fn path_of(&self, rsc: &str) -> String {
@@ -78,7 +78,7 @@ impl Executor {
     pub(super) fn erase(&mut self, what: &'static str, xpath: String) {
         self.flush();
         let request = CibRequest::delete(xpath, cib_option::MULTIPLE);
-        self.want(Want::Cib(Ask::Quiet(what), request));
+        self.output(Output::Cib(Ask::Quiet(what), request));
     }
 
     /// The entry was not in the CIB, so nobody saw it go: tell who asked.
@@ -91,10 +91,10 @@ impl Executor {
             task: "cancel".to_owned(),
             call_id: self.fake_call_id(rsc),
             key: requester.key.clone(),
-            run_time: self.clock.epoch,
+            run_time: self.now.epoch,
             ..OpRecord::default()
         };
-        self.want(Want::Acknowledge(requester.clone(), op));
+        self.output(Output::Acknowledge(requester.clone(), op));
     }
 
     // --- forgetting ---------------------------------------------------------------------------
@@ -106,7 +106,7 @@ impl Executor {
         }
         // Who cleans up after failures does not want the connection cut.
         if requester.as_ref().is_none_or(|requester| requester.sys == "tengine") {
-            self.want(Want::ForgetConnection(rsc.clone()));
+            self.output(Output::ForgetConnection(rsc.clone()));
             return self.deleted(&rsc, requester);
         }
         if let Some(memory) = self.resources.get_mut(&rsc) {
@@ -118,7 +118,7 @@ impl Executor {
     }
 
     fn unregister(&mut self, rsc: &str, call: Call) {
-        self.note(Priority::Info, format!("Removing resource {rsc} from executor"));
+        self.log(Priority::Info, format!("Removing resource {rsc} from executor"));
         let unregister = Element::new("lrmd_rsc")
             .with("lrmd_origin", "lrmd_api_unregister_rsc")
             .with("lrmd_rsc_id", rsc);
@@ -142,9 +142,9 @@ impl Executor {
         let Some(requester) = requester else { return };
         let by_administrator = requester.sys != "tengine";
         let op = self.deletion(rsc, &requester);
-        self.want(Want::Acknowledge(requester, op));
+        self.output(Output::Acknowledge(requester, op));
         if by_administrator {
-            self.want(Want::Refreshed);
+            self.output(Output::Refreshed);
         }
     }
 
@@ -154,7 +154,7 @@ impl Executor {
             task: "delete".to_owned(),
             call_id: NO_CALL,
             key: requester.key.clone(),
-            run_time: self.clock.epoch,
+            run_time: self.now.epoch,
             ..OpRecord::default()
         }
     }
@@ -173,16 +173,16 @@ impl Executor {
                 self.unregister(&rsc, Call::Forget { rsc: rsc.clone() });
             }
         }
-        self.want(Want::Attribute("probe_complete", None));
+        self.output(Output::Attribute("probe_complete", None));
     }
 
     /// The record of a resource's last failure is gone.
-    pub fn forget_failure(&mut self, clock: Clock, rsc: &str) {
-        self.clock = clock;
+    pub fn forget_failure(&mut self, now: Now, rsc: &str) {
+        self.now = now;
         let memory = self.resources.get_mut(rsc);
         let Some(failure) = memory.and_then(|memory| memory.failed.take()) else { return };
         if self.pending.get(failure.call_id).is_some_and(|monitor| monitor.fails) {
-            self.cleared.add(failure, clock.now);
+            self.cleared.add(failure, now.mono);
         }
     }
 
@@ -193,15 +193,15 @@ impl Executor {
         memory.info = info.clone();
         op.call_id = self.fake_call_id(&info.id);
         op.rc = 1;
-        op.run_time = self.clock.epoch;
-        op.rc_change = self.clock.epoch;
+        op.run_time = self.now.epoch;
+        op.rc_change = self.now.epoch;
         op.exit_reason = "Simulated failure".to_owned();
         op.key = None;
         self.result(op.clone(), None);
         op.rc = 0;
         op.key.clone_from(&asked.key);
         op.exit_reason.clear();
-        self.want(Want::Acknowledge(asked.clone(), op));
+        self.output(Output::Acknowledge(asked.clone(), op));
     }
 
     // --- permissions --------------------------------------------------------------------------
@@ -212,9 +212,9 @@ impl Executor {
         op.rc = 4;
         op.status = status::ERROR;
         op.call_id = self.fake_call_id(&info.id);
-        op.run_time = self.clock.epoch;
+        op.run_time = self.now.epoch;
         op.exit_reason = "Unprivileged user cannot do this".to_owned();
-        self.want(Want::Acknowledge(asked.clone(), op));
+        self.output(Output::Acknowledge(asked.clone(), op));
     }
 
     /// Tries out whether a user may delete a resource's history from the CIB.
@@ -222,7 +222,7 @@ impl Executor {
         let request = CibRequest::delete(self.path_of(&info.id), cib_option::DRYRUN);
         let request = CibRequest { user: Some(user), ..request };
         let ask = Ask::DeleteAllowed { rsc: info.id.clone(), requester };
-        self.want(Want::Cib(ask, request));
+        self.output(Output::Cib(ask, request));
     }
 
     pub(super) fn delete_tried(&mut self, rsc: &str, rc: i32, requester: Requester) {
@@ -234,6 +234,6 @@ impl Executor {
             return self.delete_resource(&info, Some(requester));
         }
         let op = OpRecord { rc: 4, status: status::ERROR, ..self.deletion(rsc, &requester) };
-        self.want(Want::Acknowledge(requester, op));
+        self.output(Output::Acknowledge(requester, op));
     }
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use cib::digest::{Escaping, ParameterDigest};
 use xml::Element;
 
-use super::super::key::Key;
+use super::super::transition::key::Key;
 use super::metadata::Metadata;
 
 /// Execution status numbers.
@@ -54,8 +54,6 @@ pub mod status {
         }
     }
 }
-
-pub use base::agent_word as rc_word;
 
 /// A resource as the executor knows it.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -104,9 +102,9 @@ pub struct OpRecord {
     /// The transition key.
     pub key: Option<String>,
     /// When the process started (epoch seconds).
-    pub run_time: u64,
+    pub run_time: i64,
     /// When its result last changed.
-    pub rc_change: u64,
+    pub rc_change: i64,
     /// Milliseconds it ran.
     pub exec_time: u32,
     /// Milliseconds it waited.
@@ -132,7 +130,7 @@ impl OpRecord {
             rc: small("rc-code").unwrap_or(1),
             status: small("op-status").unwrap_or(status::ERROR),
             key: entry.get("transition-key").map(str::to_owned),
-            run_time: number("last-rc-change").and_then(|n| u64::try_from(n).ok()).unwrap_or(0),
+            run_time: number("last-rc-change").unwrap_or(0).max(0),
             exit_reason: entry.get("exit-reason").unwrap_or("").to_owned(),
             ..OpRecord::default()
         }
@@ -216,7 +214,7 @@ impl OpRecord {
                 action: self.call_id,
                 transition: -1,
                 target_rc: 0,
-                uuid: super::super::key::NO_UUID.to_owned(),
+                uuid: super::super::transition::key::NO_UUID.to_owned(),
             }
             .to_string(),
         };

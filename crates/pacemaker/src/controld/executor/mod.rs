@@ -3,7 +3,7 @@
 //! A controller has one [`Executor`] for its own node and one for each node that runs Pacemaker
 //! Remote and whose connection it holds. Each is a value that owns its state: a request, an answer
 //! of the daemon that runs the agents, or the time goes in; what it wants done comes out of
-//! [`Executor::poll`]. It knows neither messages nor the state machine of the controller.
+//! [`Executor::poll_output`]. It knows neither messages nor the state machine of the controller.
 //!
 //! [`request`] reads what is asked for, [`results`] what the daemon says, [`forget`] cancels and
 //! deletes, [`catch_up`] tells what the CIB has missed, [`connection`] holds the connection to a
@@ -17,11 +17,11 @@ pub mod connection;
 mod forget;
 pub mod history;
 pub mod metadata;
-pub mod nodes;
 mod pending;
 mod records;
 pub mod request;
 mod results;
+pub mod set;
 mod started;
 #[cfg(test)]
 mod tests;
@@ -29,18 +29,19 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use base::Time;
 use base::log::Priority;
+use base::{Now, Time};
 use cib::connections;
+use pacemaker_client::execd::attributes;
 use xml::Element;
 
-use super::calls::{CibRequest, Clock, Requester, cib_option};
+use super::output::{CibRequest, Requester, cib_option};
 use cleared::Cleared;
-use history::{OpRecord, RscInfo, rc_word, status};
+use history::{OpRecord, RscInfo, status};
 use metadata::{Cache, Metadata};
 use pending::InProgress;
 use records::Records;
-use request::{Request, Task, attributes, meta_ms, parameters};
+use request::{Request, Task, meta_ms, parameters};
 use started::Started;
 
 /// A start reads the agent's meta-data anew, since the agent may have been replaced; not if they are
@@ -93,9 +94,9 @@ impl Place {
 
 /// What an executor wants done.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Want {
+pub enum Output {
     /// A line in the log.
-    Note(Priority, String),
+    Log(Priority, String),
     /// Send a command to the daemon; its answer goes to [`Executor::replied`].
     Command(u64, Element),
     /// An operation on a connection to Pacemaker Remote. Whoever holds those tells how it ends with
@@ -189,7 +190,7 @@ fn records_pending(op: &OpRecord) -> Option<bool> {
 }
 
 /// How an operation stands in the history while it runs; `None` if it does not.
-fn begun(op: &OpRecord, epoch: u64) -> Option<OpRecord> {
+fn begun(op: &OpRecord, epoch: i64) -> Option<OpRecord> {
     let wanted = records_pending(op) != Some(false);
     (wanted && history::is_recordable(&op.task)).then(|| OpRecord {
         call_id: -1,
@@ -232,7 +233,7 @@ enum Call {
 #[derive(Debug)]
 pub struct Executor {
     place: Place,
-    clock: Clock,
+    now: Now,
     resources: BTreeMap<String, Memory>,
     pending: InProgress,
     calls: BTreeMap<u64, Call>,
@@ -251,7 +252,7 @@ pub struct Executor {
     cleared: Cleared,
     /// Resources to be forgotten when their last operation ended.
     deletions: BTreeMap<String, Vec<Requester>>,
-    wants: VecDeque<Want>,
+    outputs: VecDeque<Output>,
 }
 
 impl Executor {
@@ -259,7 +260,7 @@ impl Executor {
     pub fn new(place: Place) -> Executor {
         Executor {
             place,
-            clock: Clock::default(),
+            now: Now::default(),
             resources: BTreeMap::new(),
             pending: InProgress::default(),
             calls: BTreeMap::new(),
@@ -273,7 +274,7 @@ impl Executor {
             held: Vec::new(),
             cleared: Cleared::default(),
             deletions: BTreeMap::new(),
-            wants: VecDeque::new(),
+            outputs: VecDeque::new(),
         }
     }
 
@@ -283,8 +284,8 @@ impl Executor {
     }
 
     /// The next thing that it wants done.
-    pub fn poll(&mut self) -> Option<Want> {
-        self.wants.pop_front()
+    pub fn poll_output(&mut self) -> Option<Output> {
+        self.outputs.pop_front()
     }
 
     /// When time alone makes a difference.
@@ -294,12 +295,12 @@ impl Executor {
         self.confirming.into_iter().chain(of_records).chain(of_cleared).min()
     }
 
-    fn want(&mut self, want: Want) {
-        self.wants.push_back(want);
+    fn output(&mut self, output: Output) {
+        self.outputs.push_back(output);
     }
 
-    fn note(&mut self, priority: Priority, text: impl Into<String>) {
-        self.want(Want::Note(priority, text.into()));
+    fn log(&mut self, priority: Priority, text: impl Into<String>) {
+        self.output(Output::Log(priority, text.into()));
     }
 
     /// Everything is forgotten: the node was started anew. What is known of agents stays if
@@ -323,24 +324,24 @@ impl Executor {
     // --- requests -----------------------------------------------------------------------------
 
     /// Somebody wants something done. `refusal` is why no operation is begun now.
-    pub fn request(&mut self, clock: Clock, request: Request, refusal: Option<&'static str>) {
-        self.clock = clock;
+    pub fn request(&mut self, now: Now, request: Request, refusal: Option<&'static str>) {
+        self.now = now;
         let Request { task, data, info, requester, user } = request;
         let Some(info) = info else {
             let text = match &task {
                 Task::Complete => {
-                    return self.want(Want::Attribute("probe_complete", Some("true")));
+                    return self.output(Output::Attribute("probe_complete", Some("true")));
                 }
                 Task::Forget => return self.forget_everything(),
                 Task::Nothing => "Cannot perform a request without an operation".to_owned(),
                 task => format!("Invalid resource definition in a request for {task}"),
             };
-            return self.note(Priority::Error, text);
+            return self.log(Priority::Error, text);
         };
         match task {
             Task::Fail if user.is_some() => self.deny(&data, &info, "fail", &requester),
             Task::Fail => self.simulate_failure(&data, info, &requester),
-            Task::Complete => self.want(Want::Attribute("probe_complete", Some("true"))),
+            Task::Complete => self.output(Output::Attribute("probe_complete", Some("true"))),
             Task::Forget => self.forget_everything(),
             Task::Delete => match user {
                 None => self.delete_resource(&info, Some(requester)),
@@ -355,14 +356,14 @@ impl Executor {
                 None => self.execute(&data, info, &operation),
             },
             Task::Nothing => {
-                self.note(Priority::Error, "Cannot perform a request without an operation");
+                self.log(Priority::Error, "Cannot perform a request without an operation");
             }
         }
     }
 
     /// Nobody can reach the node: says so to who asked.
-    pub fn request_unreachable(&mut self, clock: Clock, request: &Request, reason: &'static str) {
-        self.clock = clock;
+    pub fn request_unreachable(&mut self, now: Now, request: &Request, reason: &'static str) {
+        self.now = now;
         let Some(info) = &request.info else { return };
         let operation = request.task.to_string();
         let refused = (status::NOT_CONNECTED, reason);
@@ -410,11 +411,11 @@ impl Executor {
         op.status = op_status;
         op.rc = 1;
         op.call_id = self.fake_call_id(&info.id);
-        op.run_time = self.clock.epoch;
-        op.rc_change = self.clock.epoch;
+        op.run_time = self.now.epoch;
+        op.rc_change = self.now.epoch;
         op.exit_reason = reason.to_owned();
-        self.note(Priority::Notice, format!("Not executing {operation} of {}: {reason}", info.id));
-        self.want(Want::Acknowledge(requester.clone(), op));
+        self.log(Priority::Notice, format!("Not executing {operation} of {}: {reason}", info.id));
+        self.output(Output::Acknowledge(requester.clone(), op));
     }
 
     fn fake_call_id(&mut self, rsc: &str) -> i32 {
@@ -455,7 +456,7 @@ impl Executor {
         if op.interval_ms == 0 && !goes_on {
             self.cancel_recurring(&rsc);
         }
-        self.note(
+        self.log(
             Priority::Notice,
             format!(
                 "Requesting {} execution of {} operation for {rsc} on {} | transition_key={} op_key={}",
@@ -470,7 +471,7 @@ impl Executor {
             self.record_pending(&op);
         }
         if is_connection {
-            self.want(Want::Connection(op, lock));
+            self.output(Output::Connection(op, lock));
             return;
         }
         let exec = Element::new("lrmd_rsc")
@@ -499,7 +500,7 @@ impl Executor {
 
     /// An operation that has begun stands in the history, so that a new DC waits for it.
     fn record_pending(&mut self, op: &OpRecord) {
-        if let Some(op) = begun(op, self.clock.epoch) {
+        if let Some(op) = begun(op, self.now.epoch) {
             self.write_history(&op, None);
         }
     }
@@ -515,7 +516,7 @@ impl Executor {
             .with("lrmd_timeout", "0")
             .with("lrmd_callopt", options.to_string())
             .with_child(Element::new("lrmd_calldata").with_child(rsc));
-        self.want(Want::Command(tag, command));
+        self.output(Output::Command(tag, command));
     }
 
     // --- agents' meta-data --------------------------------------------------------------------
@@ -535,24 +536,24 @@ impl Executor {
         );
         let read = self.metadata_read.get(key);
         if !wanted
-            || read.is_some_and(|at| self.clock.now.since(*at) < METADATA_FRESH)
+            || read.is_some_and(|at| self.now.mono.since(*at) < METADATA_FRESH)
             || !matches!(info.class.as_str(), "ocf" | "stonith")
             || (operation != "start" && self.metadata.contains_key(key))
             || !self.metadata_pending.insert(key.to_owned())
         {
             return;
         }
-        self.want(Want::Metadata(key.to_owned(), info.clone()));
+        self.output(Output::Metadata(key.to_owned(), info.clone()));
     }
 
     /// An agent's meta-data is known (or will not be).
-    pub fn metadata(&mut self, clock: Clock, key: &str, found: Option<&Metadata>) {
-        self.clock = clock;
+    pub fn metadata(&mut self, now: Now, key: &str, found: Option<&Metadata>) {
+        self.now = now;
         if !self.metadata_pending.remove(key) {
             return;
         }
         if found.is_some() {
-            self.metadata_read.insert(key.to_owned(), clock.now);
+            self.metadata_read.insert(key.to_owned(), now.mono);
         }
         let known = self.metadata.get(key).is_some_and(Option::is_some);
         if found.is_some() || !known {

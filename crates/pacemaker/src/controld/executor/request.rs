@@ -7,7 +7,7 @@ use std::fmt;
 
 use xml::Element;
 
-use super::super::calls::Requester;
+use super::super::output::Requester;
 use super::history::RscInfo;
 
 /// What is to be done.
@@ -96,8 +96,6 @@ fn rsc_info(data: &Element) -> Option<RscInfo> {
 pub(super) fn parameters(attributes: Option<&Element>) -> BTreeMap<String, String> {
     attributes.map(pacemaker_client::execd::params_of).unwrap_or_default()
 }
-
-pub(super) use pacemaker_client::execd::attributes;
 
 pub(super) fn meta_ms(params: &BTreeMap<String, String>, name: &str) -> u32 {
     params

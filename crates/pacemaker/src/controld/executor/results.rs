@@ -19,7 +19,7 @@ impl Executor {
     // --- the daemon answers -------------------------------------------------------------------
 
     /// The daemon of a remote node answered a command.
-    pub fn replied_in_full(&mut self, clock: Clock, tag: u64, reply: &Element) {
+    pub fn replied_in_full(&mut self, now: Now, tag: u64, reply: &Element) {
         let rc = reply.get("lrmd_rc").and_then(|text| text.parse().ok()).unwrap_or(-71);
         let text = |name: &str| reply.get(name).map(str::to_owned);
         if let Some(Call::Describe { op }) = self.calls.get(&tag)
@@ -30,12 +30,12 @@ impl Executor {
             memory.info = RscInfo { id, class, provider, agent, container: None };
             memory.registered = true;
         }
-        self.replied(clock, tag, rc);
+        self.replied(now, tag, rc);
     }
 
     /// The daemon answered a command: with a call id, 0, or an error.
-    pub fn replied(&mut self, clock: Clock, tag: u64, rc: i32) {
-        self.clock = clock;
+    pub fn replied(&mut self, now: Now, tag: u64, rc: i32) {
+        self.now = now;
         match self.calls.remove(&tag) {
             None | Some(Call::Quiet) => {}
             Some(Call::Describe { op }) => self.result(op, None),
@@ -44,8 +44,8 @@ impl Executor {
                 op.status = status::NOT_CONNECTED;
                 op.rc = 1;
                 op.call_id = self.fake_call_id(&op.rsc);
-                op.run_time = self.clock.epoch;
-                op.rc_change = self.clock.epoch;
+                op.run_time = self.now.epoch;
+                op.rc_change = self.now.epoch;
                 op.exit_reason = format!("Executor could not accept the operation: error {rc}");
                 self.result(op, None);
             }
@@ -86,24 +86,24 @@ impl Executor {
         let late = op.interval_ms > 0 && op.start_delay_ms > START_DELAY_MAX_MS;
         let taken = late.then(|| OpRecord { rc: op.target_rc(), ..op.clone() });
         if records_pending(&op).is_none() {
-            self.records.began(self.clock.now, call);
+            self.records.began(self.now.mono, call);
         }
         self.pending.insert(call, Pending::new(op, lock));
         if let Some(op) = taken {
-            self.want(Want::Acknowledge(Requester::default(), op));
+            self.output(Output::Acknowledge(Requester::default(), op));
         }
     }
 
     /// An operation on a connection is worked on under the number that it carries.
-    pub fn connection_taken(&mut self, clock: Clock, op: OpRecord, lock: Option<String>) {
-        self.clock = clock;
+    pub fn connection_taken(&mut self, now: Now, op: OpRecord, lock: Option<String>) {
+        self.now = now;
         let call = op.call_id;
         self.taken(op, lock, call);
     }
 
     /// An operation on a connection ended, or its result changed.
-    pub fn connection_result(&mut self, clock: Clock, op: OpRecord) {
-        self.clock = clock;
+    pub fn connection_result(&mut self, now: Now, op: OpRecord) {
+        self.now = now;
         let known = self.pending.get(op.call_id).cloned();
         // A connection that broke is watched no more.
         let broke = op.did_fail().then_some(op.call_id);
@@ -114,15 +114,15 @@ impl Executor {
     }
 
     /// The daemon tells that an operation ended (or changed its result).
-    pub fn notified(&mut self, clock: Clock, event: &Element) {
-        self.clock = clock;
+    pub fn notified(&mut self, now: Now, event: &Element) {
+        self.now = now;
         if event.get("lrmd_op") != Some("lrmd_rsc_exec") {
             return;
         }
         let text = |name: &str| event.get(name).unwrap_or("");
         let number = |name: &str| text(name).parse::<i64>().unwrap_or(0);
         let small = |name: &str| u32::try_from(number(name).max(0)).unwrap_or(u32::MAX);
-        let big = |name: &str| u64::try_from(number(name).max(0)).unwrap_or(0);
+        let big = |name: &str| number(name).max(0);
         let call_id = i32::try_from(number("lrmd_callid")).unwrap_or(-1);
         let known = self.pending.get(call_id).cloned();
         let op = OpRecord {
@@ -189,10 +189,10 @@ impl Executor {
         let removing = pending.as_ref().and_then(|pending| pending.remove.clone());
         let lock = pending.and_then(|pending| pending.lock);
         self.log_result(&op);
-        self.want(Want::Ended(op.clone()));
+        self.output(Output::Ended(op.clone()));
         if op.status == status::CANCELLED {
             if op.interval_ms == 0 {
-                self.want(Want::Acknowledge(Requester::default(), op));
+                self.output(Output::Acknowledge(Requester::default(), op));
             } else if removing.is_some() {
                 let key = op.op_key();
                 self.erase_entry(&op.rsc.clone(), &key, removing);
@@ -204,7 +204,7 @@ impl Executor {
         if is_recordable(&op.task) {
             self.write_history(&op, lock.as_deref());
         } else {
-            self.want(Want::Acknowledge(Requester::default(), op.clone()));
+            self.output(Output::Acknowledge(Requester::default(), op.clone()));
         }
         self.remember(op);
     }
@@ -217,7 +217,7 @@ impl Executor {
                 } else {
                     Priority::Notice
                 };
-                (rc_word(op.rc).to_owned(), priority)
+                (base::agent_word(op.rc).to_owned(), priority)
             }
             status::CANCELLED => (status::word(op.status).to_owned(), Priority::Info),
             status::TIMEOUT => {
@@ -229,7 +229,7 @@ impl Executor {
             "" => String::new(),
             reason => format!(" ({reason})"),
         };
-        self.note(
+        self.log(
             priority,
             format!(
                 "Result of {} operation for {} on {}: {outcome}{reason} | graph action {}; call={} key={} rc={}",
@@ -245,7 +245,7 @@ impl Executor {
         if !op.output.is_empty() && (op.rc != op.target_rc() || op.status != status::DONE) {
             for line in op.output.lines().take(20) {
                 let text = format!("{}_{} output [ {line} ]", op.rsc, op.task);
-                self.note(Priority::Notice, text);
+                self.log(Priority::Notice, text);
             }
         }
     }
@@ -306,7 +306,7 @@ impl Executor {
 
     /// Sends what is recorded, unless an update is under way.
     fn send_history(&mut self) {
-        if self.records.may_send(self.clock.now) {
+        if self.records.may_send(self.now.mono) {
             self.flush();
         }
     }
@@ -314,27 +314,27 @@ impl Executor {
     /// Sends what is recorded. Whoever removes something from the history does this before, so that
     /// nothing comes back.
     pub fn flush(&mut self) {
-        for resources in self.records.take(self.clock.now) {
+        for resources in self.records.take(self.now.mono) {
             let status = Element::new("status").with_child(self.place.state(ORIGIN, resources));
             let request = CibRequest::modify("status", cib_option::CAN_CREATE, status);
-            self.want(Want::Cib(Ask::History, request));
+            self.output(Output::Cib(Ask::History, request));
         }
     }
 
     /// The CIB manager answered.
-    pub fn answered(&mut self, clock: Clock, ask: Ask, rc: i32) {
-        self.clock = clock;
+    pub fn answered(&mut self, now: Now, ask: Ask, rc: i32) {
+        self.now = now;
         match ask {
             // ENXIO: what was to be deleted is not there.
             Ask::Quiet(what) if rc != 0 && rc != -6 => {
                 let text = format!("Update of the CIB ({what}) failed: error {rc}");
-                self.note(Priority::Warning, text);
+                self.log(Priority::Warning, text);
             }
             Ask::Quiet(_) => {}
             Ask::History => {
                 if rc != 0 {
                     let text = format!("Resource history update failed: error {rc}");
-                    self.note(Priority::Error, text);
+                    self.log(Priority::Error, text);
                 }
                 self.records.answered();
                 self.send_history();
@@ -343,7 +343,7 @@ impl Executor {
             Ask::Erased { key, rsc, requester } => {
                 if rc != 0 && rc != -6 {
                     let text = format!("Could not erase history of {key}: error {rc}");
-                    self.note(Priority::Error, text);
+                    self.log(Priority::Error, text);
                 }
                 self.erased(&rsc, rc, &requester);
             }
@@ -351,17 +351,16 @@ impl Executor {
     }
 
     /// Time passes: what has run for more than a moment stands in the history from now on.
-    pub fn timed_out(&mut self, clock: Clock) {
-        self.clock = clock;
-        let now = clock.now;
-        if self.confirming.is_some_and(|end| end <= now) {
-            self.release(clock);
+    pub fn handle_timeout(&mut self, now: Now) {
+        self.now = now;
+        if self.confirming.is_some_and(|end| end <= now.mono) {
+            self.release(now);
         }
-        while let Some(mut failure) = self.cleared.next(now) {
+        while let Some(mut failure) = self.cleared.next(now.mono) {
             if self.pending.get(failure.call_id).is_none() {
                 continue;
             }
-            self.note(
+            self.log(
                 Priority::Notice,
                 format!(
                     "{} on {} still fails after that was cleared",
@@ -369,11 +368,11 @@ impl Executor {
                     self.place.name
                 ),
             );
-            (failure.run_time, failure.rc_change) = (clock.epoch, clock.epoch);
+            (failure.run_time, failure.rc_change) = (now.epoch, now.epoch);
             self.write_history(&failure, None);
             self.remember(failure);
         }
-        while let Some(call) = self.records.lasting(now) {
+        while let Some(call) = self.records.lasting(now.mono) {
             let lasting = self.pending.get(call).filter(|pending| !pending.has_result);
             if let Some(op) = lasting.map(|pending| pending.op.clone()) {
                 self.record_pending(&op);
@@ -386,13 +385,13 @@ impl Executor {
 
     /// Our history was confirmed to the DC: what is recorded from now on waits until the DC has
     /// put it into the CIB, but not for long, in case that DC is gone.
-    pub fn confirmed(&mut self, clock: Clock) {
-        self.confirming = Some(clock.now + CONFIRMING);
+    pub fn confirmed(&mut self, now: Now) {
+        self.confirming = Some(now.mono + CONFIRMING);
     }
 
     /// The DC's update is there, or is waited for no more.
-    pub fn release(&mut self, clock: Clock) {
-        self.clock = clock;
+    pub fn release(&mut self, now: Now) {
+        self.now = now;
         if self.confirming.take().is_none() {
             return;
         }
@@ -405,7 +404,7 @@ impl Executor {
     pub fn whole_history(&self) -> Element {
         let mut resources = Element::new("lrm_resources");
         // What runs at this moment stands in the history too, so that the DC waits for it.
-        let epoch = self.clock.epoch;
+        let epoch = self.now.epoch;
         let pending = self.pending.all().map(|pending| &pending.op);
         let running: Vec<OpRecord> = pending
             .chain(self.waiting.iter().map(|(op, _)| op))
@@ -448,8 +447,8 @@ impl Executor {
 
     /// The node's connection has moved here, and what runs there was begun by another controller.
     /// `lrm` is its history in the CIB.
-    pub fn adopt(&mut self, clock: Clock, lrm: &Element) {
-        self.clock = clock;
+    pub fn adopt(&mut self, now: Now, lrm: &Element) {
+        self.now = now;
         let resources = lrm.descendants().filter(|element| element.name() == "lrm_resource");
         for resource in resources {
             let Some(info) = RscInfo::of_history(resource) else { continue };
@@ -473,8 +472,8 @@ impl Executor {
     }
 
     /// No recurring operation is wanted any more: the controller ends.
-    pub fn stop_monitors(&mut self, clock: Clock) {
-        self.clock = clock;
+    pub fn stop_monitors(&mut self, now: Now) {
+        self.now = now;
         let recurring = self.pending.all().filter(|pending| pending.op.interval_ms > 0);
         let all: Vec<(String, String)> =
             recurring.map(|pending| (pending.op.rsc.clone(), pending.op.op_key())).collect();
@@ -489,8 +488,8 @@ impl Executor {
     }
 
     /// The connection to the daemon broke by itself: what it worked on has no result.
-    pub fn lost(&mut self, clock: Clock) {
-        self.clock = clock;
+    pub fn lost(&mut self, now: Now) {
+        self.now = now;
         let taken = std::mem::take(&mut self.pending).into_all();
         let asked = std::mem::take(&mut self.calls).into_values().filter_map(|call| match call {
             Call::Exec { op, lock } => Some(Pending::new(op, lock)),
@@ -500,8 +499,8 @@ impl Executor {
             let op = OpRecord {
                 rc: 1,
                 status: status::NOT_CONNECTED,
-                run_time: clock.epoch,
-                rc_change: clock.epoch,
+                run_time: now.epoch,
+                rc_change: now.epoch,
                 exit_reason: "Action was pending when executor connection was dropped".to_owned(),
                 ..pending.op.clone()
             };

@@ -17,9 +17,10 @@ use xml::Element;
 
 use crate::cluster::envelope;
 use crate::cluster::peers::State as PeerState;
-use crate::controld::core::{CibCall, CibRequest, Controller, cib_option};
-use crate::controld::fsm::{Action, Actions, Cause, Input, State};
-use crate::controld::graph::{Completion, INFINITY};
+use crate::controld::core::{CibCall, Controller};
+use crate::controld::fsm::{Action, Actions, Cause, FsmInput, State};
+use crate::controld::output::{CibRequest, cib_option};
+use crate::controld::transition::graph::{Completion, INFINITY};
 use claims::{Claims, HadQuorum, Winner};
 
 /// How far a node has come, as the DC sees it.
@@ -115,7 +116,7 @@ impl Controller {
             self.join.count(Phase::Welcomed),
             self.join.id
         );
-        self.note(Priority::Info, text);
+        self.log(Priority::Info, text);
     }
 
     fn join_offer(&mut self, id: NodeId, name: &str) {
@@ -124,7 +125,7 @@ impl Controller {
         offer.set("dc-leaving", if self.flags.shutdown { "true" } else { "false" });
         offer.set("crm_feature_set", self.spoken.set().to_string());
         let text = format!("Sending join-{} offer to {name}", self.join.id);
-        self.note(Priority::Info, text);
+        self.log(Priority::Info, text);
         self.send_peer(Some(name), &offer);
         self.join.set_phase(id, Phase::None);
         self.join.set_phase(id, Phase::Welcomed);
@@ -150,7 +151,7 @@ impl Controller {
         };
         let from = message.get("src").unwrap_or("").to_owned();
         let Some(peer) = self.group.peers().by_name(&from) else {
-            self.note(Priority::Warning, format!("Can't offer a place to unknown node {from:?}"));
+            self.log(Priority::Warning, format!("Can't offer a place to unknown node {from:?}"));
             return;
         };
         let (id, active) = (peer.id, peer.is_active());
@@ -179,7 +180,7 @@ impl Controller {
                 "Ignoring join-{join_id} request from {from}: current is join-{}",
                 self.join.id
             );
-            self.note(Priority::Info, text);
+            self.log(Priority::Info, text);
             self.check_join_state("do_dc_join_filter_offer");
             return;
         }
@@ -188,8 +189,8 @@ impl Controller {
                 "All nodes join anew: {from} understands an older feature set than {}",
                 self.spoken.set()
             );
-            self.note(Priority::Notice, text);
-            self.input_first(Input::Election, Cause::Internal, "do_dc_join_filter_offer");
+            self.log(Priority::Notice, text);
+            self.input_first(FsmInput::Election, Cause::Internal, "do_dc_join_filter_offer");
             return;
         }
         let data = envelope::data(message).cloned();
@@ -207,7 +208,7 @@ impl Controller {
             None
         };
         if let Some(why) = refusal {
-            self.note(
+            self.log(
                 Priority::Error,
                 format!("Rejecting join-{join_id} request from {from}: {why}"),
             );
@@ -219,7 +220,7 @@ impl Controller {
             }
             self.join.set_phase(id, Phase::Integrated);
             self.join.expected.insert(id, "member");
-            self.note(Priority::Info, format!("Accepting join-{join_id} request from {from}"));
+            self.log(Priority::Info, format!("Accepting join-{join_id} request from {from}"));
         }
         self.check_join_state("do_dc_join_filter_offer");
     }
@@ -235,13 +236,13 @@ impl Controller {
                 && matches!(state, State::Integration | State::FinalizeJoin)
             {
                 self.join.rejoined_seq = self.ring_seq;
-                self.input_first(Input::NodeJoin, Cause::Internal, origin);
+                self.input_first(FsmInput::NodeJoin, Cause::Internal, origin);
             }
             return;
         }
         if state == State::Integration {
             if self.join.count(Phase::Welcomed) == 0 {
-                self.input(Input::Integrated, Cause::Internal, origin);
+                self.input(FsmInput::Integrated, Cause::Internal, origin);
             }
         } else if state == State::FinalizeJoin
             && self.flags.have_cib
@@ -249,7 +250,7 @@ impl Controller {
                 .into_iter()
                 .all(|phase| self.join.count(phase) == 0)
         {
-            self.input(Input::Finalized, Cause::Internal, origin);
+            self.input(FsmInput::Finalized, Cause::Internal, origin);
         }
     }
 
@@ -274,11 +275,11 @@ impl Controller {
         // A copy from a node that was away lacks what the members did meanwhile. They have to tell
         // it once more, and only who joins tells. (By the spec only the newcomers join.)
         if !self.is_own(&source) && self.join.count(Phase::Confirmed) > 0 {
-            self.note(
+            self.log(
                 Priority::Notice,
                 format!("All nodes join anew: the newest CIB is that of {source}, which was away"),
             );
-            self.input_first(Input::Election, Cause::Internal, "do_dc_join_finalize");
+            self.input_first(FsmInput::Election, Cause::Internal, "do_dc_join_finalize");
             return;
         }
         let mut changes = Element::new("cib");
@@ -289,7 +290,7 @@ impl Controller {
                 "The configuration of {source} is taken: it had quorum while others, which counted \
                  more changes, had not"
             );
-            self.note(Priority::Notice, text);
+            self.log(Priority::Notice, text);
         }
         // A member may discard a document whose set is above its own.
         let set = self.spoken.set();
@@ -313,7 +314,7 @@ impl Controller {
             self.join.id,
             self.join.count(Phase::Integrated)
         );
-        self.note(Priority::Notice, text);
+        self.log(Priority::Notice, text);
         let join_id = self.join.id;
         self.join.winner = Some(winner);
         self.cib(
@@ -334,17 +335,14 @@ impl Controller {
             return;
         }
         if rc != 0 {
-            self.note(
-                Priority::Error,
-                format!("Could not sync CIB for join-{join_id}: error {rc}"),
-            );
+            self.log(Priority::Error, format!("Could not sync CIB for join-{join_id}: error {rc}"));
             // One that is only outdated comes in the next round.
             let source = self.join.winner.as_ref().map(|winner| winner.node.clone());
             let source = source.filter(|node| rc != Rc::OLD_DATA.wire() && !self.is_own(node));
             if let Some(id) = source.and_then(|node| Some(self.group.peers().by_name(&node)?.id)) {
                 self.join.silent.insert(id);
             }
-            self.input_first(Input::ElectionDc, Cause::Internal, "finalize_sync_callback");
+            self.input_first(FsmInput::ElectionDc, Cause::Internal, "finalize_sync_callback");
             return;
         }
         if !self.flags.the_dc || self.fsm.state() != State::FinalizeJoin {
@@ -374,7 +372,7 @@ impl Controller {
                 winner.tell(&mut ack);
             }
             self.tell_remote_hosts(&mut ack);
-            self.note(Priority::Info, format!("Acknowledging join-{join_id} request from {name}"));
+            self.log(Priority::Info, format!("Acknowledging join-{join_id} request from {name}"));
             self.send_peer(Some(&name), &ack);
             self.join.set_phase(id, Phase::Finalized);
             self.join.expected.insert(id, "member");
@@ -414,7 +412,7 @@ impl Controller {
                 self.join.id,
                 self.join.phase(id)
             );
-            self.note(Priority::Info, text);
+            self.log(Priority::Info, text);
             return;
         }
         let join_id = Self::message_join_id(message);
@@ -423,7 +421,7 @@ impl Controller {
             return;
         }
         self.join.set_phase(id, Phase::Confirmed);
-        self.note(
+        self.log(
             Priority::Info,
             format!("Updating node state to member for {from} | join-{join_id}"),
         );

@@ -10,10 +10,12 @@ use pacemaker_client::remote::proxy::ToRemote;
 use xml::Element;
 
 use crate::alerts;
-use crate::controld::calls::{Clock, Order};
-use crate::controld::core::{CibCall, CibRequest, Controller, Output, cib_option};
+use crate::controld::core::{CibCall, Controller};
 use crate::controld::executor::connection::News;
-use crate::controld::graph::{Completion, GraphAction, INFINITY};
+use crate::controld::output::Order;
+use crate::controld::output::{CibRequest, Output, cib_option};
+use crate::controld::transition::action::GraphAction;
+use crate::controld::transition::graph::{Completion, INFINITY};
 
 /// In a remote node's state: whether its fencing has begun and not ended.
 const FENCING: &str = "node_fencing";
@@ -30,7 +32,7 @@ impl Controller {
 
     /// Something happened to a node whose connection is ours.
     pub(in crate::controld) fn remote_node_news(&mut self, node: &str, news: News) {
-        let (clock, is_leaving) = (self.clock, self.flags.shutdown);
+        let (now, is_leaving) = (self.now, self.flags.shutdown);
         let Some(remote) = self.executors.remote_mut(node) else { return };
         match news {
             News::Up => {
@@ -52,7 +54,7 @@ impl Controller {
             }
             News::Handed => remote.executor.reset(true),
             News::Broken if is_leaving => {}
-            News::Broken => remote.executor.lost(clock),
+            News::Broken => remote.executor.lost(now),
         }
     }
 
@@ -80,7 +82,7 @@ impl Controller {
     }
 
     fn remote_node_up(&mut self, node: &str) {
-        self.note(Priority::Info, format!("Announcing Pacemaker Remote node {node}"));
+        self.log(Priority::Info, format!("Announcing Pacemaker Remote node {node}"));
         self.forget_attributes(node);
         self.apply_remote_start_state(node);
         let state = format!("//node_state[@uname='{node}']");
@@ -96,7 +98,7 @@ impl Controller {
         // By this the attribute managers learn that the name is that of a remote node.
         self.set_attribute(node, "probe_complete", None);
         self.tell_remote_state(node, true);
-        let here = Place::Ring.value(self.spoken.set(), Some(self.clock.epoch));
+        let here = Place::Ring.value(self.spoken.set(), Some(self.epoch()));
         let state = remote_state(node, "remote_node_up").with("in_ccm", here);
         self.write_remote_state(node, state.with("node_fenced", "0").with(FENCING, "0"));
     }
@@ -157,32 +159,28 @@ impl Controller {
     /// The node itself wants to shut down.
     pub(in crate::controld) fn remote_shutdown(&mut self, node: &str, granted: bool) {
         let answer = if granted {
-            self.note(Priority::Notice, format!("Remote node {node} wants to shut down"));
-            let now = self.clock.epoch.to_string();
+            self.log(Priority::Notice, format!("Remote node {node} wants to shut down"));
+            let now = self.now.epoch.to_string();
             self.set_attribute(node, "shutdown", Some(&now));
             ToRemote::ShutdownAck
         } else {
             let text = format!("Remote node {node} in maintenance mode shuts down by itself");
-            self.note(Priority::Notice, text);
+            self.log(Priority::Notice, text);
             ToRemote::ShutdownNack
         };
         self.output(Output::Remote(node.to_owned(), Order::Tell(answer)));
     }
 
-    /// A remote node asks for leave to shut down.
-    pub fn remote_wants_shutdown(&mut self, clock: Clock, node: &str) {
-        self.clock = clock;
+    pub(in crate::controld) fn on_remote_shutdown_request(&mut self, node: &str) {
         if let Some(remote) = self.executors.remote_mut(node) {
             remote.connection.asked_to_shut_down();
         }
         self.heed();
-        self.run();
     }
 
     /// A tool on a remote node connected. Its host is told how this cluster uses watchdogs, and ends
     /// its daemon if its own does not fit. (Guests have none.)
-    pub fn remote_session(&mut self, clock: Clock, node: &str) {
-        self.clock = clock;
+    pub(in crate::controld) fn on_remote_session(&mut self, node: &str) {
         let is_guest = self.executors.remote(node).is_none_or(|r| r.connection.is_guest());
         let Some(timeout) = self.options.watchdog_timeout.clone().filter(|_| !is_guest) else {
             return;
@@ -239,7 +237,7 @@ impl Controller {
         if !self.is_own(&host) {
             self.alert(&alerts::Event::Node { name, id: 0, state });
         }
-        self.note(
+        self.log(
             Priority::Notice,
             format!("Remote node {name} state is now {state} | connected by {host}"),
         );
@@ -291,7 +289,7 @@ impl Controller {
 
     /// A remote node was fenced: nothing runs there any more.
     pub(in crate::controld) fn remote_node_fenced(&mut self, name: &str) {
-        let now = self.clock.epoch.to_string();
+        let now = self.now.epoch.to_string();
         let state = remote_state(name, "send_stonith_update").with("node_fenced", now);
         self.write_remote_state(name, state.with(FENCING, "0"));
         let xpath = format!("//node_state[@uname='{name}']/*");
@@ -304,7 +302,7 @@ impl Controller {
         let nodes = downed.into_iter().flat_map(|downed| downed.children_named("node"));
         let names: Vec<String> = nodes.filter_map(Element::id).map(str::to_owned).collect();
         for name in names {
-            self.note(Priority::Notice, format!("Guest node {name} went down with its host"));
+            self.log(Priority::Notice, format!("Guest node {name} went down with its host"));
             self.remote_node_down(&name, "/*");
         }
     }

@@ -10,9 +10,10 @@ use xml::Element;
 use super::join::Phase;
 use crate::alerts;
 use crate::cluster::peers::{Change, Peer, PeerChange, State as PeerState};
-use crate::controld::core::{CibCall, Controller, cib_option};
-use crate::controld::fsm::{Action, Actions, Cause, Input, State};
-use crate::controld::graph::{Completion, INFINITY};
+use crate::controld::core::{CibCall, Controller};
+use crate::controld::fsm::{Action, Actions, Cause, FsmInput, State};
+use crate::controld::output::{Output, Service, cib_option};
+use crate::controld::transition::graph::{Completion, INFINITY};
 use crate::controld::transition::planning::Awaited;
 
 /// Which facts of a node go to the CIB.
@@ -76,13 +77,13 @@ impl Controller {
     pub(in crate::controld) fn peer_changed(&mut self, change: &PeerChange) {
         let peer = &change.peer;
         self.flags.peer_data = true;
-        self.since.changed(self.clock.epoch, change);
+        self.since.changed(self.epoch(), change);
         if !peer.online {
             self.spoken.left(peer.id);
             self.join.left(peer.id);
         }
         let Some(name) = peer.name.clone() else { return };
-        self.fencing.peer_changed(self.clock.now, change);
+        self.fencing.peer_changed(self.now.mono, change);
         let own = self.is_own(&name);
         if matches!(change.what, Change::Online(_)) && peer.online && !self.flags.the_dc && !own {
             let hello = self.request("hello", Some(&name), "crmd", "crmd", None);
@@ -95,7 +96,7 @@ impl Controller {
             Change::State(was) => {
                 let now = peer.state.map_or("unset", PeerState::as_str);
                 let was_word = was.map_or("unset", PeerState::as_str);
-                self.note(
+                self.log(
                     Priority::Notice,
                     format!(
                         "Node {name} state is now {now} | nodeid={} previous={was_word}",
@@ -113,7 +114,7 @@ impl Controller {
                         self.election.clear_dampening();
                     }
                     let dc = self.dc_name.as_deref();
-                    if self.connected.contains(&crate::controld::core::Service::Cib)
+                    if self.connected.contains(&Service::Cib)
                         && (self.flags.the_dc || dc.is_none_or(|dc| dc == name))
                     {
                         self.delete_transient_attributes(&name, cib_option::SCOPE_LOCAL);
@@ -130,14 +131,12 @@ impl Controller {
                     // has no reason to be gone.
                     self.join.expected.insert(peer.id, "member");
                 }
-                if !self.connected.contains(&crate::controld::core::Service::Cib)
-                    || self.fsm.state() == State::Stopping
-                {
+                if !self.connected.contains(&Service::Cib) || self.fsm.state() == State::Stopping {
                     return;
                 }
                 if own && !appeared {
-                    self.note(Priority::Error, "We are no longer part of the cluster");
-                    self.input(Input::Error, Cause::Callback, "peer_update_callback");
+                    self.log(Priority::Error, "We are no longer part of the cluster");
+                    self.input(FsmInput::Error, Cause::Callback, "peer_update_callback");
                     return;
                 }
                 // When only the controller of a living node died, the node's attributes are as true
@@ -148,10 +147,10 @@ impl Controller {
                     || self.join.expected.get(&peer.id) == Some(&"down");
                 let was_dc = self.dc_name.as_deref() == Some(name.as_str());
                 if was_dc && !peer.is_active() {
-                    self.note(Priority::Notice, format!("Our peer on the DC ({name}) is dead"));
+                    self.log(Priority::Notice, format!("Our peer on the DC ({name}) is dead"));
                     // Having lost against a dead node says nothing about the next election.
                     self.election.clear_dampening();
-                    self.input(Input::Election, Cause::Callback, "peer_update_callback");
+                    self.input(FsmInput::Election, Cause::Callback, "peer_update_callback");
                     if node_left {
                         self.delete_transient_attributes(&name, cib_option::SCOPE_LOCAL);
                     }
@@ -167,11 +166,11 @@ impl Controller {
         if peer.online || peer.state != Some(PeerState::Member) {
             self.end_grace(peer.id);
         } else if self.deserves_grace(peer, change.what) {
-            self.note(
+            self.log(
                 Priority::Warning,
                 format!("Controller of {name} is gone; its node gets a moment to bring it back"),
             );
-            self.grace.insert(peer.id, self.clock.now + GRACE);
+            self.grace.insert(peer.id, self.now.mono + GRACE);
             self.join.set_phase(peer.id, Phase::None);
             self.check_join_state("peer_update_callback");
             // What it was doing for us it will not report: its successor knows nothing of it.
@@ -206,7 +205,7 @@ impl Controller {
 
     /// Controllers that did not come back in time: their nodes failed.
     pub(in crate::controld) fn grace_ends(&mut self) {
-        let now = self.clock.now;
+        let now = self.now.mono;
         let over: Vec<NodeId> =
             self.grace.iter().filter(|(_, end)| **end <= now).map(|(id, _)| *id).collect();
         for id in over {
@@ -244,7 +243,7 @@ impl Controller {
             _ => 0,
         };
         if appeared && alive > 0 {
-            self.input_first(Input::NodeJoin, Cause::Internal, "peer_update_callback");
+            self.input_first(FsmInput::NodeJoin, Cause::Internal, "peer_update_callback");
         }
         let uuid = peer.uuid();
         let down = self
@@ -263,13 +262,13 @@ impl Controller {
                     self.check_join_state("peer_update_callback");
                 }
                 if alive < 0 && !confirmed {
-                    self.note(Priority::Notice, format!("Shutdown of {name} is complete"));
+                    self.log(Priority::Notice, format!("Shutdown of {name} is complete"));
                     self.confirm_action(id);
                 }
             }
             Some(_) => {}
             None if !appeared && self.fencing.ledger.is_fenced(peer.id) => {
-                self.note(Priority::Info, format!("{name} left because it was fenced"));
+                self.log(Priority::Info, format!("{name} left because it was fenced"));
                 facts.join = true;
                 facts.expected = true;
                 self.join.set_phase(peer.id, Phase::None);
@@ -278,7 +277,7 @@ impl Controller {
             }
             None if !appeared => {
                 let text = format!("Stonith/shutdown of node {name} was not expected");
-                self.note(Priority::Warning, text);
+                self.log(Priority::Warning, text);
                 facts.join = true;
                 self.join.set_phase(peer.id, Phase::None);
                 self.check_join_state("peer_update_callback");
@@ -305,7 +304,7 @@ impl Controller {
             self.graph.fail_node(uuid, |router| by_name.get(&router.to_ascii_lowercase()).cloned());
         if n > 0 {
             let text = format!("{n} actions on lost node {name} will never complete");
-            self.note(Priority::Notice, text);
+            self.log(Priority::Notice, text);
             self.abort_transition(INFINITY, Completion::Restart, "Node failure");
             self.pass_wanted = true;
         }
@@ -318,22 +317,20 @@ impl Controller {
 
     // --- quorum -------------------------------------------------------------------------------
 
-    /// Corosync's quorum service tells who is a member and whether we have quorum.
-    pub fn quorum(
+    pub(in crate::controld) fn on_quorum(
         &mut self,
-        clock: crate::controld::core::Clock,
+
         quorate: bool,
         ring_id: u64,
         members: &[NodeId],
     ) {
-        self.clock = clock;
         let was = self.quorate;
         self.quorate = quorate;
         self.join.had_quorum.hears(ring_id, quorate);
         if quorate != was {
             let text = if quorate { "Quorum acquired" } else { "Quorum lost" };
             let priority = if quorate { Priority::Notice } else { Priority::Warning };
-            self.note(priority, format!("{text} | membership={ring_id} members={}", members.len()));
+            self.log(priority, format!("{text} | membership={ring_id} members={}", members.len()));
         }
         let names = self.group.names().clone();
         for id in members {
@@ -342,7 +339,6 @@ impl Controller {
         }
         if !self.group.peers_mut().set_members(ring_id, members) {
             self.update_quorum();
-            self.run();
             return;
         }
         for event in self.group.take_peer_events() {
@@ -365,12 +361,12 @@ impl Controller {
             let Some(name) = name else { continue };
             if self.is_own(&name) {
                 if started {
-                    self.note(Priority::Error, "We're not part of the cluster anymore");
-                    self.input(Input::Error, Cause::Internal, "check_dead_member");
+                    self.log(Priority::Error, "We're not part of the cluster anymore");
+                    self.input(FsmInput::Error, Cause::Internal, "check_dead_member");
                 }
             } else if !self.flags.the_dc && self.dc_name.as_deref() == Some(name.as_str()) {
-                self.note(Priority::Warning, format!("Our DC node ({name}) left the cluster"));
-                self.input(Input::Election, Cause::Internal, "check_dead_member");
+                self.log(Priority::Warning, format!("Our DC node ({name}) left the cluster"));
+                self.input(FsmInput::Election, Cause::Internal, "check_dead_member");
             }
             if self.flags.the_dc {
                 self.fail_incompletable(&id.to_string(), &name);
@@ -388,7 +384,6 @@ impl Controller {
         let from = if self.flags.the_dc { "dc" } else { "crmd" };
         let noop = self.request("noop", None, "crmd", from, None);
         self.send_peer(None, &noop);
-        self.run();
     }
 
     fn update_quorum(&mut self) {
@@ -398,9 +393,7 @@ impl Controller {
             && self.options.suicide_without_quorum
             && self.setup.have_watchdog
         {
-            self.output(crate::controld::core::Output::Panic(
-                "quorum lost, no-quorum-policy=suicide",
-            ));
+            self.output(Output::Panic("quorum lost, no-quorum-policy=suicide"));
         }
         self.write_quorum(false);
     }
@@ -466,8 +459,8 @@ impl Controller {
         }
         for (id, name) in lost {
             let text = format!("Node {name} is lost: the CIB has it as a member, the ring has not");
-            self.note(Priority::Warning, text);
-            self.fencing.ledger.lost(self.clock.now, id);
+            self.log(Priority::Warning, text);
+            self.fencing.ledger.lost(self.now.mono, id);
             let mut state =
                 Element::new("node_state").with("id", id.to_string()).with("uname", name.as_str());
             self.set_absent(&mut state);

@@ -1,14 +1,14 @@
 //! What the core wants asked: of the CIB manager, the executor, the fencer, the scheduler, the
 //! attribute manager.
 
-use super::super::core::cib_option;
 use super::super::fencing::Answer;
+use super::super::output::cib_option;
 use super::*;
 
 impl Shell {
     pub(super) fn ask_cib(&mut self, tag: u64, request: &CibRequest) {
         let (Some(cib), Some(op)) = (self.cib.as_mut(), Op::parse(request.op)) else {
-            self.core.cib_reply(clock(), tag, -107, None);
+            self.input(Input::CibReply { tag, rc: -107, output: None });
             return;
         };
         let sent = cib.send(
@@ -28,7 +28,7 @@ impl Shell {
             }
             Err(error) => {
                 base::error!("Could not ask the CIB manager for {}: {error}", request.op);
-                self.core.cib_reply(clock(), tag, error.rc().wire(), None);
+                self.input(Input::CibReply { tag, rc: error.rc().wire(), output: None });
             }
         }
     }
@@ -45,7 +45,7 @@ impl Shell {
             }
             None => -107,
         };
-        self.core.executor_reply(clock(), tag, rc);
+        self.input(Input::ExecutorReply { tag, rc });
     }
 
     pub(super) fn run_alert(&mut self, call: &alerts::Call) {
@@ -90,11 +90,11 @@ impl Shell {
             Some(Err(error)) => {
                 base::error!("Could not ask the fencer: {error}");
                 let answer = Answer::none(8, "the fencer is not reachable");
-                self.core.fencer_reply(clock(), tag, &answer);
+                self.input(Input::FencerReply { tag, reply: &answer });
             }
             None => {
                 let answer = Answer::none(8, "the fencer is not connected");
-                self.core.fencer_reply(clock(), tag, &answer);
+                self.input(Input::FencerReply { tag, reply: &answer });
             }
         }
     }
@@ -102,9 +102,10 @@ impl Shell {
     /// The fencer has not answered for so long that it never will.
     pub(super) fn fencer_gives_up(&mut self) {
         let over = self.fencer.as_mut().map(Fenced::given_up).unwrap_or_default();
-        for tag in over.into_iter().filter_map(|call| self.fencer_calls.remove(&call)) {
+        for call in over {
+            let Some(tag) = self.fencer_calls.remove(&call) else { continue };
             let answer = Answer::none(2, "the fencer did not answer in time");
-            self.core.fencer_reply(clock(), tag, &answer);
+            self.input(Input::FencerReply { tag, reply: &answer });
         }
     }
 

@@ -46,9 +46,9 @@ impl Shell {
     fn group_events(&mut self, events: &[GroupEvent]) {
         for (at, event) in events.iter().enumerate() {
             if matches!(event, GroupEvent::Peer(_)) {
-                self.core.group_leaving(&group::leaving(&events[at..]));
+                self.input(Input::GroupLeaving(&group::leaving(&events[at..])));
             }
-            self.core.group_event(clock(), event);
+            self.input(Input::Group(event));
             self.drain();
         }
     }
@@ -57,7 +57,7 @@ impl Shell {
         while let Some(quorum) = self.quorum.as_mut() {
             match quorum.dispatch() {
                 Ok(Some(quorum::Event::Quorum { quorate, ring, members })) => {
-                    self.core.quorum(clock(), quorate, ring.seq, &members);
+                    self.input(Input::Quorum { quorate, ring: ring.seq, members: &members });
                     self.drain();
                 }
                 Ok(Some(quorum::Event::NodeList { .. })) => {}
@@ -78,14 +78,14 @@ impl Shell {
             match cib.try_event() {
                 Ok(Some(cib::Event::Reply { call, rc, output })) => {
                     if let Some(tag) = self.cib_calls.remove(&call) {
-                        self.core.cib_reply(clock(), tag, rc.wire(), output.as_ref());
+                        self.input(Input::CibReply { tag, rc: rc.wire(), output: output.as_ref() });
                     }
                 }
                 Ok(Some(cib::Event::Diff { rc, patch: Some(patch), .. })) if rc.is_ok() => {
-                    self.core.cib_changed(clock(), &patch);
+                    self.input(Input::CibChanged(&patch));
                 }
                 Ok(Some(cib::Event::Refresh { sections })) => {
-                    self.core.cib_replaced(clock(), sections);
+                    self.input(Input::CibReplaced(sections));
                 }
                 Ok(Some(_)) => {}
                 Ok(None) => return,
@@ -100,7 +100,7 @@ impl Shell {
         for () in turn() {
             let Some(client) = self.executor.as_mut() else { return };
             match client.try_event() {
-                Ok(Some(event)) => self.core.executor_notification(clock(), &event),
+                Ok(Some(event)) => self.input(Input::ExecutorNotification(&event)),
                 Ok(None) => return,
                 Err(error) if error.is_disconnect() => return self.lose(Service::Executor),
                 Err(error) => base::warning!("Odd message of the executor: {error}"),
@@ -114,7 +114,7 @@ impl Shell {
             let Some(fencer) = self.fencer.as_mut() else { return };
             match fencer.try_event() {
                 Ok(Some(event)) if event.get("t") == Some("st_notify") => {
-                    self.core.fencer_notification(clock(), &event);
+                    self.input(Input::FencerNotification(&event));
                 }
                 Ok(Some(event)) => {
                     let call = event.get("st_callid").and_then(|text| text.parse().ok());
@@ -122,7 +122,7 @@ impl Shell {
                     if is_reply
                         && let Some(tag) = call.and_then(|call| self.fencer_calls.remove(&call))
                     {
-                        self.core.fencer_reply(clock(), tag, &Answer::of(&event));
+                        self.input(Input::FencerReply { tag, reply: &Answer::of(&event) });
                     }
                 }
                 Ok(None) => return,
@@ -137,7 +137,7 @@ impl Shell {
         for () in turn() {
             let Some(client) = self.scheduler.as_mut() else { return };
             match client.try_event() {
-                Ok(Some(event)) => self.core.scheduler_message(clock(), &event),
+                Ok(Some(event)) => self.input(Input::SchedulerMessage(&event)),
                 Ok(None) => return,
                 Err(error) if error.is_disconnect() => return self.lose(Service::Scheduler),
                 Err(error) => base::warning!("Odd message of the scheduler: {error}"),
@@ -148,7 +148,7 @@ impl Shell {
 
     pub(super) fn on_metadata(&mut self) {
         while let Some((key, text)) = self.metadata.next() {
-            self.core.metadata(clock(), &key, text.as_deref());
+            self.input(Input::Metadata { key: &key, text: text.as_deref() });
             self.drain();
         }
     }
@@ -162,7 +162,7 @@ impl Shell {
                     let mut alive: Vec<String> =
                         endpoint.clients().map(|(_, known)| known.uuid.clone()).collect();
                     alive.extend(self.own_sessions());
-                    self.core.keep_clients(&alive);
+                    self.input(Input::ClientsRemaining(&alive));
                 }
                 Event::Request(client, request) => {
                     let Some(message) = &request.xml else {
@@ -173,7 +173,7 @@ impl Shell {
                     let Some(known) = endpoint.client(client) else { continue };
                     let uuid = known.uuid.clone();
                     let user = known.acting_user(message, "crm_user");
-                    self.core.client_message(clock(), &uuid, &user, message);
+                    self.input(Input::ClientMessage { client: &uuid, user: &user, message });
                     self.drain();
                 }
             }

@@ -100,7 +100,7 @@ impl Shell {
     /// A connection broke.
     pub(super) fn lose(&mut self, service: Service) {
         self.disconnect(service);
-        self.core.disconnected(clock(), service);
+        self.input(Input::Disconnected(service));
         self.drain();
     }
 

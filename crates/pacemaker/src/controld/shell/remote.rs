@@ -3,9 +3,9 @@
 use pacemaker_client::remote::executor::{Event, Failure, PORT, RemoteExecutor};
 use pacemaker_client::remote::proxy::{ToCluster, ToRemote};
 
-use super::super::calls::{Attempt, Order};
 use super::super::executor::connection;
-use super::super::proxy::{Sessions, Step};
+use super::super::output::{Attempt, Order};
+use super::super::proxy::{self, Sessions};
 use super::hearing::turn;
 use super::*;
 
@@ -102,7 +102,7 @@ impl Shell {
                     }
                     Err(failure) => {
                         let failure = Err(meaning(&failure));
-                        self.core.remote_opened(clock(), &node, link, failure);
+                        self.input(Input::RemoteOpened { node: &node, link, result: failure });
                     }
                 }
             }
@@ -172,25 +172,30 @@ impl Shell {
         match link.executor.next(qb::mainloop::now()) {
             Ok(None) => return false,
             Ok(Some(Event::Registered(report))) => {
-                self.core.remote_opened(clock(), &node, number, Ok(report));
+                self.input(Input::RemoteOpened { node: &node, link: number, result: Ok(report) });
             }
             Ok(Some(Event::Reply { command, reply })) => {
                 if let Some(tag) = link.commands.remove(&command) {
-                    self.core.remote_reply(clock(), &node, number, tag, &reply);
+                    self.input(Input::RemoteReply {
+                        node: &node,
+                        link: number,
+                        tag,
+                        reply: &reply,
+                    });
                 }
             }
             Ok(Some(Event::Notify(event))) => {
-                self.core.remote_event(clock(), &node, number, &event);
+                self.input(Input::RemoteEvent { node: &node, link: number, event: &event });
             }
             Ok(Some(Event::Proxy(said))) => self.on_proxy(token, &node, said),
             Err(failure) => {
                 self.close_link(&node);
                 if was_registered {
                     base::info!("Remote node {node}: {failure}");
-                    self.core.remote_lost(clock(), &node, number);
+                    self.input(Input::RemoteLost { node: &node, link: number });
                 } else {
                     let failure = Err(meaning(&failure));
-                    self.core.remote_opened(clock(), &node, number, failure);
+                    self.input(Input::RemoteOpened { node: &node, link: number, result: failure });
                 }
             }
         }
@@ -201,12 +206,12 @@ impl Shell {
 
     fn on_proxy(&mut self, token: u64, node: &str, said: ToCluster) {
         if matches!(said, ToCluster::New { .. }) {
-            self.core.remote_session(clock(), node);
+            self.input(Input::RemoteSession(node));
         }
         let Some(link) = self.lines.link(token) else { return };
-        for step in link.sessions.hear(node, said) {
-            match step {
-                Step::Connect { session, service } => match Client::connect(&service) {
+        for output in link.sessions.handle_message(node, said) {
+            match output {
+                proxy::Output::Connect { session, service } => match Client::connect(&service) {
                     Ok(client) => {
                         let line = self.lines.next_token();
                         self.watch(client.fd(), Token(line));
@@ -218,12 +223,12 @@ impl Shell {
                         self.end_session(token, &session);
                     }
                 },
-                Step::Disconnect(session) => {
+                proxy::Output::Disconnect(session) => {
                     if let Some(line) = self.lines.session(token, &session) {
                         self.drop_line(line);
                     }
                 }
-                Step::Forward { session, message, flags } => {
+                proxy::Output::Forward { session, message, flags } => {
                     let line = self.lines.session(token, &session);
                     let sent = match line.and_then(|line| self.lines.lines.get_mut(&line)) {
                         Some(Line::Session { client, .. }) => client.send(&message, flags),
@@ -236,11 +241,15 @@ impl Shell {
                         link.executor.forward(&nack);
                     }
                 }
-                Step::Own { session, message } => {
-                    self.core.client_message(clock(), &session, node, &message);
+                proxy::Output::Own { session, message } => {
+                    self.input(Input::ClientMessage {
+                        client: &session,
+                        user: node,
+                        message: &message,
+                    });
                 }
-                Step::Tell(message) => self.tell_remote(token, Some(message)),
-                Step::Shutdown => self.core.remote_wants_shutdown(clock(), node),
+                proxy::Output::Tell(message) => self.tell_remote(token, Some(message)),
+                proxy::Output::Shutdown => self.input(Input::RemoteShutdownRequest(node)),
             }
         }
     }

@@ -81,9 +81,9 @@ impl Room {
     /// The fencing of node 3 ends well: who waits for it is answered, all others hear of it.
     fn fencing_ends(&mut self, client: &str) {
         self.power.busy = false;
-        let clock = self.clock(0);
+        let now = self.now();
         for (at, tag) in std::mem::take(&mut self.power.waiting) {
-            self.nodes[at].core.fencer_reply(clock, tag, &well(None));
+            self.nodes[at].core.handle_input(now, Input::FencerReply { tag, reply: &well(None) });
             self.drain(at);
         }
         let told = |unseen: bool| {
@@ -98,9 +98,9 @@ impl Room {
         };
         for at in 0..3 {
             if self.nodes[at].up {
-                let clock = self.clock(at);
+                let now = self.now();
                 // Node 3 has come back from this fencing.
-                self.nodes[at].core.fencer_notification(clock, &told(at == 2));
+                self.nodes[at].core.handle_input(now, Input::FencerNotification(&told(at == 2)));
                 self.drain(at);
             }
         }
@@ -110,8 +110,8 @@ impl Room {
     /// Node 3 starts again.
     fn back(&mut self) {
         self.nodes[2] = Node::new(3, self.nodes[2].address.pid + 1000, 3);
-        let clock = self.clock(2);
-        self.nodes[2].core.start(clock);
+        let now = self.now();
+        self.nodes[2].core.handle_input(now, Input::Start);
         self.drain(2);
         self.membership(&[]);
         self.run();
@@ -184,8 +184,8 @@ fn a_new_controller_that_hears_of_a_fencing_marks_the_node_as_down() {
 #[test]
 fn a_fencing_waits_for_a_fencer_that_is_away() {
     let mut room = Room::with_power();
-    let clock = room.clock(0);
-    room.nodes[0].core.disconnected(clock, Service::Fencer);
+    let now = room.now();
+    room.nodes[0].core.handle_input(now, Input::Disconnected(Service::Fencer));
     room.drain(0);
     room.crash(2);
     assert_eq!(room.power.shots, 0);
@@ -197,10 +197,12 @@ fn a_fencing_waits_for_a_fencer_that_is_away() {
 #[test]
 fn another_connection_does_not_stand_for_that_to_the_fencer() {
     let mut room = Room::with_power();
-    let clock = room.clock(1);
-    room.nodes[1].core.disconnected(clock, Service::Fencer);
+    let now = room.now();
+    room.nodes[1].core.handle_input(now, Input::Disconnected(Service::Fencer));
     room.drain(1);
-    room.nodes[1].core.connected(clock, Service::Scheduler, true);
+    room.nodes[1]
+        .core
+        .handle_input(now, Input::ConnectResult { service: Service::Scheduler, ok: true });
     room.drain(1);
     room.crash(0);
     room.wait(Duration::from_secs(3));
@@ -227,8 +229,10 @@ fn a_new_dc_learns_which_remote_nodes_are_being_fenced() {
         let mut room = Room::with_power();
         let tag = room.power.history_asked.expect("it asks as soon as it leads");
         room.nodes[0].cib.clear();
-        let clock = room.clock(0);
-        room.nodes[0].core.fencer_reply(clock, tag, &reply(state, target));
+        let now = room.now();
+        room.nodes[0]
+            .core
+            .handle_input(now, Input::FencerReply { tag, reply: &reply(state, target) });
         room.drain(0);
         let mut data = room.nodes[0].cib.iter().filter_map(|request| request.data.as_ref());
         let marked = data.any(|data| data.to_text().contains("node_fencing=\"1\""));
@@ -267,8 +271,8 @@ fn a_new_dc_whose_fencer_was_away_learns_of_a_fencing_from_the_cib() {
          expected='down'/></change-result></change></diff>",
     )
     .unwrap();
-    let clock = room.clock(1);
-    room.nodes[1].core.cib_changed(clock, &diff);
+    let now = room.now();
+    room.nodes[1].core.handle_input(now, Input::CibChanged(&diff));
     room.drain(1);
     room.power.state.insert("expected".into(), "down".into());
     room.power.busy = false;
@@ -287,11 +291,10 @@ fn fencing_that_was_given_up_is_tried_again_without_a_recheck_interval() {
     room.crash(2);
     for wait in [60, 120, 240, 480, 900, 900] {
         let (at, tag) = room.power.waiting.pop().expect("it was tried");
-        let clock = room.clock(at);
-        room.nodes[at].core.fencer_reply(
-            clock,
-            tag,
-            &Answer::none(10, "All topology levels failed"),
+        let now = room.now();
+        room.nodes[at].core.handle_input(
+            now,
+            Input::FencerReply { tag, reply: &Answer::none(10, "All topology levels failed") },
         );
         room.drain(at);
         room.wait(Duration::from_secs(wait - 1));
@@ -311,8 +314,8 @@ fn the_news_of_its_own_fencing_ends_a_node_only_if_it_is_about_this_life() {
             room.start();
             room.wait(Duration::from_secs(1));
         } else {
-            let clock = room.clock(2);
-            room.nodes[2].core.start(clock);
+            let now = room.now();
+            room.nodes[2].core.handle_input(now, Input::Start);
             room.drain(2);
         }
         let told = xml::parse(&format!(
@@ -320,8 +323,8 @@ fn the_news_of_its_own_fencing_ends_a_node_only_if_it_is_about_this_life() {
              <st_notify_fence st_target='n3' st_device_action='off' st_unseen='{unseen}'/>\
              </st_calldata></notify>"
         ));
-        let clock = room.clock(2);
-        room.nodes[2].core.fencer_notification(clock, &told.unwrap());
+        let now = room.now();
+        room.nodes[2].core.handle_input(now, Input::FencerNotification(&told.unwrap()));
         room.drain(2);
         assert_eq!(room.nodes[2].exit, exit, "joined: {joined}, unseen: {unseen}");
     }
@@ -334,9 +337,9 @@ fn a_new_transition_waits_for_the_fencing_that_the_last_one_began() {
     room.wait(Duration::from_secs(1));
     assert_eq!(room.power.waiting.len(), 1);
     // All nodes join anew, and the graph is planned again.
-    let clock = room.clock(0);
+    let now = room.now();
     room.nodes[0].core.graph_blank();
-    room.nodes[0].core.cib_replaced(clock, 4);
+    room.nodes[0].core.handle_input(now, Input::CibReplaced(4));
     room.drain(0);
     room.run();
     room.wait(Duration::from_secs(5));
@@ -360,8 +363,10 @@ fn a_fencing_that_its_target_outlived_is_none_of_the_next_loss() {
         room.crash(2);
         room.wait(Duration::from_secs(3));
         let first = room.power.waiting.remove(0);
-        let clock = room.clock(0);
-        room.nodes[first.0].core.fencer_reply(clock, first.1, &well(outlived));
+        let now = room.now();
+        room.nodes[first.0]
+            .core
+            .handle_input(now, Input::FencerReply { tag: first.1, reply: &well(outlived) });
         room.drain(first.0);
         room.run();
         room.wait(Duration::from_secs(3));
@@ -386,8 +391,8 @@ fn who_does_not_lead_takes_a_late_fencing_for_none_of_the_next_loss_either() {
              <st_notify_fence st_target='n3' st_device_action='reboot' st_outlived='{outlived}'/>\
              </st_calldata></notify>"
         ));
-        let clock = room.clock(1);
-        room.nodes[1].core.fencer_notification(clock, &told.unwrap());
+        let now = room.now();
+        room.nodes[1].core.handle_input(now, Input::FencerNotification(&told.unwrap()));
         room.drain(1);
         room.crash(0);
         room.wait(Duration::from_secs(3));

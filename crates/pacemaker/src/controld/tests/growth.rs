@@ -42,8 +42,8 @@ fn execute(n_probes: usize) -> u64 {
     room.graph = first_start(n_probes);
     let tell = |room: &mut Room, change: Element| {
         let diff = Element::new("diff").with("format", "2").with_child(change);
-        let clock = room.clock(0);
-        room.nodes[0].core.cib_changed(clock, &diff);
+        let now = room.now();
+        room.nodes[0].core.handle_input(now, Input::CibChanged(&diff));
         room.drain(0);
         // What the others would get: they are not part of the measurement.
         room.wire.clear();

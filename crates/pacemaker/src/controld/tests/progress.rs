@@ -35,8 +35,8 @@ impl Room {
                 .with("lrmd_exec_op_status", "0")
                 .with("lrmd_rsc_userdata_str", text("lrmd_rsc_userdata_str"));
             self.nodes[1].cib.clear();
-            let clock = self.clock(1);
-            self.nodes[1].core.executor_notification(clock, &result);
+            let now = self.now();
+            self.nodes[1].core.handle_input(now, Input::ExecutorNotification(&result));
             self.drain(1);
             let written = self.nodes[1].cib[0].data.clone().unwrap();
             let mut state = written.child("node_state").unwrap().clone();
@@ -50,8 +50,8 @@ impl Room {
                 resource.set("shutdown-lock", lock);
             }
             let diff = created("/cib/status", state);
-            let clock = self.clock(0);
-            self.nodes[0].core.cib_changed(clock, &diff);
+            let now = self.now();
+            self.nodes[0].core.handle_input(now, Input::CibChanged(&diff));
             self.drain(0);
             self.run();
         }
@@ -142,10 +142,11 @@ fn the_same_failure_again_and_again_is_slowed_down_and_told() {
     // Somebody changes the configuration: the next try comes at once, and the story is over.
     let change = Element::new("change").with("operation", "modify");
     let change = change.with("path", "/cib/configuration/resources");
-    let clock = room.clock(0);
-    room.nodes[0]
-        .core
-        .cib_changed(clock, &Element::new("diff").with("format", "2").with_child(change));
+    let now = room.now();
+    room.nodes[0].core.handle_input(
+        now,
+        Input::CibChanged(&Element::new("diff").with("format", "2").with_child(change)),
+    );
     room.drain(0);
     room.run();
     assert_eq!(room.executor_ends(1, None), 1);

@@ -25,8 +25,11 @@ fn a_refresh_of_everything_is_one_change_for_each_node() {
          <crm_xml><data_for_probe_again/></crm_xml></m>",
     )
     .unwrap();
-    let clock = room.clock(0);
-    room.nodes[0].core.client_message(clock, "client", "root", &request);
+    let now = room.now();
+    room.nodes[0].core.handle_input(
+        now,
+        Input::ClientMessage { client: "client", user: "root", message: &request },
+    );
     room.drain(0);
     room.run();
     assert!(execs(&room, "lrmd_rsc_unregister") >= 2);

@@ -4,7 +4,7 @@ use pacemaker_client::remote::executor::Report;
 use pacemaker_client::remote::proxy::ToRemote;
 
 use super::*;
-use crate::controld::calls::Order;
+use crate::controld::output::Order;
 
 const REMOTE: &str = "<primitive id='rem1' class='ocf' provider='pacemaker' type='remote'/>";
 const DUMMY: &str = "<primitive id='D' class='ocf' provider='heartbeat' type='Dummy'/>";
@@ -29,8 +29,10 @@ impl Room {
         self.nodes[1].attrd.clear();
         let change = Element::new("change").with("operation", "modify");
         let change = change.with("path", "/cib/configuration/resources");
-        let clock = self.clock(0);
-        self.nodes[0].core.cib_changed(clock, &Element::new("diff").with_child(change));
+        let now = self.now();
+        self.nodes[0]
+            .core
+            .handle_input(now, Input::CibChanged(&Element::new("diff").with_child(change)));
         self.drain(0);
         self.run();
         self.graph.clear();
@@ -42,8 +44,11 @@ impl Room {
     }
 
     fn opened(&mut self, link: u64) {
-        let clock = self.clock(1);
-        self.nodes[1].core.remote_opened(clock, "rem1", link, Ok(Report::default()));
+        let now = self.now();
+        self.nodes[1].core.handle_input(
+            now,
+            Input::RemoteOpened { node: "rem1", link, result: Ok(Report::default()) },
+        );
         self.drain(1);
         self.run();
         self.tell_dc();
@@ -59,8 +64,8 @@ impl Room {
             .collect();
         for state in states {
             let diff = created("/cib/status", state);
-            let clock = self.clock(0);
-            self.nodes[0].core.cib_changed(clock, &diff);
+            let now = self.now();
+            self.nodes[0].core.handle_input(now, Input::CibChanged(&diff));
             self.drain(0);
             self.run();
         }
@@ -112,9 +117,11 @@ fn a_remote_node_may_want_to_come_up_in_standby() {
         room.start();
         room.wait(Duration::from_secs(1));
         room.execute(&action(1, "start", "rem1", ON_N2, ""));
-        let clock = room.clock(1);
+        let now = room.now();
         let report = Report { start_state: Some(start_state.into()), ..Report::default() };
-        room.nodes[1].core.remote_opened(clock, "rem1", 1, Ok(report));
+        room.nodes[1]
+            .core
+            .handle_input(now, Input::RemoteOpened { node: "rem1", link: 1, result: Ok(report) });
         room.drain(1);
         let mut written = room.nodes[1].cib.iter().filter_map(|request| request.data.as_ref());
         let standby = written.find_map(|data| data.at(&["node", "instance_attributes", "nvpair"]));
@@ -139,9 +146,17 @@ fn operations_reach_the_remote_node_and_stand_in_its_own_history() {
     let Some(Order::Command(tag, command)) = orders.last() else { panic!() };
     let exec = command.at(&["lrmd_calldata", "lrmd_rsc"]).unwrap();
     let key = exec.get("lrmd_rsc_userdata_str").unwrap().to_owned();
-    let clock = room.clock(1);
+    let now = room.now();
     let core = &mut room.nodes[1].core;
-    core.remote_reply(clock, "rem1", 1, *tag, &Element::new("lrmd_reply").with("lrmd_rc", "9"));
+    core.handle_input(
+        now,
+        Input::RemoteReply {
+            node: "rem1",
+            link: 1,
+            tag: *tag,
+            reply: &Element::new("lrmd_reply").with("lrmd_rc", "9"),
+        },
+    );
     let result = Element::new("lrmd_notify")
         .with("lrmd_op", "lrmd_rsc_exec")
         .with("lrmd_rsc_id", "D")
@@ -150,7 +165,7 @@ fn operations_reach_the_remote_node_and_stand_in_its_own_history() {
         .with("lrmd_exec_rc", "0")
         .with("lrmd_exec_op_status", "0")
         .with("lrmd_rsc_userdata_str", key);
-    core.remote_event(clock, "rem1", 1, &result);
+    core.handle_input(now, Input::RemoteEvent { node: "rem1", link: 1, event: &result });
     room.drain(1);
     let written = room.written();
     let state = "<node_state remote_node=\"true\" id=\"rem1\" uname=\"rem1\"";
@@ -165,13 +180,15 @@ fn what_was_pending_on_a_lost_node_has_failed() {
     room.execute(&action(2, "start", "D", ON_REMOTE, ""));
     let orders = room.orders();
     let Some(Order::Command(tag, _)) = orders.last() else { panic!() };
-    let clock = room.clock(1);
+    let now = room.now();
     let reply = Element::new("lrmd_reply").with("lrmd_rc", "9");
-    room.nodes[1].core.remote_reply(clock, "rem1", 1, *tag, &reply);
-    room.nodes[1].core.remote_lost(clock, "rem1", 7);
+    room.nodes[1]
+        .core
+        .handle_input(now, Input::RemoteReply { node: "rem1", link: 1, tag: *tag, reply: &reply });
+    room.nodes[1].core.handle_input(now, Input::RemoteLost { node: "rem1", link: 7 });
     room.drain(1);
     assert_eq!(room.orders(), [], "that is another link");
-    room.nodes[1].core.remote_lost(clock, "rem1", 1);
+    room.nodes[1].core.handle_input(now, Input::RemoteLost { node: "rem1", link: 1 });
     room.drain(1);
     assert_eq!(room.orders(), [Order::Close]);
     let written = room.written();
@@ -198,15 +215,19 @@ fn a_connection_that_moved_here_tells_of_resources_that_others_started() {
         "<lrmd_notify lrmd_op='lrmd_rsc_exec' lrmd_rsc_id='D' lrmd_rsc_action='monitor' \
          lrmd_rsc_interval='10000' lrmd_callid='4' lrmd_exec_rc='7' lrmd_exec_op_status='0'/>",
     );
-    let clock = room.clock(1);
-    room.nodes[1].core.remote_event(clock, "rem1", 1, &result.unwrap());
+    let now = room.now();
+    room.nodes[1]
+        .core
+        .handle_input(now, Input::RemoteEvent { node: "rem1", link: 1, event: &result.unwrap() });
     room.drain(1);
     let orders = room.orders();
     let [Order::Command(tag, command)] = &orders[..] else { panic!("{orders:?}") };
     assert_eq!(command.get("lrmd_op"), Some("lrmd_rsc_info"));
     let info = "<r lrmd_rc='0' lrmd_class='ocf' lrmd_provider='heartbeat' lrmd_type='Dummy'/>";
     let info = xml::parse(info).unwrap();
-    room.nodes[1].core.remote_reply(clock, "rem1", 1, *tag, &info);
+    room.nodes[1]
+        .core
+        .handle_input(now, Input::RemoteReply { node: "rem1", link: 1, tag: *tag, reply: &info });
     room.drain(1);
     let written = room.written();
     assert!(written.contains("<lrm_resource id=\"D\" type=\"Dummy\" class=\"ocf\""), "{written}");
@@ -220,8 +241,8 @@ fn a_fenced_remote_node_is_not_waited_for() {
                 st_target='rem1' st_device_action='reboot' st_origin='n1'/></st_calldata></n>";
     let news = xml::parse(news).unwrap();
     for at in 0..2 {
-        let clock = room.clock(at);
-        room.nodes[at].core.fencer_notification(clock, &news);
+        let now = room.now();
+        room.nodes[at].core.handle_input(now, Input::FencerNotification(&news));
         room.drain(at);
     }
     assert!(room.orders().contains(&Order::Close));
@@ -236,8 +257,11 @@ fn late_news_of_its_own_fencing_do_not_make_the_dc_lose_a_remote_node_that_is_ba
     room.start();
     room.wait(Duration::from_secs(1));
     room.execute(&action(1, "start", "rem1", "on_node='n1' on_node_uuid='1'", ""));
-    let clock = room.clock(0);
-    room.nodes[0].core.remote_opened(clock, "rem1", 1, Ok(Report::default()));
+    let now = room.now();
+    room.nodes[0].core.handle_input(
+        now,
+        Input::RemoteOpened { node: "rem1", link: 1, result: Ok(Report::default()) },
+    );
     room.drain(0);
     room.run();
     for (client, is_lost) in [("pacemaker-controld.101", false), ("stonith_admin.7", true)] {
@@ -248,8 +272,10 @@ fn late_news_of_its_own_fencing_do_not_make_the_dc_lose_a_remote_node_that_is_ba
         );
         room.nodes[0].orders.clear();
         room.nodes[0].cib.clear();
-        let clock = room.clock(0);
-        room.nodes[0].core.fencer_notification(clock, &xml::parse(&news).unwrap());
+        let now = room.now();
+        room.nodes[0]
+            .core
+            .handle_input(now, Input::FencerNotification(&xml::parse(&news).unwrap()));
         room.drain(0);
         let closes = room.nodes[0].orders.contains(&Order::Close);
         let mut data = room.nodes[0].cib.iter().filter_map(|request| request.data.as_ref());
@@ -262,8 +288,8 @@ fn late_news_of_its_own_fencing_do_not_make_the_dc_lose_a_remote_node_that_is_ba
 fn a_remote_node_that_shuts_down_is_emptied_first() {
     let mut room = Room::connected();
     room.execute("");
-    let clock = room.clock(1);
-    room.nodes[1].core.remote_wants_shutdown(clock, "rem1");
+    let now = room.now();
+    room.nodes[1].core.handle_input(now, Input::RemoteShutdownRequest("rem1"));
     room.drain(1);
     assert_eq!(room.orders(), [Order::Tell(ToRemote::ShutdownAck)]);
     let update = &room.nodes[1].attrd[0];
@@ -305,8 +331,8 @@ fn that_a_remote_node_is_being_fenced_stands_in_the_cib_until_it_is_done() {
     assert_eq!(marks(&room), ["1"]);
     // Parts of the cluster meet, and the state of the other one is kept, without the mark.
     room.graph = fence.to_owned();
-    let clock = room.clock(0);
-    room.nodes[0].core.cib_replaced(clock, 4);
+    let now = room.now();
+    room.nodes[0].core.handle_input(now, Input::CibReplaced(4));
     room.drain(0);
     room.run();
     room.wait(Duration::from_secs(1));
@@ -316,8 +342,8 @@ fn that_a_remote_node_is_being_fenced_stands_in_the_cib_until_it_is_done() {
          <st_notify_fence state='2' st_target='rem1' st_device_action='reboot' st_delegate='n2' \
          st_remote_op='r' st_origin='n2' st_clientid='c' st_clientname='x'/></st_calldata></notify>",
     );
-    let clock = room.clock(0);
-    room.nodes[0].core.fencer_notification(clock, &told.unwrap());
+    let now = room.now();
+    room.nodes[0].core.handle_input(now, Input::FencerNotification(&told.unwrap()));
     room.drain(0);
     assert_eq!(marks(&room), ["1", "1", "0"]);
 }

@@ -23,12 +23,15 @@ impl Pacemaker {
     }
 
     fn appears(&self, room: &mut Room) {
-        let clock = room.clock(0);
+        let now = room.now();
         let node = &mut room.nodes[0];
-        for event in node.core.group.confchg(clock.now, &NODES, &[]) {
-            node.core.group_event(clock, &event);
+        for event in node.core.group.confchg(now.mono, &NODES, &[]) {
+            node.core.handle_input(now, Input::Group(&event));
         }
-        node.core.quorum(clock, true, 20, &NODES.map(|address| address.node));
+        node.core.handle_input(
+            now,
+            Input::Quorum { quorate: true, ring: 20, members: &NODES.map(|address| address.node) },
+        );
         room.drain(0);
     }
 
@@ -47,10 +50,10 @@ impl Pacemaker {
             true
         });
         for bytes in sent {
-            let clock = room.clock(0);
+            let now = room.now();
             let node = &mut room.nodes[0];
             for event in node.core.group.deliver(NodeId(2), &bytes) {
-                node.core.group_event(clock, &event);
+                node.core.handle_input(now, Input::Group(&event));
             }
             room.drain(0);
         }
@@ -60,7 +63,7 @@ impl Pacemaker {
     fn hears(&mut self, room: &mut Room) -> Vec<Element> {
         let mut heard = Vec::new();
         while let Some((_, bytes)) = room.wire.pop_front() {
-            let clock = room.clock(0);
+            let now = room.now();
             for event in self.group.deliver(NodeId(1), &bytes) {
                 if let Event::Message { xml, .. } = event {
                     heard.push(xml);
@@ -68,7 +71,7 @@ impl Pacemaker {
             }
             let node = &mut room.nodes[0];
             for event in node.core.group.deliver(NodeId(1), &bytes) {
-                node.core.group_event(clock, &event);
+                node.core.handle_input(now, Input::Group(&event));
             }
             room.drain(0);
         }
@@ -85,8 +88,8 @@ fn wait(room: &mut Room, peer: &mut Pacemaker, seconds: u64) -> Vec<Element> {
     let mut heard = peer.hears(room);
     for _ in 0..seconds * 10 {
         room.now = room.now + Duration::from_millis(100);
-        let clock = room.clock(0);
-        room.nodes[0].core.timed_out(clock);
+        let now = room.now();
+        room.nodes[0].core.handle_timeout(now);
         room.drain(0);
         heard.extend(peer.hears(room));
     }
@@ -99,8 +102,8 @@ const ANNOUNCE: &str = "<m crm_sys_to='dc' crm_sys_from='crmd'/>";
 fn a_node_speaks_as_the_dc_that_takes_it() {
     for (dc, in_ccm) in [("3.16.1", "true"), ("3.17.4", "true"), ("3.20.0", "1001")] {
         let (mut room, mut peer) = Pacemaker::beside("3.19.0", dc);
-        let clock = room.clock(0);
-        room.nodes[0].core.start(clock);
+        let now = room.now();
+        room.nodes[0].core.handle_input(now, Input::Start);
         room.drain(0);
         peer.appears(&mut room);
         peer.hears(&mut room);
@@ -128,8 +131,8 @@ fn a_node_that_cannot_join_stays_down() {
         ("3.20.0", "join_ack_nack", "join_ack_nack='false'"),
     ] {
         let (mut room, mut peer) = Pacemaker::beside("3.16.1", dc);
-        let clock = room.clock(0);
-        room.nodes[0].core.start(clock);
+        let now = room.now();
+        room.nodes[0].core.handle_input(now, Input::Start);
         room.drain(0);
         peer.appears(&mut room);
         peer.hears(&mut room);

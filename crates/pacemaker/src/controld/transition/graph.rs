@@ -12,8 +12,7 @@ use std::time::Duration;
 use base::Time;
 use xml::Element;
 
-pub use super::action::{GraphAction, Kind, Removal, Removed};
-use super::action::{number, span};
+use super::action::{GraphAction, Kind, Removal, number, span};
 use super::cost::look;
 use super::room::{Place, Room};
 

@@ -37,23 +37,15 @@ impl std::fmt::Display for Key {
     }
 }
 
-/// Splits a magic `STATUS:RC;KEY`.
-pub fn parse_magic(text: &str) -> Option<(i32, i32, Key)> {
-    let (result, key) = text.split_once(';')?;
-    let (status, rc) = result.split_once(':')?;
-    Some((status.trim().parse().ok()?, rc.trim().parse().ok()?, Key::parse(key)?))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn the_captured_magic_is_read() {
-        let text = "0:7;3:2:7:6786b6a2-3f80-428f-b0a3-a1a9af40dbae";
-        let (status, rc, key) = parse_magic(text).unwrap();
-        assert_eq!((status, rc), (0, 7));
-        assert_eq!(format!("{status}:{rc};{key}"), text);
+        let text = "3:2:7:6786b6a2-3f80-428f-b0a3-a1a9af40dbae";
+        let key = Key::parse(text).unwrap();
+        assert_eq!(key.to_string(), text);
         assert_eq!((key.action, key.transition, key.target_rc), (3, 2, 7));
     }
 
@@ -62,6 +54,5 @@ mod tests {
         for text in ["", "1:2:3", "1:2:3:", "a:2:3:u", ":::", "1:2:3: u"] {
             assert_eq!(Key::parse(text), None, "{text:?}");
         }
-        assert_eq!(parse_magic("0:7"), None);
     }
 }

@@ -10,7 +10,7 @@
 //! Work is bounded by what a change concerns, never by the size of the graph: a transition of twice
 //! the actions takes twice the time (`tests/growth.rs` counts).
 
-mod action;
+pub mod action;
 pub(super) mod cost;
 pub mod diff;
 pub mod graph;

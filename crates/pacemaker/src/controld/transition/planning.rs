@@ -115,7 +115,7 @@ impl Planning {
     }
 
     /// When an answer is overdue.
-    pub fn deadline(&self) -> Option<Time> {
+    pub fn next_deadline(&self) -> Option<Time> {
         self.question.as_ref().map(|question| question.deadline)
     }
 }
@@ -140,7 +140,7 @@ mod tests {
         assert!(planning.want(None) && planning.fetched());
         planning.asked("c", Time::from_millis(5));
         assert_eq!(planning.answered(Some("c")), Answer::Plan);
-        assert_eq!(planning.deadline(), None);
+        assert_eq!(planning.next_deadline(), None);
     }
 
     #[test]

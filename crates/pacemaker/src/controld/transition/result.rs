@@ -4,9 +4,10 @@
 
 use xml::Element;
 
-use super::graph::{Graph, GraphAction};
+use super::action::GraphAction;
+use super::graph::Graph;
 use super::key::Key;
-use crate::controld::history::status;
+use crate::controld::executor::history::status;
 
 /// A record of an operation in the history, as far as transitions are concerned.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -13,8 +13,8 @@ fn bench() -> Bench {
 }
 
 impl Bench {
-    fn clock(&self) -> Clock {
-        Clock { now: self.now, epoch: self.now.as_millis() / 1000, ..Clock::default() }
+    fn now(&self) -> Now {
+        Now { mono: self.now, epoch: self.now.as_millis().cast_signed() / 1000 }
     }
 
     /// Asks for an operation (`monitor/10` repeats each 10 s) that may take a minute.
@@ -34,25 +34,25 @@ impl Bench {
             params: params.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect(),
             ..OpRecord::default()
         };
-        self.connection.request(self.clock(), op);
+        self.connection.request(self.now(), op);
         self.said()
     }
 
     /// What the connection wants done, in short.
     fn said(&mut self) -> Vec<String> {
         let mut said = Vec::new();
-        while let Some(want) = self.connection.poll() {
+        while let Some(want) = self.connection.poll_output() {
             said.push(match want {
-                Want::Note(..) => continue,
-                Want::Open(Attempt { link, host, port, patience }) => {
+                Output::Log(..) => continue,
+                Output::Open(Attempt { link, host, port, patience }) => {
                     let port = port.map(|port| format!(":{port}")).unwrap_or_default();
                     format!("open {link} {host}{port} {}s", patience.as_secs())
                 }
-                Want::Close => "close".into(),
-                Want::Poke => "poke".into(),
-                Want::Tell(news) => format!("{news:?}"),
-                Want::Shutdown { granted } => format!("shutdown {granted}"),
-                Want::Result(op) => {
+                Output::Close => "close".into(),
+                Output::Poke => "poke".into(),
+                Output::Tell(news) => format!("{news:?}"),
+                Output::Shutdown { granted } => format!("shutdown {granted}"),
+                Output::Result(op) => {
                     let every = if op.interval_ms > 0 { "again " } else { "" };
                     format!("{every}{} #{} {}/{}", op.task, op.call_id, op.status, op.rc)
                 }
@@ -65,8 +65,8 @@ impl Bench {
         let end = self.now + Duration::from_millis(ms);
         while let Some(next) = self.connection.next_deadline().filter(|at| *at <= end) {
             self.now = self.now.max(next);
-            self.connection.timed_out(self.clock());
-            if !self.connection.wants.is_empty() {
+            self.connection.handle_timeout(self.now());
+            if !self.connection.outputs.is_empty() {
                 break;
             }
         }
@@ -78,17 +78,17 @@ impl Bench {
     }
 
     fn opened(&mut self, link: u64, result: Result<(), Failure>) -> Vec<String> {
-        self.connection.opened(self.clock(), link, result.map(|()| Report::default()));
+        self.connection.opened(self.now(), link, result.map(|()| Report::default()));
         self.said()
     }
 
     fn heard(&mut self) -> Vec<String> {
-        self.connection.heard(self.clock());
+        self.connection.heard(self.now());
         self.said()
     }
 
     fn lost(&mut self) -> Vec<String> {
-        self.connection.lost(self.clock());
+        self.connection.lost(self.now());
         self.said()
     }
 
@@ -106,7 +106,7 @@ impl Bench {
 #[test]
 fn a_loss_that_was_forgotten_is_told_again() {
     let missed = |bench: &mut Bench| {
-        bench.connection.missed(bench.clock());
+        bench.connection.missed(bench.now());
         bench.said()
     };
     let mut bench = Bench::up();
@@ -203,7 +203,7 @@ fn a_monitor_tells_its_first_success_and_then_only_failures() {
 fn a_cancelled_monitor_is_heard_no_more() {
     let mut bench = Bench::up();
     bench.wait(10_000);
-    bench.connection.cancel(bench.clock(), "rem1_monitor_10000");
+    bench.connection.cancel(bench.now(), "rem1_monitor_10000");
     assert_eq!(bench.heard(), [""; 0]);
     assert_eq!(bench.wait(100_000), [""; 0]);
     assert_eq!(bench.ask("monitor"), ["poke"]);
@@ -212,11 +212,12 @@ fn a_cancelled_monitor_is_heard_no_more() {
 #[test]
 fn a_result_that_changes_has_a_second_of_its_own() {
     let mut bench = Bench::up();
-    bench.connection.lost(bench.clock());
-    let changed = std::iter::from_fn(|| bench.connection.poll()).find_map(|want| match want {
-        Want::Result(op) => Some(op.rc_change),
-        _ => None,
-    });
+    bench.connection.lost(bench.now());
+    let changed =
+        std::iter::from_fn(|| bench.connection.poll_output()).find_map(|want| match want {
+            Output::Result(op) => Some(op.rc_change),
+            _ => None,
+        });
     assert_eq!(changed, Some(51));
 }
 
@@ -250,7 +251,7 @@ fn in_maintenance_a_broken_connection_counts_as_stopped() {
 fn a_fenced_node_is_not_waited_for() {
     let mut bench = Bench::up();
     bench.wait(10_000);
-    bench.connection.fenced(bench.clock(), None);
+    bench.connection.fenced(bench.now(), None);
     assert_eq!(bench.said(), ["close", "Broken", "again monitor #2 4/1"]);
 }
 
@@ -258,11 +259,11 @@ fn a_fenced_node_is_not_waited_for() {
 #[test]
 fn a_link_that_was_made_after_a_fencing_stays() {
     let mut bench = Bench::up();
-    let opened = bench.clock().now;
+    let opened = bench.now().mono;
     bench.wait(10_000);
-    bench.connection.fenced(bench.clock(), Some(Time::from_millis(opened.as_millis() - 1)));
+    bench.connection.fenced(bench.now(), Some(Time::from_millis(opened.as_millis() - 1)));
     assert_eq!(bench.said(), [""; 0]);
-    bench.connection.fenced(bench.clock(), Some(opened + Duration::from_secs(1)));
+    bench.connection.fenced(bench.now(), Some(opened + Duration::from_secs(1)));
     assert_eq!(bench.said(), ["close", "Broken", "again monitor #2 4/1"]);
 }
 
@@ -275,7 +276,7 @@ fn a_connection_moves_without_the_node_going_down() {
     let mut new = bench();
     new.ask("migrate_from");
     assert_eq!(new.opened(1, Ok(())), ["Adopted", "migrate_from #1 0/0"]);
-    old.connection.rivalled(old.clock());
+    old.connection.rivalled(old.now());
     assert_eq!(old.said(), [""; 0]);
     assert!(old.connection.is_handed());
     assert_eq!(old.ask("stop"), ["close", "Handed", "stop #4 0/0"]);
@@ -286,13 +287,13 @@ fn a_stop_waits_for_the_news_that_the_connection_has_moved() {
     let mut bench = Bench::up();
     bench.ask("migrate_to");
     assert_eq!(bench.ask("stop"), [""; 0]);
-    bench.connection.rivalled(bench.clock());
+    bench.connection.rivalled(bench.now());
     assert_eq!(bench.said(), ["close", "Handed", "stop #4 0/0"]);
     // It does not come.
     let mut bench = Bench::up();
     bench.ask("migrate_to");
     bench.ask("stop");
-    bench.connection.cancel(bench.clock(), "rem1_monitor_10000");
+    bench.connection.cancel(bench.now(), "rem1_monitor_10000");
     assert_eq!(bench.wait(29_999), [""; 0]);
     assert_eq!(bench.wait(1), ["close", "Down", "stop #4 0/0"]);
 }
@@ -300,7 +301,7 @@ fn a_stop_waits_for_the_news_that_the_connection_has_moved() {
 #[test]
 fn who_is_rivalled_without_expecting_it_gives_way() {
     let mut bench = Bench::up();
-    bench.connection.rivalled(bench.clock());
+    bench.connection.rivalled(bench.now());
     assert_eq!(bench.said(), ["close", "Broken", "again monitor #2 4/1"]);
 }
 
@@ -325,7 +326,7 @@ fn an_operation_with_a_delay_holds_up_the_next() {
         call_id: 9,
         ..OpRecord::default()
     };
-    bench.connection.request(bench.clock(), op);
+    bench.connection.request(bench.now(), op);
     assert_eq!(bench.ask("reload"), [""; 0]);
     assert_eq!(bench.wait(3000), ["poke"]);
     assert_eq!(bench.heard(), ["monitor #9 0/0", "reload #3 0/0"]);
@@ -337,7 +338,7 @@ fn an_attempt_whose_answer_got_lost_ends_too() {
     bench.ask_with("start", 5, &[]);
     let due = bench.connection.next_deadline().unwrap();
     bench.now = due;
-    bench.connection.timed_out(bench.clock());
+    bench.connection.handle_timeout(bench.now());
     assert_eq!(bench.said(), ["close", "start #1 2/1"]);
     // Whoever is due has something to do: the loop would turn for nothing.
     assert_eq!(bench.connection.next_deadline(), None);

@@ -18,7 +18,7 @@ impl Controller {
     /// A join offer came: may we accept its DC?
     pub(in crate::controld) fn join_check_offer(&mut self, message: &Element) {
         if FeatureSet::of(message).is_none_or(Spoken::can_follow) {
-            self.input_message(Input::JoinOffer, message, "handle_request");
+            self.input_message(FsmInput::JoinOffer, message, "handle_request");
             return;
         }
         let text = format!(
@@ -28,7 +28,7 @@ impl Controller {
             message.get("crm_feature_set").unwrap_or(""),
             FeatureSet::MAX
         );
-        self.note(Priority::Error, text);
+        self.log(Priority::Error, text);
         self.flags.stay_down = true;
         self.exit_code_for(100);
     }
@@ -47,14 +47,14 @@ impl Controller {
                 "Not updating DC to {from}: we are using {}",
                 known.as_deref().unwrap_or("ourselves")
             );
-            self.note(Priority::Warning, text);
+            self.log(Priority::Warning, text);
             let actions = Actions::of(&[Action::ClJoinQuery, Action::DcTimerStart]);
             self.queue_actions(actions, None);
             return false;
         }
         if known.is_none() {
             let version = message.get("version").unwrap_or("");
-            self.note(Priority::Info, format!("Set DC to {from} ({version})"));
+            self.log(Priority::Info, format!("Set DC to {from} ({version})"));
         }
         self.dc_name = Some(from.clone());
         if let Some(id) = self.group.peers().by_name(&from).map(|peer| peer.id) {
@@ -66,7 +66,7 @@ impl Controller {
 
     pub(in crate::controld) fn forget_dc(&mut self) {
         if let Some(dc) = self.dc_name.take() {
-            self.note(Priority::Info, format!("Unset DC {dc}"));
+            self.log(Priority::Info, format!("Unset DC {dc}"));
         }
     }
 
@@ -88,8 +88,8 @@ impl Controller {
     ) {
         let from = offer.get("src").unwrap_or("").to_owned();
         let Some(cib) = output.filter(|_| rc == 0) else {
-            self.note(Priority::Error, format!("Could not query CIB for a join: error {rc}"));
-            self.error(Input::Error, "join_query_callback");
+            self.log(Priority::Error, format!("Could not query CIB for a join: error {rc}"));
+            self.error(FsmInput::Error, "join_query_callback");
             return;
         };
         if self.dc_name.as_deref() != Some(from.as_str()) {
@@ -114,12 +114,12 @@ impl Controller {
         }
         let from = message.get("src").unwrap_or("").to_owned();
         if message.get("join_ack_nack") != Some("true") {
-            self.note(
+            self.log(
                 Priority::Error,
                 format!("The DC {from} refuses this node; its log says why. Not trying again"),
             );
             self.flags.stay_down = true;
-            self.error(Input::Error, "do_cl_join_finalize_respond");
+            self.error(FsmInput::Error, "do_cl_join_finalize_respond");
             return;
         }
         if self.is_own(&from) && !self.flags.the_dc {
@@ -152,10 +152,10 @@ impl Controller {
         self.flags.join_ok = true;
         self.join.had_quorum.joined(ack);
         self.send_peer(Some(&from), &confirm);
-        self.executors.local.confirmed(self.clock);
+        self.executors.local.confirmed(self.now);
         self.catch_up_remote_nodes(&from);
         if !self.flags.the_dc {
-            self.input(Input::NotDc, Cause::Internal, "do_cl_join_finalize_respond");
+            self.input(FsmInput::NotDc, Cause::Internal, "do_cl_join_finalize_respond");
         }
     }
 

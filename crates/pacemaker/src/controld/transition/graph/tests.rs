@@ -1,6 +1,7 @@
 //! The graph, tried.
 
 use super::*;
+use crate::controld::transition::action::Removed;
 
 /// `1 -> 2 -> 3 (pseudo)`, and 4 on its own with priority 10.
 const TEXT: &str = "<transition_graph cluster-delay='60s' stonith-timeout='1min' \

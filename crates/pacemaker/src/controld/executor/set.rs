@@ -3,11 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use base::Time;
+use base::{Now, Time};
 
 use super::connection::{self, Connection};
-use super::{Executor, Place, Want};
-use crate::controld::calls::Clock;
+use super::{Executor, Output, Place};
 
 /// A node that runs Pacemaker Remote, as its host knows it.
 #[derive(Debug)]
@@ -20,7 +19,7 @@ pub struct Remote {
 
 /// All of them.
 #[derive(Debug)]
-pub struct Executors {
+pub struct ExecutorSet {
     /// That of the own node.
     pub local: Executor,
     /// By the node's name in lower case. A name is here as soon as its connection was looked for.
@@ -28,11 +27,11 @@ pub struct Executors {
     last_call: i32,
 }
 
-impl Executors {
+impl ExecutorSet {
     /// The own node's, of that id and name.
-    pub fn new(uuid: String, name: String) -> Executors {
+    pub fn new(uuid: String, name: String) -> ExecutorSet {
         let local = Executor::new(Place { uuid, host: name.clone(), name });
-        Executors { local, remote: BTreeMap::new(), last_call: 0 }
+        ExecutorSet { local, remote: BTreeMap::new(), last_call: 0 }
     }
 
     /// A remote node.
@@ -103,27 +102,27 @@ impl Executors {
     }
 
     /// Time passes.
-    pub fn timed_out(&mut self, clock: Clock) {
-        self.local.timed_out(clock);
+    pub fn handle_timeout(&mut self, now: Now) {
+        self.local.handle_timeout(now);
         for remote in self.remote.values_mut() {
-            remote.connection.timed_out(clock);
-            remote.executor.timed_out(clock);
+            remote.connection.handle_timeout(now);
+            remote.executor.handle_timeout(now);
         }
     }
 
     /// The next thing that an executor wants done, and whose it is.
-    pub fn poll(&mut self) -> Option<(Place, Want)> {
+    pub fn poll_output(&mut self) -> Option<(Place, Output)> {
         self.all().find_map(|executor| {
-            let want = executor.poll()?;
-            Some((executor.place().clone(), want))
+            let output = executor.poll_output()?;
+            Some((executor.place().clone(), output))
         })
     }
 
     /// The next thing that a connection wants done, and to which node it leads.
-    pub fn poll_connection(&mut self) -> Option<(String, connection::Want)> {
+    pub fn poll_connection_output(&mut self) -> Option<(String, connection::Output)> {
         self.remote.values_mut().find_map(|remote| {
-            let want = remote.connection.poll()?;
-            Some((remote.executor.place().name.clone(), want))
+            let output = remote.connection.poll_output()?;
+            Some((remote.executor.place().name.clone(), output))
         })
     }
 }

@@ -7,15 +7,16 @@ use base::log::Priority;
 use pacemaker_client::remote::executor::Report;
 use xml::Element;
 
-use super::calls::{Clock, Order, Requester};
-use super::core::{CibCall, Controller, Output, Service, cib_option};
+use super::core::{CibCall, Controller};
 use super::executor::connection::{self, Failure};
-use super::executor::history::{OpRecord, rc_word, status};
+use super::executor::history::{OpRecord, status};
 use super::executor::metadata::Metadata;
 use super::executor::request::{Request, Task};
-use super::executor::{Ask, Executor, Place, Want};
+use super::executor::{self, Ask, Executor, Place};
 use super::fsm::{Action, State};
 use super::members::status::Facts;
+use super::output::{Order, Requester};
+use super::output::{Output, Service, cib_option};
 use crate::alerts;
 use crate::cluster::envelope;
 
@@ -54,14 +55,14 @@ impl Controller {
                 let forgets = request.task == Task::Forget;
                 let for_tool = !matches!(request.requester.sys.as_str(), "pengine" | "tengine");
                 let refusal = self.refusal(&request.task);
-                let clock = self.clock;
+                let now = self.now;
                 if forgets {
                     let held = self.executors.remotes_mut();
                     for remote in held.filter(|remote| remote.connection.is_open()) {
-                        remote.executor.request(clock, request.clone(), None);
+                        remote.executor.request(now, request.clone(), None);
                     }
                 }
-                self.executors.local.request(clock, request, refusal);
+                self.executors.local.request(now, request, refusal);
                 self.heed();
                 if forgets && for_tool {
                     let reply = envelope::reply("controld", message, None);
@@ -72,16 +73,16 @@ impl Controller {
     }
 
     fn request_remote(&mut self, node: &str, request: Request) {
-        let clock = self.clock;
+        let now = self.now;
         let refusal = self.refusal(&request.task);
         match self.executors.remote_mut(node) {
             Some(remote) if remote.connection.is_open() => {
-                remote.executor.request(clock, request, refusal);
+                remote.executor.request(now, request, refusal);
             }
             Some(remote) => {
                 let why = "Not connected to remote executor";
-                remote.executor.request_unreachable(clock, &request, why);
-                remote.connection.missed(clock);
+                remote.executor.request_unreachable(now, &request, why);
+                remote.connection.missed(now);
             }
             None => {
                 let uuid = request.data.get("on_node_uuid").unwrap_or(node).to_owned();
@@ -89,9 +90,9 @@ impl Controller {
                 let place = Place { uuid, name: node.to_owned(), host };
                 let mut unknown = Executor::new(place.clone());
                 let why = "No connection to this node was ever made here";
-                unknown.request_unreachable(clock, &request, why);
-                while let Some(want) = unknown.poll() {
-                    self.grant(&place, want);
+                unknown.request_unreachable(now, &request, why);
+                while let Some(output) = unknown.poll_output() {
+                    self.grant(&place, output);
                 }
             }
         }
@@ -116,93 +117,72 @@ impl Controller {
 
     // --- what comes back ----------------------------------------------------------------------
 
-    /// The executor answered a command: with a call id, 0, or an error.
-    pub fn executor_reply(&mut self, clock: Clock, tag: u64, rc: i32) {
-        self.clock = clock;
-        self.executors.local.replied(clock, tag, rc);
+    pub(super) fn on_executor_reply(&mut self, tag: u64, rc: i32) {
+        self.executors.local.replied(self.now, tag, rc);
         self.heed();
-        self.run();
     }
 
-    /// The executor tells that an operation ended (or changed its result).
-    pub fn executor_notification(&mut self, clock: Clock, event: &Element) {
-        self.clock = clock;
-        self.executors.local.notified(clock, event);
+    pub(super) fn on_executor_notification(&mut self, event: &Element) {
+        self.executors.local.notified(self.now, event);
         self.heed();
-        self.run();
     }
 
-    /// An attempt to connect to a remote node has ended.
-    pub fn remote_opened(
+    pub(super) fn on_remote_opened(
         &mut self,
-        clock: Clock,
+
         node: &str,
         link: u64,
         result: Result<Report, Failure>,
     ) {
-        self.clock = clock;
         if let Some(remote) = self.executors.remote_mut(node) {
-            remote.connection.opened(clock, link, result);
+            remote.connection.opened(self.now, link, result);
         }
         self.heed();
-        self.run();
     }
 
-    /// The executor of a remote node answered a command.
-    pub fn remote_reply(&mut self, clock: Clock, node: &str, link: u64, tag: u64, reply: &Element) {
-        self.clock = clock;
+    pub(super) fn on_remote_reply(&mut self, node: &str, link: u64, tag: u64, reply: &Element) {
         if let Some(remote) = self.executors.remote_mut(node).filter(|r| r.connection.is_link(link))
         {
-            remote.executor.replied_in_full(clock, tag, reply);
+            remote.executor.replied_in_full(self.now, tag, reply);
         }
         self.heed();
-        self.run();
     }
 
-    /// A remote node tells something.
-    pub fn remote_event(&mut self, clock: Clock, node: &str, link: u64, event: &Element) {
-        self.clock = clock;
+    pub(super) fn on_remote_event(&mut self, node: &str, link: u64, event: &Element) {
         let remote = self.executors.remote_mut(node);
         if let Some(remote) = remote.filter(|remote| remote.connection.is_link(link)) {
             match event.get("lrmd_op") {
-                Some("lrmd_rsc_poke") => remote.connection.heard(clock),
-                Some("lrmd_rsc_new_client") => remote.connection.rivalled(clock),
+                Some("lrmd_rsc_poke") => remote.connection.heard(self.now),
+                Some("lrmd_rsc_new_client") => remote.connection.rivalled(self.now),
                 _ if remote.connection.is_handed() => {}
-                _ => remote.executor.notified(clock, event),
+                _ => remote.executor.notified(self.now, event),
             }
         }
         self.heed();
-        self.run();
     }
 
-    /// The link to a remote node broke.
-    pub fn remote_lost(&mut self, clock: Clock, node: &str, link: u64) {
-        self.clock = clock;
+    pub(super) fn on_remote_lost(&mut self, node: &str, link: u64) {
         if let Some(remote) = self.executors.remote_mut(node).filter(|r| r.connection.is_link(link))
         {
-            remote.connection.lost(clock);
+            remote.connection.lost(self.now);
         }
         self.heed();
-        self.run();
     }
 
-    /// An agent's meta-data is known (or will not be).
-    pub fn metadata(&mut self, clock: Clock, key: &str, text: Option<&str>) {
-        self.clock = clock;
+    pub(super) fn on_metadata(&mut self, key: &str, text: Option<&str>) {
         let found = text.and_then(Metadata::parse);
         if found.is_none() {
-            self.note(Priority::Warning, format!("Could not get meta-data of {key}"));
+            self.log(Priority::Warning, format!("Could not get meta-data of {key}"));
         }
         for executor in self.executors.all() {
-            executor.metadata(clock, key, found.as_ref());
+            executor.metadata(self.now, key, found.as_ref());
         }
         self.heed();
-        self.run();
     }
 
     /// Time passes.
     pub(super) fn executors_timed_out(&mut self) {
-        self.executors.timed_out(self.clock);
+        self.executors.handle_timeout(self.now);
         self.heed();
     }
 
@@ -212,13 +192,13 @@ impl Controller {
     /// wholly before its next wish: the cluster knows of a node before it knows that it was started.
     pub(super) fn heed(&mut self) {
         loop {
-            if let Some((place, want)) = self.executors.poll() {
-                self.grant(&place, want);
+            if let Some((place, output)) = self.executors.poll_output() {
+                self.grant(&place, output);
             } else if !self.granting
-                && let Some((node, want)) = self.executors.poll_connection()
+                && let Some((node, output)) = self.executors.poll_connection_output()
             {
                 self.granting = true;
-                self.grant_connection(&node, want);
+                self.grant_connection(&node, output);
                 self.granting = false;
             } else {
                 return;
@@ -226,60 +206,64 @@ impl Controller {
         }
     }
 
-    fn grant(&mut self, place: &Place, want: Want) {
-        let clock = self.clock;
-        match want {
-            Want::Note(priority, text) => self.note(priority, text),
-            Want::Command(tag, command) if place.is_remote() => {
+    fn grant(&mut self, place: &Place, output: executor::Output) {
+        let now = self.now;
+        match output {
+            executor::Output::Log(priority, text) => self.log(priority, text),
+            executor::Output::Command(tag, command) if place.is_remote() => {
                 self.output(Output::Remote(place.name.clone(), Order::Command(tag, command)));
             }
-            Want::Command(tag, command) => self.output(Output::Executor(tag, command)),
-            Want::Connection(op, lock) => {
+            executor::Output::Command(tag, command) => self.output(Output::Executor(tag, command)),
+            executor::Output::Connection(op, lock) => {
                 let op = OpRecord { call_id: self.executors.next_call(), ..op };
-                self.executors.local.connection_taken(clock, op.clone(), lock);
-                self.executors.ensure(&op.rsc).connection.request(clock, op);
+                self.executors.local.connection_taken(now, op.clone(), lock);
+                self.executors.ensure(&op.rsc).connection.request(now, op);
             }
-            Want::CancelConnection(node, key) => {
+            executor::Output::CancelConnection(node, key) => {
                 if let Some(remote) = self.executors.remote_mut(&node) {
-                    remote.connection.cancel(clock, &key);
+                    remote.connection.cancel(now, &key);
                 }
             }
-            Want::ForgetConnection(node) => {
+            executor::Output::ForgetConnection(node) => {
                 // Also an attempt to connect that is under way.
                 if self.executors.forget(&node).is_some() {
                     self.output(Output::Remote(node, Order::Close));
                 }
             }
-            Want::Cib(ask, mut request) => {
+            executor::Output::Cib(ask, mut request) => {
                 let settled = !matches!(self.fsm.state(), State::Election | State::Pending);
                 if ask == Ask::History && !settled {
                     request.options |= cib_option::SCOPE_LOCAL;
                 }
                 self.cib(CibCall::Executor { node: place.name.clone(), ask }, request);
             }
-            Want::Acknowledge(requester, op) => self.acknowledge(&requester, &op, place),
-            Want::Ended(op) => self.alert_result(place, &op),
-            Want::Attribute(name, value) => self.set_attribute(&place.name, name, value),
-            Want::Metadata(key, info) => self.output(Output::Metadata {
+            executor::Output::Acknowledge(requester, op) => {
+                self.acknowledge(&requester, &op, place)
+            }
+            executor::Output::Ended(op) => self.alert_result(place, &op),
+            executor::Output::Attribute(name, value) => {
+                self.set_attribute(&place.name, name, value)
+            }
+            executor::Output::Metadata(key, info) => self.output(Output::Metadata {
                 key,
                 class: info.class,
                 provider: info.provider,
                 agent: info.agent,
             }),
-            Want::Refreshed => {
-                let now = clock.epoch.to_string();
+            executor::Output::Refreshed => {
+                let now = now.epoch.to_string();
                 self.set_option("last-lrm-refresh", &now);
             }
         }
     }
 
-    fn grant_connection(&mut self, node: &str, want: connection::Want) {
+    fn grant_connection(&mut self, node: &str, output: connection::Output) {
         let order = |order| Output::Remote(node.to_owned(), order);
-        match want {
-            connection::Want::Note(priority, text) => self.note(priority, text),
-            connection::Want::Open(attempt) => self.output(order(Order::Open(attempt))),
-            connection::Want::Close => self.output(order(Order::Close)),
-            connection::Want::Poke => {
+        match output {
+            connection::Output::Log(priority, text) => self.log(priority, text),
+            connection::Output::Open(attempt) => self.output(order(Order::Open(attempt))),
+            connection::Output::Close => self.output(order(Order::Close)),
+            connection::Output::Poke => {
                 let poke = Element::new("lrmd_command")
                     .with("__name__", "lrmd_command")
                     .with("t", "lrmd")
@@ -292,14 +276,14 @@ impl Controller {
                     ));
                 self.output(order(Order::Command(0, poke)));
             }
-            connection::Want::Result(mut op) => {
+            connection::Output::Result(mut op) => {
                 if op.call_id == 0 {
                     op.call_id = self.executors.next_call();
                 }
-                self.executors.local.connection_result(self.clock, op);
+                self.executors.local.connection_result(self.now, op);
             }
-            connection::Want::Tell(news) => self.remote_node_news(node, news),
-            connection::Want::Shutdown { granted } => self.remote_shutdown(node, granted),
+            connection::Output::Tell(news) => self.remote_node_news(node, news),
+            connection::Output::Shutdown { granted } => self.remote_shutdown(node, granted),
         }
     }
 
@@ -313,7 +297,11 @@ impl Controller {
             status::TIMEOUT if op.exec_time == 0 => op.timeout_ms,
             _ => op.exec_time,
         };
-        let text = if op.status == status::DONE { rc_word(op.rc) } else { status::word(op.status) };
+        let text = if op.status == status::DONE {
+            base::agent_word(op.rc)
+        } else {
+            status::word(op.status)
+        };
         self.alert(&alerts::Event::Resource {
             node: &place.name,
             rsc: &op.rsc,
@@ -370,7 +358,7 @@ impl Controller {
             call_id: 999_999_999,
             rc,
             key: requester.key.clone(),
-            run_time: self.clock.epoch,
+            run_time: self.now.epoch,
             ..OpRecord::default()
         };
         let uuid = data
@@ -393,7 +381,7 @@ impl Controller {
 
     /// The DC's update for our confirmed join is there, or is waited for no more.
     pub(super) fn release_history(&mut self) {
-        self.executors.local.release(self.clock);
+        self.executors.local.release(self.now);
         self.heed();
     }
 
@@ -416,8 +404,8 @@ impl Controller {
         }
         if !self.flags.sent_stops {
             self.flags.sent_stops = true;
-            let clock = self.clock;
-            self.executors.local.stop_monitors(clock);
+            let now = self.now;
+            self.executors.local.stop_monitors(now);
             self.heed();
         }
         if self.executors.local.is_busy() && self.fsm.state() != State::Terminate {

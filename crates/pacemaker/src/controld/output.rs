@@ -2,13 +2,11 @@
 
 use std::time::Duration;
 
-use base::Time;
 use base::log::Priority;
 use pacemaker_client::remote::proxy::ToRemote;
 use xml::Element;
 
 use crate::alerts;
-use crate::cluster::election::Age;
 
 /// CIB call options (`spec/pacemaker-ipc.md` §4.2).
 pub mod cib_option {
@@ -140,6 +138,8 @@ pub enum Output {
         /// Agent.
         agent: String,
     },
+    /// Sample this host's load and return it as `Input::Load`.
+    ReadLoad,
     /// Accept clients.
     OpenIpc,
     /// No more clients.
@@ -147,7 +147,7 @@ pub enum Output {
     /// Send to a client.
     Client(String, Element),
     /// Something worth a log line.
-    Note(Priority, String),
+    Log(Priority, String),
     /// Watchdog fencing is configured, with this timeout: end the process if sbd does not run here
     /// or cannot satisfy it.
     CheckWatchdog(String),
@@ -183,17 +183,6 @@ pub enum Order {
     Command(u64, Element),
     /// Answer what the node itself, or a tool on it, said.
     Tell(ToRemote),
-}
-
-/// What the shell knows at the moment of a call.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Clock {
-    /// Monotonic time.
-    pub now: Time,
-    /// Wall clock, seconds.
-    pub epoch: u64,
-    /// CPU time used.
-    pub age: Age,
 }
 
 /// Who asked for something.
