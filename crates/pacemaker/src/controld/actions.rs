@@ -2,17 +2,17 @@
 //!
 //! Source: `spec/pacemaker-cluster.md` §4.3, §4.5, §4.8, §4.10.
 
-mod change;
+mod state_change;
 
 use ::cib::settings::{CLUSTER_INFRASTRUCTURE, CLUSTER_NAME, DC_VERSION, HAVE_WATCHDOG, Reader};
 use base::log::Priority;
 use xml::Element;
 
 use super::core::{CONNECT_TRIES_MAX, CibCall, Controller};
-use super::executor::Ask;
+use super::executor::CibRequestKind;
 use super::fsm::{Action, Actions, Cause, FsmInput, State};
 use super::members::join::Phase;
-use super::members::status::Facts;
+use super::members::status::StateFields;
 use super::options::{Options, watchdog_nodes};
 use super::output::{CibRequest, Output, Service, cib_option};
 use super::transition::graph::{Completion, INFINITY};
@@ -58,14 +58,14 @@ impl Controller {
             }
             Action::Readconfig => self.read_config(),
             Action::LrmConnect => self.connect(Service::Executor, action),
-            Action::TeStart | Action::TeStop => self.graph_blank(),
+            Action::TeStart | Action::TeStop => self.reset_graph(),
             Action::PeStart => {
                 self.flags.pe_required = true;
                 self.connect(Service::Scheduler, action);
             }
             Action::PeStop => {
                 self.flags.pe_required = false;
-                self.planning.unanswered();
+                self.planning.cancel_request();
                 if self.connected.remove(&Service::Scheduler) {
                     self.output(Output::Disconnect(Service::Scheduler));
                 }
@@ -73,8 +73,8 @@ impl Controller {
             Action::DcTimerStop => self.timers.dc = None,
             Action::DcTimerStart => {
                 self.timers.dc = self.after(self.options.dc_deadtime);
-                if self.flags.the_dc {
-                    self.input(FsmInput::Election, Cause::Internal, "do_timer_control");
+                if self.flags.is_dc {
+                    self.queue_input(FsmInput::Election, Cause::Internal, "do_timer_control");
                 }
             }
             Action::IntegrateTimerStop => self.timers.integrate = None,
@@ -93,7 +93,7 @@ impl Controller {
             Action::Recover => {
                 self.log(Priority::Warning, "Fast-tracking shutdown in response to errors");
                 self.flags.in_recovery = true;
-                self.input_first(FsmInput::Terminate, Cause::Internal, "do_recover");
+                self.queue_input_first(FsmInput::Terminate, Cause::Internal, "do_recover");
             }
             Action::ClJoinResult => {
                 if let Some(message) = message {
@@ -133,7 +133,7 @@ impl Controller {
                 }
             }
             Action::DcTakeover => self.take_over(),
-            Action::DcRelease => self.flags.the_dc = false,
+            Action::DcRelease => self.flags.is_dc = false,
             Action::DcReleased => self.released(),
             Action::DcJoinFinal => self.join_final(),
             Action::DcJoinOfferAll => self.join_offer_all(),
@@ -173,21 +173,21 @@ impl Controller {
             Action::CibStop => self.cib_stop(),
             Action::Stop => {
                 self.output(Output::CloseIpc);
-                self.input(FsmInput::Terminate, Cause::Internal, "do_stop");
+                self.queue_input(FsmInput::Terminate, Cause::Internal, "do_stop");
             }
         }
     }
 
     fn exit(&mut self, code: i32) {
         let code = if code == 0 { self.exit_code } else { code };
-        self.exit_code_for(code);
+        self.halt(code);
     }
 
     fn connect(&mut self, service: Service, action: Action) {
         if self.connected.contains(&service) {
             return;
         }
-        if service == Service::Scheduler && self.flags.shutdown && !self.flags.the_dc {
+        if service == Service::Scheduler && self.flags.shutdown && !self.flags.is_dc {
             return;
         }
         let tries = self.connect_tries.get(&service).copied().unwrap_or(0);
@@ -196,7 +196,7 @@ impl Controller {
                 Priority::Error,
                 format!("Could not connect to {service:?} after {tries} attempts"),
             );
-            self.error(FsmInput::Error, "connect");
+            self.raise_error(FsmInput::Error, "connect");
             return;
         }
         // The shell tries at once and reports back; until then this action waits, unless a
@@ -225,11 +225,11 @@ impl Controller {
     }
 
     /// The options were read (or there are none).
-    pub(super) fn configured(&mut self, rc: i32, output: Option<&Element>) {
+    pub(super) fn on_config(&mut self, rc: i32, output: Option<&Element>) {
         // ENXIO: nothing is configured.
         if rc != 0 && rc != -6 {
             self.log(Priority::Error, format!("Local CIB query resulted in an error: {rc}"));
-            self.error(FsmInput::Error, "config_query_callback");
+            self.raise_error(FsmInput::Error, "config_query_callback");
             return;
         }
         let now = self.now.epoch;
@@ -275,7 +275,7 @@ impl Controller {
             Priority::Notice,
             "Pacemaker controller successfully started and accepting connections",
         );
-        self.input(FsmInput::Pending, Cause::Internal, "do_started");
+        self.queue_input(FsmInput::Pending, Cause::Internal, "do_started");
     }
 
     fn cib_stop(&mut self) {
@@ -283,7 +283,7 @@ impl Controller {
         if self
             .cib_calls
             .values()
-            .any(|call| matches!(call, CibCall::Executor { ask: Ask::History, .. }))
+            .any(|call| matches!(call, CibCall::Executor { kind: CibRequestKind::History, .. }))
         {
             self.stall(Action::CibStop);
             return;
@@ -297,7 +297,7 @@ impl Controller {
 
     fn cib_primary(&mut self, primary: bool) {
         self.cib(
-            CibCall::Quiet("primary"),
+            CibCall::Plain("primary"),
             CibRequest {
                 op: if primary { "cib_master" } else { "cib_slave" },
                 section: None,
@@ -311,17 +311,17 @@ impl Controller {
 
     // --- elections ----------------------------------------------------------------------------
 
-    pub(super) fn election_out(&mut self, outcome: Outcome) {
+    pub(super) fn apply_election_outcome(&mut self, outcome: Outcome) {
         if let Some(mut vote) = outcome.vote {
-            self.spoken.sign(&mut vote);
+            self.feature_set.add_to_request(&mut vote);
             self.send_peer(None, &vote);
         }
         if let Some((to, mut no_vote)) = outcome.no_vote {
-            self.spoken.sign(&mut no_vote);
+            self.feature_set.add_to_request(&mut no_vote);
             self.send_peer(Some(&to), &no_vote);
         }
         if outcome.won {
-            self.input(FsmInput::ElectionDc, Cause::Internal, "election_win_cb");
+            self.queue_input(FsmInput::ElectionDc, Cause::Internal, "election_win_cb");
         }
     }
 
@@ -330,19 +330,19 @@ impl Controller {
             self.fsm.state(),
             State::Starting | State::Recovery | State::Stopping | State::Terminate
         ) {
-            let input = if self.flags.the_dc { FsmInput::ReleaseDc } else { FsmInput::Pending };
-            self.input(input, Cause::Internal, "do_election_vote");
+            let input = if self.flags.is_dc { FsmInput::ReleaseDc } else { FsmInput::Pending };
+            self.queue_input(input, Cause::Internal, "do_election_vote");
             return;
         }
-        self.election.speak(self.spoken.set());
+        self.election.speak(self.feature_set.current());
         let outcome =
             self.election.vote(self.now.mono, self.epoch(), self.cpu_time, self.group.peers());
-        self.election_out(outcome);
+        self.apply_election_outcome(outcome);
     }
 
     fn count_vote(&mut self, message: &Element) {
         let can_win = self.fsm.state() != State::Starting;
-        self.election.speak(self.spoken.set());
+        self.election.speak(self.feature_set.current());
         let outcome = self.election.count(
             self.now.mono,
             self.epoch(),
@@ -352,18 +352,22 @@ impl Controller {
             can_win,
         );
         let lost = outcome.no_vote.is_some();
-        self.election_out(outcome);
+        self.apply_election_outcome(outcome);
         match self.election.phase() {
             ElectionPhase::Start => {
-                self.input(FsmInput::Election, Cause::Internal, "do_election_count_vote");
+                self.queue_input(FsmInput::Election, Cause::Internal, "do_election_count_vote");
             }
             ElectionPhase::Lost if lost => {
-                self.forget_dc();
-                if self.flags.the_dc {
-                    self.input(FsmInput::ReleaseDc, Cause::Internal, "do_election_count_vote");
+                self.unset_dc();
+                if self.flags.is_dc {
+                    self.queue_input(
+                        FsmInput::ReleaseDc,
+                        Cause::Internal,
+                        "do_election_count_vote",
+                    );
                     self.cib_primary(false);
                 } else if self.fsm.state() != State::Starting {
-                    self.input(FsmInput::Pending, Cause::Internal, "do_election_count_vote");
+                    self.queue_input(FsmInput::Pending, Cause::Internal, "do_election_count_vote");
                 }
             }
             _ => {}
@@ -375,17 +379,17 @@ impl Controller {
             return;
         }
         let outcome = self.election.check(self.group.peers());
-        self.election_out(outcome);
+        self.apply_election_outcome(outcome);
     }
 
     // --- being the DC -------------------------------------------------------------------------
 
     fn take_over(&mut self) {
         self.log(Priority::Info, "Taking over DC status for this partition");
-        self.flags.the_dc = true;
-        self.fencing.ledger.apart();
+        self.flags.is_dc = true;
+        self.fencing.loss_log.note_ran_alone();
         self.fencing_cleanup();
-        self.ask_who_is_being_fenced();
+        self.query_pending_fencing();
         self.election.reset();
         self.flags.join_ok = true;
         self.quorum_written = None;
@@ -393,8 +397,8 @@ impl Controller {
         let n_configured = self.setup.n_configured.unwrap_or(usize::MAX);
         let peers = self.group.peers();
         let is_complete = peers.n_active() >= n_configured && peers.iter().all(Peer::is_active);
-        self.spoken.leads(is_complete);
-        let feature_set = self.spoken.set().to_string();
+        self.feature_set.become_dc(is_complete);
+        let feature_set = self.feature_set.current().to_string();
         self.log(Priority::Info, format!("The cluster speaks feature set {feature_set}"));
         let cib = Element::new("cib").with("crm_feature_set", feature_set);
         self.cib_modify(CibCall::Takeover, "cib", 0, cib);
@@ -418,9 +422,9 @@ impl Controller {
     }
 
     /// The cluster name in the CIB was looked for: set it if nobody has.
-    pub(super) fn cluster_name_queried(&mut self, rc: i32) {
+    pub(super) fn on_cluster_name_reply(&mut self, rc: i32) {
         if rc != 0
-            && self.flags.the_dc
+            && self.flags.is_dc
             && let Some(name) = self.setup.cluster_name.clone()
         {
             self.set_option(CLUSTER_NAME.name(), &name);
@@ -437,7 +441,7 @@ impl Controller {
                     .with("value", value),
             ),
         );
-        self.cib_modify(CibCall::Quiet("cluster option"), "crm_config", 0, config);
+        self.cib_modify(CibCall::Plain("cluster option"), "crm_config", 0, config);
     }
 
     fn released(&mut self) {
@@ -445,14 +449,14 @@ impl Controller {
             let own = self.group.own_id();
             self.join.expected.insert(own, "down");
             let peer = self.group.peers().get(own).cloned();
-            let facts = Facts { expected: true, ..Facts::default() };
+            let fields = StateFields { expected: true, ..StateFields::default() };
             if let Some(state) =
-                peer.and_then(|peer| self.node_state(&peer, facts, "do_dc_release"))
+                peer.and_then(|peer| self.node_state(&peer, fields, "do_dc_release"))
             {
                 let status = Element::new("status").with_child(state);
-                self.cib_modify(CibCall::Quiet("node state"), "status", 0, status);
+                self.cib_modify(CibCall::Plain("node state"), "status", 0, status);
             }
         }
-        self.input(FsmInput::ReleaseSuccess, Cause::Internal, "do_dc_release");
+        self.queue_input(FsmInput::ReleaseSuccess, Cause::Internal, "do_dc_release");
     }
 }

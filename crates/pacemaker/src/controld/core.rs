@@ -2,15 +2,15 @@
 //! wants done goes out through [`Controller::poll_output`].
 //!
 //! The parts that own their state: [`executor`](super::executor) (what a node runs),
-//! [`transition`](super::transition) (the graph), [`brake`](super::brake), [`proxy`](super::proxy).
+//! [`transition`](super::transition) (the graph), [`backoff`](super::backoff), [`proxy`](super::proxy).
 //! What connects them, an `impl Controller` in a module each: [`actions`](super::actions) (what the
 //! state machine does), [`members`](super::members) (who belongs to the cluster),
 //! [`engine`](super::engine) (the transition engine), [`executors`](super::executors) (operations),
 //! [`events`](super::events) (results), [`routing`](super::routing) (messages),
 //! [`fencing`](super::fencing).
 
+mod helpers;
 mod inputs;
-mod parts;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -20,15 +20,15 @@ use base::{NodeId, Now, Time};
 use pacemaker_client::remote::executor::Report;
 use xml::Element;
 
-use super::brake::Brake;
-use super::executor::Ask;
+use super::backoff::RetryBackoff;
+use super::executor::CibRequestKind;
 use super::executor::connection::Failure;
 use super::executor::set::ExecutorSet;
-use super::fencing::{Answer, Fencing};
+use super::fencing::{FencerReply, Fencing};
 use super::fsm::{Action, Actions, Cause, Event, Fsm, FsmInput, State, Step};
+use super::members::feature_set::FeatureSetNegotiation;
 use super::members::join::Join;
-use super::members::since::Since;
-use super::members::spoken::Spoken;
+use super::members::timestamps::MembershipTimes;
 use super::options::Options;
 pub use super::output::{Attempt, Order, Service};
 use super::output::{CibRequest, Output, cib_option};
@@ -75,7 +75,7 @@ pub enum Input<'a> {
     /// The reply to [`Output::Scheduler`].
     SchedulerMessage(&'a Element),
     /// The reply to [`Output::Fencer`].
-    FencerReply { tag: u64, reply: &'a Answer },
+    FencerReply { tag: u64, reply: &'a FencerReply },
     /// A fencing operation ended, or the fencing history was synchronized.
     FencerNotification(&'a Element),
     /// The reply to [`Output::Executor`]: a call id, 0, or a negative error code.
@@ -102,7 +102,7 @@ pub enum Input<'a> {
 #[derive(Clone, Debug)]
 pub(super) enum CibCall {
     /// Nothing depends on it; the text names it in the log.
-    Quiet(&'static str),
+    Plain(&'static str),
     /// The feature set of the document that was here when we started.
     FeatureSet,
     /// The cluster options.
@@ -126,7 +126,7 @@ pub(super) enum CibCall {
     /// The same, after we have joined again.
     Rejoined { node: String },
     /// What the executor of a node asked.
-    Executor { node: String, ask: Ask },
+    Executor { node: String, kind: CibRequestKind },
 }
 
 /// Timers, by what they are for.
@@ -168,7 +168,7 @@ impl Timers {
 /// The state machine's registers.
 #[derive(Debug, Default)]
 pub(super) struct Flags {
-    pub the_dc: bool,
+    pub is_dc: bool,
     pub shutdown: bool,
     pub stay_down: bool,
     pub join_ok: bool,
@@ -231,8 +231,8 @@ pub struct Controller {
     pub(super) next_tag: u64,
     pub(super) dc_name: Option<String>,
     /// Which feature set we speak.
-    pub(super) spoken: Spoken,
-    pub(super) since: Since,
+    pub(super) feature_set: FeatureSetNegotiation,
+    pub(super) membership_times: MembershipTimes,
     /// Which member is connected to a remote node.
     pub(super) remote_hosts: BTreeMap<String, String>,
     pub(super) quorate: bool,
@@ -246,19 +246,19 @@ pub struct Controller {
     pub(super) grace: BTreeMap<NodeId, Time>,
     pub(super) join: Join,
     pub(super) graph: Graph,
-    pub(super) brake: Brake,
-    pub(super) pass_wanted: bool,
+    pub(super) backoff: RetryBackoff,
+    pub(super) pass_requested: bool,
     pub(super) planning: Planning,
     pub(super) executors: ExecutorSet,
     /// What a connection wants is being done.
-    pub(super) granting: bool,
+    pub(super) in_connection_output: bool,
     pub(super) fencing: Fencing,
     pub(super) throttle: Throttle,
     pub(super) clients: BTreeMap<String, String>,
     pub(super) node_cache: BTreeMap<String, String>,
     pub(super) exit_code: i32,
     pub(super) cpu_time: Age,
-    fast_armed: bool,
+    fast_start_armed: bool,
     /// The process is about to end: nothing more is done.
     halted: bool,
     outputs: VecDeque<Output>,
@@ -292,8 +292,8 @@ impl Controller {
             cib_calls: BTreeMap::new(),
             next_tag: 1,
             dc_name: None,
-            spoken: Spoken::default(),
-            since: Since::default(),
+            feature_set: FeatureSetNegotiation::default(),
+            membership_times: MembershipTimes::default(),
             remote_hosts: BTreeMap::new(),
             quorate: false,
             ever_quorate: false,
@@ -303,18 +303,18 @@ impl Controller {
             grace: BTreeMap::new(),
             join: Join::default(),
             graph: Graph::default(),
-            brake: Brake::default(),
-            pass_wanted: false,
+            backoff: RetryBackoff::default(),
+            pass_requested: false,
             planning: Planning::default(),
             executors: ExecutorSet::new(own_uuid, own_name),
-            granting: false,
+            in_connection_output: false,
             fencing: Fencing::default(),
             throttle,
             clients: BTreeMap::new(),
             node_cache: BTreeMap::new(),
             exit_code: 0,
             cpu_time: Age::default(),
-            fast_armed: false,
+            fast_start_armed: false,
             halted: false,
             outputs: VecDeque::new(),
         }
@@ -332,7 +332,7 @@ impl Controller {
 
     /// Whether this node is the DC.
     pub fn is_dc(&self) -> bool {
-        self.flags.the_dc
+        self.flags.is_dc
     }
 }
 

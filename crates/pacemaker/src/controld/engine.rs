@@ -4,21 +4,21 @@
 //! Source: `spec/pacemaker-cluster.md` §6.1–6.5, §6.8.
 
 mod initiate;
-mod pace;
 mod results;
+mod retry;
 
 use base::log::Priority;
 use xml::Element;
 
 use super::core::{CibCall, Controller};
-use super::executor::Ask;
+use super::executor::CibRequestKind;
 use super::executor::history::{OpRecord, is_recordable, status};
 use super::fsm::{Action, Actions, Cause, FsmInput, State};
 use super::output::{CibRequest, Output, Service, cib_option};
 use super::transition::action::{GraphAction, Kind};
 use super::transition::graph::{Completion, Graph, INFINITY, Pass};
 use super::transition::key::Key;
-use super::transition::planning::{Answer, Awaited};
+use super::transition::planning::{Blocker, Reply};
 use crate::cluster::envelope;
 
 /// How long the scheduler may think.
@@ -28,14 +28,14 @@ impl Controller {
     // --- the scheduler ------------------------------------------------------------------------
 
     pub(super) fn invoke_scheduler(&mut self) {
-        if !self.flags.the_dc {
+        if !self.flags.is_dc {
             self.log(Priority::Error, "Not invoking scheduler because not DC");
             return;
         }
         if !self.connected.contains(&Service::Scheduler) {
             if self.flags.shutdown {
                 self.log(Priority::Error, "Cannot shut down gracefully without the scheduler");
-                self.input_first(FsmInput::Terminate, Cause::Internal, "do_pe_invoke");
+                self.queue_input_first(FsmInput::Terminate, Cause::Internal, "do_pe_invoke");
             } else {
                 self.stall(Action::PeInvoke);
                 self.fsm.add(Actions::of(&[Action::PeStart]));
@@ -47,18 +47,18 @@ impl Controller {
         }
         if !self.flags.have_cib {
             self.log(Priority::Error, "Attempted to invoke scheduler without consistent CIB");
-            self.input_first(FsmInput::Election, Cause::Internal, "do_pe_invoke");
+            self.queue_input_first(FsmInput::Election, Cause::Internal, "do_pe_invoke");
             return;
         }
-        self.brake.wanted(self.now.mono);
-        let obstacle = if !self.grace.is_empty() {
-            Some(Awaited::Controller)
+        self.backoff.plan_requested(self.now.mono);
+        let blocker = if !self.grace.is_empty() {
+            Some(Blocker::Controller)
         } else {
             // Updates of our own that are still under way would make the answer outdated at once:
             // the last of them brings us back here.
-            (self.n_cib_writes() > 0).then_some(Awaited::Updates)
+            (self.n_cib_writes() > 0).then_some(Blocker::Updates)
         };
-        if !self.planning.want(obstacle) {
+        if !self.planning.request_plan(blocker) {
             return;
         }
         self.cib(
@@ -81,8 +81,8 @@ impl Controller {
             .filter(|call| {
                 matches!(
                     call,
-                    CibCall::Quiet(_)
-                        | CibCall::Executor { ask: Ask::Quiet(_), .. }
+                    CibCall::Plain(_)
+                        | CibCall::Executor { kind: CibRequestKind::Plain(_), .. }
                         | CibCall::JoinConfirmed { .. }
                         | CibCall::Takeover
                         | CibCall::ClusterName
@@ -92,24 +92,24 @@ impl Controller {
     }
 
     /// The CIB for the scheduler is here.
-    pub(super) fn schedule(&mut self, rc: i32, cib: Option<&Element>) {
+    pub(super) fn on_scheduler_input(&mut self, rc: i32, cib: Option<&Element>) {
         let wanted = self.planning.fetched();
-        if !wanted || !self.flags.the_dc || self.fsm.state() != State::PolicyEngine {
+        if !wanted || !self.flags.is_dc || self.fsm.state() != State::PolicyEngine {
             return;
         }
         let Some(cib) = cib.filter(|_| rc == 0) else {
             self.log(Priority::Error, format!("Could not retrieve the CIB: error {rc}"));
-            self.error(FsmInput::Error, "do_pe_invoke_callback");
+            self.raise_error(FsmInput::Error, "do_pe_invoke_callback");
             return;
         };
         if self.n_cib_writes() > 0 {
             self.invoke_scheduler();
             return;
         }
-        if !self.brake_lets(cib) {
+        if !self.may_plan(cib) {
             return;
         }
-        self.learn_nodes(cib);
+        self.cache_node_names(cib);
         let mut cib = cib.clone();
         self.correct_members(&mut cib);
         cib.set("dc-uuid", self.own_uuid());
@@ -124,12 +124,12 @@ impl Controller {
         }
         let request = self.request("pe_calc", None, "pengine", "dc", Some(cib));
         let deadline = self.now.mono + SCHEDULER_TIMEOUT;
-        self.planning.asked(request.get("reference").unwrap_or(""), deadline);
+        self.planning.request_sent(request.get("reference").unwrap_or(""), deadline);
         self.output(Output::Scheduler(request));
     }
 
     /// Names of nodes that the CIB knows (remote ones too).
-    fn learn_nodes(&mut self, cib: &Element) {
+    fn cache_node_names(&mut self, cib: &Element) {
         self.node_cache.clear();
         if let Some(nodes) = cib.at(&["configuration", "nodes"]) {
             for node in nodes.children_named("node") {
@@ -149,22 +149,22 @@ impl Controller {
 
     pub(super) fn on_scheduler_message(&mut self, message: &Element) {
         if message.get("crm_task") == Some("pe_calc") && message.get("subt") == Some("response") {
-            match self.planning.answered(message.get("reference")) {
-                Answer::Plan if self.grace.is_empty() => {
-                    self.input_message(FsmInput::PeSuccess, message, "handle_response");
+            match self.planning.handle_reply(message.get("reference")) {
+                Reply::Plan if self.grace.is_empty() => {
+                    self.queue_message_input(FsmInput::PeSuccess, message, "handle_response");
                 }
-                Answer::Plan => {
+                Reply::Plan => {
                     // Its actions for that node would go to nobody.
                     self.log(Priority::Info, "Plan ignored: a controller died meanwhile");
-                    self.planning.want(Some(Awaited::Controller));
+                    self.planning.request_plan(Some(Blocker::Controller));
                 }
-                Answer::Outdated { again } => {
+                Reply::Outdated { again } => {
                     self.log(Priority::Info, "Superseded scheduler reply ignored");
                     if again {
                         self.plan_again();
                     }
                 }
-                Answer::Unasked => self.log(Priority::Info, "Unexpected scheduler reply ignored"),
+                Reply::Unexpected => self.log(Priority::Info, "Unexpected scheduler reply ignored"),
             }
         }
     }
@@ -175,13 +175,13 @@ impl Controller {
     }
 
     pub(super) fn invoke_engine(&mut self, message: &Element) {
-        if !self.flags.the_dc || self.fsm.state() != State::TransitionEngine {
+        if !self.flags.is_dc || self.fsm.state() != State::TransitionEngine {
             return;
         }
         let source = message.get("crm-tgraph-in").unwrap_or("unknown").to_owned();
         let Some(xml) = envelope::data(message) else {
             self.log(Priority::Error, "No graph in the scheduler's reply");
-            self.input(FsmInput::PeCalc, Cause::Internal, "do_te_invoke");
+            self.queue_input(FsmInput::PeCalc, Cause::Internal, "do_te_invoke");
             return;
         };
         if !self.graph.complete {
@@ -194,10 +194,10 @@ impl Controller {
         }
         // What failed before comes after everything else. Its next failure ends the transition, and
         // where few actions may run at a time (under load), others would never have their turn.
-        let failed = |a: &GraphAction| self.brake.has_failed(a.full_key(), a.on_node());
+        let failed = |a: &GraphAction| self.backoff.has_failed(a.full_key(), a.on_node());
         let Some(graph) = Graph::unpack(xml, &source, failed) else {
             self.log(Priority::Error, "The scheduler's graph makes no sense");
-            self.error(FsmInput::Error, "do_te_invoke");
+            self.raise_error(FsmInput::Error, "do_te_invoke");
             return;
         };
         let text = format!(
@@ -208,15 +208,15 @@ impl Controller {
         self.log(Priority::Info, text);
         self.graph = graph;
         self.flags.in_transition = true;
-        self.pass_wanted = true;
+        self.pass_requested = true;
     }
 
     /// A new DC has no graph yet.
-    pub(super) fn graph_blank(&mut self) {
+    pub(super) fn reset_graph(&mut self) {
         self.graph = Graph::default();
         self.flags.in_transition = false;
-        self.brake.release();
-        self.tell_of_brake();
+        self.backoff.reset();
+        self.report_backoff();
     }
 
     fn engine_is_off(&self) -> bool {
@@ -267,20 +267,20 @@ impl Controller {
             self.graph.source
         );
         self.log(priority, text);
-        self.brake_hears_end();
+        self.count_transition();
         self.flags.in_transition = false;
         let completion = std::mem::replace(&mut self.graph.completion, Completion::Done);
         let state = self.fsm.state();
         match completion {
             Completion::Done | Completion::Wait => {
                 if state == State::TransitionEngine {
-                    self.input(FsmInput::TeSuccess, Cause::Internal, "notify_crmd");
+                    self.queue_input(FsmInput::TeSuccess, Cause::Internal, "notify_crmd");
                 }
             }
             Completion::Restart => {
                 if state == State::TransitionEngine {
                     if self.options.transition_delay.is_zero() {
-                        self.input(FsmInput::PeCalc, Cause::Internal, "notify_crmd");
+                        self.queue_input(FsmInput::PeCalc, Cause::Internal, "notify_crmd");
                     } else {
                         self.timers.transition = self.after(self.options.transition_delay);
                     }
@@ -290,7 +290,7 @@ impl Controller {
             }
             Completion::Shutdown => {
                 let input = if self.flags.shutdown { FsmInput::Stop } else { FsmInput::Terminate };
-                self.input(input, Cause::Internal, "notify_crmd");
+                self.queue_input(input, Cause::Internal, "notify_crmd");
             }
         }
     }
@@ -300,7 +300,7 @@ impl Controller {
         if self.engine_is_off() {
             return;
         }
-        self.planning.outdate();
+        self.planning.invalidate();
         if self.graph.complete {
             // One change may have hundreds of reasons.
             if self.fsm.is_queued(FsmInput::PeCalc) {
@@ -309,18 +309,18 @@ impl Controller {
             let text = format!("Transition {} aborted: {reason} | complete=true", self.graph.id);
             self.log(Priority::Info, text);
             if self.options.transition_delay.is_zero() {
-                self.input(FsmInput::PeCalc, Cause::Internal, "abort_transition_graph");
+                self.queue_input(FsmInput::PeCalc, Cause::Internal, "abort_transition_graph");
             } else {
                 self.timers.transition = self.after(self.options.transition_delay);
             }
             return;
         }
-        let is_news = self.graph.abort(priority, completion, reason);
-        self.graph_aborted(is_news, reason);
+        let changed = self.graph.abort(priority, completion, reason);
+        self.graph_aborted(changed, reason);
     }
 
-    pub(super) fn graph_aborted(&mut self, is_news: bool, reason: &str) {
-        if is_news {
+    pub(super) fn graph_aborted(&mut self, changed: bool, reason: &str) {
+        if changed {
             let text = format!(
                 "Transition {} aborted: {reason} | complete=false, action on completion: {}",
                 self.graph.id,
@@ -328,7 +328,7 @@ impl Controller {
             );
             self.log(Priority::Notice, text);
         }
-        self.pass_wanted = true;
+        self.pass_requested = true;
     }
 }
 

@@ -9,17 +9,17 @@ use super::fsm::{Action, Actions, Cause, FsmInput, State};
 use super::output::Service;
 use super::transition::diff;
 use super::transition::graph::{Completion, INFINITY};
-use super::transition::planning::Awaited;
+use super::transition::planning::Blocker;
 
 impl Controller {
     pub(super) fn on_cib_changed(&mut self, diff: &Element) {
         if diff::touches(diff, "crm_config") || diff::touches(diff, "alerts") {
             self.read_config();
         }
-        if self.flags.the_dc {
-            self.engine_reads(diff);
+        if self.flags.is_dc {
+            self.process_patch(diff);
         } else {
-            self.lost_with_reason(diff);
+            self.record_expected_down(diff);
         }
         if diff::brings_history(diff, &self.own_uuid()) {
             self.release_history();
@@ -28,7 +28,7 @@ impl Controller {
 
     /// Should we lead next: whom the DC had fenced is known from the fencer, too, unless ours was away
     /// when it was told.
-    fn lost_with_reason(&mut self, diff: &Element) {
+    fn record_expected_down(&mut self, diff: &Element) {
         for id in diff::expected_down(diff).filter_map(|id| id.parse().ok()) {
             if self.group.peers().get(id).is_some_and(|peer| !peer.is_active()) {
                 self.join.expected.insert(id, "down");
@@ -41,10 +41,10 @@ impl Controller {
     pub(super) fn on_cib_replaced(&mut self, sections: u32) {
         let settled =
             matches!(self.fsm.state(), State::Idle | State::PolicyEngine | State::TransitionEngine);
-        if self.flags.the_dc && settled && sections & 0x5 != 0 {
+        if self.flags.is_dc && settled && sections & 0x5 != 0 {
             self.log(Priority::Notice, "The CIB was replaced: all nodes join anew");
             self.populate_nodes();
-            self.input(FsmInput::Election, Cause::Internal, "do_cib_replaced");
+            self.queue_input(FsmInput::Election, Cause::Internal, "do_cib_replaced");
         }
     }
 
@@ -61,7 +61,7 @@ impl Controller {
 
     pub(super) fn on_cib_reply(&mut self, call: CibCall, rc: i32, output: Option<&Element>) {
         match call {
-            CibCall::Quiet(what) => {
+            CibCall::Plain(what) => {
                 // ENXIO: what was to be deleted is not there.
                 if rc != 0 && rc != -6 {
                     let text = format!("Update of the CIB ({what}) failed: error {rc}");
@@ -70,12 +70,12 @@ impl Controller {
             }
             CibCall::FeatureSet => {
                 if let Some(found) = output.and_then(FeatureSet::of) {
-                    self.spoken.found(found);
+                    self.feature_set.read_from_cib(found);
                 }
             }
-            CibCall::Config => self.configured(rc, output),
-            CibCall::JoinQuery { offer } => self.join_queried(&offer, rc, output),
-            CibCall::JoinSync { join_id } => self.join_synced(join_id, rc),
+            CibCall::Config => self.on_config(rc, output),
+            CibCall::JoinQuery { offer } => self.on_join_query_reply(&offer, rc, output),
+            CibCall::JoinSync { join_id } => self.on_join_sync_reply(join_id, rc),
             CibCall::JoinConfirmed { join_id } => {
                 if rc == 0 {
                     self.log(
@@ -86,17 +86,17 @@ impl Controller {
                 } else {
                     let text = format!("join-{join_id} node history update failed: error {rc}");
                     self.log(Priority::Error, text);
-                    self.error(FsmInput::Error, "join_update_complete_callback");
+                    self.raise_error(FsmInput::Error, "join_update_complete_callback");
                 }
             }
-            CibCall::Schedule => self.schedule(rc, output),
+            CibCall::Schedule => self.on_scheduler_input(rc, output),
             CibCall::Takeover => {
                 if rc != 0 {
                     self.log(Priority::Error, format!("Could not update feature set: error {rc}"));
-                    self.error(FsmInput::Error, "feature_update_callback");
+                    self.raise_error(FsmInput::Error, "feature_update_callback");
                 }
             }
-            CibCall::ClusterName => self.cluster_name_queried(rc),
+            CibCall::ClusterName => self.on_cluster_name_reply(rc),
             CibCall::Down { target } => {
                 if rc != 0 {
                     let text = format!("Could not record that {target} was fenced: error {rc}");
@@ -108,23 +108,23 @@ impl Controller {
                 if let (Some(executor), Some(found)) = (self.executors.of(&node), output) {
                     executor.adopt(self.now, found);
                 }
-                self.heed();
+                self.drain_executor_outputs();
             }
             CibCall::Rejoined { node } => {
                 let remote = self.executors.remote_mut(&node).filter(|r| r.connection.is_open());
                 if let (Some(remote), Some(lrm)) = (remote, output.filter(|_| rc == 0)) {
                     remote.executor.catch_up(self.now, lrm);
                 }
-                self.heed();
+                self.drain_executor_outputs();
             }
-            CibCall::Executor { node, ask } => {
+            CibCall::Executor { node, kind } => {
                 if let Some(executor) = self.executors.of(&node) {
-                    executor.answered(self.now, ask, rc);
+                    executor.handle_cib_reply(self.now, kind, rc);
                 }
-                self.heed();
+                self.drain_executor_outputs();
             }
         }
-        if self.n_cib_writes() == 0 && self.planning.over(Awaited::Updates) {
+        if self.n_cib_writes() == 0 && self.planning.unblock(Blocker::Updates) {
             self.invoke_scheduler();
         }
     }
@@ -133,20 +133,20 @@ impl Controller {
         match service {
             Service::Cib => {
                 self.cib_calls.clear();
-                self.planning.not_fetched();
+                self.planning.cancel_fetch();
                 if !self.flags.shutdown {
                     self.log(Priority::Crit, "Lost connection to the CIB manager, shutting down");
                 }
-                self.input(FsmInput::Error, Cause::Internal, "handle_cib_disconnect");
+                self.queue_input(FsmInput::Error, Cause::Internal, "handle_cib_disconnect");
             }
             Service::Executor => {
                 if !self.flags.shutdown {
                     self.log(Priority::Crit, "Lost connection to local executor");
                 }
-                self.input(FsmInput::Error, Cause::Internal, "lrm_connection_destroy");
+                self.queue_input(FsmInput::Error, Cause::Internal, "lrm_connection_destroy");
             }
             Service::Scheduler => {
-                let waiting = self.planning.unanswered();
+                let waiting = self.planning.cancel_request();
                 if self.flags.pe_required {
                     // Its answer, if one is due, will not come: ask the next one.
                     self.log(Priority::Error, "Lost connection to the scheduler");
@@ -155,7 +155,7 @@ impl Controller {
                     }
                 }
             }
-            Service::Fencer => self.fencer_lost(),
+            Service::Fencer => self.on_fencer_lost(),
             Service::Attributes => {}
         }
     }

@@ -3,7 +3,7 @@
 //!
 //! Source: `spec/pacemaker-cluster.md` §9, `spec/pacemaker-ipc.md` §9.
 
-mod ledger;
+mod loss_log;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -22,7 +22,7 @@ use super::transition::action::GraphAction;
 use super::transition::graph::{Completion, INFINITY};
 use crate::alerts;
 use crate::cluster::peers::{Change, PeerChange, State as PeerState};
-use ledger::{Fenced, Ledger};
+use loss_log::{FencingEffect, NodeLossLog};
 
 /// Call options of the fencer.
 const ALLOW_SELF: u32 = 0x2;
@@ -43,12 +43,12 @@ enum Call {
     },
     History,
     /// Who is being fenced.
-    UnderWay,
+    PendingQuery,
 }
 
 /// How the fencer answered a command.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Answer {
+pub struct FencerReply {
     /// Execution status; 0 is done.
     pub status: i32,
     /// Exit status; 0 is success.
@@ -59,48 +59,54 @@ pub struct Answer {
     /// fencer does not say.
     pub outlived: Option<bool>,
     /// Those whose fencing has begun and not ended, where that was asked for.
-    pub under_way: Vec<String>,
+    pub pending_targets: Vec<String>,
 }
 
-impl Answer {
+impl FencerReply {
     /// Reads a reply.
-    pub fn of(reply: &Element) -> Answer {
+    pub fn of(reply: &Element) -> FencerReply {
         let outcome = Outcome::of(reply);
-        Answer {
+        FencerReply {
             status: outcome.status,
             rc: outcome.rc,
             reason: outcome.reason.unwrap_or_default(),
             outlived: outlived(reply),
-            under_way: reply.descendants().filter_map(under_way).collect(),
+            pending_targets: reply.descendants().filter_map(pending_targets).collect(),
         }
     }
 
     /// There will be no answer.
-    pub fn none(status: i32, reason: &str) -> Answer {
-        Answer { status, rc: 1, reason: reason.to_owned(), outlived: None, under_way: Vec::new() }
+    pub fn failure(status: i32, reason: &str) -> FencerReply {
+        FencerReply {
+            status,
+            rc: 1,
+            reason: reason.to_owned(),
+            outlived: None,
+            pending_targets: Vec::new(),
+        }
     }
 }
 
 /// The target of an entry of the history, if its fencing goes on.
-fn under_way(entry: &Element) -> Option<String> {
-    let goes_on = matches!(entry.get("st_state"), Some("0" | "1"));
+fn pending_targets(entry: &Element) -> Option<String> {
+    let is_pending = matches!(entry.get("st_state"), Some("0" | "1"));
     let fences = entry.name() == "st_execute" && entry.get("st_device_action") != Some("on");
-    (goes_on && fences).then(|| entry.get("st_target").map(str::to_owned)).flatten()
+    (is_pending && fences).then(|| entry.get("st_target").map(str::to_owned)).flatten()
 }
 
-fn outlived(told: &Element) -> Option<bool> {
-    told.get("st_outlived").map(|value| value == "true")
+fn outlived(message: &Element) -> Option<bool> {
+    message.get("st_outlived").map(|value| value == "true")
 }
 
 /// How soon a node that could not be fenced is tried again, without anything having changed. It
 /// doubles each time; `cluster-recheck-interval` may be shorter.
-const AGAIN_MIN: Duration = Duration::from_secs(60);
-const AGAIN_MAX: Duration = Duration::from_secs(900);
+const RETRY_MIN: Duration = Duration::from_secs(60);
+const RETRY_MAX: Duration = Duration::from_secs(900);
 
 /// Books about fencing.
 #[derive(Debug, Default)]
 pub(super) struct Fencing {
-    pub(super) ledger: Ledger,
+    pub(super) loss_log: NodeLossLog,
     calls: BTreeMap<u64, Call>,
     failures: BTreeMap<String, u32>,
     /// Nodes for which it was given up for now, and when to try again after that.
@@ -108,27 +114,28 @@ pub(super) struct Fencing {
     /// Fenced nodes that the next DC has to mark as down.
     cleanup: BTreeSet<String>,
     /// Something is to be fenced once the fencer is back.
-    is_awaited: bool,
+    waiting_for_fencer: bool,
     /// The fencing whose end the fencer told last.
-    heard: String,
+    last_notified_op: String,
 }
 
 impl Fencing {
     /// When to plan again although nothing has changed: a node that must be fenced cannot wait for
     /// ever for somebody to touch the cluster.
-    pub(super) fn again_after(&self) -> Option<Duration> {
+    pub(super) fn retry_delay(&self) -> Option<Duration> {
         self.given_up.values().copied().min()
     }
 
     /// A node is down, or it is back.
-    pub(super) fn settled(&mut self, name: &str) {
+    pub(super) fn cancel_retry(&mut self, name: &str) {
         self.given_up.remove(name);
     }
 
     /// Whether a node's fencing was asked for and not answered.
     fn awaits(&self, name: &str) -> bool {
-        let is_it = |call: &Call| matches!(call, Call::Action { target, .. } if target == name);
-        self.calls.values().any(is_it)
+        let matches_target =
+            |call: &Call| matches!(call, Call::Action { target, .. } if target == name);
+        self.calls.values().any(matches_target)
     }
 
     /// Something about a peer changed.
@@ -141,17 +148,17 @@ impl Fencing {
         };
         if peer.is_active() {
             if !left && change.what != Change::Name {
-                self.outlive(peer.label());
+                self.note_target_returned(peer.label());
             }
-            self.ledger.back(now, peer.id);
-            self.settled(peer.label());
+            self.loss_log.rejoined(now, peer.id);
+            self.cancel_retry(peer.label());
         } else if left {
-            self.ledger.lost(now, peer.id);
+            self.loss_log.lost(now, peer.id);
         }
     }
 
     /// A node has come back while its fencing was under way.
-    fn outlive(&mut self, name: &str) {
+    fn note_target_returned(&mut self, name: &str) {
         for call in self.calls.values_mut() {
             if let Call::Action { target, outlived, .. } = call {
                 *outlived |= target.eq_ignore_ascii_case(name);
@@ -162,11 +169,11 @@ impl Fencing {
     fn give_up(&mut self, name: &str) {
         self.given_up
             .entry(name.to_owned())
-            .and_modify(|after| *after = after.saturating_mul(2).min(AGAIN_MAX))
-            .or_insert(AGAIN_MIN);
+            .and_modify(|after| *after = after.saturating_mul(2).min(RETRY_MAX))
+            .or_insert(RETRY_MIN);
     }
 
-    pub(super) fn forget_cleanup(&mut self, name: &str) {
+    pub(super) fn cancel_cleanup(&mut self, name: &str) {
         self.cleanup.remove(name);
     }
 
@@ -174,7 +181,7 @@ impl Fencing {
         self.cleanup.clear();
     }
 
-    pub(super) fn forget_failures(&mut self, name: Option<&str>) {
+    pub(super) fn clear_failures(&mut self, name: Option<&str>) {
         match name {
             Some(name) => {
                 self.failures.remove(name);
@@ -227,26 +234,26 @@ impl Controller {
     }
 
     /// The fencer can be reached, for the first time or again.
-    pub(super) fn fencer_found(&mut self) {
+    pub(super) fn on_fencer_connected(&mut self) {
         self.timers.fence_history = self.after(Duration::from_secs(30));
-        if std::mem::take(&mut self.fencing.is_awaited) && self.flags.the_dc {
+        if std::mem::take(&mut self.fencing.waiting_for_fencer) && self.flags.is_dc {
             self.abort_transition(INFINITY, Completion::Restart, "Fencer is back");
         }
-        self.ask_who_is_being_fenced();
+        self.query_pending_fencing();
     }
 
     /// The fencer may be at work for the last DC, or for an earlier life of this one whose CIB died
     /// with it. A remote node that was connected before the end would then count as fenced although
     /// it is back.
-    pub(super) fn ask_who_is_being_fenced(&mut self) {
-        if self.flags.the_dc && self.connected.contains(&Service::Fencer) {
+    pub(super) fn query_pending_fencing(&mut self) {
+        if self.flags.is_dc && self.connected.contains(&Service::Fencer) {
             let data = Element::new("st_fence_history").with("st_origin", "controld");
-            self.fencer_command("st_fence_history", 0, 5, Some(data), Call::UnderWay);
+            self.fencer_command("st_fence_history", 0, 5, Some(data), Call::PendingQuery);
         }
     }
 
-    fn being_fenced(&mut self, targets: &[String]) {
-        if !self.flags.the_dc {
+    fn on_pending_fencing(&mut self, targets: &[String]) {
+        if !self.flags.is_dc {
             return;
         }
         for name in targets {
@@ -281,8 +288,8 @@ impl Controller {
         // is still under way, stands for this one, too. What it says of a target that was back
         // meanwhile is seen then.
         let open = self.fencing.calls.values_mut().find_map(|call| match call {
-            Call::Action { transition, action, target: whom, kind: how, .. }
-                if *whom == target && *how == kind =>
+            Call::Action { transition, action, target: call_target, kind: how, .. }
+                if *call_target == target && *how == kind =>
             {
                 Some((transition, action))
             }
@@ -297,7 +304,7 @@ impl Controller {
         if !self.connected.contains(&Service::Fencer) {
             // No attempt: all would be used up before it is back.
             self.log(Priority::Warning, format!("Fencing of {target} waits for the fencer"));
-            self.fencing.is_awaited = true;
+            self.fencing.waiting_for_fencer = true;
             return self.fail_fencing(action.id, Completion::Wait, "No connection to the fencer");
         }
         let timeout = self.graph.stonith_timeout.as_secs();
@@ -325,7 +332,7 @@ impl Controller {
             // lost again, or by a clock that is ahead of ours.
             .with("st_tolerance", "0")
             .with("st_delay", delay.to_string())
-            .with("st_heard", self.fencing.heard.as_str());
+            .with("st_heard", self.fencing.last_notified_op.as_str());
         let call = Call::Action {
             transition: self.graph.id,
             action: action.id,
@@ -339,27 +346,27 @@ impl Controller {
         self.fencer_command("st_fence", options, timeout, Some(data), call);
     }
 
-    pub(super) fn on_fencer_reply(&mut self, tag: u64, answer: &Answer) {
-        self.finish_fencing(tag, answer);
+    pub(super) fn on_fencer_reply(&mut self, tag: u64, reply: &FencerReply) {
+        self.finish_fencing(tag, reply);
     }
 
-    fn finish_fencing(&mut self, tag: u64, answer: &Answer) {
+    fn finish_fencing(&mut self, tag: u64, reply: &FencerReply) {
         let (transition, action, target, uuid, kind, outlived) =
             match self.fencing.calls.remove(&tag) {
                 Some(Call::Action { transition, action, target, uuid, kind, outlived }) => {
                     (transition, action, target, uuid, kind, outlived)
                 }
-                Some(Call::UnderWay) => return self.being_fenced(&answer.under_way),
+                Some(Call::PendingQuery) => return self.on_pending_fencing(&reply.pending_targets),
                 Some(Call::History) | None => return,
             };
-        let ok = answer.status == status::DONE && answer.rc == 0;
+        let ok = reply.status == status::DONE && reply.rc == 0;
         let current = transition == self.graph.id && !self.graph.complete;
         if ok {
             self.log(Priority::Notice, format!("Fence operation {tag} for {target} passed"));
             self.fencing.failures.remove(&target);
-            self.fencing.settled(&target);
-            let is_old = kind != "on" && outlived && answer.outlived != Some(false);
-            if kind != "on" && self.flags.the_dc {
+            self.fencing.cancel_retry(&target);
+            let is_old = kind != "on" && outlived && reply.outlived != Some(false);
+            if kind != "on" && self.flags.is_dc {
                 self.drop_connection(&target, None);
                 self.fenced(&target, &uuid, Some(is_old));
             }
@@ -399,16 +406,16 @@ impl Controller {
         let n = self.fencing.failures.entry(target.clone()).or_default();
         *n = n.saturating_add(1);
         let too_many = *n >= self.options.stonith_max_attempts;
-        let why = match answer.reason.as_str() {
-            "" => status::word(answer.status),
+        let reason = match reply.reason.as_str() {
+            "" => status::word(reply.status),
             reason => reason,
         };
-        let no_device = answer.status == status::NO_FENCE_DEVICE;
+        let no_device = reply.status == status::NO_FENCE_DEVICE;
         let completion = if no_device || too_many { Completion::Wait } else { Completion::Restart };
         self.log(
             Priority::Warning,
             format!(
-                "Fence operation {tag} for {target} failed: {why} (aborting transition{})",
+                "Fence operation {tag} for {target} failed: {reason} (aborting transition{})",
                 if completion == Completion::Wait { " and giving up for now" } else { "" }
             ),
         );
@@ -422,24 +429,24 @@ impl Controller {
     }
 
     /// The target of a fencing in the graph is not known to be off.
-    fn fail_fencing(&mut self, action: i32, completion: Completion, why: &'static str) {
+    fn fail_fencing(&mut self, action: i32, completion: Completion, reason: &'static str) {
         if let Some(action) = self.graph.action_mut(action) {
             action.failed = true;
         }
-        self.abort_transition(INFINITY, completion, why);
+        self.abort_transition(INFINITY, completion, reason);
         self.confirm_action(action);
     }
 
     /// The connection to the fencer is gone.
-    pub(super) fn fencer_lost(&mut self) {
+    pub(super) fn on_fencer_lost(&mut self) {
         if self.flags.shutdown {
             return;
         }
         self.log(Priority::Error, "Lost fencer connection (will attempt to reconnect)");
         let open: Vec<u64> = self.fencing.calls.keys().copied().collect();
-        let answer = Answer::none(status::NOT_CONNECTED, "fencer connection was lost");
+        let reply = FencerReply::failure(status::NOT_CONNECTED, "fencer connection was lost");
         for tag in open {
-            self.finish_fencing(tag, &answer);
+            self.finish_fencing(tag, &reply);
         }
         self.fencing.calls.clear();
         self.timers.fencer = self.after(Duration::from_millis(500));
@@ -466,18 +473,18 @@ impl Controller {
         let ok = number("op-status").unwrap_or(0) == status::DONE
             && number("rc-code").unwrap_or(0) == 0
             && number("st_rc").unwrap_or(0) == 0;
-        self.fencing.heard = text("st_remote_op");
+        self.fencing.last_notified_op = text("st_remote_op");
         let (target, action) = (text("st_target"), text("st_device_action"));
         let executioner = data.get("st_delegate").unwrap_or("the cluster").to_owned();
         let (origin, client) = (text("st_origin"), text("st_clientname"));
-        let story = format!(
+        let description = format!(
             "Operation {action} of {target} by {executioner} for {client}@{origin}: {} (ref={})",
             if ok { "OK" } else { "failed" },
             text("st_remote_op")
         );
         let rc = number("rc-code").or_else(|| number("st_rc")).unwrap_or(i32::from(!ok));
         let task = notification.get("subt").unwrap_or("st_notify_fence");
-        self.alert(&alerts::Event::Fencing { target: &target, task, text: &story, rc });
+        self.alert(&alerts::Event::Fencing { target: &target, task, text: &description, rc });
         if action == "on" {
             self.log(
                 Priority::Notice,
@@ -490,7 +497,7 @@ impl Controller {
         }
         // Who has never joined has nothing to stop either, whatever its fencer has seen.
         let unseen = data.get("st_unseen") == Some("true") || !self.flags.join_ok;
-        if ok && self.is_own(&target) && self.fencing.ledger.is_of_earlier_life(unseen) {
+        if ok && self.is_own(&target) && self.fencing.loss_log.predates_start(unseen) {
             let text = "This node was fenced before it started: that is done with";
             self.log(Priority::Notice, text);
             return;
@@ -503,7 +510,7 @@ impl Controller {
             if self.options.panic_when_fenced {
                 self.output(Output::Panic("we were fenced"));
             } else {
-                self.exit_code_for(100);
+                self.halt(100);
             }
             return;
         }
@@ -517,7 +524,7 @@ impl Controller {
         );
         let is_own = client == format!("pacemaker-controld.{}", self.setup.pid);
         // What was done when the answer came. The node may be back since.
-        let is_done = is_own && self.flags.the_dc && !self.fencing.awaits(&target);
+        let is_done = is_own && self.flags.is_dc && !self.fencing.awaits(&target);
         if ok && is_done && self.is_remote_node(&target) {
             // Now it may be connected again, which its failure kept from being planned.
             self.abort_transition(INFINITY, Completion::Restart, "Remote node was fenced");
@@ -527,7 +534,7 @@ impl Controller {
             let ended = data.get("st_ended").and_then(|text| text.parse().ok());
             self.drop_connection(&target, ended.map(Time::from_millis));
         }
-        if !self.flags.the_dc {
+        if !self.flags.is_dc {
             if ok {
                 self.fencing.failures.remove(&target);
             } else {
@@ -535,7 +542,7 @@ impl Controller {
                 *n = n.saturating_add(1);
             }
         }
-        if ok && self.flags.the_dc && self.is_remote_node(&target) {
+        if ok && self.flags.is_dc && self.is_remote_node(&target) {
             self.mark_down(&target, &target);
             if !is_own {
                 self.abort_transition(INFINITY, Completion::Restart, "External Fencing Operation");
@@ -548,20 +555,22 @@ impl Controller {
         let Some(peer) = self.group.peers().by_name(&target) else {
             // Lost and fenced before this controller could see it, which may have been restarted: should
             // it lead, it would have the node fenced as one that it never saw.
-            if !self.flags.the_dc && self.dc_name.is_none() {
+            if !self.flags.is_dc && self.dc_name.is_none() {
                 self.fencing.cleanup.insert(target);
             }
             return;
         };
         let (id, uuid) = (peer.id, peer.uuid());
-        self.fencing.settled(&target);
+        self.fencing.cancel_retry(&target);
         let now = self.now.mono;
-        let outlived = outlived(data).map(|said| said && self.fencing.ledger.was_back(now, id));
-        if self.flags.the_dc {
+        let outlived = outlived(data)
+            .map(|outlived| outlived && self.fencing.loss_log.rejoined_recently(now, id));
+        if self.flags.is_dc {
             if self.fenced(&target, &uuid, outlived) && !is_own {
                 self.abort_transition(INFINITY, Completion::Restart, "External Fencing Operation");
             }
-        } else if self.fencing.ledger.fenced(now, id, outlived) == Fenced::BackAlready {
+        } else if self.fencing.loss_log.fenced(now, id, outlived) == FencingEffect::AlreadyRejoined
+        {
             // The next DC must not take it for down.
         } else if self.dc_name.as_deref().is_none_or(|dc| dc.eq_ignore_ascii_case(&target)) {
             let own = self.own_name().to_owned();
@@ -581,25 +590,25 @@ impl Controller {
         let now = self.now;
         if let Some(remote) = self.executors.remote_mut(target) {
             remote.connection.fenced(now, ended);
-            self.heed();
+            self.drain_executor_outputs();
         }
     }
 
     /// A node was switched off or reset. Unless it has come back since, it is down. Returns whether
     /// it is.
     fn fenced(&mut self, target: &str, uuid: &str, outlived: Option<bool>) -> bool {
-        let means = match uuid.parse() {
-            Ok(id) => self.fencing.ledger.fenced(self.now.mono, id, outlived),
-            Err(_) => Fenced::Down,
+        let verdict = match uuid.parse() {
+            Ok(id) => self.fencing.loss_log.fenced(self.now.mono, id, outlived),
+            Err(_) => FencingEffect::Down,
         };
-        match means {
-            Fenced::Down => self.mark_down(target, uuid),
-            Fenced::BackAlready => {
+        match verdict {
+            FencingEffect::Down => self.mark_down(target, uuid),
+            FencingEffect::AlreadyRejoined => {
                 let text = format!("{target} was fenced and has already come back");
                 self.log(Priority::Notice, text);
             }
         }
-        means == Fenced::Down
+        verdict == FencingEffect::Down
     }
 
     /// A node is down for certain: the peer cache and the CIB have to know.
@@ -626,17 +635,17 @@ impl Controller {
                 .peers()
                 .get(id)
                 .is_some_and(|peer| peer.state == Some(PeerState::Member));
-            let since = member.then(|| self.since.in_ring(id));
-            state.set("in_ccm", Place::Ring.value(self.spoken.set(), since));
+            let since = member.then(|| self.membership_times.in_ring(id));
+            state.set("in_ccm", Place::Ring.value(self.feature_set.current(), since));
         }
-        state.set("crmd", Place::Controllers.value(self.spoken.set(), None));
+        state.set("crmd", Place::Controllers.value(self.feature_set.current(), None));
         state.set("join", "down");
         state.set("expected", "down");
         state.set("crm-debug-origin", "send_stonith_update");
         let status = Element::new("status").with_child(state);
         // The DC writes it on all nodes: the next DC would have the node fenced once more. Without a
         // DC each node writes it for itself.
-        let scope = if self.flags.the_dc { 0 } else { cib_option::SCOPE_LOCAL };
+        let scope = if self.flags.is_dc { 0 } else { cib_option::SCOPE_LOCAL };
         self.cib_modify(
             CibCall::Down { target: target.to_owned() },
             "status",

@@ -483,7 +483,7 @@ mod tests {
     #[test]
     fn a_lone_node_becomes_the_dc() {
         let mut state = State::Starting;
-        for (input, want) in [
+        for (input, expected) in [
             (FsmInput::Startup, State::Starting),
             (FsmInput::Pending, State::Pending),
             (FsmInput::DcTimeout, State::Election),
@@ -494,7 +494,7 @@ mod tests {
             (FsmInput::TeSuccess, State::Idle),
         ] {
             state = look_up(input, state).0;
-            assert_eq!(state, want);
+            assert_eq!(state, expected);
         }
     }
 }

@@ -4,8 +4,7 @@
 //! [`fsm`] is the frame in which everything happens. Source: `spec/pacemaker-cluster.md` §4–10.
 
 mod actions;
-mod agents;
-mod brake;
+mod backoff;
 pub mod core;
 mod engine;
 mod events;
@@ -14,6 +13,7 @@ pub mod fencing;
 pub mod fsm;
 mod fsm_table;
 mod members;
+mod metadata_reader;
 mod operations;
 mod options;
 pub mod output;

@@ -12,9 +12,9 @@ use super::executor::connection::{self, Failure};
 use super::executor::history::{OpRecord, status};
 use super::executor::metadata::Metadata;
 use super::executor::request::{Request, Task};
-use super::executor::{self, Ask, Executor, Place};
+use super::executor::{self, CibRequestKind, Executor, NodeRef};
 use super::fsm::{Action, State};
-use super::members::status::Facts;
+use super::members::status::StateFields;
 use super::output::{Order, Requester};
 use super::output::{Output, Service, cib_option};
 use crate::alerts;
@@ -43,28 +43,28 @@ impl Controller {
         };
         let user = message.get("crm_user").unwrap_or("").to_owned();
         let is_privileged = matches!(user.as_str(), "" | "root" | "hacluster");
-        let may = match task {
+        let is_allowed = match task {
             "lrm_fail" => qb::access::Door::Controller.allows(is_privileged, task),
             _ => is_privileged,
         };
         let node = data.get("on_node").filter(|node| !node.is_empty()).map(str::to_owned);
-        let request = Request::read(task, data, requester, (!may).then_some(user));
+        let request = Request::read(task, data, requester, (!is_allowed).then_some(user));
         match node.filter(|node| !self.is_own(node)) {
             Some(node) => self.request_remote(&node, request),
             None => {
-                let forgets = request.task == Task::Forget;
+                let is_reprobe = request.task == Task::Reprobe;
                 let for_tool = !matches!(request.requester.sys.as_str(), "pengine" | "tengine");
                 let refusal = self.refusal(&request.task);
                 let now = self.now;
-                if forgets {
+                if is_reprobe {
                     let held = self.executors.remotes_mut();
                     for remote in held.filter(|remote| remote.connection.is_open()) {
-                        remote.executor.request(now, request.clone(), None);
+                        remote.executor.handle_request(now, request.clone(), None);
                     }
                 }
-                self.executors.local.request(now, request, refusal);
-                self.heed();
-                if forgets && for_tool {
+                self.executors.local.handle_request(now, request, refusal);
+                self.drain_executor_outputs();
+                if is_reprobe && for_tool {
                     let reply = envelope::reply("controld", message, None);
                     self.route(&reply, true);
                 }
@@ -77,26 +77,26 @@ impl Controller {
         let refusal = self.refusal(&request.task);
         match self.executors.remote_mut(node) {
             Some(remote) if remote.connection.is_open() => {
-                remote.executor.request(now, request, refusal);
+                remote.executor.handle_request(now, request, refusal);
             }
             Some(remote) => {
-                let why = "Not connected to remote executor";
-                remote.executor.request_unreachable(now, &request, why);
-                remote.connection.missed(now);
+                let reason = "Not connected to remote executor";
+                remote.executor.request_unreachable(now, &request, reason);
+                remote.connection.report_loss_again(now);
             }
             None => {
                 let uuid = request.data.get("on_node_uuid").unwrap_or(node).to_owned();
                 let host = self.own_name().to_owned();
-                let place = Place { uuid, name: node.to_owned(), host };
-                let mut unknown = Executor::new(place.clone());
-                let why = "No connection to this node was ever made here";
-                unknown.request_unreachable(now, &request, why);
+                let node_ref = NodeRef { uuid, name: node.to_owned(), host };
+                let mut unknown = Executor::new(node_ref.clone());
+                let reason = "No connection to this node was ever made here";
+                unknown.request_unreachable(now, &request, reason);
                 while let Some(output) = unknown.poll_output() {
-                    self.grant(&place, output);
+                    self.perform(&node_ref, output);
                 }
             }
         }
-        self.heed();
+        self.drain_executor_outputs();
     }
 
     /// Why no operation is begun now.
@@ -118,13 +118,13 @@ impl Controller {
     // --- what comes back ----------------------------------------------------------------------
 
     pub(super) fn on_executor_reply(&mut self, tag: u64, rc: i32) {
-        self.executors.local.replied(self.now, tag, rc);
-        self.heed();
+        self.executors.local.handle_reply(self.now, tag, rc);
+        self.drain_executor_outputs();
     }
 
     pub(super) fn on_executor_notification(&mut self, event: &Element) {
-        self.executors.local.notified(self.now, event);
-        self.heed();
+        self.executors.local.handle_notification(self.now, event);
+        self.drain_executor_outputs();
     }
 
     pub(super) fn on_remote_opened(
@@ -135,38 +135,38 @@ impl Controller {
         result: Result<Report, Failure>,
     ) {
         if let Some(remote) = self.executors.remote_mut(node) {
-            remote.connection.opened(self.now, link, result);
+            remote.connection.handle_connect_result(self.now, link, result);
         }
-        self.heed();
+        self.drain_executor_outputs();
     }
 
     pub(super) fn on_remote_reply(&mut self, node: &str, link: u64, tag: u64, reply: &Element) {
         if let Some(remote) = self.executors.remote_mut(node).filter(|r| r.connection.is_link(link))
         {
-            remote.executor.replied_in_full(self.now, tag, reply);
+            remote.executor.handle_remote_reply(self.now, tag, reply);
         }
-        self.heed();
+        self.drain_executor_outputs();
     }
 
     pub(super) fn on_remote_event(&mut self, node: &str, link: u64, event: &Element) {
         let remote = self.executors.remote_mut(node);
         if let Some(remote) = remote.filter(|remote| remote.connection.is_link(link)) {
             match event.get("lrmd_op") {
-                Some("lrmd_rsc_poke") => remote.connection.heard(self.now),
-                Some("lrmd_rsc_new_client") => remote.connection.rivalled(self.now),
-                _ if remote.connection.is_handed() => {}
-                _ => remote.executor.notified(self.now, event),
+                Some("lrmd_rsc_poke") => remote.connection.handle_poke_reply(self.now),
+                Some("lrmd_rsc_new_client") => remote.connection.taken_over(self.now),
+                _ if remote.connection.is_handed_over() => {}
+                _ => remote.executor.handle_notification(self.now, event),
             }
         }
-        self.heed();
+        self.drain_executor_outputs();
     }
 
     pub(super) fn on_remote_lost(&mut self, node: &str, link: u64) {
         if let Some(remote) = self.executors.remote_mut(node).filter(|r| r.connection.is_link(link))
         {
-            remote.connection.lost(self.now);
+            remote.connection.handle_disconnect(self.now);
         }
-        self.heed();
+        self.drain_executor_outputs();
     }
 
     pub(super) fn on_metadata(&mut self, key: &str, text: Option<&str>) {
@@ -175,74 +175,74 @@ impl Controller {
             self.log(Priority::Warning, format!("Could not get meta-data of {key}"));
         }
         for executor in self.executors.all() {
-            executor.metadata(self.now, key, found.as_ref());
+            executor.handle_metadata(self.now, key, found.as_ref());
         }
-        self.heed();
+        self.drain_executor_outputs();
     }
 
     /// Time passes.
-    pub(super) fn executors_timed_out(&mut self) {
+    pub(super) fn on_executor_timeout(&mut self) {
         self.executors.handle_timeout(self.now);
-        self.heed();
+        self.drain_executor_outputs();
     }
 
     // --- what they want done ------------------------------------------------------------------
 
     /// Does all that the executors and the connections want done. What a connection wants is done
     /// wholly before its next wish: the cluster knows of a node before it knows that it was started.
-    pub(super) fn heed(&mut self) {
+    pub(super) fn drain_executor_outputs(&mut self) {
         loop {
-            if let Some((place, output)) = self.executors.poll_output() {
-                self.grant(&place, output);
-            } else if !self.granting
+            if let Some((node_ref, output)) = self.executors.poll_output() {
+                self.perform(&node_ref, output);
+            } else if !self.in_connection_output
                 && let Some((node, output)) = self.executors.poll_connection_output()
             {
-                self.granting = true;
-                self.grant_connection(&node, output);
-                self.granting = false;
+                self.in_connection_output = true;
+                self.perform_for_connection(&node, output);
+                self.in_connection_output = false;
             } else {
                 return;
             }
         }
     }
 
-    fn grant(&mut self, place: &Place, output: executor::Output) {
+    fn perform(&mut self, node_ref: &NodeRef, output: executor::Output) {
         let now = self.now;
         match output {
             executor::Output::Log(priority, text) => self.log(priority, text),
-            executor::Output::Command(tag, command) if place.is_remote() => {
-                self.output(Output::Remote(place.name.clone(), Order::Command(tag, command)));
+            executor::Output::Command(tag, command) if node_ref.is_remote() => {
+                self.output(Output::Remote(node_ref.name.clone(), Order::Command(tag, command)));
             }
             executor::Output::Command(tag, command) => self.output(Output::Executor(tag, command)),
             executor::Output::Connection(op, lock) => {
                 let op = OpRecord { call_id: self.executors.next_call(), ..op };
-                self.executors.local.connection_taken(now, op.clone(), lock);
-                self.executors.ensure(&op.rsc).connection.request(now, op);
+                self.executors.local.connection_op_accepted(now, op.clone(), lock);
+                self.executors.ensure(&op.rsc).connection.handle_request(now, op);
             }
             executor::Output::CancelConnection(node, key) => {
                 if let Some(remote) = self.executors.remote_mut(&node) {
                     remote.connection.cancel(now, &key);
                 }
             }
-            executor::Output::ForgetConnection(node) => {
+            executor::Output::RemoveConnection(node) => {
                 // Also an attempt to connect that is under way.
-                if self.executors.forget(&node).is_some() {
+                if self.executors.remove(&node).is_some() {
                     self.output(Output::Remote(node, Order::Close));
                 }
             }
-            executor::Output::Cib(ask, mut request) => {
+            executor::Output::Cib(kind, mut request) => {
                 let settled = !matches!(self.fsm.state(), State::Election | State::Pending);
-                if ask == Ask::History && !settled {
+                if kind == CibRequestKind::History && !settled {
                     request.options |= cib_option::SCOPE_LOCAL;
                 }
-                self.cib(CibCall::Executor { node: place.name.clone(), ask }, request);
+                self.cib(CibCall::Executor { node: node_ref.name.clone(), kind }, request);
             }
             executor::Output::Acknowledge(requester, op) => {
-                self.acknowledge(&requester, &op, place)
+                self.acknowledge(&requester, &op, node_ref)
             }
-            executor::Output::Ended(op) => self.alert_result(place, &op),
+            executor::Output::Ended(op) => self.alert_result(node_ref, &op),
             executor::Output::Attribute(name, value) => {
-                self.set_attribute(&place.name, name, value)
+                self.set_attribute(&node_ref.name, name, value)
             }
             executor::Output::Metadata(key, info) => self.output(Output::Metadata {
                 key,
@@ -257,7 +257,7 @@ impl Controller {
         }
     }
 
-    fn grant_connection(&mut self, node: &str, output: connection::Output) {
+    fn perform_for_connection(&mut self, node: &str, output: connection::Output) {
         let order = |order| Output::Remote(node.to_owned(), order);
         match output {
             connection::Output::Log(priority, text) => self.log(priority, text),
@@ -282,12 +282,12 @@ impl Controller {
                 }
                 self.executors.local.connection_result(self.now, op);
             }
-            connection::Output::Tell(news) => self.remote_node_news(node, news),
+            connection::Output::NodeEvent(event) => self.on_remote_node_event(node, event),
             connection::Output::Shutdown { granted } => self.remote_shutdown(node, granted),
         }
     }
 
-    fn alert_result(&mut self, place: &Place, op: &OpRecord) {
+    fn alert_result(&mut self, node_ref: &NodeRef, op: &OpRecord) {
         let target_rc = op.target_rc();
         let is_probe = op.task == "monitor" && op.interval_ms == 0;
         if is_probe && op.status == status::DONE && op.rc == target_rc {
@@ -303,7 +303,7 @@ impl Controller {
             status::word(op.status)
         };
         self.alert(&alerts::Event::Resource {
-            node: &place.name,
+            node: &node_ref.name,
             rsc: &op.rsc,
             task: &op.task,
             interval_ms: op.interval_ms,
@@ -316,18 +316,18 @@ impl Controller {
     }
 
     /// Sends a result past the CIB to who asked for it.
-    fn acknowledge(&mut self, requester: &Requester, op: &OpRecord, place: &Place) {
+    fn acknowledge(&mut self, requester: &Requester, op: &OpRecord, node_ref: &NodeRef) {
         const ORIGIN: &str = "controld_ack_event_directly";
         let mut resource = Element::new("lrm_resource").with("id", op.rsc.as_str());
-        if let Some(entry) = op.to_xml(&place.host, ORIGIN, None).into_iter().next() {
+        if let Some(entry) = op.to_xml(&node_ref.host, ORIGIN, None).into_iter().next() {
             resource.push(entry);
         }
-        let state = place.state(ORIGIN, Element::new("lrm_resources").with_child(resource));
+        let state = node_ref.state(ORIGIN, Element::new("lrm_resources").with_child(resource));
         let sys = if requester.sys.is_empty() { "tengine" } else { requester.sys.as_str() };
         let host = requester.host.clone();
         let message = self.request("lrm_invoke", host.as_deref(), sys, "lrmd", Some(state));
         let is_local = host.as_deref().is_some_and(|host| self.is_own(host));
-        if sys == "tengine" && self.flags.the_dc || is_local || self.clients.contains_key(sys) {
+        if sys == "tengine" && self.flags.is_dc || is_local || self.clients.contains_key(sys) {
             self.route(&message, false);
         } else {
             self.send_peer(host.as_deref(), &message);
@@ -367,7 +367,7 @@ impl Controller {
             .or_else(|| self.group.peers().by_name(node).map(|peer| peer.uuid()))
             .unwrap_or_else(|| node.to_owned());
         let host = if self.is_remote_node(node) { self.own_name() } else { node }.to_owned();
-        self.acknowledge(&requester, &op, &Place { uuid, name: node.to_owned(), host });
+        self.acknowledge(&requester, &op, &NodeRef { uuid, name: node.to_owned(), host });
     }
 
     // --- the history --------------------------------------------------------------------------
@@ -376,26 +376,26 @@ impl Controller {
     /// nothing comes back.
     pub(super) fn flush_history(&mut self) {
         self.executors.all().for_each(Executor::flush);
-        self.heed();
+        self.drain_executor_outputs();
     }
 
     /// The DC's update for our confirmed join is there, or is waited for no more.
     pub(super) fn release_history(&mut self) {
-        self.executors.local.release(self.now);
-        self.heed();
+        self.executors.local.release_history(self.now);
+        self.drain_executor_outputs();
     }
 
     /// Our node state with the whole executor state, for a join.
     pub(super) fn executor_state(&mut self, origin: &str) -> Element {
         let (uuid, own) = (self.own_uuid(), self.own_name().to_owned());
-        let facts = Facts { cluster: true, peer: true, ..Facts::default() };
+        let fields = StateFields { cluster: true, peer: true, ..StateFields::default() };
         self.group
             .peers()
             .get(self.group.own_id())
             .cloned()
-            .and_then(|peer| self.node_state(&peer, facts, origin))
+            .and_then(|peer| self.node_state(&peer, fields, origin))
             .unwrap_or_else(|| Element::new("node_state").with("id", uuid).with("uname", own))
-            .with_child(self.executors.local.whole_history())
+            .with_child(self.executors.local.full_history())
     }
 
     pub(super) fn executor_disconnect(&mut self) {
@@ -406,7 +406,7 @@ impl Controller {
             self.flags.sent_stops = true;
             let now = self.now;
             self.executors.local.stop_monitors(now);
-            self.heed();
+            self.drain_executor_outputs();
         }
         if self.executors.local.is_busy() && self.fsm.state() != State::Terminate {
             self.stall(Action::LrmDisconnect);

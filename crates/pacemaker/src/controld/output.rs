@@ -167,7 +167,7 @@ pub struct Attempt {
     /// Port, if one is configured.
     pub port: Option<u16>,
     /// How long it may take.
-    pub patience: Duration,
+    pub timeout: Duration,
 }
 
 /// What is to be done about a node that runs Pacemaker Remote.

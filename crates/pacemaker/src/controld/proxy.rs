@@ -37,14 +37,14 @@ pub enum Output {
         flags: u32,
     },
     /// It is for this controller.
-    Own {
+    ToController {
         /// The session, which stands for a client.
         session: String,
         /// The request.
         message: Element,
     },
     /// Tell the remote node.
-    Tell(ToRemote),
+    Send(ToRemote),
     /// The node wants to shut down.
     Shutdown,
 }
@@ -62,12 +62,12 @@ pub struct Sessions(BTreeMap<String, Session>);
 
 impl Sessions {
     /// The remote node said something.
-    pub fn handle_message(&mut self, node: &str, said: ToCluster) -> Vec<Output> {
-        match said {
+    pub fn handle_message(&mut self, node: &str, incoming: ToCluster) -> Vec<Output> {
+        match incoming {
             ToCluster::New { session, service } => {
                 let is_own = service == OWN_SERVICE;
                 if !is_own && !SERVICES.contains(&service.as_str()) {
-                    return vec![Output::Tell(ToRemote::Destroy { session })];
+                    return vec![Output::Send(ToRemote::Destroy { session })];
                 }
                 self.0.insert(session.clone(), Session { is_own, last_request: 0 });
                 if is_own { Vec::new() } else { vec![Output::Connect { session, service }] }
@@ -79,7 +79,7 @@ impl Sessions {
             ToCluster::ShutdownRequest => vec![Output::Shutdown],
             ToCluster::Request { session, id, flags, mut message, .. } => {
                 let Some(known) = self.0.get_mut(&session) else {
-                    return vec![Output::Tell(ToRemote::Destroy { session })];
+                    return vec![Output::Send(ToRemote::Destroy { session })];
                 };
                 known.last_request = id;
                 act_for(node, &mut message);
@@ -96,9 +96,9 @@ impl Sessions {
                         .with("function", "crmd_remote_proxy_cb")
                         .with("line", line!().to_string());
                     let session = session.clone();
-                    outputs.push(Output::Tell(ToRemote::Response { session, id, message: ack }));
+                    outputs.push(Output::Send(ToRemote::Response { session, id, message: ack }));
                 }
-                outputs.push(Output::Own { session, message });
+                outputs.push(Output::ToController { session, message });
                 outputs
             }
         }
@@ -187,10 +187,11 @@ mod tests {
     }
 
     #[test]
-    fn requests_are_the_remote_nodes_whoever_asks() {
+    fn requests_run_as_the_remote_node() {
         let mut sessions = connected("cib_rw");
-        let said = request("s", 0, "<cib_command cib_user='root' acl_target='hacluster'/>");
-        let [Output::Forward { message, flags, .. }] = &sessions.handle_message("rem1", said)[..]
+        let incoming = request("s", 0, "<cib_command cib_user='root' acl_target='hacluster'/>");
+        let [Output::Forward { message, flags, .. }] =
+            &sessions.handle_message("rem1", incoming)[..]
         else {
             panic!("not forwarded")
         };
@@ -214,18 +215,18 @@ mod tests {
     }
 
     #[test]
-    fn who_asks_the_controller_who_it_is_gets_its_own_name() {
+    fn node_info_defaults_to_the_remote_node() {
         let mut sessions = connected("crmd");
-        let said = request("s", flags::CLIENT_RESPONSE, "<a t='crmd' crm_task='node-info'/>");
-        let outputs = sessions.handle_message("rem1", said);
-        assert!(matches!(&outputs[0], Output::Tell(ToRemote::Response { id: 7, message, .. })
+        let incoming = request("s", flags::CLIENT_RESPONSE, "<a t='crmd' crm_task='node-info'/>");
+        let outputs = sessions.handle_message("rem1", incoming);
+        assert!(matches!(&outputs[0], Output::Send(ToRemote::Response { id: 7, message, .. })
             if message.name() == "ack" && !message.has("status")));
-        assert!(matches!(&outputs[1], Output::Own { message, .. }
+        assert!(matches!(&outputs[1], Output::ToController { message, .. }
             if message.get("uname") == Some("rem1")));
     }
 
     #[test]
-    fn answers_are_told_from_events() {
+    fn responses_are_distinguished_from_events() {
         let mut sessions = connected("cib_ro");
         sessions.handle_message("rem1", request("s", 0, "<a/>"));
         let marked = sessions.relay("s", flags::PROXIED_RELAY_RESPONSE, Element::new("b"));
@@ -238,7 +239,7 @@ mod tests {
     #[test]
     fn unknown_sessions_and_services_are_ended() {
         let mut sessions = Sessions::default();
-        let destroy = |session: &str| [Output::Tell(ToRemote::Destroy { session: session.into() })];
+        let destroy = |session: &str| [Output::Send(ToRemote::Destroy { session: session.into() })];
         assert_eq!(sessions.handle_message("rem1", request("x", 0, "<a/>")), destroy("x"));
         let new = ToCluster::New { session: "y".into(), service: "lrmd".into() };
         assert_eq!(sessions.handle_message("rem1", new), destroy("y"));

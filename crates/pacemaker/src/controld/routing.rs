@@ -17,7 +17,7 @@ use crate::cluster::peers::State as PeerState;
 impl Controller {
     // --- where messages come from -------------------------------------------------------------
 
-    pub(super) fn peer_message(&mut self, from: NodeId, name: &str, message: &Element) {
+    pub(super) fn on_peer_message(&mut self, from: NodeId, name: &str, message: &Element) {
         let now = self.now.mono;
         if self.group.peers().get(from).is_some_and(|peer| !peer.online) {
             self.group.peers_mut().seen_in_group(now, from);
@@ -30,16 +30,16 @@ impl Controller {
         let own = self.is_own(name);
         let is_controllers = matches!(message.get("crm_sys_from"), Some("crmd" | "dc"));
         if !own && is_controllers && message.get("subt") == Some("request") {
-            self.spoken.hears(from, message);
+            self.feature_set.observe_request(from, message);
         }
-        if self.flags.the_dc && !own && message.get("crm_sys_from") == Some("dc") {
+        if self.flags.is_dc && !own && message.get("crm_sys_from") == Some("dc") {
             if self.fsm.state() != State::Election {
                 self.log(Priority::Error, format!("Another DC detected: {name}"));
-                self.input(FsmInput::Election, Cause::Message, "crmd_ha_msg_filter");
+                self.queue_input(FsmInput::Election, Cause::Message, "crmd_ha_msg_filter");
             }
             return;
         }
-        if !self.flags.the_dc && message.get("crm_sys_to") == Some("dc") {
+        if !self.flags.is_dc && message.get("crm_sys_to") == Some("dc") {
             return;
         }
         self.route(message, false);
@@ -94,11 +94,11 @@ impl Controller {
         let is_local = is_local || from_cib;
         match to {
             "dc" | "dcib" | "tengine" => {
-                if self.flags.the_dc {
+                if self.flags.is_dc {
                     if to == "tengine" {
                         self.engine_message(message);
                     } else {
-                        self.handle(message);
+                        self.dispatch(message);
                     }
                 } else if from_client
                     && !matches!(message.get("crm_sys_from"), Some("pengine" | "tengine"))
@@ -106,7 +106,7 @@ impl Controller {
                     self.send_peer(host.as_deref(), message);
                 }
             }
-            "crmd" | "cib" if is_local => self.handle(message),
+            "crmd" | "cib" if is_local => self.dispatch(message),
             _ if is_local => self.deliver(to, message),
             _ => self.send_peer(host.as_deref(), message),
         }
@@ -146,44 +146,52 @@ impl Controller {
 
     // --- requests -----------------------------------------------------------------------------
 
-    fn handle(&mut self, message: &Element) {
+    fn dispatch(&mut self, message: &Element) {
         match message.get("subt") {
-            Some("request") => self.handle_request(message),
+            Some("request") => self.on_request(message),
             Some("response") => {}
             other => self.log(Priority::Error, format!("Unknown message type {other:?}")),
         }
     }
 
-    fn handle_request(&mut self, message: &Element) {
+    fn on_request(&mut self, message: &Element) {
         let task = message.get("crm_task").unwrap_or("").to_owned();
         let from = message.get("src").unwrap_or("").to_owned();
-        if self.flags.the_dc {
+        if self.flags.is_dc {
             match task.as_str() {
                 "req_shutdown" => return self.shutdown_requested(&from),
                 "join_announce" => {
-                    return self.input_message(FsmInput::NodeJoin, message, "handle_request");
+                    return self.queue_message_input(FsmInput::NodeJoin, message, "handle_request");
                 }
                 "join_request" => {
-                    return self.input_message(FsmInput::JoinRequest, message, "handle_request");
+                    return self.queue_message_input(
+                        FsmInput::JoinRequest,
+                        message,
+                        "handle_request",
+                    );
                 }
                 "join_confirm" => {
-                    return self.input_message(FsmInput::JoinResult, message, "handle_request");
+                    return self.queue_message_input(
+                        FsmInput::JoinResult,
+                        message,
+                        "handle_request",
+                    );
                 }
                 "do_shutdown" => {
                     if self.flags.shutdown && self.is_own(&from) {
-                        self.input_first(
+                        self.queue_input_first(
                             FsmInput::Stop,
                             Cause::Message,
                             "handle_shutdown_self_ack",
                         );
                     } else if self.is_own(&from) || self.fsm.state() == State::Stopping {
-                        self.input_first(
+                        self.queue_input_first(
                             FsmInput::Terminate,
                             Cause::Message,
                             "handle_shutdown_self_ack",
                         );
                     } else {
-                        self.input_first(
+                        self.queue_input_first(
                             FsmInput::Election,
                             Cause::Message,
                             "handle_shutdown_self_ack",
@@ -202,11 +210,13 @@ impl Controller {
             "throttle" => {
                 let number = |name: &str| message.get(name).and_then(|text| text.parse().ok());
                 let mode = Mode::of(number("crm-limit-mode").unwrap_or(0));
-                self.throttle.told(&from, mode, number("crm-limit-max").unwrap_or(0));
-                self.pass_wanted = true;
+                self.throttle.set_node_load(&from, mode, number("crm-limit-max").unwrap_or(0));
+                self.pass_requested = true;
             }
             "join_offer" => self.join_check_offer(message),
-            "join_ack_nack" => self.input_message(FsmInput::JoinResult, message, "handle_request"),
+            "join_ack_nack" => {
+                self.queue_message_input(FsmInput::JoinResult, message, "handle_request")
+            }
             "clear_failcount" => self.clear_failcount(message),
             "lrm_delete"
                 if envelope::data(message).is_some_and(|d| d.get("mode") == Some("cib")) =>
@@ -220,12 +230,12 @@ impl Controller {
                 }
                 self.lrm_invoke(&message);
             }
-            "ping" => self.answer_ping(message),
-            "node-info" => self.answer_node_info(message),
-            "list-nodes" => self.answer_list_nodes(message),
+            "ping" => self.on_ping(message),
+            "node-info" => self.on_node_info(message),
+            "list-nodes" => self.on_list_nodes(message),
             "rm_node_cache" => self.remove_node(message),
             "start_shutdown" => self.begin_shutdown(),
-            "do_shutdown" => self.told_to_shut_down(&from),
+            "do_shutdown" => self.on_shutdown_order(&from),
             "req_shutdown" => {
                 if let Some(id) = self.group.peers().by_name(&from).map(|peer| peer.id) {
                     self.join.expected.insert(id, "down");
@@ -254,7 +264,7 @@ impl Controller {
         self.set_attribute(from, "shutdown", Some(&now));
     }
 
-    fn told_to_shut_down(&mut self, from: &str) {
+    fn on_shutdown_order(&mut self, from: &str) {
         if self.dc_name.as_deref().is_some_and(|dc| !dc.eq_ignore_ascii_case(from)) {
             self.log(Priority::Warning, format!("Ignoring shutdown order from {from}: not our DC"));
             return;
@@ -263,23 +273,23 @@ impl Controller {
             self.log(Priority::Error, format!("Shutting ourselves down because of {from}"));
             self.flags.stay_down = true;
         }
-        self.input_first(FsmInput::Stop, Cause::Message, "handle_shutdown_request");
+        self.queue_input_first(FsmInput::Stop, Cause::Message, "handle_shutdown_request");
     }
 
-    fn answer(&mut self, message: &Element, data: Element) {
+    fn respond(&mut self, message: &Element, data: Element) {
         let reply = envelope::reply("controld", message, Some(data));
         self.route(&reply, true);
     }
 
-    fn answer_ping(&mut self, message: &Element) {
+    fn on_ping(&mut self, message: &Element) {
         let data = Element::new("ping_response")
             .with("crm_subsystem", message.get("crm_sys_to").unwrap_or("crmd"))
             .with("crmd_state", self.fsm.state().as_str())
             .with("result", "ok");
-        self.answer(message, data);
+        self.respond(message, data);
     }
 
-    fn answer_node_info(&mut self, message: &Element) {
+    fn on_node_info(&mut self, message: &Element) {
         let id = message.get("id").and_then(|id| id.parse::<u32>().ok()).filter(|id| *id != 0);
         let name = message.get("uname").map(str::to_owned);
         let mut data = Element::new("node")
@@ -292,7 +302,7 @@ impl Controller {
             let here = self.executors.remote(name).is_none_or(|r| r.connection.is_open());
             data.set("crmd", if here { "member" } else { "lost" });
             data.set("remote_node", "true");
-            return self.answer(message, data);
+            return self.respond(message, data);
         }
         let peers = self.group.peers();
         let peer = match (id, name) {
@@ -308,10 +318,10 @@ impl Controller {
             data.set("crmd", peer.state.map_or("lost", PeerState::as_str));
             data.set("remote_node", "false");
         }
-        self.answer(message, data);
+        self.respond(message, data);
     }
 
-    fn answer_list_nodes(&mut self, message: &Element) {
+    fn on_list_nodes(&mut self, message: &Element) {
         let mut data = Element::new("nodes");
         for peer in self.group.peers().iter() {
             let mut node = Element::new("node").with("id", peer.id.to_string());
@@ -321,7 +331,7 @@ impl Controller {
             node.set("in_ccm", peer.state.map_or("lost", PeerState::as_str));
             data.push(node);
         }
-        self.answer(message, data);
+        self.respond(message, data);
     }
 
     fn remove_node(&mut self, message: &Element) {
@@ -342,7 +352,7 @@ impl Controller {
             return;
         }
         self.group.forget(id, name.as_deref());
-        self.fencing.forget_failures(name.as_deref());
+        self.fencing.clear_failures(name.as_deref());
     }
 
     fn clear_failcount(&mut self, message: &Element) {
@@ -381,12 +391,12 @@ impl Controller {
         self.cib_delete_xpath("failure record", xpath, 0);
         let now = self.now;
         if let Some(executor) = self.executors.of(&node) {
-            executor.forget_failure(now, &rsc);
+            executor.clear_failure(now, &rsc);
         }
         // The graph's action is done by this; nothing will come back through the CIB.
         if let Some(key) =
             message.get("transition-key").and_then(super::transition::key::Key::parse)
-            && self.flags.the_dc
+            && self.flags.is_dc
             && key.uuid == self.setup.te_uuid
             && key.transition == self.graph.id
         {
@@ -403,7 +413,7 @@ impl Controller {
         let xpath = format!("//node_state[@uname='{node}']//lrm_resource[@id='{rsc}']");
         self.cib_delete_xpath("resource history", xpath, cib_option::QUORUM_OVERRIDE);
         self.acknowledge_delete(message, &data, &rsc, &node, 0);
-        if self.flags.the_dc && message.get("crm_sys_from") != Some("tengine") {
+        if self.flags.is_dc && message.get("crm_sys_from") != Some("tengine") {
             self.abort_transition(INFINITY, Completion::Restart, "Resource history deleted");
         }
     }

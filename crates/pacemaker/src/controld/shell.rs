@@ -4,9 +4,9 @@
 //! connections to the CIB manager, the executor, the fencer and the scheduler, the helper thread
 //! for agents' meta-data, and signals.
 
-mod asking;
-mod hearing;
-mod links;
+mod connections;
+mod incoming;
+mod outgoing;
 mod remote;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -26,8 +26,8 @@ use pacemaker_client::fenced::Fenced;
 use qb::mainloop::{Interest, Loop, Signals, Token};
 use xml::Element;
 
-use super::agents::MetadataReader;
 use super::core::{Controller, Input, Setup};
+use super::metadata_reader::MetadataReader;
 use super::output::{CibRequest, Output, Service};
 use super::transition::throttle::Sample;
 use crate::alerts;
@@ -69,7 +69,7 @@ struct Shell {
     attrd_queue: VecDeque<Element>,
     attrd_retry: Option<Time>,
     metadata: MetadataReader,
-    lines: remote::Lines,
+    remotes: remote::RemoteChannels,
     exit: Option<i32>,
 }
 
@@ -138,7 +138,7 @@ fn run() -> io::Result<i32> {
         attrd_queue: VecDeque::new(),
         attrd_retry: None,
         metadata,
-        lines: remote::Lines::default(),
+        remotes: remote::RemoteChannels::default(),
         exit: None,
     };
     shell.input(Input::Start);
@@ -154,7 +154,7 @@ fn run() -> io::Result<i32> {
             .into_iter()
             .chain(shell.core.group.next_deadline())
             .chain(shell.attrd_retry)
-            .chain(shell.lines.next_deadline())
+            .chain(shell.remotes.next_deadline())
             .chain(shell.fencer.as_ref().and_then(Fenced::next_deadline))
             .min();
         shell.lp.wait(deadline, &mut events)?;
@@ -176,15 +176,15 @@ fn run() -> io::Result<i32> {
                         }
                     }
                 }
-                Token(line) => shell.on_line(line),
+                Token(channel) => shell.on_channel(channel),
             }
         }
         if shell.wire.is_lost() && shell.exit.is_none() {
             base::crit!("Lost connection to cluster layer, shutting down");
             return Ok(CrmExit::Disconnect.code());
         }
-        shell.fencer_gives_up();
-        shell.links_timed_out();
+        shell.expire_fencer_calls();
+        shell.on_link_timeouts();
         shell.core.handle_input(now(), Input::CpuTime(cpu_time()));
         shell.core.handle_timeout(now());
         shell.drain();
@@ -232,21 +232,21 @@ impl Shell {
                 self.wire.flush(&mut self.core.group);
                 self.wire.leave();
             }
-            Output::Cib(tag, request) => self.ask_cib(tag, &request),
+            Output::Cib(tag, request) => self.send_to_cib(tag, &request),
             Output::Attrd(update) => {
                 self.attrd_queue.push_back(update);
                 self.send_attributes();
             }
-            Output::Executor(tag, command) => self.ask_executor(tag, command),
-            Output::Remote(node, order) => self.order(node, order),
+            Output::Executor(tag, command) => self.send_to_executor(tag, command),
+            Output::Remote(node, order) => self.perform_remote(node, order),
             Output::Alert(call) => self.run_alert(&call),
-            Output::Scheduler(request) => self.ask_scheduler(&request),
-            Output::Fencer(tag, command) => self.ask_fencer(tag, &command),
+            Output::Scheduler(request) => self.send_to_scheduler(&request),
+            Output::Fencer(tag, command) => self.send_to_fencer(tag, &command),
             Output::Metadata { key, class, provider, agent } => {
                 match agents::Class::parse(&class) {
                     Some(class) => {
                         let agent = AgentName::new(class, provider.as_deref(), &agent);
-                        self.metadata.ask(key, agent);
+                        self.metadata.request(key, agent);
                     }
                     None => self.input(Input::Metadata { key: &key, text: None }),
                 }
@@ -264,20 +264,20 @@ impl Shell {
                         endpoint.clients().find(|(_, known)| known.uuid == uuid).map(|(id, _)| id);
                     match client {
                         Some(client) => endpoint.event(client, &message),
-                        None => self.tell_session(&uuid, &message),
+                        None => self.send_to_session(&uuid, &message),
                     }
                 }
             }
             Output::CheckWatchdog(timeout) => {
                 let sbd = watchdog::SbdTimeout::of_environment();
                 let runs = watchdog::sbd_pid().is_some();
-                if let Some(why) = watchdog::refusal(&timeout, &sbd, runs) {
-                    base::log!(Priority::Emerg, "{why}");
+                if let Some(reason) = watchdog::refusal(&timeout, &sbd, runs) {
+                    base::log!(Priority::Emerg, "{reason}");
                     self.exit = Some(CrmExit::Fatal.code());
                 }
             }
-            Output::Panic(why) => {
-                base::log!(Priority::Emerg, "Signaling parent to panic: {why}");
+            Output::Panic(reason) => {
+                base::log!(Priority::Emerg, "Signaling parent to panic: {reason}");
                 self.exit = Some(CrmExit::Panic.code());
             }
             Output::Exit(code) => {

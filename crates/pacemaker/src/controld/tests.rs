@@ -35,7 +35,7 @@ struct Node {
     next_call: i32,
 }
 
-struct Room {
+struct Cluster {
     nodes: Vec<Node>,
     wire: VecDeque<(usize, Vec<u8>)>,
     now: Time,
@@ -49,7 +49,7 @@ struct Room {
     planned: Element,
     next_graph: u32,
     ring: u64,
-    power: fencing::Power,
+    device: fencing::FenceDevice,
 }
 
 impl Node {
@@ -91,9 +91,9 @@ impl Node {
     }
 }
 
-impl Room {
-    fn new(n: u32) -> Room {
-        Room {
+impl Cluster {
+    fn new(n: u32) -> Cluster {
+        Cluster {
             nodes: (1..=n).map(|id| Node::new(id, 100 + id, n)).collect(),
             wire: VecDeque::new(),
             now: Time::from_millis(1000),
@@ -103,7 +103,7 @@ impl Room {
             planned: Element::new("cib"),
             next_graph: 0,
             ring: 4,
-            power: fencing::Power::default(),
+            device: fencing::FenceDevice::default(),
         }
     }
 
@@ -171,7 +171,7 @@ impl Room {
                         ),
                         _ => (0, None),
                     };
-                    self.power.hears(&request);
+                    self.device.receive(&request);
                     node.cib.push(request);
                     node.core.handle_input(
                         now,
@@ -192,7 +192,7 @@ impl Room {
                         "<transition_graph cluster-delay='60s' stonith-timeout='60s' \
                          transition_id='{}'>{}</transition_graph>",
                         self.next_graph,
-                        self.power.plan().unwrap_or(&self.graph)
+                        self.device.plan().unwrap_or(&self.graph)
                     );
                     self.next_graph += 1;
                     let graph = xml::parse(&text).unwrap();
@@ -205,7 +205,7 @@ impl Room {
                 Output::Attrd(update) => node.attrd.push(update),
                 Output::Log(_, text) => node.log.push(text),
                 Output::Exit(code) => node.exit = Some(code),
-                Output::Fencer(tag, command) => self.power.asked(at, tag, &command),
+                Output::Fencer(tag, command) => self.device.requested(at, tag, &command),
                 Output::Remote(_, order) => node.orders.push(order),
                 Output::Alert(_)
                 | Output::Disconnect(_)
@@ -293,46 +293,46 @@ impl Room {
 
 #[test]
 fn three_nodes_elect_the_oldest_and_are_idle_within_a_second() {
-    let mut room = Room::new(3);
-    room.start();
-    room.wait(Duration::from_secs(1));
-    assert_eq!(room.states(), [State::Idle, State::NotDc, State::NotDc]);
-    assert_eq!(room.dcs(), [0]);
+    let mut cluster = Cluster::new(3);
+    cluster.start();
+    cluster.wait(Duration::from_secs(1));
+    assert_eq!(cluster.states(), [State::Idle, State::NotDc, State::NotDc]);
+    assert_eq!(cluster.dcs(), [0]);
 }
 
 #[test]
 fn a_node_joins_once_its_attribute_manager_listens() {
-    let mut room = Room::new(2);
-    room.nodes[1].has_attributes = false;
-    room.start();
-    room.wait(Duration::from_secs(25));
-    assert_eq!(room.states()[1], State::Starting);
-    room.nodes[1].has_attributes = true;
-    room.wait(Duration::from_secs(1));
-    assert_eq!(room.states(), [State::Idle, State::NotDc]);
+    let mut cluster = Cluster::new(2);
+    cluster.nodes[1].has_attributes = false;
+    cluster.start();
+    cluster.wait(Duration::from_secs(25));
+    assert_eq!(cluster.states()[1], State::Starting);
+    cluster.nodes[1].has_attributes = true;
+    cluster.wait(Duration::from_secs(1));
+    assert_eq!(cluster.states(), [State::Idle, State::NotDc]);
 }
 
 #[test]
 fn a_missing_node_is_waited_for() {
-    let mut room = Room::new(3);
-    room.nodes[2].up = false;
-    room.start();
-    room.wait(Duration::from_secs(15));
-    assert_eq!(room.dcs(), [], "dc-deadtime is not over");
-    room.wait(Duration::from_secs(6));
-    assert_eq!(room.dcs(), [0]);
+    let mut cluster = Cluster::new(3);
+    cluster.nodes[2].up = false;
+    cluster.start();
+    cluster.wait(Duration::from_secs(15));
+    assert_eq!(cluster.dcs(), [], "dc-deadtime is not over");
+    cluster.wait(Duration::from_secs(6));
+    assert_eq!(cluster.dcs(), [0]);
 }
 
 #[test]
 fn the_next_node_takes_over_from_a_dead_dc() {
-    let mut room = Room::new(3);
-    room.start();
-    room.wait(Duration::from_secs(1));
-    room.crash(0);
-    room.wait(Duration::from_millis(100));
-    assert_eq!(room.dcs(), [1], "{:#?}", room.nodes[1].log);
-    assert_eq!(room.states()[1..], [State::Idle, State::NotDc]);
-    let wrote_quorum = room.nodes[1]
+    let mut cluster = Cluster::new(3);
+    cluster.start();
+    cluster.wait(Duration::from_secs(1));
+    cluster.crash(0);
+    cluster.wait(Duration::from_millis(100));
+    assert_eq!(cluster.dcs(), [1], "{:#?}", cluster.nodes[1].log);
+    assert_eq!(cluster.states()[1..], [State::Idle, State::NotDc]);
+    let wrote_quorum = cluster.nodes[1]
         .cib
         .iter()
         .any(|request| request.data.as_ref().is_some_and(|data| data.get("dc-uuid") == Some("2")));
@@ -340,19 +340,20 @@ fn the_next_node_takes_over_from_a_dead_dc() {
 }
 
 #[test]
-fn whom_the_ring_does_not_have_is_lost() {
-    let mut room = Room::new(3);
+fn a_node_missing_from_the_ring_is_marked_lost() {
+    let mut cluster = Cluster::new(3);
     let member = |id: u32, more: &str| {
         format!("<node_state id='{id}' uname='n{id}' in_ccm='true' crmd='online' {more}/>")
     };
     // Nodes 4 and 5 are in no ring that these controllers have seen.
-    room.status = member(1, "") + &member(4, "expected='member'") + &member(5, "in_ccm='17000'");
-    room.status = room.status.replace("in_ccm='true' crmd='online' in_ccm", "crmd='online' in_ccm");
-    room.status += "<node_state id='rem' uname='rem' remote_node='true' in_ccm='true'/>";
-    room.start();
-    room.wait(Duration::from_secs(1));
+    cluster.status = member(1, "") + &member(4, "expected='member'") + &member(5, "in_ccm='17000'");
+    cluster.status =
+        cluster.status.replace("in_ccm='true' crmd='online' in_ccm", "crmd='online' in_ccm");
+    cluster.status += "<node_state id='rem' uname='rem' remote_node='true' in_ccm='true'/>";
+    cluster.start();
+    cluster.wait(Duration::from_secs(1));
     let planned = |id: &str| {
-        let states = room.planned.child("status").unwrap().children();
+        let states = cluster.planned.child("status").unwrap().children();
         let state = states.into_iter().find(|state| state.id() == Some(id)).unwrap();
         (state.get("in_ccm").unwrap(), state.get("crmd").unwrap_or("-"))
     };
@@ -360,25 +361,27 @@ fn whom_the_ring_does_not_have_is_lost() {
     assert_eq!(planned("4"), ("false", "offline"));
     assert_eq!(planned("5"), ("false", "offline"));
     assert_eq!(planned("rem"), ("true", "-"));
-    let written =
-        room.nodes[0].cib.iter().filter_map(|request| request.data.as_ref()?.at(&["node_state"]));
-    let told = written.filter(|state| state.get("uname") == Some("n4"));
-    assert!(told.into_iter().any(|state| state.get("in_ccm") == Some("false")));
+    let written = cluster.nodes[0]
+        .cib
+        .iter()
+        .filter_map(|request| request.data.as_ref()?.at(&["node_state"]));
+    let sent = written.filter(|state| state.get("uname") == Some("n4"));
+    assert!(sent.into_iter().any(|state| state.get("in_ccm") == Some("false")));
 }
 
 #[test]
 fn a_request_to_shut_down_becomes_an_attribute() {
-    let mut room = Room::new(3);
-    room.start();
-    room.wait(Duration::from_secs(1));
-    let now = room.now();
-    room.nodes[2].core.handle_input(now, Input::Shutdown);
-    room.drain(2);
-    room.run();
-    let asked = room.nodes[0].attrd.iter().any(|update| {
+    let mut cluster = Cluster::new(3);
+    cluster.start();
+    cluster.wait(Duration::from_secs(1));
+    let now = cluster.now();
+    cluster.nodes[2].core.handle_input(now, Input::Shutdown);
+    cluster.drain(2);
+    cluster.run();
+    let requested = cluster.nodes[0].attrd.iter().any(|update| {
         update.get("attr_name") == Some("shutdown") && update.get("attr_host") == Some("n3")
     });
-    assert!(asked, "{:#?}", room.nodes[0].attrd);
+    assert!(requested, "{:#?}", cluster.nodes[0].attrd);
 }
 
 /// What the CIB manager tells when something is new below a path.
@@ -393,19 +396,19 @@ const START_D: &str = "<synapse id='0'><action_set><rsc_op id='1' operation='sta
     CRM_meta_timeout='20000' CRM_meta_name='start'/></rsc_op></action_set><inputs/></synapse>";
 
 /// Runs the start of D on node 2 up to its result, and hands the DC what the CIB would tell.
-fn start_d(rc: i32) -> Room {
-    let mut room = Room::new(2);
-    room.graph = START_D.to_owned();
-    room.start();
-    room.wait(Duration::from_secs(1));
-    let exec = room.nodes[1].executor.iter().find(|c| c.get("lrmd_op") == Some("lrmd_rsc_exec"));
+fn start_d(rc: i32) -> Cluster {
+    let mut cluster = Cluster::new(2);
+    cluster.graph = START_D.to_owned();
+    cluster.start();
+    cluster.wait(Duration::from_secs(1));
+    let exec = cluster.nodes[1].executor.iter().find(|c| c.get("lrmd_op") == Some("lrmd_rsc_exec"));
     let key = exec
         .and_then(|c| c.at(&["lrmd_calldata", "lrmd_rsc"]))
         .and_then(|rsc| rsc.get("lrmd_rsc_userdata_str"))
         .expect("the start reached the executor")
         .to_owned();
-    assert_eq!(room.states()[0], State::TransitionEngine);
-    room.graph.clear();
+    assert_eq!(cluster.states()[0], State::TransitionEngine);
+    cluster.graph.clear();
     let result = Element::new("lrmd_notify")
         .with("lrmd_op", "lrmd_rsc_exec")
         .with("lrmd_rsc_id", "D")
@@ -417,63 +420,63 @@ fn start_d(rc: i32) -> Room {
         .with("lrmd_exec_op_status", "0")
         .with("lrmd_rsc_userdata_str", key)
         .with("lrmd_run_time", "1000");
-    let now = room.now();
-    room.nodes[1].cib.clear();
-    room.nodes[1].core.handle_input(now, Input::ExecutorNotification(&result));
-    room.drain(1);
-    let written = room.nodes[1].cib[0].data.clone().unwrap();
+    let now = cluster.now();
+    cluster.nodes[1].cib.clear();
+    cluster.nodes[1].core.handle_input(now, Input::ExecutorNotification(&result));
+    cluster.drain(1);
+    let written = cluster.nodes[1].cib[0].data.clone().unwrap();
     let state = written.child("node_state").unwrap().clone();
     let diff = created("/cib/status", state);
-    let now = room.now();
-    room.nodes[0].core.handle_input(now, Input::CibChanged(&diff));
-    room.drain(0);
-    room.run();
-    room
+    let now = cluster.now();
+    cluster.nodes[0].core.handle_input(now, Input::CibChanged(&diff));
+    cluster.drain(0);
+    cluster.run();
+    cluster
 }
 
 #[test]
 fn an_action_goes_to_its_node_and_its_result_ends_the_transition() {
-    let room = start_d(0);
-    assert_eq!(room.states()[0], State::Idle, "{:#?}", room.nodes[0].log);
-    let log = room.nodes[0].log.join("\n");
+    let cluster = start_d(0);
+    assert_eq!(cluster.states()[0], State::Idle, "{:#?}", cluster.nodes[0].log);
+    let log = cluster.nodes[0].log.join("\n");
     assert!(log.contains("Initiating start operation D_start_0 on n2"), "{log}");
     assert!(log.contains("(Complete=1, Pending=0"), "{log}");
-    assert!(room.nodes[1].log.join("\n").contains("Result of start operation for D on n2: ok"));
+    assert!(cluster.nodes[1].log.join("\n").contains("Result of start operation for D on n2: ok"));
 }
 
 #[test]
-fn a_failed_start_is_counted_and_scheduled_anew() {
-    let room = start_d(1);
-    let log = room.nodes[0].log.join("\n");
+fn a_failed_start_is_counted_and_rescheduled() {
+    let cluster = start_d(1);
+    let log = cluster.nodes[0].log.join("\n");
     assert!(log.contains("Event failed"), "{log}");
-    let counted = room.nodes[0].attrd.iter().flat_map(|update| update.children()).any(|op| {
+    let counted = cluster.nodes[0].attrd.iter().flat_map(|update| update.children()).any(|op| {
         op.get("attr_name") == Some("fail-count-D#start_0")
             && op.get("attr_value") == Some("INFINITY")
             && op.get("attr_host") == Some("n2")
     });
-    assert!(counted, "{:#?}", room.nodes[0].attrd);
-    assert_eq!(room.states()[0], State::Idle);
+    assert!(counted, "{:#?}", cluster.nodes[0].attrd);
+    assert_eq!(cluster.states()[0], State::Idle);
 }
 
 #[test]
 fn a_dead_nodes_actions_fail() {
-    let mut room = Room::new(3);
-    room.graph = START_D.to_owned();
-    room.start();
-    room.wait(Duration::from_secs(1));
-    assert_eq!(room.states()[0], State::TransitionEngine);
-    room.graph.clear();
-    room.crash(1);
-    room.wait(Duration::from_millis(100));
-    assert_eq!(room.states()[0], State::Idle, "{:#?}", room.nodes[0].log);
-    assert!(room.nodes[0].log.join("\n").contains("Node failure"));
+    let mut cluster = Cluster::new(3);
+    cluster.graph = START_D.to_owned();
+    cluster.start();
+    cluster.wait(Duration::from_secs(1));
+    assert_eq!(cluster.states()[0], State::TransitionEngine);
+    cluster.graph.clear();
+    cluster.crash(1);
+    cluster.wait(Duration::from_millis(100));
+    assert_eq!(cluster.states()[0], State::Idle, "{:#?}", cluster.nodes[0].log);
+    assert!(cluster.nodes[0].log.join("\n").contains("Node failure"));
 }
 
 #[test]
-fn random_messages_crash_nobody() {
-    let mut room = Room::new(2);
-    room.start();
-    room.wait(Duration::from_secs(1));
+fn malformed_messages_do_not_panic() {
+    let mut cluster = Cluster::new(2);
+    cluster.start();
+    cluster.wait(Duration::from_secs(1));
     let tasks = [
         "vote",
         "no-vote",
@@ -513,23 +516,23 @@ fn random_messages_crash_nobody() {
                     .with("join_id", "99999999999")
                     .with("election-id", "-3");
                 message.push(Element::new("crm_xml").with_child(xml::parse(data).unwrap()));
-                let now = room.now();
-                room.nodes[0].core.handle_input(
+                let now = cluster.now();
+                cluster.nodes[0].core.handle_input(
                     now,
                     Input::ClientMessage { client: "client", user: "root", message: &message },
                 );
                 message.set("src", "n2");
                 let event =
                     Event::Message { from: NodeId(2), name: "n2".into(), xml: message.clone() };
-                room.nodes[0].core.handle_input(now, Input::Group(&event));
-                room.drain(0);
-                room.run();
+                cluster.nodes[0].core.handle_input(now, Input::Group(&event));
+                cluster.drain(0);
+                cluster.run();
             }
         }
     }
 }
 
-impl Room {
+impl Cluster {
     /// The controller of a node dies; the node lives on.
     fn kill_controller(&mut self, at: usize) {
         self.nodes[at].up = false;
@@ -556,33 +559,33 @@ impl Room {
 }
 
 #[test]
-fn a_killed_controller_gets_a_moment_to_come_back() {
+fn a_killed_controller_gets_a_grace_period() {
     for (victim, dc) in [(1, 0), (0, 1)] {
-        let mut room = Room::new(3);
-        room.start();
-        room.wait(Duration::from_secs(1));
-        let before = room.n_scheduled();
-        room.kill_controller(victim);
-        room.wait(Duration::from_millis(1500));
-        assert_eq!(room.n_scheduled(), before, "nothing is recovered yet");
-        let told = room.nodes[dc]
+        let mut cluster = Cluster::new(3);
+        cluster.start();
+        cluster.wait(Duration::from_secs(1));
+        let before = cluster.n_scheduled();
+        cluster.kill_controller(victim);
+        cluster.wait(Duration::from_millis(1500));
+        assert_eq!(cluster.n_scheduled(), before, "nothing is recovered yet");
+        let sent = cluster.nodes[dc]
             .cib
             .iter()
             .filter_map(|request| request.data.as_ref())
             .any(|d| d.descendants().any(|e| e.get("crmd") == Some("offline")));
-        assert!(!told);
-        room.wait(Duration::from_millis(1000));
-        assert!(room.n_scheduled() > before, "it did not come back");
-        assert_eq!(room.dcs(), [dc]);
-        assert_eq!(room.nodes[dc].core.state(), State::Idle);
+        assert!(!sent);
+        cluster.wait(Duration::from_millis(1000));
+        assert!(cluster.n_scheduled() > before, "it did not come back");
+        assert_eq!(cluster.dcs(), [dc]);
+        assert_eq!(cluster.nodes[dc].core.state(), State::Idle);
     }
 }
 
 /// What node 1 sends to client `c1` for a request of `user`.
-fn ask_lrm(user: &str, task: &str) -> (Room, Vec<Element>) {
-    let mut room = Room::new(1);
-    room.start();
-    room.wait(Duration::from_secs(1));
+fn request_lrm(user: &str, task: &str) -> (Cluster, Vec<Element>) {
+    let mut cluster = Cluster::new(1);
+    cluster.start();
+    cluster.wait(Duration::from_secs(1));
     let request = xml::parse(&format!(
         "<m t='crmd' subt='request' crm_task='{task}' crm_sys_to='crmd' crm_host_to='n1' \
          reference='r'><crm_xml><rsc_op transition-key='0:9:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx' \
@@ -590,28 +593,28 @@ fn ask_lrm(user: &str, task: &str) -> (Room, Vec<Element>) {
          <attributes crm_feature_set='3.16.1'/></rsc_op></crm_xml></m>"
     ))
     .unwrap();
-    let now = room.now();
-    room.nodes[0]
+    let now = cluster.now();
+    cluster.nodes[0]
         .core
         .handle_input(now, Input::ClientMessage { client: "c1", user, message: &request });
-    let mut told = Vec::new();
-    while let Some(output) = room.nodes[0].core.poll_output() {
+    let mut sent = Vec::new();
+    while let Some(output) = cluster.nodes[0].core.poll_output() {
         match output {
-            Output::Client(client, message) if client == "c1" => told.push(message),
+            Output::Client(client, message) if client == "c1" => sent.push(message),
             Output::Cib(tag, request) => {
                 // Only the dry run asks for another user's permission: refuse it.
                 let rc = if request.user.is_some() { -13 } else { 0 };
-                room.nodes[0].cib.push(request);
-                room.nodes[0].core.handle_input(now, Input::CibReply { tag, rc, output: None });
+                cluster.nodes[0].cib.push(request);
+                cluster.nodes[0].core.handle_input(now, Input::CibReply { tag, rc, output: None });
             }
             Output::Executor(tag, command) => {
-                room.nodes[0].executor.push(command);
-                room.nodes[0].core.handle_input(now, Input::ExecutorReply { tag, rc: 0 });
+                cluster.nodes[0].executor.push(command);
+                cluster.nodes[0].core.handle_input(now, Input::ExecutorReply { tag, rc: 0 });
             }
             _ => {}
         }
     }
-    (room, told)
+    (cluster, sent)
 }
 
 fn rc_of(message: &Element) -> Option<String> {
@@ -627,11 +630,11 @@ fn failing_and_deleting_need_permission() {
         ("mallory", "lrm_fail", "4"),
         ("mallory", "lrm_delete", "4"),
     ] {
-        let (room, told) = ask_lrm(user, task);
-        assert_eq!(told.len(), 1, "{user} {task}");
-        assert_eq!(told[0].get("crm_task"), Some("lrm_invoke"));
-        assert_eq!(rc_of(&told[0]).as_deref(), Some(rc), "{user} {task}: {}", told[0]);
-        let deleted = room.nodes[0]
+        let (cluster, sent) = request_lrm(user, task);
+        assert_eq!(sent.len(), 1, "{user} {task}");
+        assert_eq!(sent[0].get("crm_task"), Some("lrm_invoke"));
+        assert_eq!(rc_of(&sent[0]).as_deref(), Some(rc), "{user} {task}: {}", sent[0]);
+        let deleted = cluster.nodes[0]
             .executor
             .iter()
             .any(|command| command.get("lrmd_op") == Some("lrmd_rsc_unregister"));

@@ -6,7 +6,7 @@ use std::time::Duration;
 use base::{Now, Time};
 use pacemaker::cluster::group::{self, Event as GroupEvent, Group};
 use pacemaker::controld::core::{Controller, Input, Setup};
-use pacemaker::controld::fencing::Answer;
+use pacemaker::controld::fencing::FencerReply;
 use pacemaker::controld::output::{Output, Service};
 use pacemaker::controld::transition::throttle::Sample;
 use pacemaker_client::cib::calls::{Calls, Event, read_event};
@@ -157,7 +157,7 @@ impl Host {
             }
             Output::Cib(tag, request) => {
                 let Some(op) = Op::parse(request.op) else { return };
-                let asked = Request {
+                let fields = Request {
                     section: request.section.as_deref(),
                     data: request.data.clone(),
                     options: request.options,
@@ -171,7 +171,7 @@ impl Host {
                     }
                     Some(cib) => {
                         let (number, command) =
-                            cib.command(op, &asked, asked.options & !call::SYNC);
+                            cib.command(op, &fields, fields.options & !call::SYNC);
                         side.cib_calls.insert(number, tag);
                         self.put(env, Port::ToCib(CONTROLD), Mail::Xml(command));
                     }
@@ -192,10 +192,10 @@ impl Host {
             }
             Output::Remote(node, order) => self.orders.push((node, order)),
             Output::Scheduler(request) => self.put(env, Port::ToScheduler, Mail::Xml(request)),
-            Output::Fencer(tag, command) => self.ask_fencer(env, tag, command),
+            Output::Fencer(tag, command) => self.send_controld_to_fencer(env, tag, command),
             Output::Metadata { key, .. } => self.put(env, Port::Metadata, Mail::Key(key)),
-            Output::Panic(why) => {
-                self.say(env, format!("controld: panic: {why}"));
+            Output::Panic(reason) => {
+                self.say(env, format!("controld: panic: {reason}"));
                 self.panicked = true;
             }
             Output::Exit(code) => {
@@ -265,10 +265,10 @@ impl Host {
     }
 
     /// Sends a command as the client library does.
-    fn ask_fencer(&mut self, env: &mut Env<'_>, tag: u64, mut command: Element) {
+    fn send_controld_to_fencer(&mut self, env: &mut Env<'_>, tag: u64, mut command: Element) {
         let Some(side) = self.controld() else { return };
         let Some(calls) = &mut side.fencer_calls else {
-            let answer = Answer::none(8, "the fencer is not connected");
+            let answer = FencerReply::failure(8, "the fencer is not connected");
             return self.feed_controld(env, Input::FencerReply { tag, reply: &answer });
         };
         side.last_fencer_call += 1;
@@ -292,16 +292,16 @@ impl Host {
         let calls = self.controld().and_then(|side| side.fencer_calls.as_mut());
         let tag = call.zip(calls).and_then(|(call, calls): (u32, _)| calls.remove(&call));
         if let Some(tag) = tag {
-            let answer = Answer::of(event);
+            let answer = FencerReply::of(event);
             self.controld_input(env, Input::FencerReply { tag, reply: &answer });
         }
     }
 
     /// Something came over a link to a remote node.
-    pub(super) fn hears_remote(&mut self, env: &mut Env<'_>, node: &str, link: u64, heard: &Heard) {
+    pub(super) fn hears_remote(&mut self, env: &mut Env<'_>, node: &str, link: u64, event: &Heard) {
         self.controld_input(
             env,
-            match heard {
+            match event {
                 Heard::Opened(result) => Input::RemoteOpened { node, link, result: result.clone() },
                 Heard::Reply(tag, reply) => Input::RemoteReply { node, link, tag: *tag, reply },
                 Heard::Event(event) => Input::RemoteEvent { node, link, event },
@@ -324,29 +324,29 @@ impl Host {
     }
 
     /// As the shell does: what the quorum service said before a message is heard before it.
-    pub(super) fn controld_hears(&mut self, env: &mut Env<'_>, told: Told) {
+    pub(super) fn controld_hears(&mut self, env: &mut Env<'_>, event: Told) {
         while let Some(mail) = self.take(Port::Quorum) {
-            if let Mail::Told(told) = mail {
-                self.controld_counts(env, told);
+            if let Mail::Told(event) = mail {
+                self.controld_counts(env, event);
             }
         }
         let now = env.now;
         let Some(side) = self.controld() else { return };
-        let events = super::taken_in(&mut side.core.group, now, told);
+        let events = super::taken_in(&mut side.core.group, now, event);
         for (at, event) in events.iter().enumerate() {
             if matches!(event, GroupEvent::Peer(_)) {
                 let left = group::leaving(&events[at..]);
                 self.feed_controld(env, Input::GroupLeaving(&left));
             }
-            if let GroupEvent::Refused { why, .. } = event {
-                self.troubles.push(format!("{}: controld refuses a message: {why}", self.name));
+            if let GroupEvent::Refused { why: reason, .. } = event {
+                self.troubles.push(format!("{}: controld refuses a message: {reason}", self.name));
             }
             self.controld_input(env, Input::Group(event));
         }
     }
 
-    pub(super) fn controld_counts(&mut self, env: &mut Env<'_>, told: Told) {
-        if let Told::Quorum { quorate, ring, members } = told {
+    pub(super) fn controld_counts(&mut self, env: &mut Env<'_>, event: Told) {
+        if let Told::Quorum { quorate, ring, members } = event {
             self.controld_input(env, Input::Quorum { quorate, ring, members: &members });
         }
     }

@@ -56,9 +56,9 @@ impl Controller {
     fn on_start(&mut self) {
         self.log(Priority::Notice, "Starting Pacemaker cluster node agent (Quorate controller)");
         if self.setup.respawned {
-            self.fencing.ledger.apart();
+            self.fencing.loss_log.note_ran_alone();
         }
-        self.input(FsmInput::Startup, Cause::Startup, "crmd_init");
+        self.queue_input(FsmInput::Startup, Cause::Startup, "crmd_init");
     }
 
     fn on_connect_result(&mut self, service: Service, ok: bool) {
@@ -67,7 +67,7 @@ impl Controller {
             self.connected.insert(service);
             self.connect_tries.remove(&service);
             if service == Service::Fencer {
-                self.fencer_found();
+                self.on_fencer_connected();
             } else {
                 self.timers.wait = None;
             }
@@ -83,16 +83,16 @@ impl Controller {
 
     fn on_group(&mut self, event: &GroupEvent) {
         match event {
-            GroupEvent::Message { name, xml, from } => self.peer_message(*from, name, xml),
+            GroupEvent::Message { name, xml, from } => self.on_peer_message(*from, name, xml),
             GroupEvent::Peer(change) => self.peer_changed(change),
             GroupEvent::Membership { .. } => self.leaving.clear(),
-            GroupEvent::Refused { from, why } => {
-                self.log(Priority::Error, format!("Dropped message of node {from}: {why}"));
+            GroupEvent::Refused { from, why: reason } => {
+                self.log(Priority::Error, format!("Dropped message of node {from}: {reason}"));
             }
             GroupEvent::Evicted => {
                 self.log(Priority::Crit, "Lost connection to cluster layer, shutting down");
                 self.exit_code = 102;
-                self.exit_code_for(102);
+                self.halt(102);
             }
         }
     }
@@ -113,7 +113,7 @@ impl Controller {
             .chain(self.election.next_deadline())
             .chain(self.graph.next_deadline())
             .chain(self.planning.next_deadline())
-            .chain(self.brake.next_deadline())
+            .chain(self.backoff.next_deadline())
             .chain(self.grace.values().copied())
             .chain(self.executors.next_deadline())
             .min()
@@ -122,17 +122,17 @@ impl Controller {
     pub(in crate::controld) fn begin_shutdown(&mut self) {
         if self.flags.shutdown {
             self.log(Priority::Error, "Escalating shutdown");
-            self.input_first(FsmInput::Error, Cause::Shutdown, "crm_shutdown");
+            self.queue_input_first(FsmInput::Error, Cause::Shutdown, "crm_shutdown");
             return;
         }
         self.log(Priority::Notice, "Shutting down cluster resource manager");
         self.flags.shutdown = true;
         self.fsm.shutting_down = true;
-        self.input(FsmInput::Shutdown, Cause::Shutdown, "crm_shutdown");
+        self.queue_input(FsmInput::Shutdown, Cause::Shutdown, "crm_shutdown");
         self.timers.shutdown = self.after(self.options.shutdown_escalation);
     }
 
-    pub(in crate::controld) fn exit_code_for(&mut self, code: i32) {
+    pub(in crate::controld) fn halt(&mut self, code: i32) {
         let code = if self.flags.stay_down && code == 0 { 100 } else { code };
         let code = if self.flags.in_recovery && code == 0 { 1 } else { code };
         self.halted = true;
@@ -148,13 +148,13 @@ impl Controller {
                     Step::Took(event, change) => {
                         self.current = event;
                         if let Some(change) = change {
-                            self.state_changed(change.from, change.to);
+                            self.on_state_change(change.from, change.to);
                         }
                     }
                     Step::Do(action) => self.execute(action),
                 }
             }
-            if !std::mem::take(&mut self.pass_wanted) || self.halted {
+            if !std::mem::take(&mut self.pass_requested) || self.halted {
                 break;
             }
             self.graph_pass();
@@ -168,22 +168,22 @@ impl Controller {
     /// `dc-deadtime` for a DC that may be booting: one that exists would have answered by now.
     pub(super) fn maybe_start_fast(&mut self) {
         if self.fsm.state() != State::Pending || self.dc_name.is_some() {
-            self.fast_armed = false;
+            self.fast_start_armed = false;
             return;
         }
         let Some(deadline) = self.timers.dc else { return };
         let wanted = self.setup.n_configured.unwrap_or(usize::MAX);
         // Who has been part of this cluster before knows that its DC died a moment ago.
         let complete = self.flags.join_ok || self.group.peers().n_active() >= wanted;
-        if self.fast_armed || !self.quorate || !complete {
+        if self.fast_start_armed || !self.quorate || !complete {
             return;
         }
-        self.fast_armed = true;
+        self.fast_start_armed = true;
         self.timers.dc = Some(deadline.min(self.now.mono + FAST_START));
     }
 
     fn on_load(&mut self, sample: Sample) {
-        if let Some(mode) = self.throttle.news(sample) {
+        if let Some(mode) = self.throttle.update_mode(sample) {
             let max = self.throttle.job_max();
             let mut message = self.request("throttle", None, "crmd", "crmd", None);
             message.set("crm-limit-mode", (mode as u32).to_string());

@@ -1,7 +1,7 @@
 //! Actions whose turn has come are handed to who does them.
 
 use super::*;
-use crate::controld::executor::Place;
+use crate::controld::executor::NodeRef;
 
 impl Controller {
     pub(super) fn initiate(&mut self, id: i32) {
@@ -134,11 +134,11 @@ impl Controller {
     /// An action's result is known and good, or marked bad before.
     pub(in crate::controld) fn confirm_action(&mut self, id: i32) {
         self.graph.finish(id);
-        self.pass_wanted = true;
+        self.pass_requested = true;
     }
 
     /// Actions whose result did not come in time.
-    pub(in crate::controld) fn actions_lost(&mut self) {
+    pub(in crate::controld) fn fail_overdue_actions(&mut self) {
         if self.graph.complete {
             return;
         }
@@ -185,7 +185,7 @@ impl Controller {
             key: Some(self.action_key(action)),
             run_time: self.now.epoch,
             rc_change: self.now.epoch,
-            params: [("crm_feature_set".to_owned(), self.spoken.set().to_string())].into(),
+            params: [("crm_feature_set".to_owned(), self.feature_set.current().to_string())].into(),
             ..OpRecord::default()
         };
         op.exit_reason = if own {
@@ -203,10 +203,10 @@ impl Controller {
             resource.push(entry);
         }
         let uuid = action.on_node_uuid().to_owned();
-        let place = Place { uuid, name: node.to_owned(), host: router.to_owned() };
+        let node_ref = NodeRef { uuid, name: node.to_owned(), host: router.to_owned() };
         let resources = Element::new("lrm_resources").with_child(resource);
-        let state = place.state("controld_record_action_timeout", resources);
+        let state = node_ref.state("controld_record_action_timeout", resources);
         let status = Element::new("status").with_child(state);
-        self.cib_modify(CibCall::Quiet("lost action"), "status", cib_option::CAN_CREATE, status);
+        self.cib_modify(CibCall::Plain("lost action"), "status", cib_option::CAN_CREATE, status);
     }
 }

@@ -5,11 +5,11 @@
 use super::*;
 use crate::controld::transition::action::{Removal, Removed};
 use crate::controld::transition::diff::{self, Attribute, Reaction};
-use crate::controld::transition::result::{Meaning, Record, Unread};
+use crate::controld::transition::result::{Record, RecordError, ResultKind};
 
 impl Controller {
     /// The CIB changed.
-    pub(in crate::controld) fn engine_reads(&mut self, diff: &Element) {
+    pub(in crate::controld) fn process_patch(&mut self, diff: &Element) {
         let state = self.fsm.state();
         if self.graph.complete
             && !matches!(state, State::Idle | State::TransitionEngine | State::PolicyEngine)
@@ -35,9 +35,9 @@ impl Controller {
                     if only_awaited => {}
                 Reaction::HistoryRemoved { node, rsc } => {
                     let removal = Removal { node, rsc, what: Removed::History };
-                    let is_known = self.graph.has_removed(&removal);
+                    let is_known = self.graph.take_expected_removal(&removal);
                     if !is_known && self.graph.down_action(&removal.node).is_none() {
-                        self.brake_hears(&removal.rsc, &removal.node, true);
+                        self.count_event(&removal.rsc, &removal.node, true);
                         self.abort_transition(
                             INFINITY,
                             Completion::Restart,
@@ -47,7 +47,7 @@ impl Controller {
                 }
                 Reaction::Abort { reason, last } => {
                     if last {
-                        self.brake.release();
+                        self.backoff.reset();
                     }
                     self.abort_transition(INFINITY, Completion::Restart, reason);
                     only_awaited = last;
@@ -55,9 +55,9 @@ impl Controller {
                 Reaction::AbortUnlessDown { reason, node, what, removed, last } => {
                     if !removed || self.graph.down_action(&node).is_none() {
                         match &what {
-                            Attribute::None => self.brake_hears(reason, &node, removed),
-                            Attribute::Other(id) => self.brake_hears(id, &node, removed),
-                            Attribute::OfFailure => {}
+                            Attribute::None => self.count_event(reason, &node, removed),
+                            Attribute::Other(id) => self.count_event(id, &node, removed),
+                            Attribute::FailureRecord => {}
                         }
                         self.abort_transition(INFINITY, Completion::Restart, reason);
                     }
@@ -102,8 +102,8 @@ impl Controller {
         }
         let is_failure = op.strip_prefix(rsc.as_str()) == Some("_last_failure_0");
         let removal = Removal { node, rsc, what: Removed::Failure };
-        if !is_failure || !self.graph.has_removed(&removal) {
-            self.brake_hears(op, &removal.node, true);
+        if !is_failure || !self.graph.take_expected_removal(&removal) {
+            self.count_event(op, &removal.node, true);
             self.abort_transition(INFINITY, Completion::Restart, "Resource operation removal");
         }
     }
@@ -126,35 +126,35 @@ impl Controller {
     fn process_event(&mut self, node: &str, op: &Element) {
         let record = match Record::read(op) {
             Ok(record) => record,
-            Err(Unread::NoResult) => return,
-            Err(Unread::BadKey(key)) => {
+            Err(RecordError::NoResult) => return,
+            Err(RecordError::BadKey(key)) => {
                 let text = format!("Ignoring malformed transition key {key:?}");
                 self.log(Priority::Warning, text);
                 self.abort_transition(INFINITY, Completion::Restart, "Bad event");
                 return;
             }
         };
-        let meaning = self.graph.meaning(&self.setup.te_uuid, node, &record);
-        if matches!(meaning, Meaning::Unforeseen(_) | Meaning::Cancelled(_)) {
-            self.brake_hears(&record.op_key, node, false);
+        let classify = self.graph.classify(&self.setup.te_uuid, node, &record);
+        if matches!(classify, ResultKind::Unexpected(_) | ResultKind::Cancelled(_)) {
+            self.count_event(&record.op_key, node, false);
         }
         let mut ignores = false;
-        match meaning {
-            Meaning::Known => return,
-            Meaning::Cancelled(wanted_by) => {
+        match classify {
+            ResultKind::Known => return,
+            ResultKind::Cancelled(wanted_by) => {
                 if let Some(id) = wanted_by {
                     self.confirm_action(id);
                 }
                 return;
             }
-            Meaning::Unknown => {
+            ResultKind::Unknown => {
                 self.abort_transition(INFINITY, Completion::Restart, "Unknown event");
                 return;
             }
-            Meaning::Unforeseen(reason) => {
+            ResultKind::Unexpected(reason) => {
                 self.abort_transition(INFINITY, Completion::Restart, reason);
             }
-            Meaning::Ends { ignores_failure } => {
+            ResultKind::CompletesAction { ignores_failure } => {
                 ignores = ignores_failure;
                 self.action_ended(&record, ignores);
             }
@@ -183,9 +183,9 @@ impl Controller {
             let priority = self.graph.priority_of(id).saturating_add(1);
             if finds_it_active && !self.graph.complete {
                 let reason = "Event failed";
-                self.planning.outdate();
-                let is_news = self.graph.abort_but_probes(priority, Completion::Restart, reason);
-                self.graph_aborted(is_news, reason);
+                self.planning.invalidate();
+                let changed = self.graph.abort_except_probes(priority, Completion::Restart, reason);
+                self.graph_aborted(changed, reason);
             } else {
                 self.abort_transition(priority, Completion::Restart, "Event failed");
             }
@@ -265,15 +265,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn operation_keys_are_split_from_behind() {
-        for (key, want) in [
+    fn operation_keys_are_split_from_the_right() {
+        for (key, expected) in [
             ("a_start_0", Some(("a", "start"))),
             ("web_1_monitor_10000", Some(("web_1", "monitor"))),
             ("x_migrate_to_0", Some(("x", "migrate_to"))),
             ("x_start_", None),
             ("x", None),
         ] {
-            assert_eq!(split_key(key), want, "{key}");
+            assert_eq!(split_key(key), expected, "{key}");
         }
     }
 }

@@ -22,14 +22,14 @@ impl Executor {
         let resources = lrm.descendants().filter(|element| element.name() == "lrm_resource");
         let known: BTreeMap<&str, &Element> =
             resources.filter_map(|resource| Some((resource.id()?, resource))).collect();
-        let (mut missing, mut over) = (Vec::new(), Vec::new());
-        for (rsc, memory) in &self.resources {
+        let (mut missing, mut stale) = (Vec::new(), Vec::new());
+        for (rsc, state) in &self.resources {
             // What another controller has done is known from the CIB alone.
-            let Some(last) = memory.last.as_ref().filter(|op| is_ours(op)) else { continue };
+            let Some(last) = state.last.as_ref().filter(|op| is_ours(op)) else { continue };
             let entries: Vec<&Element> =
                 known.get(rsc.as_str()).into_iter().flat_map(|r| r.children()).collect();
-            let mut resource = memory.info.to_xml();
-            for entry in self.entries(memory.done().filter(|op| is_ours(op))) {
+            let mut resource = state.info.to_xml();
+            for entry in self.entries(state.completed_ops().filter(|op| is_ours(op))) {
                 let is_same = |known: &&Element| {
                     known.id() == entry.id() && known.get("call-id") == entry.get("call-id")
                 };
@@ -40,11 +40,12 @@ impl Executor {
             if !resource.is_leaf() {
                 missing.push(resource);
             }
-            let ended = entries.iter().map(|entry| OpRecord::of_history(rsc, entry)).filter(|op| {
-                let is_wanted = memory.recurring.contains_key(&op.op_key());
-                op.interval_ms > 0 && !op.did_fail() && op.call_id < last.call_id && !is_wanted
-            });
-            over.extend(ended.map(|op| (rsc.clone(), op.op_key())));
+            let ended =
+                entries.iter().map(|entry| OpRecord::from_history(rsc, entry)).filter(|op| {
+                    let is_wanted = state.recurring.contains_key(&op.op_key());
+                    op.interval_ms > 0 && !op.did_fail() && op.call_id < last.call_id && !is_wanted
+                });
+            stale.extend(ended.map(|op| (rsc.clone(), op.op_key())));
         }
         let unknown: Vec<String> = (known.keys())
             .filter(|rsc| !self.resources.contains_key(**rsc))
@@ -52,7 +53,7 @@ impl Executor {
             .collect();
         missing.into_iter().for_each(|resource| self.records.add(resource));
         self.flush();
-        for (rsc, key) in over {
+        for (rsc, key) in stale {
             self.erase_entry(&rsc, &key, None);
         }
         for resource in unknown {

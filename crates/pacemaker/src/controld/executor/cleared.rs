@@ -14,9 +14,9 @@ use super::OpRecord;
 
 /// By the executor's number for the monitor: the failure, and when it is news again.
 #[derive(Debug, Default)]
-pub(super) struct Cleared(BTreeMap<i32, (Time, OpRecord)>);
+pub(super) struct ClearedFailures(BTreeMap<i32, (Time, OpRecord)>);
 
-impl Cleared {
+impl ClearedFailures {
     /// The last that the monitor told was this failure, which is forgotten now.
     pub(super) fn add(&mut self, failure: OpRecord, now: Time) {
         let next = now + Duration::from_millis(failure.interval_ms.into());
@@ -24,7 +24,7 @@ impl Cleared {
     }
 
     /// The monitor has told something else, or ended.
-    pub(super) fn drop(&mut self, call: i32) {
+    pub(super) fn remove(&mut self, call: i32) {
         self.0.remove(&call);
     }
 

@@ -19,9 +19,9 @@ use super::history::{OpRecord, status};
 /// One attempt to connect may take so long.
 const ATTEMPT_MAX: Duration = Duration::from_secs(10);
 /// How long to wait before the next one.
-const PAUSE: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// With less time left there is no next one.
-const LAST_ATTEMPT: Duration = Duration::from_secs(3);
+const RETRY_TIME_MIN: Duration = Duration::from_secs(3);
 
 /// Why an attempt to connect failed.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -36,7 +36,7 @@ pub enum Failure {
 
 /// What happened to the node behind the connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum News {
+pub enum RemoteNodeEvent {
     /// It was connected: whatever was known of it belongs to an earlier life.
     Up,
     /// It was up all the time; its connection has moved here.
@@ -44,7 +44,7 @@ pub enum News {
     /// It was disconnected on purpose.
     Down,
     /// Its connection has moved elsewhere.
-    Handed,
+    HandedOver,
     /// The connection broke: what the node was doing for us it will not tell.
     Broken,
 }
@@ -54,16 +54,16 @@ pub enum News {
 pub enum Output {
     /// A line in the log.
     Log(Priority, String),
-    /// Connect. The answer goes to [`Connection::opened`] with the number.
+    /// Connect. The answer goes to [`Connection::handle_connect_result`] with the number.
     Open(Attempt),
     /// End the link, or the attempt to make it.
     Close,
-    /// Ask for a sign of life ([`Connection::heard`]).
+    /// Ask for a sign of life ([`Connection::handle_poke_reply`]).
     Poke,
     /// An operation of the resource ended, or its result changed.
     Result(OpRecord),
     /// The cluster has to know.
-    Tell(News),
+    NodeEvent(RemoteNodeEvent),
     /// The node wants to shut down: whether it has to wait until its resources are stopped.
     Shutdown {
         /// If not, the cluster does nothing for it.
@@ -96,11 +96,11 @@ enum Step {
     /// An attempt to connect is under way.
     Connecting,
     /// The next attempt follows.
-    Pausing(Time),
+    RetryAt(Time),
     /// A sign of life is waited for.
     Poked,
     /// The other controller is waited for.
-    Handing(Time),
+    HandingOver(Time),
 }
 
 #[derive(Clone, Debug)]
@@ -113,13 +113,19 @@ struct Current {
 
 /// A result as it is told. `told` is when the success before it was: two results of one second could
 /// not be told apart.
-fn result(op: OpRecord, epoch: i64, told: Option<i64>, outcome: (i32, i32), why: &str) -> OpRecord {
+fn result(
+    op: OpRecord,
+    epoch: i64,
+    reported_at: Option<i64>,
+    outcome: (i32, i32),
+    reason: &str,
+) -> OpRecord {
     OpRecord {
         status: outcome.0,
         rc: outcome.1,
         run_time: epoch,
-        rc_change: told.map_or(epoch, |told| epoch.max(told + 1)),
-        exit_reason: why.to_owned(),
+        rc_change: reported_at.map_or(epoch, |reported_at| epoch.max(reported_at + 1)),
+        exit_reason: reason.to_owned(),
         ..op
     }
 }
@@ -129,7 +135,7 @@ fn result(op: OpRecord, epoch: i64, told: Option<i64>, outcome: (i32, i32), why:
 struct Monitor {
     op: OpRecord,
     /// When its success was told, in seconds since 1970.
-    told: Option<i64>,
+    reported_at: Option<i64>,
     /// When it runs next; `None` while it waits for its turn or runs.
     next: Option<Time>,
 }
@@ -137,11 +143,11 @@ struct Monitor {
 #[derive(Clone, Debug)]
 enum Job {
     Once(OpRecord),
-    Again(String),
+    Recurring(String),
 }
 
 /// How long a loss takes to be known to the DC, and what it has asked before that to come in.
-const KNOWN_AFTER: Duration = Duration::from_secs(5);
+const LOSS_REPORT_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A connection.
 #[derive(Debug)]
@@ -165,7 +171,7 @@ pub struct Connection {
     is_in_maintenance: bool,
     is_guest: bool,
     /// When it was told last that the link broke.
-    told_lost: Time,
+    loss_reported_at: Time,
     outputs: VecDeque<Output>,
 }
 
@@ -187,7 +193,7 @@ impl Connection {
             is_active: false,
             is_in_maintenance: false,
             is_guest: false,
-            told_lost: Time::ZERO,
+            loss_reported_at: Time::ZERO,
             outputs: VecDeque::new(),
         }
     }
@@ -223,15 +229,15 @@ impl Connection {
     }
 
     /// Whether another controller has taken the node over: what still comes from it is not for us.
-    pub fn is_handed(&self) -> bool {
+    pub fn is_handed_over(&self) -> bool {
         self.takeover == Takeover::Done
     }
 
     /// When time alone makes a difference.
     pub fn next_deadline(&self) -> Option<Time> {
         let current = self.current.as_ref().map(|current| match current.step {
-            Step::Delayed(at) | Step::Pausing(at) | Step::Handing(at) => at,
-            Step::Connecting => current.deadline + PAUSE,
+            Step::Delayed(at) | Step::RetryAt(at) | Step::HandingOver(at) => at,
+            Step::Connecting => current.deadline + RETRY_DELAY,
             Step::Poked => current.deadline,
         });
         self.monitors.values().filter_map(|monitor| monitor.next).chain(current).min()
@@ -244,11 +250,11 @@ impl Connection {
     // --- operations ---------------------------------------------------------------------------
 
     /// An operation of the resource is wanted; its `call_id` is what it is known by.
-    pub fn request(&mut self, now: Now, op: OpRecord) {
+    pub fn handle_request(&mut self, now: Now, op: OpRecord) {
         self.now = now;
         if op.task != "monitor" || op.interval_ms == 0 {
             self.queue.push_back(Job::Once(op));
-            return self.go_on();
+            return self.run_queue();
         }
         let key = op.op_key();
         // A monitor that is there already goes on, and its next success is told once more.
@@ -256,11 +262,11 @@ impl Connection {
         if let Some(current) = self.current.as_mut().filter(|current| current.op.op_key() == key) {
             current.op = op.clone();
         }
-        self.monitors.insert(key.clone(), Monitor { op, told: None, next: None });
+        self.monitors.insert(key.clone(), Monitor { op, reported_at: None, next: None });
         if is_waiting {
-            self.queue.push_back(Job::Again(key));
+            self.queue.push_back(Job::Recurring(key));
         }
-        self.go_on();
+        self.run_queue();
     }
 
     /// A recurring monitor is wanted no more.
@@ -270,21 +276,22 @@ impl Connection {
         let is_current =
             |current: &mut Current| current.op.interval_ms > 0 && current.op.op_key() == key;
         self.current.take_if(is_current);
-        self.go_on();
+        self.run_queue();
     }
 
     /// The next operation has its turn, unless one is in progress.
-    fn go_on(&mut self) {
+    fn run_queue(&mut self) {
         while self.current.is_none() {
             let op = match self.queue.pop_front() {
                 None => return,
                 Some(Job::Once(op)) => op,
-                Some(Job::Again(key)) => match self.monitors.get(&key) {
+                Some(Job::Recurring(key)) => match self.monitors.get(&key) {
                     Some(monitor) => monitor.op.clone(),
                     None => continue,
                 },
             };
-            let is_repeated = self.monitors.get(&op.op_key()).is_some_and(|m| m.told.is_some());
+            let is_repeated =
+                self.monitors.get(&op.op_key()).is_some_and(|m| m.reported_at.is_some());
             let delay = Duration::from_millis(op.start_delay_ms.into());
             if delay.is_zero() || is_repeated {
                 self.begin(op);
@@ -308,7 +315,7 @@ impl Connection {
                 Step::Connecting
             }
             "stop" if self.takeover == Takeover::Expected && self.is_open() => {
-                Step::Handing(self.now.mono + timeout / 2)
+                Step::HandingOver(self.now.mono + timeout / 2)
             }
             "stop" => return self.stop(op),
             "monitor" if !self.is_open() => {
@@ -335,9 +342,9 @@ impl Connection {
     }
 
     /// An operation is over.
-    fn end(&mut self, op: OpRecord, status: i32, rc: i32, why: &str) {
-        let told = self.monitors.get(&op.op_key()).and_then(|monitor| monitor.told);
-        self.output(Output::Result(result(op, self.now.epoch, told, (status, rc), why)));
+    fn end(&mut self, op: OpRecord, status: i32, rc: i32, reason: &str) {
+        let reported_at = self.monitors.get(&op.op_key()).and_then(|monitor| monitor.reported_at);
+        self.output(Output::Result(result(op, self.now.epoch, reported_at, (status, rc), reason)));
     }
 
     // --- connecting ---------------------------------------------------------------------------
@@ -348,14 +355,14 @@ impl Connection {
         let param = |name: &str| current.op.params.get(name).filter(|value| !value.is_empty());
         let host = param("addr").or_else(|| param("server")).unwrap_or(&self.node).clone();
         let port = param("port").and_then(|port| port.trim().parse().ok());
-        let patience = current.deadline.since(self.now.mono).min(ATTEMPT_MAX);
+        let timeout = current.deadline.since(self.now.mono).min(ATTEMPT_MAX);
         self.n_links += 1;
         self.link = Link::Opening(self.n_links);
-        self.output(Output::Open(Attempt { link: self.n_links, host, port, patience }));
+        self.output(Output::Open(Attempt { link: self.n_links, host, port, timeout }));
     }
 
     /// An attempt to connect has ended.
-    pub fn opened(&mut self, now: Now, link: u64, result: Result<Report, Failure>) {
+    pub fn handle_connect_result(&mut self, now: Now, link: u64, result: Result<Report, Failure>) {
         self.now = now;
         if self.link != Link::Opening(link) {
             return;
@@ -368,7 +375,11 @@ impl Connection {
                 self.report = report;
                 self.is_active = true;
                 let moved = op.task == "migrate_from";
-                self.output(Output::Tell(if moved { News::Adopted } else { News::Up }));
+                self.output(Output::NodeEvent(if moved {
+                    RemoteNodeEvent::Adopted
+                } else {
+                    RemoteNodeEvent::Up
+                }));
                 return self.finish(status::DONE, 0, "");
             }
             Err(failure) => failure,
@@ -376,22 +387,22 @@ impl Connection {
         self.link = Link::Closed;
         let left = deadline.since(now.mono);
         match failure {
-            Failure::Refused(why) => self.finish(status::ERROR, 2, &why),
-            Failure::UnknownHost(why) => {
-                let why =
-                    format!("Could not connect to Pacemaker Remote node {}: {why}", self.node);
-                self.finish(status::ERROR, 1, &why);
+            Failure::Refused(reason) => self.finish(status::ERROR, 2, &reason),
+            Failure::UnknownHost(reason) => {
+                let reason =
+                    format!("Could not connect to Pacemaker Remote node {}: {reason}", self.node);
+                self.finish(status::ERROR, 1, &reason);
             }
-            Failure::Unreachable(why) if left > LAST_ATTEMPT => {
-                let text = format!("Could not connect to {} yet: {why}", self.node);
+            Failure::Unreachable(reason) if left > RETRY_TIME_MIN => {
+                let text = format!("Could not connect to {} yet: {reason}", self.node);
                 self.output(Output::Log(Priority::Info, text));
                 if let Some(current) = &mut self.current {
-                    current.step = Step::Pausing(now.mono + PAUSE);
+                    current.step = Step::RetryAt(now.mono + RETRY_DELAY);
                 }
             }
-            Failure::Unreachable(why) => {
-                let why = format!("{why} without enough time to retry");
-                self.finish(status::TIMEOUT, 1, &why);
+            Failure::Unreachable(reason) => {
+                let reason = format!("{reason} without enough time to retry");
+                self.finish(status::TIMEOUT, 1, &reason);
             }
         }
     }
@@ -401,7 +412,7 @@ impl Connection {
         if let Some(current) = self.current.take() {
             self.end(current.op, status, rc, reason);
         }
-        self.go_on();
+        self.run_queue();
     }
 
     // --- stopping -----------------------------------------------------------------------------
@@ -412,7 +423,11 @@ impl Connection {
         self.close();
         if std::mem::take(&mut self.is_active) {
             let handed = self.takeover == Takeover::Done;
-            self.output(Output::Tell(if handed { News::Handed } else { News::Down }));
+            self.output(Output::NodeEvent(if handed {
+                RemoteNodeEvent::HandedOver
+            } else {
+                RemoteNodeEvent::Down
+            }));
         }
         self.takeover = Takeover::None;
         self.end(op, status::DONE, 0, "");
@@ -426,19 +441,19 @@ impl Connection {
     }
 
     /// Another controller has connected to the node.
-    pub fn rivalled(&mut self, now: Now) {
+    pub fn taken_over(&mut self, now: Now) {
         self.now = now;
         match self.takeover {
             Takeover::Done => {}
             Takeover::Expected => {
                 self.takeover = Takeover::Done;
                 if let Some(current) = &mut self.current
-                    && matches!(current.step, Step::Handing(_))
+                    && matches!(current.step, Step::HandingOver(_))
                 {
                     let op = current.op.clone();
                     self.current = None;
                     self.stop(op);
-                    self.go_on();
+                    self.run_queue();
                 }
             }
             Takeover::None => {
@@ -446,8 +461,8 @@ impl Connection {
                     format!("Another controller has connected to {} unexpectedly", self.node);
                 self.output(Output::Log(Priority::Error, text));
                 self.close();
-                let why = "Another controller has taken over the connection";
-                self.broken(why, (status::ERROR, why));
+                let reason = "Another controller has taken over the connection";
+                self.broken(reason, (status::ERROR, reason));
             }
         }
     }
@@ -455,26 +470,26 @@ impl Connection {
     // --- watching -----------------------------------------------------------------------------
 
     /// The node gave the sign of life that it was asked for.
-    pub fn heard(&mut self, now: Now) {
+    pub fn handle_poke_reply(&mut self, now: Now) {
         self.now = now;
         let Some(current) = self.current.take_if(|current| current.step == Step::Poked) else {
             return;
         };
         let interval = Duration::from_millis(current.op.interval_ms.into());
-        let mut is_news = true;
+        let mut changed = true;
         if let Some(monitor) = self.monitors.get_mut(&current.op.op_key()) {
-            is_news = monitor.told.is_none();
-            monitor.told.get_or_insert(now.epoch);
+            changed = monitor.reported_at.is_none();
+            monitor.reported_at.get_or_insert(now.epoch);
             monitor.next = Some(now.mono + interval);
         }
-        if is_news {
+        if changed {
             self.output(Output::Result(OpRecord {
                 run_time: now.epoch,
                 rc_change: now.epoch,
                 ..current.op
             }));
         }
-        self.go_on();
+        self.run_queue();
     }
 
     /// Time passes.
@@ -482,7 +497,7 @@ impl Connection {
         self.now = now;
         for (key, monitor) in &mut self.monitors {
             if monitor.next.take_if(|at| *at <= now.mono).is_some() {
-                self.queue.push_back(Job::Again(key.clone()));
+                self.queue.push_back(Job::Recurring(key.clone()));
             }
         }
         if let Some(current) = self.current.clone() {
@@ -491,39 +506,39 @@ impl Connection {
                     self.current = None;
                     self.begin(current.op);
                 }
-                Step::Pausing(at) if at <= now.mono => self.open(),
-                Step::Handing(at) if at <= now.mono => {
+                Step::RetryAt(at) if at <= now.mono => self.open(),
+                Step::HandingOver(at) if at <= now.mono => {
                     self.current = None;
                     self.stop(current.op);
                 }
                 // The attempt has a limit of its own; it is late only if the answer got lost.
-                Step::Connecting if current.deadline + PAUSE <= now.mono => {
+                Step::Connecting if current.deadline + RETRY_DELAY <= now.mono => {
                     self.close();
                     self.finish(status::TIMEOUT, 1, "Pacemaker Remote did not answer in time");
                 }
                 Step::Poked if current.deadline <= now.mono => {
                     self.close();
-                    let why = "Remote executor did not respond";
-                    self.broken(why, (status::TIMEOUT, why));
+                    let reason = "Remote executor did not respond";
+                    self.broken(reason, (status::TIMEOUT, reason));
                 }
                 _ => {}
             }
         }
-        self.go_on();
+        self.run_queue();
     }
 
     // --- loss ---------------------------------------------------------------------------------
 
     /// The link broke by itself.
-    pub fn lost(&mut self, now: Now) {
+    pub fn handle_disconnect(&mut self, now: Now) {
         self.now = now;
         if !self.is_open() {
             return;
         }
         self.link = Link::Closed;
         self.output(Output::Close);
-        let of_poked = "Remote connection unexpectedly dropped during monitor";
-        self.broken("Lost connection to remote executor", (status::ERROR, of_poked));
+        let monitor_result = "Remote connection unexpectedly dropped during monitor";
+        self.broken("Lost connection to remote executor", (status::ERROR, monitor_result));
     }
 
     /// The node was fenced: that the link is dead would be seen only when time is up. `ended`: when,
@@ -532,77 +547,89 @@ impl Connection {
         self.now = now;
         if self.is_open() && ended.is_none_or(|ended| self.opened <= ended) {
             self.close();
-            let why = "Remote node was fenced";
-            self.broken(why, (status::ERROR, why));
+            let reason = "Remote node was fenced";
+            self.broken(reason, (status::ERROR, reason));
         }
     }
 
     /// The link is gone, and nobody wanted that. `of_poked` is how a monitor ends that is in progress.
-    fn broken(&mut self, why: &str, of_poked: (i32, &str)) {
-        self.output(Output::Tell(News::Broken));
+    fn broken(&mut self, reason: &str, monitor_result: (i32, &str)) {
+        self.output(Output::NodeEvent(RemoteNodeEvent::Broken));
         let monitors = std::mem::take(&mut self.monitors);
         self.last_monitor = monitors.values().next().map(|monitor| monitor.op.clone());
-        let told = |key: &str| monitors.get(key).and_then(|monitor| monitor.told);
+        let reported_at = |key: &str| monitors.get(key).and_then(|monitor| monitor.reported_at);
         let epoch = self.now.epoch;
-        let mut is_told = false;
+        let mut is_reported = false;
         let mut poked = String::new();
         match self.current.take() {
             // It is about to be stopped, since it has moved.
-            Some(Current { op, step: Step::Handing(_), .. }) => {
+            Some(Current { op, step: Step::HandingOver(_), .. }) => {
                 self.stop(op);
-                return self.go_on();
+                return self.run_queue();
             }
             Some(Current { op, step: Step::Poked, .. }) => {
                 poked = op.op_key();
-                let outcome = (of_poked.0, 1);
-                self.output(Output::Result(result(op, epoch, told(&poked), outcome, of_poked.1)));
-                is_told = true;
+                let outcome = (monitor_result.0, 1);
+                self.output(Output::Result(result(
+                    op,
+                    epoch,
+                    reported_at(&poked),
+                    outcome,
+                    monitor_result.1,
+                )));
+                is_reported = true;
             }
             other => self.current = other,
         }
-        if !self.is_active || self.is_handed() {
-            return self.go_on();
+        if !self.is_active || self.is_handed_over() {
+            return self.run_queue();
         }
         let text = format!("Lost connection to Pacemaker Remote node {}", self.node);
         self.output(Output::Log(Priority::Error, text));
-        self.told_lost = self.now.mono;
+        self.loss_reported_at = self.now.mono;
         if self.is_in_maintenance {
-            self.stop(self.of_own("stop"));
-            return self.go_on();
+            self.stop(self.synthetic_op("stop"));
+            return self.run_queue();
         }
         for (key, monitor) in &monitors {
             if *key != poked {
                 let op = monitor.op.clone();
                 let outcome = (status::ERROR, 1);
-                self.output(Output::Result(result(op, epoch, monitor.told, outcome, why)));
-                is_told = true;
+                self.output(Output::Result(result(
+                    op,
+                    epoch,
+                    monitor.reported_at,
+                    outcome,
+                    reason,
+                )));
+                is_reported = true;
             }
         }
-        if !is_told {
+        if !is_reported {
             // Without a monitor nobody else would tell.
-            let probe = self.of_own("monitor");
-            self.output(Output::Result(result(probe, epoch, None, (status::ERROR, 1), why)));
+            let probe = self.synthetic_op("monitor");
+            self.output(Output::Result(result(probe, epoch, None, (status::ERROR, 1), reason)));
         }
-        self.go_on();
+        self.run_queue();
     }
 
     /// An operation that nobody asked for.
-    fn of_own(&self, task: &str) -> OpRecord {
+    fn synthetic_op(&self, task: &str) -> OpRecord {
         OpRecord { rsc: self.node.clone(), task: task.to_owned(), ..OpRecord::default() }
     }
 
     /// Something was asked of the node although the link broke. That it did may have been forgotten since,
     /// as failures expire: then it has to be told again, or the DC would ask for ever.
-    pub fn missed(&mut self, now: Now) {
+    pub fn report_loss_again(&mut self, now: Now) {
         self.now = now;
-        let is_known = now.mono < self.told_lost + KNOWN_AFTER;
+        let is_known = now.mono < self.loss_reported_at + LOSS_REPORT_INTERVAL;
         if is_known || !self.is_active || self.link != Link::Closed || self.current.is_some() {
             return;
         }
-        self.told_lost = now.mono;
-        let monitor = self.last_monitor.clone().unwrap_or_else(|| self.of_own("monitor"));
-        let why = "No connection to the remote executor";
-        self.output(Output::Result(result(monitor, now.epoch, None, (status::ERROR, 1), why)));
+        self.loss_reported_at = now.mono;
+        let monitor = self.last_monitor.clone().unwrap_or_else(|| self.synthetic_op("monitor"));
+        let reason = "No connection to the remote executor";
+        self.output(Output::Result(result(monitor, now.epoch, None, (status::ERROR, 1), reason)));
     }
 
     /// The node was put into maintenance, or out of it.
@@ -611,7 +638,7 @@ impl Connection {
     }
 
     /// The node wants to shut down.
-    pub fn asked_to_shut_down(&mut self) {
+    pub fn handle_shutdown_request(&mut self) {
         self.output(Output::Shutdown { granted: !self.is_in_maintenance });
     }
 }

@@ -119,7 +119,7 @@ pub struct OpRecord {
 
 impl OpRecord {
     /// Reads an `<lrm_rsc_op>`; what the operation was given is not in it.
-    pub fn of_history(rsc: &str, entry: &Element) -> OpRecord {
+    pub fn from_history(rsc: &str, entry: &Element) -> OpRecord {
         let number = |name: &str| entry.get(name).and_then(|text| text.parse::<i64>().ok());
         let small = |name: &str| number(name).and_then(|n| i32::try_from(n).ok());
         OpRecord {
@@ -275,7 +275,7 @@ impl OpRecord {
                 .filter(|(name, _)| names.contains(*name))
                 .map(|(n, v)| (*n, *v))
                 .collect();
-            op.set("op-force-restart", framed(names.iter().copied()));
+            op.set("op-force-restart", padded_list(names.iter().copied()));
             op.set("op-restart-digest", digest(&restart, escaping));
         }
         let private: Vec<&str> = metadata.private_parameters();
@@ -285,7 +285,7 @@ impl OpRecord {
                 .filter(|(name, _)| !private.contains(name))
                 .map(|(n, v)| (*n, *v))
                 .collect();
-            op.set("op-secure-params", framed(private.iter().copied()));
+            op.set("op-secure-params", padded_list(private.iter().copied()));
             op.set("op-secure-digest", digest(&secure, escaping));
         }
     }
@@ -318,7 +318,7 @@ pub fn is_recordable(task: &str) -> bool {
 }
 
 /// `"  a b  "`, the list format of 2.1.5.
-fn framed<'a>(names: impl Iterator<Item = &'a str>) -> String {
+fn padded_list<'a>(names: impl Iterator<Item = &'a str>) -> String {
     let mut list = String::from(" ");
     for name in names {
         list.push(' ');
@@ -358,7 +358,7 @@ mod tests {
 
     #[test]
     fn digests_are_upstreams() {
-        for (pairs, interval, want) in [
+        for (pairs, interval, expected) in [
             (&[][..], 0, "f2317cad3d54cec5d7d7aa7d0bf35cf8"),
             (&[("fake", "x y"), ("passwd", "secret")], 0, "89d6c0465e9ea30362ccbe2b3b2e7a3f"),
             (&[("CRM_meta_timeout", "20000")], 10, "4811cef7f7f94e3a35a70be7916cb2fd"),
@@ -375,20 +375,20 @@ mod tests {
         ] {
             let mut op = op("monitor", interval, 0);
             op.params = params(pairs);
-            assert_eq!(digest(&op.digest_params(), Escaping::Old), want, "{pairs:?}");
+            assert_eq!(digest(&op.digest_params(), Escaping::Old), expected, "{pairs:?}");
         }
     }
 
     /// The DC compares them with its own.
     #[test]
     fn digests_are_written_as_the_dc_does_it() {
-        for (dc, want) in [
+        for (dc, expected) in [
             ("3.16.1", "4e9bbf1c872f78a4ddd6a0f9c00a7766"),
             ("3.20.0", "c1b4c5023554bec42ca6ffd39399bcef"),
         ] {
             let mut op = op("start", 0, 0);
             op.params = params(&[("fake", "it's"), ("crm_feature_set", dc)]);
-            assert_eq!(op.to_xml("n1", "t", None)[0].get("op-digest"), Some(want), "{dc}");
+            assert_eq!(op.to_xml("n1", "t", None)[0].get("op-digest"), Some(expected), "{dc}");
         }
     }
 
@@ -409,7 +409,7 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_says_everything_in_upstreams_order() {
+    fn attributes_are_in_upstreams_order() {
         let entry = &op("start", 0, 0).to_xml("n1", "do_update_resource", None)[0];
         let names: Vec<&str> = entry.attrs().map(|(name, _)| name).collect();
         assert_eq!(

@@ -11,18 +11,18 @@
 //!
 //! Source: `spec/pacemaker-cluster.md` §7, `spec/pacemaker-ipc.md` §8.
 
+mod batch;
 mod catch_up;
+mod cleanup;
 mod cleared;
 pub mod connection;
-mod forget;
 pub mod history;
 pub mod metadata;
 mod pending;
-mod records;
 pub mod request;
 mod results;
 pub mod set;
-mod started;
+mod start_params;
 #[cfg(test)]
 mod tests;
 
@@ -36,13 +36,13 @@ use pacemaker_client::execd::attributes;
 use xml::Element;
 
 use super::output::{CibRequest, Requester, cib_option};
-use cleared::Cleared;
+use batch::HistoryBatch;
+use cleared::ClearedFailures;
 use history::{OpRecord, RscInfo, status};
 use metadata::{Cache, Metadata};
 use pending::InProgress;
-use records::Records;
 use request::{Request, Task, meta_ms, parameters};
-use started::Started;
+use start_params::StartParams;
 
 /// A start reads the agent's meta-data anew, since the agent may have been replaced; not if they are
 /// younger than this. Hundreds of resources may share an agent, and each reading is a program.
@@ -59,7 +59,7 @@ const NO_CALL: i32 = 999_999_999;
 
 /// Whose operations these are.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Place {
+pub struct NodeRef {
     /// The node's id in the CIB; that of a remote node is its name.
     pub uuid: String,
     /// Its name.
@@ -68,7 +68,7 @@ pub struct Place {
     pub host: String,
 }
 
-impl Place {
+impl NodeRef {
     /// Whether the node runs Pacemaker Remote.
     pub fn is_remote(&self) -> bool {
         self.name != self.host
@@ -97,7 +97,7 @@ impl Place {
 pub enum Output {
     /// A line in the log.
     Log(Priority, String),
-    /// Send a command to the daemon; its answer goes to [`Executor::replied`].
+    /// Send a command to the daemon; its answer goes to [`Executor::handle_reply`].
     Command(u64, Element),
     /// An operation on a connection to Pacemaker Remote. Whoever holds those tells how it ends with
     /// [`Executor::connection_result`]. The string is the `shutdown-lock` of the action.
@@ -105,26 +105,26 @@ pub enum Output {
     /// The recurring operation of that key on a connection is wanted no more.
     CancelConnection(String, String),
     /// A connection is configured no more.
-    ForgetConnection(String),
+    RemoveConnection(String),
     /// Ask the CIB manager.
-    Cib(Ask, CibRequest),
+    Cib(CibRequestKind, CibRequest),
     /// Tell a result past the CIB to who asked.
     Acknowledge(Requester, OpRecord),
     /// An operation has ended: alerts want to know.
     Ended(OpRecord),
     /// Set an attribute of the node; `None` deletes it.
     Attribute(&'static str, Option<&'static str>),
-    /// Find out an agent's meta-data; they go to [`Executor::metadata`].
+    /// Find out an agent's meta-data; they go to [`Executor::handle_metadata`].
     Metadata(String, RscInfo),
     /// An administrator had a history deleted: everybody shall look again.
     Refreshed,
 }
 
-/// What a question to the CIB manager is for. The answers go to [`Executor::answered`].
+/// What a question to the CIB manager is for. The answers go to [`Executor::handle_cib_reply`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Ask {
+pub enum CibRequestKind {
     /// Nothing depends on it; the text names it in the log.
-    Quiet(&'static str),
+    Plain(&'static str),
     /// Operations' records.
     History,
     /// Whether a user may delete a resource's history was tried out.
@@ -147,19 +147,19 @@ pub enum Ask {
 
 /// What is remembered of one resource.
 #[derive(Debug, Default)]
-struct Memory {
+struct ResourceState {
     info: RscInfo,
     registered: bool,
     last: Option<OpRecord>,
     failed: Option<OpRecord>,
     recurring: BTreeMap<String, OpRecord>,
-    started: Started,
+    start_params: StartParams,
     last_call: i32,
 }
 
-impl Memory {
+impl ResourceState {
     /// What was done, the last first.
-    fn done(&self) -> impl Iterator<Item = &OpRecord> {
+    fn completed_ops(&self) -> impl Iterator<Item = &OpRecord> {
         self.last.iter().chain(&self.failed).chain(self.recurring.values())
     }
 }
@@ -190,7 +190,7 @@ fn records_pending(op: &OpRecord) -> Option<bool> {
 }
 
 /// How an operation stands in the history while it runs; `None` if it does not.
-fn begun(op: &OpRecord, epoch: i64) -> Option<OpRecord> {
+fn pending_record(op: &OpRecord, epoch: i64) -> Option<OpRecord> {
     let wanted = records_pending(op) != Some(false);
     (wanted && history::is_recordable(&op.task)).then(|| OpRecord {
         call_id: -1,
@@ -205,7 +205,7 @@ fn begun(op: &OpRecord, epoch: i64) -> Option<OpRecord> {
 /// A command that the daemon has not answered.
 #[derive(Debug)]
 enum Call {
-    Quiet,
+    Plain,
     Exec {
         op: OpRecord,
         lock: Option<String>,
@@ -220,7 +220,7 @@ enum Call {
         requester: Option<Requester>,
     },
     /// The same, but its history is gone already.
-    Forget {
+    Reprobe {
         rsc: String,
     },
     /// Of what resource this is the result. Another controller had the operation begun.
@@ -232,13 +232,13 @@ enum Call {
 /// What one node runs.
 #[derive(Debug)]
 pub struct Executor {
-    place: Place,
+    node_ref: NodeRef,
     now: Now,
-    resources: BTreeMap<String, Memory>,
+    resources: BTreeMap<String, ResourceState>,
     pending: InProgress,
     calls: BTreeMap<u64, Call>,
     next_call: u64,
-    records: Records,
+    records: HistoryBatch,
     metadata: Cache,
     metadata_pending: BTreeSet<String>,
     /// When an agent told its meta-data last.
@@ -246,10 +246,10 @@ pub struct Executor {
     /// Results that wait for their agent's meta-data.
     waiting: Vec<(OpRecord, Option<Pending>)>,
     /// The DC is about to put our confirmed history into the CIB; waited for until then.
-    confirming: Option<Time>,
+    hold_until: Option<Time>,
     /// Records that wait for that.
     held: Vec<(OpRecord, Option<String>)>,
-    cleared: Cleared,
+    cleared: ClearedFailures,
     /// Resources to be forgotten when their last operation ended.
     deletions: BTreeMap<String, Vec<Requester>>,
     outputs: VecDeque<Output>,
@@ -257,30 +257,30 @@ pub struct Executor {
 
 impl Executor {
     /// That of a node of which nothing is known yet.
-    pub fn new(place: Place) -> Executor {
+    pub fn new(node_ref: NodeRef) -> Executor {
         Executor {
-            place,
+            node_ref,
             now: Now::default(),
             resources: BTreeMap::new(),
             pending: InProgress::default(),
             calls: BTreeMap::new(),
             next_call: 1,
-            records: Records::default(),
+            records: HistoryBatch::default(),
             metadata: Cache::new(),
             metadata_pending: BTreeSet::new(),
             metadata_read: BTreeMap::new(),
             waiting: Vec::new(),
-            confirming: None,
+            hold_until: None,
             held: Vec::new(),
-            cleared: Cleared::default(),
+            cleared: ClearedFailures::default(),
             deletions: BTreeMap::new(),
             outputs: VecDeque::new(),
         }
     }
 
     /// Whose operations these are.
-    pub fn place(&self) -> &Place {
-        &self.place
+    pub fn node_ref(&self) -> &NodeRef {
+        &self.node_ref
     }
 
     /// The next thing that it wants done.
@@ -292,7 +292,7 @@ impl Executor {
     pub fn next_deadline(&self) -> Option<Time> {
         let of_records = self.records.next_deadline();
         let of_cleared = self.cleared.next_deadline();
-        self.confirming.into_iter().chain(of_records).chain(of_cleared).min()
+        self.hold_until.into_iter().chain(of_records).chain(of_cleared).min()
     }
 
     fn output(&mut self, output: Output) {
@@ -305,16 +305,16 @@ impl Executor {
 
     /// Everything is forgotten: the node was started anew. What is known of agents stays if
     /// `keep_agents`.
-    pub fn reset(&mut self, keep_agents: bool) {
+    pub fn reset(&mut self, keep_metadata: bool) {
         self.flush();
         self.resources.clear();
         self.pending = InProgress::default();
         self.calls.clear();
-        self.records = Records::default();
+        self.records = HistoryBatch::default();
         self.waiting.clear();
-        self.cleared = Cleared::default();
+        self.cleared = ClearedFailures::default();
         self.deletions.clear();
-        if !keep_agents {
+        if !keep_metadata {
             self.metadata.clear();
             self.metadata_pending.clear();
             self.metadata_read.clear();
@@ -324,7 +324,7 @@ impl Executor {
     // --- requests -----------------------------------------------------------------------------
 
     /// Somebody wants something done. `refusal` is why no operation is begun now.
-    pub fn request(&mut self, now: Now, request: Request, refusal: Option<&'static str>) {
+    pub fn handle_request(&mut self, now: Now, request: Request, refusal: Option<&'static str>) {
         self.now = now;
         let Request { task, data, info, requester, user } = request;
         let Some(info) = info else {
@@ -332,7 +332,7 @@ impl Executor {
                 Task::Complete => {
                     return self.output(Output::Attribute("probe_complete", Some("true")));
                 }
-                Task::Forget => return self.forget_everything(),
+                Task::Reprobe => return self.reprobe_all(),
                 Task::Nothing => "Cannot perform a request without an operation".to_owned(),
                 task => format!("Invalid resource definition in a request for {task}"),
             };
@@ -342,10 +342,10 @@ impl Executor {
             Task::Fail if user.is_some() => self.deny(&data, &info, "fail", &requester),
             Task::Fail => self.simulate_failure(&data, info, &requester),
             Task::Complete => self.output(Output::Attribute("probe_complete", Some("true"))),
-            Task::Forget => self.forget_everything(),
+            Task::Reprobe => self.reprobe_all(),
             Task::Delete => match user {
                 None => self.delete_resource(&info, Some(requester)),
-                Some(user) => self.try_delete(&info, user, requester),
+                Some(user) => self.check_delete_permission(&info, user, requester),
             },
             Task::Cancel => self.cancel(&data, &info, requester),
             Task::Run(operation) => match refusal {
@@ -420,9 +420,9 @@ impl Executor {
 
     fn fake_call_id(&mut self, rsc: &str) -> i32 {
         match self.resources.get_mut(rsc) {
-            Some(memory) => {
-                memory.last_call = memory.last_call.saturating_add(1);
-                memory.last_call
+            Some(state) => {
+                state.last_call = state.last_call.saturating_add(1);
+                state.last_call
             }
             None => NO_CALL,
         }
@@ -441,28 +441,28 @@ impl Executor {
                 .is_some_and(|metadata| metadata.reload_legacy && !metadata.reload_agent);
             op.task = if legacy { "reload" } else { "reload-agent" }.to_owned();
         }
-        self.learn_metadata(&info, operation, &agent_key);
+        self.request_metadata(&info, operation, &agent_key);
         let is_connection = info.is_connection();
-        let memory = self.resources.entry(rsc.clone()).or_default();
-        memory.info = info.clone();
-        let registered = std::mem::replace(&mut memory.registered, true);
-        memory.started.prepare(&mut op);
+        let state = self.resources.entry(rsc.clone()).or_default();
+        state.info = info.clone();
+        let registered = std::mem::replace(&mut state.registered, true);
+        state.start_params.prepare(&mut op);
         if !registered && !is_connection {
             self.register(&info);
         }
         // A break of a connection that moves away is to be seen, until it has moved.
-        let goes_on =
+        let keeps_running =
             matches!(operation, "monitor" | "notify") || is_connection && operation == "migrate_to";
-        if op.interval_ms == 0 && !goes_on {
+        if op.interval_ms == 0 && !keeps_running {
             self.cancel_recurring(&rsc);
         }
         self.log(
             Priority::Notice,
             format!(
                 "Requesting {} execution of {} operation for {rsc} on {} | transition_key={} op_key={}",
-                if self.place.is_remote() { "remote" } else { "local" },
+                if self.node_ref.is_remote() { "remote" } else { "local" },
                 op.describe(),
-                self.place.name,
+                self.node_ref.name,
                 op.key.as_deref().unwrap_or(""),
                 op.op_key()
             ),
@@ -495,12 +495,12 @@ impl Executor {
             register.set("lrmd_provider", provider.as_str());
         }
         register.set("lrmd_type", info.agent.as_str());
-        self.command("lrmd_rsc_register", DROP_RECURRING, register, Call::Quiet);
+        self.command("lrmd_rsc_register", DROP_RECURRING, register, Call::Plain);
     }
 
     /// An operation that has begun stands in the history, so that a new DC waits for it.
     fn record_pending(&mut self, op: &OpRecord) {
-        if let Some(op) = begun(op, self.now.epoch) {
+        if let Some(op) = pending_record(op, self.now.epoch) {
             self.write_history(&op, None);
         }
     }
@@ -521,7 +521,7 @@ impl Executor {
 
     // --- agents' meta-data --------------------------------------------------------------------
 
-    fn learn_metadata(&mut self, info: &RscInfo, operation: &str, key: &str) {
+    fn request_metadata(&mut self, info: &RscInfo, operation: &str, key: &str) {
         let wanted = matches!(
             operation,
             "start"
@@ -547,7 +547,7 @@ impl Executor {
     }
 
     /// An agent's meta-data is known (or will not be).
-    pub fn metadata(&mut self, now: Now, key: &str, found: Option<&Metadata>) {
+    pub fn handle_metadata(&mut self, now: Now, key: &str, found: Option<&Metadata>) {
         self.now = now;
         if !self.metadata_pending.remove(key) {
             return;
@@ -570,8 +570,8 @@ impl Executor {
     }
 
     fn waits_for_metadata(&self, op: &OpRecord) -> bool {
-        self.resources.get(&op.rsc).is_some_and(|memory| {
-            let key = memory.info.agent_key();
+        self.resources.get(&op.rsc).is_some_and(|state| {
+            let key = state.info.agent_key();
             self.metadata_pending.contains(&key)
                 && self.metadata.get(&key).is_none_or(Option::is_none)
         })
@@ -586,7 +586,7 @@ impl RscInfo {
     }
 
     /// Reads an `<lrm_resource>`.
-    fn of_history(element: &Element) -> Option<RscInfo> {
+    fn from_history(element: &Element) -> Option<RscInfo> {
         let text = |name: &str| element.get(name).map(str::to_owned);
         Some(RscInfo {
             id: element.id()?.to_owned(),

@@ -20,7 +20,7 @@ pub enum Task {
     /// A resource is to be forgotten.
     Delete,
     /// Everything is to be forgotten, so that it is looked for again.
-    Forget,
+    Reprobe,
     /// A failure is to be made up.
     Fail,
     /// All resources have been looked for.
@@ -35,7 +35,7 @@ impl fmt::Display for Task {
             Task::Run(operation) => operation,
             Task::Cancel => "cancel",
             Task::Delete => "delete",
-            Task::Forget => "probe_again",
+            Task::Reprobe => "probe_again",
             Task::Fail => "fail",
             Task::Complete => "probe_complete",
             Task::Nothing => "nothing",
@@ -63,7 +63,7 @@ impl Request {
     pub fn read(task: &str, data: Element, requester: Requester, user: Option<String>) -> Request {
         let task = match (task, data.get("operation").unwrap_or("")) {
             ("lrm_fail", _) => Task::Fail,
-            ("probe_again", _) | (_, "probe_again") => Task::Forget,
+            ("probe_again", _) | (_, "probe_again") => Task::Reprobe,
             (_, "probe_complete") => Task::Complete,
             ("lrm_delete", _) | (_, "delete") => Task::Delete,
             (_, "cancel") => Task::Cancel,

@@ -6,7 +6,7 @@ use super::history::is_recordable;
 use super::*;
 
 /// How long the DC's update for a confirmed join is waited for.
-const CONFIRMING: Duration = Duration::from_secs(10);
+const JOIN_UPDATE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Who says so in the history.
 const ORIGIN: &str = "do_update_resource";
@@ -19,27 +19,27 @@ impl Executor {
     // --- the daemon answers -------------------------------------------------------------------
 
     /// The daemon of a remote node answered a command.
-    pub fn replied_in_full(&mut self, now: Now, tag: u64, reply: &Element) {
+    pub fn handle_remote_reply(&mut self, now: Now, tag: u64, reply: &Element) {
         let rc = reply.get("lrmd_rc").and_then(|text| text.parse().ok()).unwrap_or(-71);
         let text = |name: &str| reply.get(name).map(str::to_owned);
         if let Some(Call::Describe { op }) = self.calls.get(&tag)
             && let (Some(class), Some(agent)) = (text("lrmd_class"), text("lrmd_type"))
         {
-            let memory = self.resources.entry(op.rsc.clone()).or_default();
+            let state = self.resources.entry(op.rsc.clone()).or_default();
             let (id, provider) = (op.rsc.clone(), text("lrmd_provider"));
-            memory.info = RscInfo { id, class, provider, agent, container: None };
-            memory.registered = true;
+            state.info = RscInfo { id, class, provider, agent, container: None };
+            state.registered = true;
         }
-        self.replied(now, tag, rc);
+        self.handle_reply(now, tag, rc);
     }
 
     /// The daemon answered a command: with a call id, 0, or an error.
-    pub fn replied(&mut self, now: Now, tag: u64, rc: i32) {
+    pub fn handle_reply(&mut self, now: Now, tag: u64, rc: i32) {
         self.now = now;
         match self.calls.remove(&tag) {
-            None | Some(Call::Quiet) => {}
+            None | Some(Call::Plain) => {}
             Some(Call::Describe { op }) => self.result(op, None),
-            Some(Call::Exec { op, lock }) if rc > 0 => self.taken(op, lock, rc),
+            Some(Call::Exec { op, lock }) if rc > 0 => self.accepted(op, lock, rc),
             Some(Call::Exec { mut op, .. }) => {
                 op.status = status::NOT_CONNECTED;
                 op.rc = 1;
@@ -57,12 +57,12 @@ impl Executor {
                     }
                 }
             }
-            Some(Call::Forget { rsc }) => {
+            Some(Call::Reprobe { rsc }) => {
                 if rc == EINPROGRESS {
                     // What still runs will leave a record, which goes when it has ended.
                     self.deletions.entry(rsc).or_default();
                 } else {
-                    self.forgotten(&rsc);
+                    self.remove_resource(&rsc);
                 }
             }
             Some(Call::Unregister { rsc, requester }) => {
@@ -77,28 +77,28 @@ impl Executor {
     }
 
     /// An operation is worked on under that number.
-    fn taken(&mut self, mut op: OpRecord, lock: Option<String>, call: i32) {
+    fn accepted(&mut self, mut op: OpRecord, lock: Option<String>, call: i32) {
         op.call_id = call;
         if op.interval_ms > 0 {
             // The executor replaces an operation of the same key.
             self.pending.remove_key(&op.rsc, &op.op_key());
         }
         let late = op.interval_ms > 0 && op.start_delay_ms > START_DELAY_MAX_MS;
-        let taken = late.then(|| OpRecord { rc: op.target_rc(), ..op.clone() });
+        let accepted = late.then(|| OpRecord { rc: op.target_rc(), ..op.clone() });
         if records_pending(&op).is_none() {
             self.records.began(self.now.mono, call);
         }
         self.pending.insert(call, Pending::new(op, lock));
-        if let Some(op) = taken {
+        if let Some(op) = accepted {
             self.output(Output::Acknowledge(Requester::default(), op));
         }
     }
 
     /// An operation on a connection is worked on under the number that it carries.
-    pub fn connection_taken(&mut self, now: Now, op: OpRecord, lock: Option<String>) {
+    pub fn connection_op_accepted(&mut self, now: Now, op: OpRecord, lock: Option<String>) {
         self.now = now;
         let call = op.call_id;
-        self.taken(op, lock, call);
+        self.accepted(op, lock, call);
     }
 
     /// An operation on a connection ended, or its result changed.
@@ -114,7 +114,7 @@ impl Executor {
     }
 
     /// The daemon tells that an operation ended (or changed its result).
-    pub fn notified(&mut self, now: Now, event: &Element) {
+    pub fn handle_notification(&mut self, now: Now, event: &Element) {
         self.now = now;
         if event.get("lrmd_op") != Some("lrmd_rsc_exec") {
             return;
@@ -168,8 +168,8 @@ impl Executor {
             pending.has_result = true;
             pending.fails = op.did_fail();
         }
-        self.cleared.drop(op.call_id);
-        if !self.resources.contains_key(&op.rsc) && self.place.is_remote() && known.is_none() {
+        self.cleared.remove(op.call_id);
+        if !self.resources.contains_key(&op.rsc) && self.node_ref.is_remote() && known.is_none() {
             let rsc = Element::new("lrmd_rsc")
                 .with("lrmd_origin", "lrmd_api_get_rsc_info")
                 .with("lrmd_rsc_id", op.rsc.as_str());
@@ -196,8 +196,8 @@ impl Executor {
             } else if removing.is_some() {
                 let key = op.op_key();
                 self.erase_entry(&op.rsc.clone(), &key, removing);
-            } else if let Some(memory) = self.resources.get_mut(&op.rsc) {
-                memory.recurring.remove(&op.op_key());
+            } else if let Some(state) = self.resources.get_mut(&op.rsc) {
+                state.recurring.remove(&op.op_key());
             }
             return;
         }
@@ -235,7 +235,7 @@ impl Executor {
                 "Result of {} operation for {} on {}: {outcome}{reason} | graph action {}; call={} key={} rc={}",
                 op.describe(),
                 op.rsc,
-                self.place.name,
+                self.node_ref.name,
                 if op.interval_ms == 0 { "confirmed" } else { "unconfirmed" },
                 op.call_id,
                 op.op_key(),
@@ -251,27 +251,27 @@ impl Executor {
     }
 
     fn remember(&mut self, op: OpRecord) {
-        let Some(memory) = self.resources.get_mut(&op.rsc) else { return };
-        memory.last_call = memory.last_call.max(op.call_id);
-        memory.started.learn(&op);
+        let Some(state) = self.resources.get_mut(&op.rsc) else { return };
+        state.last_call = state.last_call.max(op.call_id);
+        state.start_params.record_result(&op);
         if op.task == "notify" {
             return;
         }
         if op.did_fail() {
             if op.interval_ms == 0 {
-                memory.last = Some(op.clone());
+                state.last = Some(op.clone());
             }
-            memory.failed = Some(op);
+            state.failed = Some(op);
             return;
         }
         if op.interval_ms > 0 {
-            memory.recurring.insert(op.op_key(), op);
+            state.recurring.insert(op.op_key(), op);
             return;
         }
         if op.task != "monitor" {
-            memory.recurring.clear();
+            state.recurring.clear();
         }
-        memory.last = Some(op);
+        state.last = Some(op);
     }
 
     // --- the history --------------------------------------------------------------------------
@@ -283,12 +283,12 @@ impl Executor {
     /// The DC would start elsewhere what has just been started here. (Found by `quorate sim
     /// --stack`; the spec's joins have the gap.)
     pub(super) fn write_history(&mut self, op: &OpRecord, lock: Option<&str>) {
-        if self.confirming.is_some() {
+        if self.hold_until.is_some() {
             self.held.push((op.clone(), lock.map(str::to_owned)));
             return;
         }
-        let Some(memory) = self.resources.get(&op.rsc) else { return };
-        let mut resource = memory.info.to_xml();
+        let Some(state) = self.resources.get(&op.rsc) else { return };
+        let mut resource = state.info.to_xml();
         let gone = op.status == status::DONE
             && ((op.task == "stop" && op.rc == 0)
                 || (op.task == "monitor" && op.interval_ms == 0 && op.rc == 7));
@@ -297,7 +297,7 @@ impl Executor {
             Some(_) if op.status != status::PENDING => resource.set("shutdown-lock", "0"),
             _ => {}
         }
-        for entry in op.to_xml(&self.place.host, ORIGIN, self.metadata_of(&op.rsc)) {
+        for entry in op.to_xml(&self.node_ref.host, ORIGIN, self.metadata_of(&op.rsc)) {
             resource.push(entry);
         }
         self.records.add(resource);
@@ -315,32 +315,34 @@ impl Executor {
     /// nothing comes back.
     pub fn flush(&mut self) {
         for resources in self.records.take(self.now.mono) {
-            let status = Element::new("status").with_child(self.place.state(ORIGIN, resources));
+            let status = Element::new("status").with_child(self.node_ref.state(ORIGIN, resources));
             let request = CibRequest::modify("status", cib_option::CAN_CREATE, status);
-            self.output(Output::Cib(Ask::History, request));
+            self.output(Output::Cib(CibRequestKind::History, request));
         }
     }
 
     /// The CIB manager answered.
-    pub fn answered(&mut self, now: Now, ask: Ask, rc: i32) {
+    pub fn handle_cib_reply(&mut self, now: Now, kind: CibRequestKind, rc: i32) {
         self.now = now;
-        match ask {
+        match kind {
             // ENXIO: what was to be deleted is not there.
-            Ask::Quiet(what) if rc != 0 && rc != -6 => {
+            CibRequestKind::Plain(what) if rc != 0 && rc != -6 => {
                 let text = format!("Update of the CIB ({what}) failed: error {rc}");
                 self.log(Priority::Warning, text);
             }
-            Ask::Quiet(_) => {}
-            Ask::History => {
+            CibRequestKind::Plain(_) => {}
+            CibRequestKind::History => {
                 if rc != 0 {
                     let text = format!("Resource history update failed: error {rc}");
                     self.log(Priority::Error, text);
                 }
-                self.records.answered();
+                self.records.handle_cib_reply();
                 self.send_history();
             }
-            Ask::DeleteAllowed { rsc, requester } => self.delete_tried(&rsc, rc, requester),
-            Ask::Erased { key, rsc, requester } => {
+            CibRequestKind::DeleteAllowed { rsc, requester } => {
+                self.on_delete_checked(&rsc, rc, requester)
+            }
+            CibRequestKind::Erased { key, rsc, requester } => {
                 if rc != 0 && rc != -6 {
                     let text = format!("Could not erase history of {key}: error {rc}");
                     self.log(Priority::Error, text);
@@ -353,8 +355,8 @@ impl Executor {
     /// Time passes: what has run for more than a moment stands in the history from now on.
     pub fn handle_timeout(&mut self, now: Now) {
         self.now = now;
-        if self.confirming.is_some_and(|end| end <= now.mono) {
-            self.release(now);
+        if self.hold_until.is_some_and(|end| end <= now.mono) {
+            self.release_history(now);
         }
         while let Some(mut failure) = self.cleared.next(now.mono) {
             if self.pending.get(failure.call_id).is_none() {
@@ -365,16 +367,16 @@ impl Executor {
                 format!(
                     "{} on {} still fails after that was cleared",
                     failure.op_key(),
-                    self.place.name
+                    self.node_ref.name
                 ),
             );
             (failure.run_time, failure.rc_change) = (now.epoch, now.epoch);
             self.write_history(&failure, None);
             self.remember(failure);
         }
-        while let Some(call) = self.records.lasting(now.mono) {
-            let lasting = self.pending.get(call).filter(|pending| !pending.has_result);
-            if let Some(op) = lasting.map(|pending| pending.op.clone()) {
+        while let Some(call) = self.records.long_running(now.mono) {
+            let long_running = self.pending.get(call).filter(|pending| !pending.has_result);
+            if let Some(op) = long_running.map(|pending| pending.op.clone()) {
                 self.record_pending(&op);
             }
         }
@@ -385,14 +387,14 @@ impl Executor {
 
     /// Our history was confirmed to the DC: what is recorded from now on waits until the DC has
     /// put it into the CIB, but not for long, in case that DC is gone.
-    pub fn confirmed(&mut self, now: Now) {
-        self.confirming = Some(now.mono + CONFIRMING);
+    pub fn hold_history(&mut self, now: Now) {
+        self.hold_until = Some(now.mono + JOIN_UPDATE_TIMEOUT);
     }
 
     /// The DC's update is there, or is waited for no more.
-    pub fn release(&mut self, now: Now) {
+    pub fn release_history(&mut self, now: Now) {
         self.now = now;
-        if self.confirming.take().is_none() {
+        if self.hold_until.take().is_none() {
             return;
         }
         for (op, lock) in std::mem::take(&mut self.held) {
@@ -401,7 +403,7 @@ impl Executor {
     }
 
     /// `<lrm>` with all that is known, for a join.
-    pub fn whole_history(&self) -> Element {
+    pub fn full_history(&self) -> Element {
         let mut resources = Element::new("lrm_resources");
         // What runs at this moment stands in the history too, so that the DC waits for it.
         let epoch = self.now.epoch;
@@ -409,19 +411,19 @@ impl Executor {
         let running: Vec<OpRecord> = pending
             .chain(self.waiting.iter().map(|(op, _)| op))
             .filter(|op| op.interval_ms == 0)
-            .filter_map(|op| begun(op, epoch))
+            .filter_map(|op| pending_record(op, epoch))
             .collect();
-        for (rsc, memory) in &self.resources {
-            let mut resource = memory.info.to_xml();
+        for (rsc, state) in &self.resources {
+            let mut resource = state.info.to_xml();
             let running = running.iter().filter(|op| op.rsc == *rsc);
-            for entry in self.entries(running.chain(memory.done())) {
+            for entry in self.entries(running.chain(state.completed_ops())) {
                 resource.push(entry);
             }
             if !resource.is_leaf() {
                 resources.push(resource);
             }
         }
-        self.place.lrm(resources)
+        self.node_ref.lrm(resources)
     }
 
     /// The records of a resource's operations, as they are told to who has none.
@@ -432,7 +434,8 @@ impl Executor {
         for op in ops {
             let is_latest =
                 self.resources.get(&op.rsc).is_some_and(|m| m.failed.as_ref() == Some(op));
-            for entry in op.to_xml(&self.place.host, "build_active_RAs", self.metadata_of(&op.rsc))
+            for entry in
+                op.to_xml(&self.node_ref.host, "build_active_RAs", self.metadata_of(&op.rsc))
             {
                 let is_failure = entry.id().is_some_and(|id| id.ends_with("_last_failure_0"));
                 match entries.iter_mut().find(|known| known.id() == entry.id()) {
@@ -451,21 +454,21 @@ impl Executor {
         self.now = now;
         let resources = lrm.descendants().filter(|element| element.name() == "lrm_resource");
         for resource in resources {
-            let Some(info) = RscInfo::of_history(resource) else { continue };
+            let Some(info) = RscInfo::from_history(resource) else { continue };
             let rsc = info.id.clone();
-            let memory = self.resources.entry(rsc.clone()).or_default();
-            if memory.registered {
+            let state = self.resources.entry(rsc.clone()).or_default();
+            if state.registered {
                 continue;
             }
-            (memory.info, memory.registered) = (info, true);
+            (state.info, state.registered) = (info, true);
             for entry in resource.children_named("lrm_rsc_op") {
-                let op = OpRecord::of_history(&rsc, entry);
-                memory.last_call = memory.last_call.max(op.call_id);
+                let op = OpRecord::from_history(&rsc, entry);
+                state.last_call = state.last_call.max(op.call_id);
                 if op.interval_ms > 0 && op.status == status::DONE && !op.did_fail() {
-                    memory.recurring.insert(op.op_key(), op.clone());
+                    state.recurring.insert(op.op_key(), op.clone());
                     let call = op.call_id;
-                    let goes_on = Pending { has_result: true, ..Pending::new(op, None) };
-                    self.pending.insert(call, goes_on);
+                    let keeps_running = Pending { has_result: true, ..Pending::new(op, None) };
+                    self.pending.insert(call, keeps_running);
                 }
             }
         }
@@ -488,14 +491,14 @@ impl Executor {
     }
 
     /// The connection to the daemon broke by itself: what it worked on has no result.
-    pub fn lost(&mut self, now: Now) {
+    pub fn handle_disconnect(&mut self, now: Now) {
         self.now = now;
-        let taken = std::mem::take(&mut self.pending).into_all();
+        let accepted = std::mem::take(&mut self.pending).into_all();
         let asked = std::mem::take(&mut self.calls).into_values().filter_map(|call| match call {
             Call::Exec { op, lock } => Some(Pending::new(op, lock)),
             _ => None,
         });
-        for pending in taken.into_iter().chain(asked.collect::<Vec<_>>()) {
+        for pending in accepted.into_iter().chain(asked.collect::<Vec<_>>()) {
             let op = OpRecord {
                 rc: 1,
                 status: status::NOT_CONNECTED,

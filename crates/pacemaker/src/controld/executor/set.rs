@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use base::{Now, Time};
 
 use super::connection::{self, Connection};
-use super::{Executor, Output, Place};
+use super::{Executor, NodeRef, Output};
 
 /// A node that runs Pacemaker Remote, as its host knows it.
 #[derive(Debug)]
@@ -30,7 +30,7 @@ pub struct ExecutorSet {
 impl ExecutorSet {
     /// The own node's, of that id and name.
     pub fn new(uuid: String, name: String) -> ExecutorSet {
-        let local = Executor::new(Place { uuid, host: name.clone(), name });
+        let local = Executor::new(NodeRef { uuid, host: name.clone(), name });
         ExecutorSet { local, remote: BTreeMap::new(), last_call: 0 }
     }
 
@@ -52,15 +52,15 @@ impl ExecutorSet {
     /// The nodes whose connections were started here and not stopped since.
     pub fn held(&self) -> impl Iterator<Item = &str> {
         let active = self.remote.values().filter(|remote| remote.connection.is_active());
-        active.map(|remote| remote.executor.place().name.as_str())
+        active.map(|remote| remote.executor.node_ref().name.as_str())
     }
 
     /// A remote node, which is known from now on.
     pub fn ensure(&mut self, name: &str) -> &mut Remote {
-        let host = &self.local.place().name;
+        let host = &self.local.node_ref().name;
         self.remote.entry(name.to_ascii_lowercase()).or_insert_with(|| Remote {
             connection: Connection::new(name),
-            executor: Executor::new(Place {
+            executor: Executor::new(NodeRef {
                 uuid: name.to_owned(),
                 name: name.to_owned(),
                 host: host.clone(),
@@ -69,13 +69,13 @@ impl ExecutorSet {
     }
 
     /// A remote node is known no more.
-    pub fn forget(&mut self, name: &str) -> Option<Remote> {
+    pub fn remove(&mut self, name: &str) -> Option<Remote> {
         self.remote.remove(&name.to_ascii_lowercase())
     }
 
     /// The executor of a node, if it is one of ours.
     pub fn of(&mut self, name: &str) -> Option<&mut Executor> {
-        if name.eq_ignore_ascii_case(&self.local.place().name) {
+        if name.eq_ignore_ascii_case(&self.local.node_ref().name) {
             return Some(&mut self.local);
         }
         self.remote_mut(name).map(|remote| &mut remote.executor)
@@ -111,10 +111,10 @@ impl ExecutorSet {
     }
 
     /// The next thing that an executor wants done, and whose it is.
-    pub fn poll_output(&mut self) -> Option<(Place, Output)> {
+    pub fn poll_output(&mut self) -> Option<(NodeRef, Output)> {
         self.all().find_map(|executor| {
             let output = executor.poll_output()?;
-            Some((executor.place().clone(), output))
+            Some((executor.node_ref().clone(), output))
         })
     }
 
@@ -122,7 +122,7 @@ impl ExecutorSet {
     pub fn poll_connection_output(&mut self) -> Option<(String, connection::Output)> {
         self.remote.values_mut().find_map(|remote| {
             let output = remote.connection.poll_output()?;
-            Some((remote.executor.place().name.clone(), output))
+            Some((remote.executor.node_ref().name.clone(), output))
         })
     }
 }

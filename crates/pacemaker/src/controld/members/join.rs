@@ -5,7 +5,7 @@
 //!
 //! Source: `spec/pacemaker-cluster.md` §5.
 
-mod claims;
+mod candidates;
 mod client;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,7 +21,7 @@ use crate::controld::core::{CibCall, Controller};
 use crate::controld::fsm::{Action, Actions, Cause, FsmInput, State};
 use crate::controld::output::{CibRequest, cib_option};
 use crate::controld::transition::graph::{Completion, INFINITY};
-use claims::{Claims, HadQuorum, Winner};
+use candidates::{CibCandidates, QuorumHistory, Winner};
 
 /// How far a node has come, as the DC sees it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -48,18 +48,18 @@ pub(in crate::controld) struct Join {
     phases: BTreeMap<NodeId, Phase>,
     /// What the CIB shall expect of a node (`member`, `down`, `pending`, `nack`).
     pub expected: BTreeMap<NodeId, &'static str>,
-    claims: Claims,
+    candidates: CibCandidates,
     /// Whose document was distributed last.
     winner: Option<Winner>,
-    pub had_quorum: HadQuorum,
+    pub quorum_history: QuorumHistory,
     /// Membership when offers were made last.
     offered_seq: u64,
     /// Membership for which a new round was asked for already.
     rejoined_seq: u64,
     /// Nodes whose document was wanted and could not be fetched, until they leave.
-    silent: BTreeSet<NodeId>,
+    sync_failed: BTreeSet<NodeId>,
     /// The node state of our own join was used already (`PCMK_node_start_state` is applied once).
-    started_once: bool,
+    start_state_applied: bool,
 }
 
 impl Join {
@@ -77,7 +77,7 @@ impl Join {
 
     /// A node is gone; when it comes back, it gets another chance.
     pub(in crate::controld) fn left(&mut self, id: NodeId) {
-        self.silent.remove(&id);
+        self.sync_failed.remove(&id);
     }
 
     pub(in crate::controld) fn count(&self, phase: Phase) -> usize {
@@ -91,7 +91,7 @@ impl Controller {
     pub(in crate::controld) fn join_offer_all(&mut self) {
         self.join.id += 1;
         self.join.phases.clear();
-        self.join.claims = Claims::default();
+        self.join.candidates = CibCandidates::default();
         self.flags.have_cib = false;
         self.dc_name = None;
         let peers: Vec<(NodeId, Option<String>, bool, Option<PeerState>)> = self
@@ -123,7 +123,7 @@ impl Controller {
         let mut offer = self.request("join_offer", Some(name), "crmd", "dc", None);
         offer.set("join_id", self.join.id.to_string());
         offer.set("dc-leaving", if self.flags.shutdown { "true" } else { "false" });
-        offer.set("crm_feature_set", self.spoken.set().to_string());
+        offer.set("crm_feature_set", self.feature_set.current().to_string());
         let text = format!("Sending join-{} offer to {name}", self.join.id);
         self.log(Priority::Info, text);
         self.send_peer(Some(name), &offer);
@@ -184,39 +184,39 @@ impl Controller {
             self.check_join_state("do_dc_join_filter_offer");
             return;
         }
-        if self.spoken.locks_out(id) {
+        if self.feature_set.locks_out(id) {
             let text = format!(
                 "All nodes join anew: {from} understands an older feature set than {}",
-                self.spoken.set()
+                self.feature_set.current()
             );
             self.log(Priority::Notice, text);
-            self.input_first(FsmInput::Election, Cause::Internal, "do_dc_join_filter_offer");
+            self.queue_input_first(FsmInput::Election, Cause::Internal, "do_dc_join_filter_offer");
             return;
         }
         let data = envelope::data(message).cloned();
-        let set = self.spoken.set();
+        let set = self.feature_set.current();
         let refusal = if !active {
             Some("it is not active".to_owned())
         } else if data.is_none() {
             Some("its request has no CIB version".to_owned())
         } else if !FeatureSet::of(message).is_some_and(|joiner| joiner.can_join(set)) {
-            let its = message.get("crm_feature_set").unwrap_or("");
-            Some(format!("its feature set {its:?} is not compatible with {set}"))
-        } else if self.join.silent.contains(&id) {
+            let theirs = message.get("crm_feature_set").unwrap_or("");
+            Some(format!("its feature set {theirs:?} is not compatible with {set}"))
+        } else if self.join.sync_failed.contains(&id) {
             Some("its CIB could not be fetched when it was the newest".to_owned())
         } else {
             None
         };
-        if let Some(why) = refusal {
+        if let Some(reason) = refusal {
             self.log(
                 Priority::Error,
-                format!("Rejecting join-{join_id} request from {from}: {why}"),
+                format!("Rejecting join-{join_id} request from {from}: {reason}"),
             );
             self.join.set_phase(id, Phase::Nack);
             self.join.expected.insert(id, "nack");
         } else {
             if let Some(version) = &data {
-                self.join.claims.add(&from, message, version);
+                self.join.candidates.add(&from, message, version);
             }
             self.join.set_phase(id, Phase::Integrated);
             self.join.expected.insert(id, "member");
@@ -227,7 +227,7 @@ impl Controller {
 
     /// Looks whether the current step of joining is complete.
     pub(in crate::controld) fn check_join_state(&mut self, origin: &'static str) {
-        if !self.flags.the_dc {
+        if !self.flags.is_dc {
             return;
         }
         let state = self.fsm.state();
@@ -236,13 +236,13 @@ impl Controller {
                 && matches!(state, State::Integration | State::FinalizeJoin)
             {
                 self.join.rejoined_seq = self.ring_seq;
-                self.input_first(FsmInput::NodeJoin, Cause::Internal, origin);
+                self.queue_input_first(FsmInput::NodeJoin, Cause::Internal, origin);
             }
             return;
         }
         if state == State::Integration {
             if self.join.count(Phase::Welcomed) == 0 {
-                self.input(FsmInput::Integrated, Cause::Internal, origin);
+                self.queue_input(FsmInput::Integrated, Cause::Internal, origin);
             }
         } else if state == State::FinalizeJoin
             && self.flags.have_cib
@@ -250,7 +250,7 @@ impl Controller {
                 .into_iter()
                 .all(|phase| self.join.count(phase) == 0)
         {
-            self.input(FsmInput::Finalized, Cause::Internal, origin);
+            self.queue_input(FsmInput::Finalized, Cause::Internal, origin);
         }
     }
 
@@ -269,7 +269,7 @@ impl Controller {
             return;
         }
         let own = self.own_name().to_owned();
-        let winner = self.join.claims.winner(&own, self.join.had_quorum);
+        let winner = self.join.candidates.winner(&own, self.join.quorum_history);
         let winner = winner.unwrap_or_else(|| Winner::unknown(own));
         let source = winner.node.clone();
         // A copy from a node that was away lacks what the members did meanwhile. They have to tell
@@ -279,13 +279,13 @@ impl Controller {
                 Priority::Notice,
                 format!("All nodes join anew: the newest CIB is that of {source}, which was away"),
             );
-            self.input_first(FsmInput::Election, Cause::Internal, "do_dc_join_finalize");
+            self.queue_input_first(FsmInput::Election, Cause::Internal, "do_dc_join_finalize");
             return;
         }
         let mut changes = Element::new("cib");
         if let Some(epoch) = winner.epoch {
             changes.set("epoch", epoch.to_string());
-            self.join.claims.raised(&winner);
+            self.join.candidates.apply_epoch(&winner);
             let text = format!(
                 "The configuration of {source} is taken: it had quorum while others, which counted \
                  more changes, had not"
@@ -293,14 +293,14 @@ impl Controller {
             self.log(Priority::Notice, text);
         }
         // A member may discard a document whose set is above its own.
-        let set = self.spoken.set();
-        if winner.feature_set.is_some_and(|its| its != set) {
+        let set = self.feature_set.current();
+        if winner.feature_set.is_some_and(|theirs| theirs != set) {
             changes.set("crm_feature_set", set.to_string());
         }
         if changes.attrs().next().is_some() {
             // Nobody answers a change of one host's copy. The copy is asked for after it, on the
             // same way.
-            self.cib_tell(CibRequest {
+            self.cib_without_reply(CibRequest {
                 op: "cib_modify",
                 section: Some("cib".to_owned()),
                 options: cib_option::QUORUM_OVERRIDE,
@@ -330,7 +330,7 @@ impl Controller {
         );
     }
 
-    pub(in crate::controld) fn join_synced(&mut self, join_id: u32, rc: i32) {
+    pub(in crate::controld) fn on_join_sync_reply(&mut self, join_id: u32, rc: i32) {
         if join_id != self.join.id {
             return;
         }
@@ -340,12 +340,12 @@ impl Controller {
             let source = self.join.winner.as_ref().map(|winner| winner.node.clone());
             let source = source.filter(|node| rc != Rc::OLD_DATA.wire() && !self.is_own(node));
             if let Some(id) = source.and_then(|node| Some(self.group.peers().by_name(&node)?.id)) {
-                self.join.silent.insert(id);
+                self.join.sync_failed.insert(id);
             }
-            self.input_first(FsmInput::ElectionDc, Cause::Internal, "finalize_sync_callback");
+            self.queue_input_first(FsmInput::ElectionDc, Cause::Internal, "finalize_sync_callback");
             return;
         }
-        if !self.flags.the_dc || self.fsm.state() != State::FinalizeJoin {
+        if !self.flags.is_dc || self.fsm.state() != State::FinalizeJoin {
             return;
         }
         self.flags.have_cib = true;
@@ -359,7 +359,7 @@ impl Controller {
         for (id, name, active) in integrated {
             let node = Element::new("node").with("id", id.to_string()).with("uname", name.as_str());
             let nodes = Element::new("nodes").with_child(node);
-            self.cib_modify(CibCall::Quiet("node entry"), "nodes", cib_option::CAN_CREATE, nodes);
+            self.cib_modify(CibCall::Plain("node entry"), "nodes", cib_option::CAN_CREATE, nodes);
             if !active {
                 self.join.expected.insert(id, "pending");
                 continue;
@@ -369,26 +369,26 @@ impl Controller {
             ack.set("dc-leaving", if self.flags.shutdown { "true" } else { "false" });
             ack.set("join_ack_nack", "true");
             if let Some(winner) = &self.join.winner {
-                winner.tell(&mut ack);
+                winner.write_to(&mut ack);
             }
-            self.tell_remote_hosts(&mut ack);
+            self.add_remote_hosts(&mut ack);
             self.log(Priority::Info, format!("Acknowledging join-{join_id} request from {name}"));
             self.send_peer(Some(&name), &ack);
             self.join.set_phase(id, Phase::Finalized);
             self.join.expected.insert(id, "member");
         }
-        self.tell_refused(join_id);
+        self.send_nacks(join_id);
         self.check_join_state("finalize_sync_callback");
     }
 
     /// Who is refused and knows what that means stays down instead of asking again and again.
-    fn tell_refused(&mut self, join_id: u32) {
+    fn send_nacks(&mut self, join_id: u32) {
         let refused: Vec<String> = self
             .group
             .peers()
             .iter()
             .filter(|peer| self.join.phase(peer.id) == Phase::Nack && peer.is_active())
-            .filter(|peer| self.spoken.expects_refusal(peer.id))
+            .filter(|peer| self.feature_set.expects_nack(peer.id))
             .filter_map(|peer| peer.name.clone())
             .collect();
         for name in refused {

@@ -11,7 +11,7 @@ use xml::Element;
 
 use crate::alerts;
 use crate::controld::core::{CibCall, Controller};
-use crate::controld::executor::connection::News;
+use crate::controld::executor::connection::RemoteNodeEvent;
 use crate::controld::output::Order;
 use crate::controld::output::{CibRequest, Output, cib_option};
 use crate::controld::transition::action::GraphAction;
@@ -31,30 +31,30 @@ impl Controller {
     // --- the host of a connection -------------------------------------------------------------
 
     /// Something happened to a node whose connection is ours.
-    pub(in crate::controld) fn remote_node_news(&mut self, node: &str, news: News) {
+    pub(in crate::controld) fn on_remote_node_event(&mut self, node: &str, event: RemoteNodeEvent) {
         let (now, is_leaving) = (self.now, self.flags.shutdown);
         let Some(remote) = self.executors.remote_mut(node) else { return };
-        match news {
-            News::Up => {
+        match event {
+            RemoteNodeEvent::Up => {
                 remote.executor.reset(false);
-                self.heed();
+                self.drain_executor_outputs();
                 self.remote_node_up(node);
             }
-            News::Adopted => {
+            RemoteNodeEvent::Adopted => {
                 remote.executor.reset(false);
                 // Our own copy may be behind, and tell what was there before the node was restarted.
                 let dc = self.dc_name.clone().unwrap_or_default();
                 let request = self.history_query(node, &dc);
                 self.cib(CibCall::Adopted { node: node.to_owned() }, request);
             }
-            News::Down => {
+            RemoteNodeEvent::Down => {
                 remote.executor.reset(true);
-                self.heed();
+                self.drain_executor_outputs();
                 self.remote_node_down(node, "/transient_attributes");
             }
-            News::Handed => remote.executor.reset(true),
-            News::Broken if is_leaving => {}
-            News::Broken => remote.executor.lost(now),
+            RemoteNodeEvent::HandedOver => remote.executor.reset(true),
+            RemoteNodeEvent::Broken if is_leaving => {}
+            RemoteNodeEvent::Broken => remote.executor.handle_disconnect(now),
         }
     }
 
@@ -83,7 +83,7 @@ impl Controller {
 
     fn remote_node_up(&mut self, node: &str) {
         self.log(Priority::Info, format!("Announcing Pacemaker Remote node {node}"));
-        self.forget_attributes(node);
+        self.purge_attributes(node);
         self.apply_remote_start_state(node);
         let state = format!("//node_state[@uname='{node}']");
         let old = if self.options.shutdown_lock {
@@ -97,8 +97,8 @@ impl Controller {
         self.cib_delete_xpath("earlier state of a remote node", old, 0);
         // By this the attribute managers learn that the name is that of a remote node.
         self.set_attribute(node, "probe_complete", None);
-        self.tell_remote_state(node, true);
-        let here = Place::Ring.value(self.spoken.set(), Some(self.epoch()));
+        self.announce_remote_state(node, true);
+        let here = Place::Ring.value(self.feature_set.current(), Some(self.epoch()));
         let state = remote_state(node, "remote_node_up").with("in_ccm", here);
         self.write_remote_state(node, state.with("node_fenced", "0").with(FENCING, "0"));
     }
@@ -117,16 +117,16 @@ impl Controller {
 
     /// A node is gone, and of what is known of it that too which is below its state there.
     fn remote_node_down(&mut self, node: &str, below: &str) {
-        self.forget_attributes(node);
+        self.purge_attributes(node);
         let xpath = format!("//node_state[@uname='{node}']{below}");
         self.cib_delete_xpath("state of a remote node", xpath, 0);
-        self.tell_remote_state(node, false);
-        let gone = Place::Ring.value(self.spoken.set(), None);
+        self.announce_remote_state(node, false);
+        let gone = Place::Ring.value(self.feature_set.current(), None);
         let state = remote_state(node, "remote_node_down").with("in_ccm", gone);
         self.write_remote_state(node, state);
     }
 
-    fn forget_attributes(&mut self, node: &str) {
+    fn purge_attributes(&mut self, node: &str) {
         self.output(Output::Attrd(
             Element::new("create_attrd_op")
                 .with("t", "attrd")
@@ -137,11 +137,11 @@ impl Controller {
     }
 
     /// Tells the DC, or all where all want to know.
-    fn tell_remote_state(&mut self, node: &str, up: bool) {
+    fn announce_remote_state(&mut self, node: &str, up: bool) {
         let state = if up { "member" } else { "lost" };
         self.alert(&alerts::Event::Node { name: node, id: 0, state });
         let own = self.own_name().to_owned();
-        let is_shared = self.spoken.set().has_shared_remote_hosts();
+        let is_shared = self.feature_set.current().has_shared_remote_hosts();
         let to = self.dc_name.clone().filter(|_| !is_shared);
         let mut message = self.request("remote_state", to.as_deref(), "crmd", "crmd", None);
         message.set("id", node);
@@ -149,7 +149,7 @@ impl Controller {
         if is_shared && up {
             message.set("connection_host", own.as_str());
         }
-        if is_shared || !self.flags.the_dc {
+        if is_shared || !self.flags.is_dc {
             self.send_peer(to.as_deref(), &message);
         }
         message.set("src", own);
@@ -173,9 +173,9 @@ impl Controller {
 
     pub(in crate::controld) fn on_remote_shutdown_request(&mut self, node: &str) {
         if let Some(remote) = self.executors.remote_mut(node) {
-            remote.connection.asked_to_shut_down();
+            remote.connection.handle_shutdown_request();
         }
-        self.heed();
+        self.drain_executor_outputs();
     }
 
     /// A tool on a remote node connected. Its host is told how this cluster uses watchdogs, and ends
@@ -230,7 +230,7 @@ impl Controller {
         } else {
             self.remote_hosts.remove(name);
         }
-        if !self.flags.the_dc {
+        if !self.flags.is_dc {
             return;
         }
         let state = if up { "member" } else { "lost" };
@@ -254,8 +254,8 @@ impl Controller {
     }
 
     /// Tells a node that joins who is connected to which remote node.
-    pub(super) fn tell_remote_hosts(&self, ack: &mut Element) {
-        if self.remote_hosts.is_empty() || !self.spoken.set().has_shared_remote_hosts() {
+    pub(super) fn add_remote_hosts(&self, ack: &mut Element) {
+        if self.remote_hosts.is_empty() || !self.feature_set.current().has_shared_remote_hosts() {
             return;
         }
         let mut nodes = Element::new("nodes");
@@ -271,7 +271,7 @@ impl Controller {
     }
 
     /// The DC told us, when we joined.
-    pub(super) fn learn_remote_hosts(&mut self, ack: &Element) {
+    pub(super) fn read_remote_hosts(&mut self, ack: &Element) {
         let nodes = ack.children_named("nodes").flat_map(|nodes| nodes.children_named("node"));
         for node in nodes {
             if let (Some(name), Some(host)) = (node.id(), node.get("connection_host")) {

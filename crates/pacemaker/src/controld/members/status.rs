@@ -14,20 +14,20 @@ use crate::controld::core::{CibCall, Controller};
 use crate::controld::fsm::{Action, Actions, Cause, FsmInput, State};
 use crate::controld::output::{Output, Service, cib_option};
 use crate::controld::transition::graph::{Completion, INFINITY};
-use crate::controld::transition::planning::Awaited;
+use crate::controld::transition::planning::Blocker;
 
 /// Which facts of a node go to the CIB.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(in crate::controld) struct Facts {
+pub(in crate::controld) struct StateFields {
     pub cluster: bool,
     pub peer: bool,
     pub join: bool,
     pub expected: bool,
 }
 
-impl Facts {
-    pub(in crate::controld) const ALL: Facts =
-        Facts { cluster: true, peer: true, join: true, expected: true };
+impl StateFields {
+    pub(in crate::controld) const ALL: StateFields =
+        StateFields { cluster: true, peer: true, join: true, expected: true };
 }
 
 /// How long a living node has to start its controller again. Upstream's takes a second to
@@ -39,25 +39,26 @@ impl Controller {
     pub(in crate::controld) fn node_state(
         &self,
         peer: &Peer,
-        facts: Facts,
+        fields: StateFields,
         origin: &str,
     ) -> Option<Element> {
         let state = peer.state?;
         let name = peer.name.as_deref()?;
         let mut xml = Element::new("node_state").with("id", peer.uuid()).with("uname", name);
-        if facts.cluster {
-            let since = (state == PeerState::Member).then(|| self.since.in_ring(peer.id));
-            xml.set("in_ccm", Place::Ring.value(self.spoken.set(), since));
+        if fields.cluster {
+            let since =
+                (state == PeerState::Member).then(|| self.membership_times.in_ring(peer.id));
+            xml.set("in_ccm", Place::Ring.value(self.feature_set.current(), since));
         }
-        if facts.peer {
-            let since = peer.online.then(|| self.since.in_group(peer.id));
-            xml.set("crmd", Place::Controllers.value(self.spoken.set(), since));
+        if fields.peer {
+            let since = peer.online.then(|| self.membership_times.in_group(peer.id));
+            xml.set("crmd", Place::Controllers.value(self.feature_set.current(), since));
         }
-        if facts.join {
+        if fields.join {
             let joined = self.join.phase(peer.id) > Phase::None;
             xml.set("join", if joined { "member" } else { "down" });
         }
-        if facts.expected
+        if fields.expected
             && let Some(expected) = self.join.expected.get(&peer.id)
         {
             xml.set("expected", *expected);
@@ -66,30 +67,30 @@ impl Controller {
         Some(xml)
     }
 
-    fn write_node_state(&mut self, peer: &Peer, facts: Facts, origin: &'static str) {
-        let Some(state) = self.node_state(peer, facts, origin) else { return };
+    fn write_node_state(&mut self, peer: &Peer, fields: StateFields, origin: &'static str) {
+        let Some(state) = self.node_state(peer, fields, origin) else { return };
         let status = Element::new("status").with_child(state);
         let options = cib_option::CAN_CREATE;
-        self.cib_modify(CibCall::Quiet("node state"), "status", options, status);
+        self.cib_modify(CibCall::Plain("node state"), "status", options, status);
     }
 
     /// Something about a peer changed.
     pub(in crate::controld) fn peer_changed(&mut self, change: &PeerChange) {
         let peer = &change.peer;
         self.flags.peer_data = true;
-        self.since.changed(self.epoch(), change);
+        self.membership_times.changed(self.epoch(), change);
         if !peer.online {
-            self.spoken.left(peer.id);
+            self.feature_set.left(peer.id);
             self.join.left(peer.id);
         }
         let Some(name) = peer.name.clone() else { return };
         self.fencing.peer_changed(self.now.mono, change);
         let own = self.is_own(&name);
-        if matches!(change.what, Change::Online(_)) && peer.online && !self.flags.the_dc && !own {
+        if matches!(change.what, Change::Online(_)) && peer.online && !self.flags.is_dc && !own {
             let hello = self.request("hello", Some(&name), "crmd", "crmd", None);
             self.send_peer(Some(&name), &hello);
         }
-        let mut facts = Facts { peer: true, ..Facts::default() };
+        let mut fields = StateFields { peer: true, ..StateFields::default() };
         let appeared;
         match change.what {
             Change::Name => return,
@@ -106,7 +107,7 @@ impl Controller {
                 self.alert(&alerts::Event::Node { name: &name, id: peer.id.0, state: now });
                 if peer.state == Some(PeerState::Member) {
                     appeared = true;
-                    self.fencing.forget_cleanup(&name);
+                    self.fencing.cancel_cleanup(&name);
                 } else {
                     appeared = false;
                     self.election.remove_voter(&name);
@@ -115,18 +116,18 @@ impl Controller {
                     }
                     let dc = self.dc_name.as_deref();
                     if self.connected.contains(&Service::Cib)
-                        && (self.flags.the_dc || dc.is_none_or(|dc| dc == name))
+                        && (self.flags.is_dc || dc.is_none_or(|dc| dc == name))
                     {
                         self.delete_transient_attributes(&name, cib_option::SCOPE_LOCAL);
                     }
                 }
-                facts.cluster = true;
+                fields.cluster = true;
             }
             Change::Online(_) => {
                 appeared = peer.online;
                 if !appeared {
                     self.election.remove_voter(&name);
-                } else if !self.flags.the_dc {
+                } else if !self.flags.is_dc {
                     // Should we lead when it is lost: until it says that it leaves, or was fenced, it
                     // has no reason to be gone.
                     self.join.expected.insert(peer.id, "member");
@@ -136,7 +137,7 @@ impl Controller {
                 }
                 if own && !appeared {
                     self.log(Priority::Error, "We are no longer part of the cluster");
-                    self.input(FsmInput::Error, Cause::Callback, "peer_update_callback");
+                    self.queue_input(FsmInput::Error, Cause::Callback, "peer_update_callback");
                     return;
                 }
                 // When only the controller of a living node died, the node's attributes are as true
@@ -150,11 +151,11 @@ impl Controller {
                     self.log(Priority::Notice, format!("Our peer on the DC ({name}) is dead"));
                     // Having lost against a dead node says nothing about the next election.
                     self.election.clear_dampening();
-                    self.input(FsmInput::Election, Cause::Callback, "peer_update_callback");
+                    self.queue_input(FsmInput::Election, Cause::Callback, "peer_update_callback");
                     if node_left {
                         self.delete_transient_attributes(&name, cib_option::SCOPE_LOCAL);
                     }
-                } else if self.flags.the_dc || self.dc_name.is_none() || self.dc_is_leaving() {
+                } else if self.flags.is_dc || self.dc_name.is_none() || self.dc_is_leaving() {
                     if appeared {
                         self.start_fence_history_timer();
                     } else if node_left {
@@ -165,7 +166,7 @@ impl Controller {
         }
         if peer.online || peer.state != Some(PeerState::Member) {
             self.end_grace(peer.id);
-        } else if self.deserves_grace(peer, change.what) {
+        } else if self.may_restart(peer, change.what) {
             self.log(
                 Priority::Warning,
                 format!("Controller of {name} is gone; its node gets a moment to bring it back"),
@@ -175,19 +176,19 @@ impl Controller {
             self.check_join_state("peer_update_callback");
             // What it was doing for us it will not report: its successor knows nothing of it.
             self.fail_incompletable(&peer.uuid(), &name);
-            self.pass_wanted = true;
+            self.pass_requested = true;
             return;
         }
-        if self.flags.the_dc {
-            self.peer_changed_for_dc(peer, &name, appeared, facts, change.what);
+        if self.flags.is_dc {
+            self.peer_changed_for_dc(peer, &name, appeared, fields, change.what);
         }
-        self.pass_wanted = true;
+        self.pass_requested = true;
     }
 
     /// A controller died, but corosync says that its node lives, and nobody asked it to leave:
     /// pacemakerd is about to start it again. Its resources run on undisturbed meanwhile, so
     /// recovering (or fencing) them at once would do the only harm.
-    fn deserves_grace(&self, peer: &Peer, what: Change) -> bool {
+    fn may_restart(&self, peer: &Peer, what: Change) -> bool {
         matches!(what, Change::Online(true))
             && peer.state == Some(PeerState::Member)
             && self.join.expected.get(&peer.id) != Some(&"down")
@@ -197,14 +198,14 @@ impl Controller {
     fn end_grace(&mut self, id: NodeId) {
         if self.grace.remove(&id).is_some()
             && self.grace.is_empty()
-            && self.planning.over(Awaited::Controller)
+            && self.planning.unblock(Blocker::Controller)
         {
             self.plan_again();
         }
     }
 
     /// Controllers that did not come back in time: their nodes failed.
-    pub(in crate::controld) fn grace_ends(&mut self) {
+    pub(in crate::controld) fn expire_grace_periods(&mut self) {
         let now = self.now.mono;
         let over: Vec<NodeId> =
             self.grace.iter().filter(|(_, end)| **end <= now).map(|(id, _)| *id).collect();
@@ -213,10 +214,10 @@ impl Controller {
             let Some(peer) = self.group.peers().get(id).filter(|peer| !peer.online).cloned() else {
                 continue;
             };
-            if self.flags.the_dc {
+            if self.flags.is_dc {
                 let name = peer.label().to_owned();
-                let facts = Facts { peer: true, ..Facts::default() };
-                self.peer_changed_for_dc(&peer, &name, false, facts, Change::Online(true));
+                let fields = StateFields { peer: true, ..StateFields::default() };
+                self.peer_changed_for_dc(&peer, &name, false, fields, Change::Online(true));
             }
         }
     }
@@ -233,7 +234,7 @@ impl Controller {
         peer: &Peer,
         name: &str,
         appeared: bool,
-        mut facts: Facts,
+        mut fields: StateFields,
         what: Change,
     ) {
         let member = peer.state == Some(PeerState::Member);
@@ -243,7 +244,7 @@ impl Controller {
             _ => 0,
         };
         if appeared && alive > 0 {
-            self.input_first(FsmInput::NodeJoin, Cause::Internal, "peer_update_callback");
+            self.queue_input_first(FsmInput::NodeJoin, Cause::Internal, "peer_update_callback");
         }
         let uuid = peer.uuid();
         let down = self
@@ -254,8 +255,8 @@ impl Controller {
         match down {
             Some((_, task, _)) if task == "stonith" => {}
             Some((id, _, confirmed)) if !appeared => {
-                facts.join = true;
-                facts.expected = true;
+                fields.join = true;
+                fields.expected = true;
                 if lost_process || alive < 0 {
                     self.join.set_phase(peer.id, Phase::None);
                     self.join.expected.insert(peer.id, "down");
@@ -267,10 +268,10 @@ impl Controller {
                 }
             }
             Some(_) => {}
-            None if !appeared && self.fencing.ledger.is_fenced(peer.id) => {
+            None if !appeared && self.fencing.loss_log.is_fenced(peer.id) => {
                 self.log(Priority::Info, format!("{name} left because it was fenced"));
-                facts.join = true;
-                facts.expected = true;
+                fields.join = true;
+                fields.expected = true;
                 self.join.set_phase(peer.id, Phase::None);
                 self.check_join_state("peer_update_callback");
                 self.fail_incompletable(&uuid, name);
@@ -278,7 +279,7 @@ impl Controller {
             None if !appeared => {
                 let text = format!("Stonith/shutdown of node {name} was not expected");
                 self.log(Priority::Warning, text);
-                facts.join = true;
+                fields.join = true;
                 self.join.set_phase(peer.id, Phase::None);
                 self.check_join_state("peer_update_callback");
                 self.abort_transition(INFINITY, Completion::Restart, "Node failure");
@@ -286,7 +287,7 @@ impl Controller {
             }
             None => {}
         }
-        self.write_node_state(peer, facts, "peer_update_callback");
+        self.write_node_state(peer, fields, "peer_update_callback");
     }
 
     /// Actions that a lost node will never finish fail.
@@ -306,7 +307,7 @@ impl Controller {
             let text = format!("{n} actions on lost node {name} will never complete");
             self.log(Priority::Notice, text);
             self.abort_transition(INFINITY, Completion::Restart, "Node failure");
-            self.pass_wanted = true;
+            self.pass_requested = true;
         }
     }
 
@@ -326,7 +327,7 @@ impl Controller {
     ) {
         let was = self.quorate;
         self.quorate = quorate;
-        self.join.had_quorum.hears(ring_id, quorate);
+        self.join.quorum_history.update(ring_id, quorate);
         if quorate != was {
             let text = if quorate { "Quorum acquired" } else { "Quorum lost" };
             let priority = if quorate { Priority::Notice } else { Priority::Warning };
@@ -362,13 +363,13 @@ impl Controller {
             if self.is_own(&name) {
                 if started {
                     self.log(Priority::Error, "We're not part of the cluster anymore");
-                    self.input(FsmInput::Error, Cause::Internal, "check_dead_member");
+                    self.queue_input(FsmInput::Error, Cause::Internal, "check_dead_member");
                 }
-            } else if !self.flags.the_dc && self.dc_name.as_deref() == Some(name.as_str()) {
+            } else if !self.flags.is_dc && self.dc_name.as_deref() == Some(name.as_str()) {
                 self.log(Priority::Warning, format!("Our DC node ({name}) left the cluster"));
-                self.input(FsmInput::Election, Cause::Internal, "check_dead_member");
+                self.queue_input(FsmInput::Election, Cause::Internal, "check_dead_member");
             }
-            if self.flags.the_dc {
+            if self.flags.is_dc {
                 self.fail_incompletable(&id.to_string(), &name);
             }
         }
@@ -376,12 +377,12 @@ impl Controller {
             self.check_join_state("post_cache_update");
         }
         self.flags.membership = true;
-        if self.flags.the_dc {
-            let facts = Facts { join: false, ..Facts::ALL };
-            self.populate_status(facts, "post_cache_update");
+        if self.flags.is_dc {
+            let fields = StateFields { join: false, ..StateFields::ALL };
+            self.populate_status(fields, "post_cache_update");
         }
         self.queue_actions(Actions::of(&[Action::ElectionCheck]), None);
-        let from = if self.flags.the_dc { "dc" } else { "crmd" };
+        let from = if self.flags.is_dc { "dc" } else { "crmd" };
         let noop = self.request("noop", None, "crmd", from, None);
         self.send_peer(None, &noop);
     }
@@ -400,7 +401,7 @@ impl Controller {
 
     /// Tells the CIB about quorum, if we are the DC and it is news (or `force`).
     pub(in crate::controld) fn write_quorum(&mut self, force: bool) {
-        if !self.flags.the_dc {
+        if !self.flags.is_dc {
             self.quorum_written = None;
             return;
         }
@@ -412,7 +413,7 @@ impl Controller {
         let cib = Element::new("cib")
             .with("have-quorum", if self.quorate { "1" } else { "0" })
             .with("dc-uuid", self.own_uuid());
-        self.cib_modify(CibCall::Quiet("quorum"), "cib", 0, cib);
+        self.cib_modify(CibCall::Plain("quorum"), "cib", 0, cib);
         if changed && self.quorate {
             // A node that comes back with quorum is usually not the only one: give them a moment.
             self.timers.quorum_gained = self.after(std::time::Duration::from_millis(5000));
@@ -437,7 +438,7 @@ impl Controller {
         }
         if !nodes.is_leaf() {
             let options = cib_option::SCOPE_LOCAL;
-            self.cib_modify(CibCall::Quiet("node list"), "nodes", options, nodes);
+            self.cib_modify(CibCall::Plain("node list"), "nodes", options, nodes);
         }
     }
 
@@ -448,7 +449,7 @@ impl Controller {
     pub(in crate::controld) fn correct_members(&mut self, cib: &mut Element) {
         let states = cib.child_mut("status").into_iter().flat_map(Element::children_mut);
         let mut lost = Vec::new();
-        for state in states.filter(|state| claims_member(state)) {
+        for state in states.filter(|state| is_listed_as_member(state)) {
             let id = state.id().and_then(|id| id.parse::<NodeId>().ok());
             let peer = id.and_then(|id| self.group.peers().get(id));
             let is_here = peer.is_some_and(|p| p.online || p.state == Some(PeerState::Member));
@@ -460,35 +461,39 @@ impl Controller {
         for (id, name) in lost {
             let text = format!("Node {name} is lost: the CIB has it as a member, the ring has not");
             self.log(Priority::Warning, text);
-            self.fencing.ledger.lost(self.now.mono, id);
+            self.fencing.loss_log.lost(self.now.mono, id);
             let mut state =
                 Element::new("node_state").with("id", id.to_string()).with("uname", name.as_str());
             self.set_absent(&mut state);
             state.set("join", "down");
             state.set("crm-debug-origin", "correct_members");
             let status = Element::new("status").with_child(state);
-            self.cib_modify(CibCall::Quiet("lost node"), "status", 0, status);
+            self.cib_modify(CibCall::Plain("lost node"), "status", 0, status);
             self.delete_transient_attributes(&name, 0);
         }
     }
 
     fn set_absent(&self, state: &mut Element) {
         for place in [Place::Ring, Place::Controllers] {
-            state.set(place.attribute(), place.value(self.spoken.set(), None));
+            state.set(place.attribute(), place.value(self.feature_set.current(), None));
         }
     }
 
     /// All nodes' state (DC).
-    pub(in crate::controld) fn populate_status(&mut self, facts: Facts, origin: &'static str) {
+    pub(in crate::controld) fn populate_status(
+        &mut self,
+        fields: StateFields,
+        origin: &'static str,
+    ) {
         let mut status = Element::new("status");
         for peer in self.group.peers().iter().filter(|peer| !self.grace.contains_key(&peer.id)) {
-            if let Some(state) = self.node_state(peer, facts, origin) {
+            if let Some(state) = self.node_state(peer, fields, origin) {
                 status.push(state);
             }
         }
         if !status.is_leaf() {
             self.cib_modify(
-                CibCall::Quiet("node states"),
+                CibCall::Plain("node states"),
                 "status",
                 cib_option::CAN_CREATE,
                 status,
@@ -498,7 +503,7 @@ impl Controller {
 }
 
 /// Whether a `<node_state>` is that of a node that takes part in the ring.
-fn claims_member(state: &Element) -> bool {
+fn is_listed_as_member(state: &Element) -> bool {
     state.name() == "node_state"
         && state.get("remote_node") != Some("true")
         && Place::Ring.has(state)

@@ -6,11 +6,11 @@ use pacemaker_client::remote::proxy::{ToCluster, ToRemote};
 use super::super::executor::connection;
 use super::super::output::{Attempt, Order};
 use super::super::proxy::{self, Sessions};
-use super::hearing::turn;
+use super::incoming::batch;
 use super::*;
 
 /// Descriptors of links and sessions have numbers from here on.
-const FIRST: u64 = 100;
+const FIRST_TOKEN: u64 = 100;
 
 /// A link to a remote node.
 struct Link {
@@ -24,7 +24,7 @@ struct Link {
 }
 
 /// What a descriptor is.
-enum Line {
+enum Channel {
     Link(Box<Link>),
     /// A tool's connection to a daemon: the link that it came over, and its name there.
     Session {
@@ -36,28 +36,28 @@ enum Line {
 
 /// All of them, by their token.
 #[derive(Default)]
-pub(super) struct Lines {
-    lines: BTreeMap<u64, Line>,
+pub(super) struct RemoteChannels {
+    by_token: BTreeMap<u64, Channel>,
     last: u64,
 }
 
-impl Lines {
+impl RemoteChannels {
     fn next_token(&mut self) -> u64 {
-        self.last = self.last.max(FIRST) + 1;
+        self.last = self.last.max(FIRST_TOKEN) + 1;
         self.last
     }
 
     fn links(&mut self) -> impl Iterator<Item = (u64, &mut Link)> {
-        self.lines.iter_mut().filter_map(|(token, line)| match line {
-            Line::Link(link) => Some((*token, link.as_mut())),
-            Line::Session { .. } => None,
+        self.by_token.iter_mut().filter_map(|(token, channel)| match channel {
+            Channel::Link(link) => Some((*token, link.as_mut())),
+            Channel::Session { .. } => None,
         })
     }
 
     fn link(&mut self, token: u64) -> Option<&mut Link> {
-        match self.lines.get_mut(&token)? {
-            Line::Link(link) => Some(link),
-            Line::Session { .. } => None,
+        match self.by_token.get_mut(&token)? {
+            Channel::Link(link) => Some(link),
+            Channel::Session { .. } => None,
         }
     }
 
@@ -66,8 +66,8 @@ impl Lines {
     }
 
     fn session(&self, link: u64, name: &str) -> Option<u64> {
-        self.lines.iter().find_map(|(token, line)| match line {
-            Line::Session { link: its, session, .. } if *its == link && session == name => {
+        self.by_token.iter().find_map(|(token, channel)| match channel {
+            Channel::Session { link: owner, session, .. } if *owner == link && session == name => {
                 Some(*token)
             }
             _ => None,
@@ -76,46 +76,46 @@ impl Lines {
 
     /// When a link wants to be looked at although nothing happened.
     pub(super) fn next_deadline(&self) -> Option<Time> {
-        let links = self.lines.values().filter_map(|line| match line {
-            Line::Link(link) => link.executor.next_deadline(),
-            Line::Session { .. } => None,
+        let links = self.by_token.values().filter_map(|channel| match channel {
+            Channel::Link(link) => link.executor.next_deadline(),
+            Channel::Session { .. } => None,
         });
         links.min()
     }
 }
 
 impl Shell {
-    pub(super) fn order(&mut self, node: String, order: Order) {
+    pub(super) fn perform_remote(&mut self, node: String, order: Order) {
         match order {
-            Order::Open(Attempt { link, host, port, patience }) => {
+            Order::Open(Attempt { link, host, port, timeout }) => {
                 self.close_link(&node);
                 let port = port.or_else(port_of_environment).unwrap_or(PORT);
-                let deadline = qb::mainloop::now() + patience;
+                let deadline = qb::mainloop::now() + timeout;
                 let get = |name: &str| std::env::var(name).ok();
                 match RemoteExecutor::begin(&host, port, deadline, get) {
                     Ok(executor) => {
-                        let token = self.lines.next_token();
+                        let token = self.remotes.next_token();
                         self.watch(executor.fd(), Token(token));
                         let (commands, sessions) = (BTreeMap::new(), Sessions::default());
                         let new = Link { node, number: link, executor, commands, sessions };
-                        self.lines.lines.insert(token, Line::Link(Box::new(new)));
+                        self.remotes.by_token.insert(token, Channel::Link(Box::new(new)));
                     }
                     Err(failure) => {
-                        let failure = Err(meaning(&failure));
+                        let failure = Err(classify(&failure));
                         self.input(Input::RemoteOpened { node: &node, link, result: failure });
                     }
                 }
             }
             Order::Close => self.close_link(&node),
             Order::Command(tag, command) => {
-                let Some((_, link)) = self.lines.link_to(&node) else { return };
+                let Some((_, link)) = self.remotes.link_to(&node) else { return };
                 let number = link.executor.send(command);
                 if tag != 0 {
                     link.commands.insert(number, tag);
                 }
             }
             Order::Tell(message) => {
-                if let Some((_, link)) = self.lines.link_to(&node) {
+                if let Some((_, link)) = self.remotes.link_to(&node) {
                     link.executor.forward(&message);
                 }
             }
@@ -123,41 +123,42 @@ impl Shell {
     }
 
     fn close_link(&mut self, node: &str) {
-        let Some((token, _)) = self.lines.link_to(node) else { return };
-        self.drop_line(token);
-        let over = |line: &Line| matches!(line, Line::Session { link, .. } if *link == token);
-        let of_link = self.lines.lines.iter().filter(|(_, line)| over(line));
+        let Some((token, _)) = self.remotes.link_to(node) else { return };
+        self.close_channel(token);
+        let uses_link =
+            |channel: &Channel| matches!(channel, Channel::Session { link, .. } if *link == token);
+        let of_link = self.remotes.by_token.iter().filter(|(_, channel)| uses_link(channel));
         for session in of_link.map(|(token, _)| *token).collect::<Vec<_>>() {
-            self.drop_line(session);
+            self.close_channel(session);
         }
     }
 
-    fn drop_line(&mut self, token: u64) {
-        match self.lines.lines.remove(&token) {
-            Some(Line::Link(link)) => self.unwatch(link.executor.fd()),
-            Some(Line::Session { client, .. }) => self.unwatch(client.fd()),
+    fn close_channel(&mut self, token: u64) {
+        match self.remotes.by_token.remove(&token) {
+            Some(Channel::Link(link)) => self.unwatch(link.executor.fd()),
+            Some(Channel::Session { client, .. }) => self.unwatch(client.fd()),
             None => {}
         }
     }
 
     /// Links whose time is up.
-    pub(super) fn links_timed_out(&mut self) {
+    pub(super) fn on_link_timeouts(&mut self) {
         let now = qb::mainloop::now();
         let late = |link: &Link| link.executor.next_deadline().is_some_and(|at| at <= now);
-        let due = self.lines.links().filter(|(_, link)| late(link)).map(|(token, _)| token);
+        let due = self.remotes.links().filter(|(_, link)| late(link)).map(|(token, _)| token);
         for token in due.collect::<Vec<_>>() {
-            self.on_line(token);
+            self.on_channel(token);
         }
     }
 
-    pub(super) fn on_line(&mut self, token: u64) {
-        for () in turn() {
-            let go_on = match self.lines.lines.get_mut(&token) {
+    pub(super) fn on_channel(&mut self, token: u64) {
+        for () in batch() {
+            let has_more = match self.remotes.by_token.get_mut(&token) {
                 None => false,
-                Some(Line::Link(_)) => self.on_link(token),
-                Some(Line::Session { .. }) => self.on_session(token),
+                Some(Channel::Link(_)) => self.on_link(token),
+                Some(Channel::Session { .. }) => self.on_session(token),
             };
-            if !go_on {
+            if !has_more {
                 return;
             }
             self.drain();
@@ -166,7 +167,7 @@ impl Shell {
 
     /// The next thing that a link has to say; false if there is nothing more.
     fn on_link(&mut self, token: u64) -> bool {
-        let Some(link) = self.lines.link(token) else { return false };
+        let Some(link) = self.remotes.link(token) else { return false };
         let (node, number) = (link.node.clone(), link.number);
         let was_registered = link.executor.is_registered();
         match link.executor.next(qb::mainloop::now()) {
@@ -187,14 +188,14 @@ impl Shell {
             Ok(Some(Event::Notify(event))) => {
                 self.input(Input::RemoteEvent { node: &node, link: number, event: &event });
             }
-            Ok(Some(Event::Proxy(said))) => self.on_proxy(token, &node, said),
+            Ok(Some(Event::Proxy(message))) => self.on_proxy(token, &node, message),
             Err(failure) => {
                 self.close_link(&node);
                 if was_registered {
                     base::info!("Remote node {node}: {failure}");
                     self.input(Input::RemoteLost { node: &node, link: number });
                 } else {
-                    let failure = Err(meaning(&failure));
+                    let failure = Err(classify(&failure));
                     self.input(Input::RemoteOpened { node: &node, link: number, result: failure });
                 }
             }
@@ -204,19 +205,20 @@ impl Shell {
 
     // --- tools on remote nodes ----------------------------------------------------------------
 
-    fn on_proxy(&mut self, token: u64, node: &str, said: ToCluster) {
-        if matches!(said, ToCluster::New { .. }) {
+    fn on_proxy(&mut self, token: u64, node: &str, message: ToCluster) {
+        if matches!(message, ToCluster::New { .. }) {
             self.input(Input::RemoteSession(node));
         }
-        let Some(link) = self.lines.link(token) else { return };
-        for output in link.sessions.handle_message(node, said) {
+        let Some(link) = self.remotes.link(token) else { return };
+        for output in link.sessions.handle_message(node, message) {
             match output {
                 proxy::Output::Connect { session, service } => match Client::connect(&service) {
                     Ok(client) => {
-                        let line = self.lines.next_token();
-                        self.watch(client.fd(), Token(line));
-                        let new = Line::Session { link: token, session, client: Box::new(client) };
-                        self.lines.lines.insert(line, new);
+                        let channel = self.remotes.next_token();
+                        self.watch(client.fd(), Token(channel));
+                        let new =
+                            Channel::Session { link: token, session, client: Box::new(client) };
+                        self.remotes.by_token.insert(channel, new);
                     }
                     Err(error) => {
                         base::warning!("Cannot connect a tool on {node} to {service}: {error}");
@@ -224,62 +226,65 @@ impl Shell {
                     }
                 },
                 proxy::Output::Disconnect(session) => {
-                    if let Some(line) = self.lines.session(token, &session) {
-                        self.drop_line(line);
+                    if let Some(channel) = self.remotes.session(token, &session) {
+                        self.close_channel(channel);
                     }
                 }
                 proxy::Output::Forward { session, message, flags } => {
-                    let line = self.lines.session(token, &session);
-                    let sent = match line.and_then(|line| self.lines.lines.get_mut(&line)) {
-                        Some(Line::Session { client, .. }) => client.send(&message, flags),
-                        _ => Err(ClientError::Protocol("no connection".into())),
-                    };
+                    let channel = self.remotes.session(token, &session);
+                    let sent =
+                        match channel.and_then(|channel| self.remotes.by_token.get_mut(&channel)) {
+                            Some(Channel::Session { client, .. }) => client.send(&message, flags),
+                            _ => Err(ClientError::Protocol("no connection".into())),
+                        };
                     if let Err(error) = sent
-                        && let Some(link) = self.lines.link(token)
+                        && let Some(link) = self.remotes.link(token)
                         && let Some(nack) = link.sessions.failed(&session, error.rc().wire())
                     {
                         link.executor.forward(&nack);
                     }
                 }
-                proxy::Output::Own { session, message } => {
+                proxy::Output::ToController { session, message } => {
                     self.input(Input::ClientMessage {
                         client: &session,
                         user: node,
                         message: &message,
                     });
                 }
-                proxy::Output::Tell(message) => self.tell_remote(token, Some(message)),
+                proxy::Output::Send(message) => self.send_to_remote(token, Some(message)),
                 proxy::Output::Shutdown => self.input(Input::RemoteShutdownRequest(node)),
             }
         }
     }
 
-    fn tell_remote(&mut self, token: u64, message: Option<ToRemote>) {
-        if let (Some(link), Some(message)) = (self.lines.link(token), message) {
+    fn send_to_remote(&mut self, token: u64, message: Option<ToRemote>) {
+        if let (Some(link), Some(message)) = (self.remotes.link(token), message) {
             link.executor.forward(&message);
         }
     }
 
     fn end_session(&mut self, token: u64, session: &str) {
-        let ended = self.lines.link(token).and_then(|link| link.sessions.end(session));
-        self.tell_remote(token, ended);
+        let ended = self.remotes.link(token).and_then(|link| link.sessions.end(session));
+        self.send_to_remote(token, ended);
     }
 
     /// The next thing that a daemon has to say to a tool; false if there is nothing more.
     fn on_session(&mut self, token: u64) -> bool {
-        let Some(Line::Session { link, session, client }) = self.lines.lines.get_mut(&token) else {
+        let Some(Channel::Session { link, session, client }) =
+            self.remotes.by_token.get_mut(&token)
+        else {
             return false;
         };
         let (link, session) = (*link, session.clone());
         match client.try_message() {
             Ok(None) => return false,
             Ok(Some((flags, message))) => {
-                let known = self.lines.link(link);
-                let said = known.and_then(|link| link.sessions.relay(&session, flags, message));
-                self.tell_remote(link, said);
+                let known = self.remotes.link(link);
+                let message = known.and_then(|link| link.sessions.relay(&session, flags, message));
+                self.send_to_remote(link, message);
             }
             Err(error) if error.is_disconnect() => {
-                self.drop_line(token);
+                self.close_channel(token);
                 self.end_session(link, &session);
             }
             Err(error) => base::warning!("Odd message for a tool on a remote node: {error}"),
@@ -288,18 +293,18 @@ impl Shell {
     }
 
     /// Tells a tool on a remote node, if that is whom the name stands for.
-    pub(super) fn tell_session(&mut self, session: &str, message: &Element) {
-        let link = self.lines.links().find(|(_, link)| link.sessions.has_own(session));
+    pub(super) fn send_to_session(&mut self, session: &str, message: &Element) {
+        let link = self.remotes.links().find(|(_, link)| link.sessions.has_own(session));
         if let Some((_, link)) = link
-            && let Some(said) = link.sessions.relay(session, 0, message.clone())
+            && let Some(message) = link.sessions.relay(session, 0, message.clone())
         {
-            link.executor.forward(&said);
+            link.executor.forward(&message);
         }
     }
 
     /// The tools on remote nodes that talk to this controller.
     pub(super) fn own_sessions(&mut self) -> Vec<String> {
-        self.lines.links().flat_map(|(_, link)| link.sessions.own()).map(str::to_owned).collect()
+        self.remotes.links().flat_map(|(_, link)| link.sessions.own()).map(str::to_owned).collect()
     }
 }
 
@@ -308,20 +313,20 @@ fn port_of_environment() -> Option<u16> {
 }
 
 /// What a failure means for the next attempt.
-fn meaning(failure: &Failure) -> connection::Failure {
-    let why = match failure {
+fn classify(failure: &Failure) -> connection::Failure {
+    let reason = match failure {
         Failure::Connect(error) if error.kind() == io::ErrorKind::TimedOut => {
             Some("Connection timed out".to_owned())
         }
         Failure::Connect(error) => error.raw_os_error().map(agents::judge::error_text),
         _ => None,
     };
-    let why = why.unwrap_or_else(|| failure.to_string());
+    let reason = reason.unwrap_or_else(|| failure.to_string());
     match failure {
-        Failure::Key(_) | Failure::Tls { .. } => connection::Failure::Refused(why),
-        Failure::Lookup(_) => connection::Failure::UnknownHost(why),
+        Failure::Key(_) | Failure::Tls { .. } => connection::Failure::Refused(reason),
+        Failure::Lookup(_) => connection::Failure::UnknownHost(reason),
         Failure::Connect(_) | Failure::Refused(_) | Failure::Lost(_) => {
-            connection::Failure::Unreachable(why)
+            connection::Failure::Unreachable(reason)
         }
     }
 }

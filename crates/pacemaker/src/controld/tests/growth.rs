@@ -1,7 +1,7 @@
 //! What a large transition costs the DC: for twice the actions it looks at twice as many things.
 
 use super::*;
-use crate::controld::transition::cost::looks;
+use crate::controld::transition::cost::visits;
 
 const N_NODES: usize = 16;
 const N_RESOURCES: usize = 1000;
@@ -35,34 +35,34 @@ fn first_start(n_probes: usize) -> String {
 
 /// How many things the DC looks at to execute the transition.
 fn execute(n_probes: usize) -> u64 {
-    let mut room = Room::new(u32::try_from(N_NODES).unwrap());
-    room.start();
-    room.wait(Duration::from_secs(1));
-    assert_eq!(room.dcs(), [0]);
-    room.graph = first_start(n_probes);
-    let tell = |room: &mut Room, change: Element| {
+    let mut cluster = Cluster::new(u32::try_from(N_NODES).unwrap());
+    cluster.start();
+    cluster.wait(Duration::from_secs(1));
+    assert_eq!(cluster.dcs(), [0]);
+    cluster.graph = first_start(n_probes);
+    let send_patch = |cluster: &mut Cluster, change: Element| {
         let diff = Element::new("diff").with("format", "2").with_child(change);
-        let now = room.now();
-        room.nodes[0].core.handle_input(now, Input::CibChanged(&diff));
-        room.drain(0);
+        let now = cluster.now();
+        cluster.nodes[0].core.handle_input(now, Input::CibChanged(&diff));
+        cluster.drain(0);
         // What the others would get: they are not part of the measurement.
-        room.wire.clear();
-        room.nodes[0].log.clear();
-        room.nodes[0].cib.clear();
+        cluster.wire.clear();
+        cluster.nodes[0].log.clear();
+        cluster.nodes[0].cib.clear();
     };
     let change = Element::new("change").with("operation", "modify");
-    tell(&mut room, change.with("path", "/cib/configuration/resources"));
-    room.graph.clear();
-    let before = looks();
+    send_patch(&mut cluster, change.with("path", "/cib/configuration/resources"));
+    cluster.graph.clear();
+    let before = visits();
     let mut n_results = 0;
-    let uuid = room.nodes[0].core.setup.te_uuid.clone();
+    let uuid = cluster.nodes[0].core.setup.te_uuid.clone();
     loop {
-        let running = room.nodes[0].core.graph.running().next().cloned();
+        let running = cluster.nodes[0].core.graph.running().next().cloned();
         let Some(action) = running else { break };
         let op = Element::new("lrm_rsc_op")
             .with("id", action.key())
             .with("operation_key", action.key())
-            .with("transition-key", format!("{}:{}:0:{uuid}", action.id, room.next_graph - 1))
+            .with("transition-key", format!("{}:{}:0:{uuid}", action.id, cluster.next_graph - 1))
             .with("call-id", "7")
             .with("rc-code", "0")
             .with("op-status", "0");
@@ -70,12 +70,12 @@ fn execute(n_probes: usize) -> u64 {
         let path = format!("/cib/status/node_state[@id='{id}']/lrm[@id='{id}']/lrm_resources");
         let resource = Element::new("lrm_resource").with("id", "r").with_child(op);
         let change = Element::new("change").with("operation", "create").with("path", path);
-        tell(&mut room, change.with_child(resource));
+        send_patch(&mut cluster, change.with_child(resource));
         n_results += 1;
     }
     assert_eq!(n_results, N_RESOURCES * (n_probes + 2));
-    assert_eq!(room.nodes[0].core.state(), State::Idle);
-    looks() - before
+    assert_eq!(cluster.nodes[0].core.state(), State::Idle);
+    visits() - before
 }
 
 #[test]

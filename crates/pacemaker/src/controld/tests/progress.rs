@@ -8,7 +8,7 @@ const MONITOR_LATE: &str = "<synapse id='0'><action_set><rsc_op id='1' operation
     CRM_meta_timeout='20000' CRM_meta_interval='10000' CRM_meta_start_delay='DELAY' \
     CRM_meta_name='monitor'/></rsc_op></action_set><inputs/></synapse>";
 
-impl Room {
+impl Cluster {
     /// Node 2's executor ends what it was asked for since the last call; the DC hears of it through
     /// the CIB, with the lock's attribute if there is one.
     fn executor_ends(&mut self, rc: i32, lock: Option<&str>) -> usize {
@@ -17,13 +17,13 @@ impl Room {
 
     /// The same, with a result for each resource.
     fn executor_ends_with(&mut self, rc: impl Fn(&str) -> i32, lock: Option<&str>) -> usize {
-        let asked: Vec<Element> = self.nodes[1]
+        let requested: Vec<Element> = self.nodes[1]
             .executor
             .drain(..)
             .filter(|command| command.get("lrmd_op") == Some("lrmd_rsc_exec"))
             .filter_map(|command| command.at(&["lrmd_calldata", "lrmd_rsc"]).cloned())
             .collect();
-        for rsc in &asked {
+        for rsc in &requested {
             let text = |name: &str| rsc.get(name).unwrap_or("").to_owned();
             let result = Element::new("lrmd_notify")
                 .with("lrmd_op", "lrmd_rsc_exec")
@@ -55,7 +55,7 @@ impl Room {
             self.drain(0);
             self.run();
         }
-        asked.len()
+        requested.len()
     }
 
     fn log(&self, at: usize) -> String {
@@ -66,89 +66,89 @@ impl Room {
 #[test]
 fn a_cleared_shutdown_lock_keeps_no_action_waiting() {
     for lock in [None, Some("0"), Some("1700000000")] {
-        let mut room = Room::new(2);
-        room.graph = START_D.to_owned();
-        room.start();
-        room.wait(Duration::from_secs(1));
-        room.graph.clear();
-        assert_eq!(room.executor_ends(0, lock), 1);
-        assert_eq!(room.states()[0], State::Idle, "{lock:?}: {}", room.log(0));
-        assert!(room.log(0).contains("(Complete=1, Pending=0"), "{lock:?}");
+        let mut cluster = Cluster::new(2);
+        cluster.graph = START_D.to_owned();
+        cluster.start();
+        cluster.wait(Duration::from_secs(1));
+        cluster.graph.clear();
+        assert_eq!(cluster.executor_ends(0, lock), 1);
+        assert_eq!(cluster.states()[0], State::Idle, "{lock:?}: {}", cluster.log(0));
+        assert!(cluster.log(0).contains("(Complete=1, Pending=0"), "{lock:?}");
     }
 }
 
 #[test]
 fn monitors_that_begin_late_do_not_hold_up_the_transition() {
     for (delay, state) in [("360000", State::Idle), ("300000", State::TransitionEngine)] {
-        let mut room = Room::new(2);
-        room.graph = MONITOR_LATE.replace("DELAY", delay);
-        room.start();
+        let mut cluster = Cluster::new(2);
+        cluster.graph = MONITOR_LATE.replace("DELAY", delay);
+        cluster.start();
         // The first answers of the schedulers repeat the graph; one is enough.
-        room.wait(Duration::from_millis(900));
-        room.graph.clear();
-        room.wait(Duration::from_secs(5));
-        assert_eq!(room.states()[0], state, "{delay}: {}", room.log(0));
-        assert!(!room.log(0).contains("Event failed"));
+        cluster.wait(Duration::from_millis(900));
+        cluster.graph.clear();
+        cluster.wait(Duration::from_secs(5));
+        assert_eq!(cluster.states()[0], state, "{delay}: {}", cluster.log(0));
+        assert!(!cluster.log(0).contains("Event failed"));
     }
 }
 
 #[test]
-fn what_fails_does_not_keep_others_from_their_turn() {
-    let mut room = Room::new(2);
+fn failed_actions_do_not_starve_others() {
+    let mut cluster = Cluster::new(2);
     let other = START_D.replace("'D", "'E").replace("id='1'", "id='2'").replace("id='0'", "id='1'");
-    room.graph = format!("{START_D}{other}");
-    room.start();
-    room.wait(Duration::from_secs(1));
-    let asked = |room: &Room| -> Vec<String> {
-        let commands = room.nodes[1].executor.iter();
+    cluster.graph = format!("{START_D}{other}");
+    cluster.start();
+    cluster.wait(Duration::from_secs(1));
+    let requested = |cluster: &Cluster| -> Vec<String> {
+        let commands = cluster.nodes[1].executor.iter();
         commands
             .filter_map(|command| command.at(&["lrmd_calldata", "lrmd_rsc"]))
             .filter(|rsc| rsc.has("lrmd_rsc_action"))
             .filter_map(|rsc| rsc.get("lrmd_rsc_id").map(str::to_owned))
             .collect()
     };
-    assert_eq!(asked(&room), ["D", "E"]);
-    room.executor_ends_with(|rsc| i32::from(rsc == "D"), None);
-    room.wait(Duration::from_millis(500));
-    assert_eq!(asked(&room), ["E", "D"]);
+    assert_eq!(requested(&cluster), ["D", "E"]);
+    cluster.executor_ends_with(|rsc| i32::from(rsc == "D"), None);
+    cluster.wait(Duration::from_millis(500));
+    assert_eq!(requested(&cluster), ["E", "D"]);
 }
 
 #[test]
-fn the_same_failure_again_and_again_is_slowed_down_and_told() {
-    let mut room = Room::new(2);
-    room.graph = START_D.to_owned();
-    room.start();
+fn repeated_failures_are_delayed_and_reported() {
+    let mut cluster = Cluster::new(2);
+    cluster.graph = START_D.to_owned();
+    cluster.start();
     let mut tries = 0;
     for _ in 0..600 {
-        room.wait(Duration::from_millis(100));
-        tries += room.executor_ends(1, None);
+        cluster.wait(Duration::from_millis(100));
+        tries += cluster.executor_ends(1, None);
     }
     // Ten at once, then after 1, 3, 7, 15, 31 seconds.
-    assert!((14..=17).contains(&tries), "{tries} tries in a minute: {}", room.log(0));
+    assert!((14..=17).contains(&tries), "{tries} tries in a minute: {}", cluster.log(0));
     let lines: Vec<&String> =
-        room.nodes[0].log.iter().filter(|line| line.contains("again and again")).collect();
+        cluster.nodes[0].log.iter().filter(|line| line.contains("again and again")).collect();
     assert_eq!(lines.len(), 1, "{lines:?}");
     assert!(lines[0].starts_with("D_start_0 fails again and again on n2 (11 times): "));
-    let attribute = |room: &Room| {
-        let mut updates = room.nodes[0].attrd.iter().rev();
+    let attribute = |cluster: &Cluster| {
+        let mut updates = cluster.nodes[0].attrd.iter().rev();
         let last = updates.find(|update| update.get("attr_name") == Some("#transition-brake"));
         last.and_then(|update| {
             assert_eq!(update.get("attr_is_private"), Some("1"));
             update.get("attr_value").map(str::to_owned)
         })
     };
-    assert!(attribute(&room).is_some_and(|value| value.ends_with(" 1 n2 D_start_0")));
+    assert!(attribute(&cluster).is_some_and(|value| value.ends_with(" 1 n2 D_start_0")));
 
     // Somebody changes the configuration: the next try comes at once, and the story is over.
     let change = Element::new("change").with("operation", "modify");
     let change = change.with("path", "/cib/configuration/resources");
-    let now = room.now();
-    room.nodes[0].core.handle_input(
+    let now = cluster.now();
+    cluster.nodes[0].core.handle_input(
         now,
         Input::CibChanged(&Element::new("diff").with("format", "2").with_child(change)),
     );
-    room.drain(0);
-    room.run();
-    assert_eq!(room.executor_ends(1, None), 1);
-    assert_eq!(attribute(&room), None);
+    cluster.drain(0);
+    cluster.run();
+    assert_eq!(cluster.executor_ends(1, None), 1);
+    assert_eq!(attribute(&cluster), None);
 }

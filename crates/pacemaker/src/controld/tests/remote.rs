@@ -21,7 +21,7 @@ fn action(id: u32, task: &str, rsc: &str, node: &str, more: &str) -> String {
 const ON_N2: &str = "on_node='n2' on_node_uuid='2'";
 const ON_REMOTE: &str = "on_node='rem1' on_node_uuid='rem1' router_node='n2'";
 
-impl Room {
+impl Cluster {
     /// The DC executes a graph.
     fn execute(&mut self, graph: &str) {
         self.graph = graph.to_owned();
@@ -51,11 +51,11 @@ impl Room {
         );
         self.drain(1);
         self.run();
-        self.tell_dc();
+        self.replicate_to_dc();
     }
 
     /// The DC hears through the CIB what the second node wrote.
-    fn tell_dc(&mut self) {
+    fn replicate_to_dc(&mut self) {
         let states: Vec<Element> = self.nodes[1]
             .cib
             .iter()
@@ -80,60 +80,60 @@ impl Room {
         texts.collect()
     }
 
-    fn connected() -> Room {
-        let mut room = Room::new(2);
-        room.start();
-        room.wait(Duration::from_secs(1));
-        room.execute(&action(1, "start", "rem1", ON_N2, ""));
-        let orders = room.orders();
+    fn connected() -> Cluster {
+        let mut cluster = Cluster::new(2);
+        cluster.start();
+        cluster.wait(Duration::from_secs(1));
+        cluster.execute(&action(1, "start", "rem1", ON_N2, ""));
+        let orders = cluster.orders();
         assert!(matches!(&orders[..], [Order::Open(to)] if to.link == 1 && to.host == "rem1"));
-        room.opened(1);
-        room
+        cluster.opened(1);
+        cluster
     }
 }
 
 #[test]
-fn a_remote_node_is_announced_before_the_start_is_told() {
-    let room = Room::connected();
-    let written = room.written();
+fn a_remote_node_is_announced_before_its_start_is_recorded() {
+    let cluster = Cluster::connected();
+    let written = cluster.written();
     let place = |text: &str| written.find(text).unwrap_or_else(|| panic!("{text}:\n{written}"));
     let deleted = place("cib_delete //node_state[@uname='rem1']/*");
     let state = place("<node_state remote_node=\"true\" id=\"rem1\" uname=\"rem1\"");
     let started = place("rem1_start_0");
     assert!(deleted < state && state < started, "{written}");
     assert!(written.contains("in_ccm=\"true\" node_fenced=\"0\""), "{written}");
-    let told: Vec<&str> = room.nodes[1].attrd.iter().filter_map(|a| a.get("task")).collect();
-    assert_eq!(told, ["peer-remove", "update"]);
-    assert_eq!(room.nodes[1].attrd[1].get("attr_is_remote"), Some("1"));
-    let log = room.nodes[0].log.join("\n");
+    let sent: Vec<&str> = cluster.nodes[1].attrd.iter().filter_map(|a| a.get("task")).collect();
+    assert_eq!(sent, ["peer-remove", "update"]);
+    assert_eq!(cluster.nodes[1].attrd[1].get("attr_is_remote"), Some("1"));
+    let log = cluster.nodes[0].log.join("\n");
     assert!(log.contains("Remote node rem1 state is now member | connected by n2"), "{log}");
 }
 
 #[test]
-fn a_remote_node_may_want_to_come_up_in_standby() {
+fn a_remote_node_can_start_in_standby() {
     for (start_state, value) in [("standby", Some("true")), ("online", Some("false")), ("x", None)]
     {
-        let mut room = Room::new(2);
-        room.start();
-        room.wait(Duration::from_secs(1));
-        room.execute(&action(1, "start", "rem1", ON_N2, ""));
-        let now = room.now();
+        let mut cluster = Cluster::new(2);
+        cluster.start();
+        cluster.wait(Duration::from_secs(1));
+        cluster.execute(&action(1, "start", "rem1", ON_N2, ""));
+        let now = cluster.now();
         let report = Report { start_state: Some(start_state.into()), ..Report::default() };
-        room.nodes[1]
+        cluster.nodes[1]
             .core
             .handle_input(now, Input::RemoteOpened { node: "rem1", link: 1, result: Ok(report) });
-        room.drain(1);
-        let mut written = room.nodes[1].cib.iter().filter_map(|request| request.data.as_ref());
+        cluster.drain(1);
+        let mut written = cluster.nodes[1].cib.iter().filter_map(|request| request.data.as_ref());
         let standby = written.find_map(|data| data.at(&["node", "instance_attributes", "nvpair"]));
         assert_eq!(standby.and_then(|pair| pair.get("value")), value, "{start_state}");
     }
 }
 
 #[test]
-fn operations_reach_the_remote_node_and_stand_in_its_own_history() {
-    let mut room = Room::connected();
-    room.execute(&action(2, "start", "D", ON_REMOTE, ""));
-    let orders = room.orders();
+fn remote_operations_are_recorded_in_the_remote_nodes_history() {
+    let mut cluster = Cluster::connected();
+    cluster.execute(&action(2, "start", "D", ON_REMOTE, ""));
+    let orders = cluster.orders();
     let names: Vec<&str> = orders
         .iter()
         .filter_map(|order| match order {
@@ -142,12 +142,12 @@ fn operations_reach_the_remote_node_and_stand_in_its_own_history() {
         })
         .collect();
     assert_eq!(names, ["lrmd_rsc_register", "lrmd_rsc_exec"]);
-    assert!(room.nodes[1].executor.is_empty(), "the local executor has nothing to do with it");
+    assert!(cluster.nodes[1].executor.is_empty(), "the local executor has nothing to do with it");
     let Some(Order::Command(tag, command)) = orders.last() else { panic!() };
     let exec = command.at(&["lrmd_calldata", "lrmd_rsc"]).unwrap();
     let key = exec.get("lrmd_rsc_userdata_str").unwrap().to_owned();
-    let now = room.now();
-    let core = &mut room.nodes[1].core;
+    let now = cluster.now();
+    let core = &mut cluster.nodes[1].core;
     core.handle_input(
         now,
         Input::RemoteReply {
@@ -166,8 +166,8 @@ fn operations_reach_the_remote_node_and_stand_in_its_own_history() {
         .with("lrmd_exec_op_status", "0")
         .with("lrmd_rsc_userdata_str", key);
     core.handle_input(now, Input::RemoteEvent { node: "rem1", link: 1, event: &result });
-    room.drain(1);
-    let written = room.written();
+    cluster.drain(1);
+    let written = cluster.written();
     let state = "<node_state remote_node=\"true\" id=\"rem1\" uname=\"rem1\"";
     assert!(written.contains(state), "{written}");
     assert!(written.contains("<lrm id=\"rem1\">"), "{written}");
@@ -175,110 +175,110 @@ fn operations_reach_the_remote_node_and_stand_in_its_own_history() {
 }
 
 #[test]
-fn what_was_pending_on_a_lost_node_has_failed() {
-    let mut room = Room::connected();
-    room.execute(&action(2, "start", "D", ON_REMOTE, ""));
-    let orders = room.orders();
+fn pending_operations_fail_when_the_link_breaks() {
+    let mut cluster = Cluster::connected();
+    cluster.execute(&action(2, "start", "D", ON_REMOTE, ""));
+    let orders = cluster.orders();
     let Some(Order::Command(tag, _)) = orders.last() else { panic!() };
-    let now = room.now();
+    let now = cluster.now();
     let reply = Element::new("lrmd_reply").with("lrmd_rc", "9");
-    room.nodes[1]
+    cluster.nodes[1]
         .core
         .handle_input(now, Input::RemoteReply { node: "rem1", link: 1, tag: *tag, reply: &reply });
-    room.nodes[1].core.handle_input(now, Input::RemoteLost { node: "rem1", link: 7 });
-    room.drain(1);
-    assert_eq!(room.orders(), [], "that is another link");
-    room.nodes[1].core.handle_input(now, Input::RemoteLost { node: "rem1", link: 1 });
-    room.drain(1);
-    assert_eq!(room.orders(), [Order::Close]);
-    let written = room.written();
+    cluster.nodes[1].core.handle_input(now, Input::RemoteLost { node: "rem1", link: 7 });
+    cluster.drain(1);
+    assert_eq!(cluster.orders(), [], "that is another link");
+    cluster.nodes[1].core.handle_input(now, Input::RemoteLost { node: "rem1", link: 1 });
+    cluster.drain(1);
+    assert_eq!(cluster.orders(), [Order::Close]);
+    let written = cluster.written();
     assert!(written.contains("rc-code=\"1\" op-status=\"8\""), "{written}");
     assert!(written.contains("Lost connection to remote executor"), "{written}");
     // Requests that still come for it are answered at once.
-    room.tell_dc();
-    room.execute(&action(3, "start", "D", ON_REMOTE, ""));
-    assert_eq!(room.orders(), []);
-    let log = room.nodes[1].log.join("\n");
+    cluster.replicate_to_dc();
+    cluster.execute(&action(3, "start", "D", ON_REMOTE, ""));
+    assert_eq!(cluster.orders(), []);
+    let log = cluster.nodes[1].log.join("\n");
     assert!(log.contains("Not executing start of D: Not connected to remote executor"), "{log}");
 }
 
 #[test]
-fn a_connection_that_moved_here_tells_of_resources_that_others_started() {
-    let mut room = Room::new(2);
-    room.start();
-    room.wait(Duration::from_secs(1));
-    room.execute(&action(1, "migrate_from", "rem1", ON_N2, ""));
-    room.orders();
-    room.opened(1);
-    assert!(!room.written().contains("cib_delete"), "the node was up all the time");
+fn a_migrated_connection_records_results_of_inherited_resources() {
+    let mut cluster = Cluster::new(2);
+    cluster.start();
+    cluster.wait(Duration::from_secs(1));
+    cluster.execute(&action(1, "migrate_from", "rem1", ON_N2, ""));
+    cluster.orders();
+    cluster.opened(1);
+    assert!(!cluster.written().contains("cib_delete"), "the node was up all the time");
     let result = xml::parse(
         "<lrmd_notify lrmd_op='lrmd_rsc_exec' lrmd_rsc_id='D' lrmd_rsc_action='monitor' \
          lrmd_rsc_interval='10000' lrmd_callid='4' lrmd_exec_rc='7' lrmd_exec_op_status='0'/>",
     );
-    let now = room.now();
-    room.nodes[1]
+    let now = cluster.now();
+    cluster.nodes[1]
         .core
         .handle_input(now, Input::RemoteEvent { node: "rem1", link: 1, event: &result.unwrap() });
-    room.drain(1);
-    let orders = room.orders();
+    cluster.drain(1);
+    let orders = cluster.orders();
     let [Order::Command(tag, command)] = &orders[..] else { panic!("{orders:?}") };
     assert_eq!(command.get("lrmd_op"), Some("lrmd_rsc_info"));
     let info = "<r lrmd_rc='0' lrmd_class='ocf' lrmd_provider='heartbeat' lrmd_type='Dummy'/>";
     let info = xml::parse(info).unwrap();
-    room.nodes[1]
+    cluster.nodes[1]
         .core
         .handle_input(now, Input::RemoteReply { node: "rem1", link: 1, tag: *tag, reply: &info });
-    room.drain(1);
-    let written = room.written();
+    cluster.drain(1);
+    let written = cluster.written();
     assert!(written.contains("<lrm_resource id=\"D\" type=\"Dummy\" class=\"ocf\""), "{written}");
 }
 
 #[test]
 fn a_fenced_remote_node_is_not_waited_for() {
-    let mut room = Room::connected();
-    room.execute("");
-    let news = "<n t='st_notify' subt='st_notify_fence'><st_calldata><st_notify_fence op-status='0' \
+    let mut cluster = Cluster::connected();
+    cluster.execute("");
+    let notification = "<n t='st_notify' subt='st_notify_fence'><st_calldata><st_notify_fence op-status='0' \
                 st_target='rem1' st_device_action='reboot' st_origin='n1'/></st_calldata></n>";
-    let news = xml::parse(news).unwrap();
+    let notification = xml::parse(notification).unwrap();
     for at in 0..2 {
-        let now = room.now();
-        room.nodes[at].core.handle_input(now, Input::FencerNotification(&news));
-        room.drain(at);
+        let now = cluster.now();
+        cluster.nodes[at].core.handle_input(now, Input::FencerNotification(&notification));
+        cluster.drain(at);
     }
-    assert!(room.orders().contains(&Order::Close));
-    assert!(room.written().contains("Remote node was fenced"), "{}", room.written());
+    assert!(cluster.orders().contains(&Order::Close));
+    assert!(cluster.written().contains("Remote node was fenced"), "{}", cluster.written());
 }
 
 /// The DC has its answer, plans, and has the node connected again before it reads the news of the
 /// same fencing.
 #[test]
-fn late_news_of_its_own_fencing_do_not_make_the_dc_lose_a_remote_node_that_is_back() {
-    let mut room = Room::new(2);
-    room.start();
-    room.wait(Duration::from_secs(1));
-    room.execute(&action(1, "start", "rem1", "on_node='n1' on_node_uuid='1'", ""));
-    let now = room.now();
-    room.nodes[0].core.handle_input(
+fn a_late_fencing_notification_does_not_disconnect_a_reconnected_node() {
+    let mut cluster = Cluster::new(2);
+    cluster.start();
+    cluster.wait(Duration::from_secs(1));
+    cluster.execute(&action(1, "start", "rem1", "on_node='n1' on_node_uuid='1'", ""));
+    let now = cluster.now();
+    cluster.nodes[0].core.handle_input(
         now,
         Input::RemoteOpened { node: "rem1", link: 1, result: Ok(Report::default()) },
     );
-    room.drain(0);
-    room.run();
+    cluster.drain(0);
+    cluster.run();
     for (client, is_lost) in [("pacemaker-controld.101", false), ("stonith_admin.7", true)] {
-        let news = format!(
+        let notification = format!(
             "<n t='st_notify' subt='st_notify_fence'><st_calldata><st_notify_fence op-status='0' \
              st_target='rem1' st_device_action='reboot' st_origin='n1' st_clientname='{client}'/>\
              </st_calldata></n>"
         );
-        room.nodes[0].orders.clear();
-        room.nodes[0].cib.clear();
-        let now = room.now();
-        room.nodes[0]
+        cluster.nodes[0].orders.clear();
+        cluster.nodes[0].cib.clear();
+        let now = cluster.now();
+        cluster.nodes[0]
             .core
-            .handle_input(now, Input::FencerNotification(&xml::parse(&news).unwrap()));
-        room.drain(0);
-        let closes = room.nodes[0].orders.contains(&Order::Close);
-        let mut data = room.nodes[0].cib.iter().filter_map(|request| request.data.as_ref());
+            .handle_input(now, Input::FencerNotification(&xml::parse(&notification).unwrap()));
+        cluster.drain(0);
+        let closes = cluster.nodes[0].orders.contains(&Order::Close);
+        let mut data = cluster.nodes[0].cib.iter().filter_map(|request| request.data.as_ref());
         let is_marked = data.any(|data| data.to_text().contains("node_fenced"));
         assert_eq!((closes, is_marked), (is_lost, is_lost), "{client}");
     }
@@ -286,15 +286,15 @@ fn late_news_of_its_own_fencing_do_not_make_the_dc_lose_a_remote_node_that_is_ba
 
 #[test]
 fn a_remote_node_that_shuts_down_is_emptied_first() {
-    let mut room = Room::connected();
-    room.execute("");
-    let now = room.now();
-    room.nodes[1].core.handle_input(now, Input::RemoteShutdownRequest("rem1"));
-    room.drain(1);
-    assert_eq!(room.orders(), [Order::Tell(ToRemote::ShutdownAck)]);
-    let update = &room.nodes[1].attrd[0];
-    let told = ["attr_name", "attr_host", "attr_is_remote"].map(|name| update.get(name).unwrap());
-    assert_eq!(told, ["shutdown", "rem1", "1"]);
+    let mut cluster = Cluster::connected();
+    cluster.execute("");
+    let now = cluster.now();
+    cluster.nodes[1].core.handle_input(now, Input::RemoteShutdownRequest("rem1"));
+    cluster.drain(1);
+    assert_eq!(cluster.orders(), [Order::Tell(ToRemote::ShutdownAck)]);
+    let update = &cluster.nodes[1].attrd[0];
+    let sent = ["attr_name", "attr_host", "attr_is_remote"].map(|name| update.get(name).unwrap());
+    assert_eq!(sent, ["shutdown", "rem1", "1"]);
 }
 
 /// What leaves the node starts elsewhere in the same transition: the next would have it wait for the
@@ -302,11 +302,11 @@ fn a_remote_node_that_shuts_down_is_emptied_first() {
 #[test]
 fn a_connection_that_is_stopped_as_planned_ends_no_transition() {
     for (downed, aborted) in [("<downed><node id='rem1'/></downed>", false), ("", true)] {
-        let mut room = Room::connected();
+        let mut cluster = Cluster::connected();
         let stop = action(3, "stop", "rem1", ON_N2, "");
-        room.execute(&stop.replace("</rsc_op>", &format!("{downed}</rsc_op>")));
-        assert_eq!(room.orders(), [Order::Close]);
-        let log = room.nodes[0].log.join("\n");
+        cluster.execute(&stop.replace("</rsc_op>", &format!("{downed}</rsc_op>")));
+        assert_eq!(cluster.orders(), [Order::Close]);
+        let log = cluster.nodes[0].log.join("\n");
         assert!(log.contains("Remote node rem1 state is now lost"), "{log}");
         assert_eq!(log.contains("aborted: Node failure"), aborted, "{log}");
     }
@@ -314,36 +314,36 @@ fn a_connection_that_is_stopped_as_planned_ends_no_transition() {
 
 /// Should the DC be lost before the fencing ends, nothing else would tell its successor.
 #[test]
-fn that_a_remote_node_is_being_fenced_stands_in_the_cib_until_it_is_done() {
-    let mut room = Room::connected();
-    room.status = "<node_state remote_node='true' id='rem1' uname='rem1' in_ccm='true'/>".into();
-    room.nodes[0].cib.clear();
+fn pending_fencing_of_a_remote_node_is_recorded_in_the_cib() {
+    let mut cluster = Cluster::connected();
+    cluster.status = "<node_state remote_node='true' id='rem1' uname='rem1' in_ccm='true'/>".into();
+    cluster.nodes[0].cib.clear();
     let fence = "<synapse><action_set><crm_event id='1' operation='stonith' operation_key='stonith-rem1-reboot' \
          on_node='rem1' on_node_uuid='rem1'><attributes CRM_meta_on_node='rem1' \
          CRM_meta_stonith_action='reboot'/><downed><node id='rem1'/></downed></crm_event></action_set>\
          <inputs/></synapse>";
-    room.execute(fence);
-    let marks = |room: &Room| -> Vec<String> {
+    cluster.execute(fence);
+    let marks = |cluster: &Cluster| -> Vec<String> {
         let states =
-            room.nodes[0].cib.iter().flat_map(|r| r.data.iter().flat_map(Element::descendants));
+            cluster.nodes[0].cib.iter().flat_map(|r| r.data.iter().flat_map(Element::descendants));
         states.filter_map(|state| state.get("node_fencing").map(str::to_owned)).collect()
     };
-    assert_eq!(marks(&room), ["1"]);
+    assert_eq!(marks(&cluster), ["1"]);
     // Parts of the cluster meet, and the state of the other one is kept, without the mark.
-    room.graph = fence.to_owned();
-    let now = room.now();
-    room.nodes[0].core.handle_input(now, Input::CibReplaced(4));
-    room.drain(0);
-    room.run();
-    room.wait(Duration::from_secs(1));
-    assert_eq!(marks(&room), ["1", "1"]);
-    let told = xml::parse(
+    cluster.graph = fence.to_owned();
+    let now = cluster.now();
+    cluster.nodes[0].core.handle_input(now, Input::CibReplaced(4));
+    cluster.drain(0);
+    cluster.run();
+    cluster.wait(Duration::from_secs(1));
+    assert_eq!(marks(&cluster), ["1", "1"]);
+    let sent = xml::parse(
         "<notify t='st_notify' subt='st_notify_fence' op-status='0' rc-code='0'><st_calldata>\
          <st_notify_fence state='2' st_target='rem1' st_device_action='reboot' st_delegate='n2' \
          st_remote_op='r' st_origin='n2' st_clientid='c' st_clientname='x'/></st_calldata></notify>",
     );
-    let now = room.now();
-    room.nodes[0].core.handle_input(now, Input::FencerNotification(&told.unwrap()));
-    room.drain(0);
-    assert_eq!(marks(&room), ["1", "1", "0"]);
+    let now = cluster.now();
+    cluster.nodes[0].core.handle_input(now, Input::FencerNotification(&sent.unwrap()));
+    cluster.drain(0);
+    assert_eq!(marks(&cluster), ["1", "1", "0"]);
 }

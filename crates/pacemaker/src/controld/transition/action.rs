@@ -131,7 +131,7 @@ impl GraphAction {
     }
 
     /// Whether it makes the cluster forget failures.
-    pub fn forgets_failures(&self) -> bool {
+    pub fn clears_failures(&self) -> bool {
         self.task() == "clear_failcount"
     }
 
@@ -139,7 +139,7 @@ impl GraphAction {
     pub(super) fn removes(&self) -> Option<Removal> {
         let what = match self.task() {
             "delete" | "lrm_delete" => Removed::History,
-            _ if self.forgets_failures() => Removed::Failure,
+            _ if self.clears_failures() => Removed::Failure,
             _ => return None,
         };
         let rsc = self.xml.children().find(|child| child.has("type"))?.id()?;

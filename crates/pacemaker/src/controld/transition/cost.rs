@@ -3,17 +3,17 @@
 
 #[cfg(test)]
 thread_local! {
-    static LOOKS: std::cell::Cell<u64> = const { std::cell::Cell::new(0) };
+    static VISITS: std::cell::Cell<u64> = const { std::cell::Cell::new(0) };
 }
 
 /// One of them is looked at.
-pub(super) fn look() {
+pub(super) fn count_visit() {
     #[cfg(test)]
-    LOOKS.with(|looks| looks.set(looks.get() + 1));
+    VISITS.with(|visits| visits.set(visits.get() + 1));
 }
 
 /// How many were, in this thread.
 #[cfg(test)]
-pub(in crate::controld) fn looks() -> u64 {
-    LOOKS.with(std::cell::Cell::get)
+pub(in crate::controld) fn visits() -> u64 {
+    VISITS.with(std::cell::Cell::get)
 }

@@ -65,7 +65,7 @@ pub enum Attribute {
     /// No attribute.
     None,
     /// A fail count or the time of a failure: the trace of a result that is known already.
-    OfFailure,
+    FailureRecord,
     /// The one of this id.
     Other(String),
 }
@@ -170,7 +170,7 @@ fn attribute(path: &str, object: Option<&Element>) -> Attribute {
         || object.into_iter().flat_map(Element::descendants).filter(|e| e.name() == "nvpair");
     match pairs().find(|pair| !of_failure(pair)).and_then(Element::id) {
         Some(id) => Attribute::Other(id.to_owned()),
-        None if pairs().next().is_some() => Attribute::OfFailure,
+        None if pairs().next().is_some() => Attribute::FailureRecord,
         None => id_in(path, "/nvpair[").map_or(Attribute::None, Attribute::Other),
     }
 }
@@ -231,11 +231,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_whole_history_is_told_from_a_record() {
+    fn a_full_history_is_distinguished_from_one_record() {
         let patch = |inner: &str| {
             xml::parse(&format!("<diff format='2'><version/>{inner}</diff>")).unwrap()
         };
-        for (inner, want) in [
+        for (inner, expected) in [
             (
                 "<change operation='create' path=\"/cib/status/node_state[@id='2']\">\
                  <lrm id='2'><lrm_resources/></lrm></change>",
@@ -258,7 +258,7 @@ mod tests {
             ),
             ("<change operation='delete' path=\"/cib/status/node_state[@id='2']/lrm\"/>", false),
         ] {
-            assert_eq!(brings_history(&patch(inner), "2"), want, "{inner}");
+            assert_eq!(brings_history(&patch(inner), "2"), expected, "{inner}");
         }
     }
 
@@ -269,7 +269,7 @@ mod tests {
     const STATE: &str = "/cib/status/node_state[@id='2']";
 
     #[test]
-    fn behind_a_change_of_the_configuration_results_are_still_found() {
+    fn results_after_a_configuration_change_are_found() {
         let got = read(
             "<change operation='modify' path='/cib'><change-list/><change-result><cib/>\
              </change-result></change><change operation='create' path='/cib/configuration/resources'>\
@@ -313,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn results_are_found_wherever_they_stand() {
+    fn results_are_found_at_any_depth() {
         let op = "<lrm_rsc_op id='D_last_0'/>";
         for (path, text) in [
             (format!("{STATE}/lrm[@id='2']/lrm_resources/lrm_resource[@id='D']"), op.to_owned()),
@@ -337,8 +337,8 @@ mod tests {
         ] {
             let path = path.replace('\'', "&apos;");
             let got = read(&format!("<change operation='create' path='{path}'>{text}</change>"));
-            let want = Reaction::Event { node: "2".into(), op: xml::parse(op).unwrap() };
-            assert_eq!(got, [want], "{path}");
+            let expected = Reaction::Event { node: "2".into(), op: xml::parse(op).unwrap() };
+            assert_eq!(got, [expected], "{path}");
         }
     }
 
@@ -368,18 +368,18 @@ mod tests {
     }
 
     #[test]
-    fn traces_of_failures_are_told_from_other_attributes() {
+    fn failure_attributes_are_distinguished_from_others() {
         let path = format!("{STATE}/transient_attributes[@id='2']").replace('\'', "&apos;");
         let pair = |name: &str| format!("<nvpair id='s-{name}' name='{name}' value='3'/>");
         let (count, time, ping) = (pair("fail-count-D#start_0"), pair("last-failure-D"), pair("p"));
-        for (text, want) in [
-            (format!("operation='create' path='{path}'>{count}"), Attribute::OfFailure),
+        for (text, expected) in [
+            (format!("operation='create' path='{path}'>{count}"), Attribute::FailureRecord),
             (
                 format!(
                     "operation='create' path='{path}'><instance_attributes>{count}{time}\
                          </instance_attributes>"
                 ),
-                Attribute::OfFailure,
+                Attribute::FailureRecord,
             ),
             (
                 format!(
@@ -404,12 +404,12 @@ mod tests {
             let Some(Reaction::AbortUnlessDown { what, .. }) = got.first() else {
                 panic!("{text}: {got:?}")
             };
-            assert_eq!(what, &want, "{text}");
+            assert_eq!(what, &expected, "{text}");
         }
     }
 
     #[test]
-    fn odd_patches_are_survived() {
+    fn malformed_patches_do_not_panic() {
         for text in [
             "<change/>",
             "<change operation='create' path=''/>",

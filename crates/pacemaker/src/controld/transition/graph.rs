@@ -13,8 +13,8 @@ use base::Time;
 use xml::Element;
 
 use super::action::{GraphAction, Kind, Removal, number, span};
-use super::cost::look;
-use super::room::{Place, Room};
+use super::cost::count_visit;
+use super::job_slots::{JobSlots, Queue};
 
 /// Priority of an abort that nothing outranks.
 pub const INFINITY: i32 = 1_000_000;
@@ -44,7 +44,7 @@ struct Synapse {
     /// Its actions (schedulers put one into each).
     actions: Vec<GraphAction>,
     inputs: Vec<i32>,
-    place: Place,
+    queue: Queue,
     stage: Stage,
 }
 
@@ -134,15 +134,15 @@ pub struct Graph {
     pub abort_reason: String,
     synapses: Vec<Synapse>,
     /// In which synapse an action is, and where there, by its number.
-    places: BTreeMap<i32, (usize, usize)>,
+    positions: BTreeMap<i32, (usize, usize)>,
     /// The synapses that wait for an action, by its number.
-    followers: BTreeMap<i32, Vec<usize>>,
-    room: Room,
+    dependents: BTreeMap<i32, Vec<usize>>,
+    slots: JobSlots,
     /// Actions without result, by number.
     running: BTreeSet<i32>,
     deadlines: BTreeMap<i32, Time>,
     /// Actions that take a node down.
-    downing: Vec<i32>,
+    down_actions: Vec<i32>,
     /// What the transition removes from the history, until that is seen to be gone.
     removals: BTreeSet<Removal>,
     counts: Counts,
@@ -167,12 +167,12 @@ impl Default for Graph {
             abort_priority: 0,
             abort_reason: String::new(),
             synapses: Vec::new(),
-            places: BTreeMap::new(),
-            followers: BTreeMap::new(),
-            room: Room::default(),
+            positions: BTreeMap::new(),
+            dependents: BTreeMap::new(),
+            slots: JobSlots::default(),
             running: BTreeSet::new(),
             deadlines: BTreeMap::new(),
-            downing: Vec::new(),
+            down_actions: Vec::new(),
             removals: BTreeSet::new(),
             probes_abort_priority: 0,
             counts: Counts::default(),
@@ -215,8 +215,8 @@ impl Graph {
         // What forgets a failure would take a new one with it: that of a monitor which has begun in
         // the same moment, and fails at once.
         synapses.sort_by_key(|synapse| {
-            let forgets = synapse.actions.iter().any(GraphAction::forgets_failures);
-            (synapse.actions.iter().any(&put_last), !forgets)
+            let clears = synapse.actions.iter().any(GraphAction::clears_failures);
+            (synapse.actions.iter().any(&put_last), !clears)
         });
         for synapse in synapses {
             graph.add(synapse);
@@ -227,51 +227,51 @@ impl Graph {
     fn add(&mut self, mut synapse: Synapse) {
         let at = self.synapses.len();
         // Of two actions with one number, nobody could tell whose a result is.
-        synapse.actions.retain(|action| !self.places.contains_key(&action.id));
+        synapse.actions.retain(|action| !self.positions.contains_key(&action.id));
         if synapse.actions.is_empty() {
             return;
         }
         for (within, action) in synapse.actions.iter().enumerate() {
-            self.places.insert(action.id, (at, within));
+            self.positions.insert(action.id, (at, within));
             if action.xml.child("downed").is_some() {
-                self.downing.push(action.id);
+                self.down_actions.push(action.id);
             }
         }
         for input in &synapse.inputs {
-            self.followers.entry(*input).or_default().push(at);
+            self.dependents.entry(*input).or_default().push(at);
         }
-        synapse.place = self.room.place_of(&synapse.actions);
+        synapse.queue = self.slots.queue_of(&synapse.actions);
         if synapse.stage == Stage::Ready {
-            self.room.wait(synapse.place, at);
+            self.slots.enqueue(synapse.queue, at);
         }
         self.synapses.push(synapse);
     }
 
     /// All actions.
     pub fn actions(&self) -> impl Iterator<Item = &GraphAction> {
-        self.synapses.iter().flat_map(|synapse| synapse.actions.iter()).inspect(|_| look())
+        self.synapses.iter().flat_map(|synapse| synapse.actions.iter()).inspect(|_| count_visit())
     }
 
     /// The action of that number.
     pub fn action(&self, id: i32) -> Option<&GraphAction> {
-        let (at, within) = *self.places.get(&id)?;
+        let (at, within) = *self.positions.get(&id)?;
         Some(&self.synapses[at].actions[within])
     }
 
     /// The action of that number, to mark it as failed before it is [finished](Self::finish).
     pub fn action_mut(&mut self, id: i32) -> Option<&mut GraphAction> {
-        let (at, within) = *self.places.get(&id)?;
+        let (at, within) = *self.positions.get(&id)?;
         Some(&mut self.synapses[at].actions[within])
     }
 
     /// Actions that were initiated and have no result.
     pub fn running(&self) -> impl Iterator<Item = &GraphAction> {
-        self.running.iter().filter_map(|id| self.action(*id)).inspect(|_| look())
+        self.running.iter().filter_map(|id| self.action(*id)).inspect(|_| count_visit())
     }
 
     /// The priority of the synapse that holds an action.
     pub fn priority_of(&self, id: i32) -> i32 {
-        self.places.get(&id).map_or(0, |(at, _)| self.synapses[*at].priority)
+        self.positions.get(&id).map_or(0, |(at, _)| self.synapses[*at].priority)
     }
 
     /// One pass: marks what may start now as executed and returns the numbers of those actions,
@@ -280,12 +280,12 @@ impl Graph {
     pub fn fire(&mut self, batch_limit: usize, job_limit: impl Fn(&str) -> usize) -> Vec<i32> {
         let mut started = Vec::new();
         self.counts.fired = 0;
-        let limits = self.room.limits(job_limit);
+        let limits = self.slots.limits(job_limit);
         let migrations_max = self.migration_limit.unwrap_or(usize::MAX);
         while batch_limit == 0 || self.counts.pending < batch_limit {
-            let Some(at) = self.room.next(&limits, migrations_max) else { break };
+            let Some(at) = self.slots.next(&limits, migrations_max) else { break };
             let synapse = &mut self.synapses[at];
-            self.room.leave(synapse.place, at);
+            self.slots.dequeue(synapse.queue, at);
             let is_work = synapse.actions.iter().any(|action| action.kind != Kind::Pseudo);
             let abort_priority = if synapse.actions.iter().all(GraphAction::is_probe) {
                 self.probes_abort_priority
@@ -298,7 +298,7 @@ impl Graph {
                 continue;
             }
             synapse.stage = Stage::Running;
-            self.room.begin(synapse.place);
+            self.slots.begin(synapse.queue);
             self.counts.fired += 1;
             self.counts.pending += 1;
             for action in &mut synapse.actions {
@@ -339,7 +339,7 @@ impl Graph {
 
     /// The result of an action is known (`failed` is set on it before).
     pub fn finish(&mut self, id: i32) {
-        let Some(&(at, within)) = self.places.get(&id) else { return };
+        let Some(&(at, within)) = self.positions.get(&id) else { return };
         if !self.running.remove(&id) {
             return;
         }
@@ -348,19 +348,19 @@ impl Graph {
         synapse.actions[within].confirmed = true;
         if synapse.stage == Stage::Running && synapse.actions.iter().all(|a| a.confirmed) {
             synapse.stage = Stage::Done;
-            self.room.end(synapse.place);
+            self.slots.end(synapse.queue);
             self.counts.pending -= 1;
             self.counts.completed += 1;
         }
-        self.release_followers(id);
+        self.release_dependents(id);
     }
 
     /// Who waited for an action that has ended may have nothing to wait for any more.
-    fn release_followers(&mut self, id: i32) {
+    fn release_dependents(&mut self, id: i32) {
         let Some(action) = self.action(id) else { return };
         let (failed, can_fail) = (action.failed, action.can_fail);
-        for at in self.followers.remove(&id).unwrap_or_default() {
-            look();
+        for at in self.dependents.remove(&id).unwrap_or_default() {
+            count_visit();
             let synapse = &mut self.synapses[at];
             let Stage::Blocked(missing) = synapse.stage else { continue };
             if failed && !(can_fail && synapse.priority == INFINITY) {
@@ -371,7 +371,7 @@ impl Graph {
                 more => Stage::Blocked(more - 1),
             };
             if synapse.stage == Stage::Ready {
-                self.room.wait(synapse.place, at);
+                self.slots.enqueue(synapse.queue, at);
             }
         }
     }
@@ -379,35 +379,35 @@ impl Graph {
     /// Aborts: nothing below `priority` starts any more. Returns whether that is news.
     pub fn abort(&mut self, priority: i32, completion: Completion, reason: &str) -> bool {
         self.probes_abort_priority = self.probes_abort_priority.max(priority);
-        self.abort_but_probes(priority, completion, reason)
+        self.abort_except_probes(priority, completion, reason)
     }
 
     /// The same, but probes go on: a resource was found where nobody knew of it, and the next plan
     /// should know of all of them. Without that, each would cost a plan of its own.
-    pub fn abort_but_probes(
+    pub fn abort_except_probes(
         &mut self,
         priority: i32,
         completion: Completion,
         reason: &str,
     ) -> bool {
-        let mut news = false;
+        let mut changed = false;
         if self.abort_priority < priority {
             self.abort_priority = priority;
             self.abort_reason = reason.to_owned();
-            news = true;
+            changed = true;
         }
         if self.completion < completion {
             self.completion = completion;
-            news = true;
+            changed = true;
         }
-        news
+        changed
     }
 
     /// Actions that a lost node will never finish: they fail. Returns how many there were.
     pub fn fail_node(&mut self, uuid: &str, router_uuid: impl Fn(&str) -> Option<String>) -> usize {
         let mut lost = Vec::new();
         for (at, synapse) in self.synapses.iter_mut().enumerate() {
-            look();
+            count_visit();
             if matches!(synapse.stage, Stage::Done | Stage::Failed) {
                 continue;
             }
@@ -428,10 +428,10 @@ impl Graph {
             }
             match synapse.stage {
                 Stage::Running => {
-                    self.room.end(synapse.place);
+                    self.slots.end(synapse.queue);
                     self.counts.pending -= 1;
                 }
-                Stage::Ready => self.room.leave(synapse.place, at),
+                Stage::Ready => self.slots.dequeue(synapse.queue, at),
                 Stage::Skipped => self.counts.skipped -= 1,
                 Stage::Blocked(_) | Stage::Done | Stage::Failed => {}
             }
@@ -441,20 +441,21 @@ impl Graph {
         for id in &lost {
             self.running.remove(id);
             self.deadlines.remove(id);
-            self.release_followers(*id);
+            self.release_dependents(*id);
         }
         lost.len()
     }
 
     /// The executed action that takes a node down, if there is one.
     pub fn down_action(&self, uuid: &str) -> Option<&GraphAction> {
-        let downing = self.downing.iter().filter_map(|id| self.action(*id)).inspect(|_| look());
-        downing.into_iter().find(|action| action.executed && action.downs(uuid))
+        let down_actions =
+            self.down_actions.iter().filter_map(|id| self.action(*id)).inspect(|_| count_visit());
+        down_actions.into_iter().find(|action| action.executed && action.downs(uuid))
     }
 
     /// Whether the transition itself has removed that from the history, so that it is no news. Asked
     /// once for each removal: the next one is somebody else's.
-    pub fn has_removed(&mut self, removal: &Removal) -> bool {
+    pub fn take_expected_removal(&mut self, removal: &Removal) -> bool {
         self.removals.remove(removal)
     }
 
@@ -467,13 +468,13 @@ impl Graph {
 
     /// Actions whose time is up.
     pub fn overdue(&self, now: Time) -> Vec<i32> {
-        let all = self.deadlines.iter().inspect(|_| look());
+        let all = self.deadlines.iter().inspect(|_| count_visit());
         all.filter(|(_, at)| **at <= now).map(|(id, _)| *id).collect()
     }
 
     /// The next deadline of a running action.
     pub fn next_deadline(&self) -> Option<Time> {
-        self.deadlines.values().inspect(|_| look()).min().copied().filter(|_| !self.complete)
+        self.deadlines.values().inspect(|_| count_visit()).min().copied().filter(|_| !self.complete)
     }
 }
 
@@ -493,7 +494,7 @@ impl Synapse {
             actions,
             stage: if inputs.is_empty() { Stage::Ready } else { Stage::Blocked(inputs.len()) },
             inputs,
-            place: Place::Free,
+            queue: Queue::Free,
         })
     }
 }

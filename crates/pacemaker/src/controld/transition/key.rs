@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_captured_magic_is_read() {
+    fn a_captured_key_round_trips() {
         let text = "3:2:7:6786b6a2-3f80-428f-b0a3-a1a9af40dbae";
         let key = Key::parse(text).unwrap();
         assert_eq!(key.to_string(), text);
@@ -50,7 +50,7 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_no_key() {
+    fn invalid_keys_are_rejected() {
         for text in ["", "1:2:3", "1:2:3:", "a:2:3:u", ":::", "1:2:3: u"] {
             assert_eq!(Key::parse(text), None, "{text:?}");
         }

@@ -11,7 +11,7 @@
 use base::Time;
 
 #[derive(Debug)]
-struct Question {
+struct PendingRequest {
     reference: String,
     deadline: Time,
     is_outdated: bool,
@@ -23,25 +23,25 @@ pub struct Planning {
     /// The document is on its way.
     fetching: bool,
     /// What the scheduler works on.
-    question: Option<Question>,
+    request: Option<PendingRequest>,
     /// A plan is wanted, and waits for one of these.
-    awaited: Option<Awaited>,
+    blocked_by: Option<Blocker>,
 }
 
 /// What a plan waits for before the document is fetched.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Awaited {
+pub enum Blocker {
     /// A controller that may come back in a moment.
     Controller,
     /// Our own updates of the CIB.
     Updates,
     /// The answer to an outdated question.
-    Answer,
+    Reply,
 }
 
 /// What to do with an answer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Answer {
+pub enum Reply {
     /// It is the plan.
     Plan,
     /// Something changed since; `again`: a plan is still wanted.
@@ -50,25 +50,25 @@ pub enum Answer {
         again: bool,
     },
     /// Nobody asked for it.
-    Unasked,
+    Unexpected,
 }
 
 impl Planning {
     /// A plan is wanted, of the document as it is now. `obstacle` is what stands in the way, if
     /// anything does. Returns whether to fetch the document.
-    pub fn want(&mut self, obstacle: Option<Awaited>) -> bool {
-        self.outdate();
-        self.awaited = obstacle.or(self.question.as_ref().map(|_| Awaited::Answer));
-        let fetch = self.awaited.is_none() && !self.fetching;
+    pub fn request_plan(&mut self, blocker: Option<Blocker>) -> bool {
+        self.invalidate();
+        self.blocked_by = blocker.or(self.request.as_ref().map(|_| Blocker::Reply));
+        let fetch = self.blocked_by.is_none() && !self.fetching;
         self.fetching |= fetch;
         fetch
     }
 
     /// Something that plans wait for is over. Returns whether a plan is wanted that waited for it.
-    pub fn over(&mut self, awaited: Awaited) -> bool {
-        let waited = self.awaited == Some(awaited);
+    pub fn unblock(&mut self, blocked_by: Blocker) -> bool {
+        let waited = self.blocked_by == Some(blocked_by);
         if waited {
-            self.awaited = None;
+            self.blocked_by = None;
         }
         waited
     }
@@ -76,47 +76,47 @@ impl Planning {
     /// The document is here. Returns whether a plan of it is still wanted at once.
     pub fn fetched(&mut self) -> bool {
         self.fetching = false;
-        self.awaited.is_none()
+        self.blocked_by.is_none()
     }
 
     /// The CIB manager is gone, and with it the document that was on its way.
-    pub fn not_fetched(&mut self) {
+    pub fn cancel_fetch(&mut self) {
         self.fetching = false;
     }
 
     /// The scheduler was asked.
-    pub fn asked(&mut self, reference: &str, deadline: Time) {
+    pub fn request_sent(&mut self, reference: &str, deadline: Time) {
         let reference = reference.to_owned();
-        self.question = Some(Question { reference, deadline, is_outdated: false });
+        self.request = Some(PendingRequest { reference, deadline, is_outdated: false });
     }
 
     /// What the scheduler works on is not true any more.
-    pub fn outdate(&mut self) {
-        if let Some(question) = &mut self.question {
-            question.is_outdated = true;
+    pub fn invalidate(&mut self) {
+        if let Some(request) = &mut self.request {
+            request.is_outdated = true;
         }
     }
 
     /// The scheduler has answered.
-    pub fn answered(&mut self, reference: Option<&str>) -> Answer {
-        match self.question.take_if(|question| Some(question.reference.as_str()) == reference) {
-            None => Answer::Unasked,
-            Some(question) if question.is_outdated => {
-                Answer::Outdated { again: self.over(Awaited::Answer) }
+    pub fn handle_reply(&mut self, reference: Option<&str>) -> Reply {
+        match self.request.take_if(|request| Some(request.reference.as_str()) == reference) {
+            None => Reply::Unexpected,
+            Some(request) if request.is_outdated => {
+                Reply::Outdated { again: self.unblock(Blocker::Reply) }
             }
-            Some(_) => Answer::Plan,
+            Some(_) => Reply::Plan,
         }
     }
 
     /// The scheduler will not answer. Returns whether somebody waited for that.
-    pub fn unanswered(&mut self) -> bool {
-        let asked = self.question.take().is_some_and(|question| !question.is_outdated);
-        self.over(Awaited::Answer) || asked
+    pub fn cancel_request(&mut self) -> bool {
+        let asked = self.request.take().is_some_and(|request| !request.is_outdated);
+        self.unblock(Blocker::Reply) || asked
     }
 
     /// When an answer is overdue.
     pub fn next_deadline(&self) -> Option<Time> {
-        self.question.as_ref().map(|question| question.deadline)
+        self.request.as_ref().map(|request| request.deadline)
     }
 }
 
@@ -125,44 +125,44 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_scheduler_has_one_question_at_a_time() {
+    fn only_one_scheduler_request_is_pending() {
         let mut planning = Planning::default();
-        assert!(planning.want(None));
-        assert!(!planning.want(None), "the document is on its way");
+        assert!(planning.request_plan(None));
+        assert!(!planning.request_plan(None), "the document is on its way");
         assert!(planning.fetched());
-        planning.asked("a", Time::from_millis(5));
+        planning.request_sent("a", Time::from_millis(5));
         for _ in 0..200 {
-            planning.outdate();
-            assert!(!planning.want(None));
+            planning.invalidate();
+            assert!(!planning.request_plan(None));
         }
-        assert_eq!(planning.answered(Some("b")), Answer::Unasked);
-        assert_eq!(planning.answered(Some("a")), Answer::Outdated { again: true });
-        assert!(planning.want(None) && planning.fetched());
-        planning.asked("c", Time::from_millis(5));
-        assert_eq!(planning.answered(Some("c")), Answer::Plan);
+        assert_eq!(planning.handle_reply(Some("b")), Reply::Unexpected);
+        assert_eq!(planning.handle_reply(Some("a")), Reply::Outdated { again: true });
+        assert!(planning.request_plan(None) && planning.fetched());
+        planning.request_sent("c", Time::from_millis(5));
+        assert_eq!(planning.handle_reply(Some("c")), Reply::Plan);
         assert_eq!(planning.next_deadline(), None);
     }
 
     #[test]
-    fn an_obstacle_is_waited_for() {
+    fn a_blocker_delays_planning() {
         let mut planning = Planning::default();
-        assert!(!planning.want(Some(Awaited::Updates)));
-        assert!(!planning.over(Awaited::Controller));
-        assert!(planning.over(Awaited::Updates) && !planning.over(Awaited::Updates));
-        assert!(planning.want(None));
-        assert!(!planning.want(Some(Awaited::Updates)));
+        assert!(!planning.request_plan(Some(Blocker::Updates)));
+        assert!(!planning.unblock(Blocker::Controller));
+        assert!(planning.unblock(Blocker::Updates) && !planning.unblock(Blocker::Updates));
+        assert!(planning.request_plan(None));
+        assert!(!planning.request_plan(Some(Blocker::Updates)));
         assert!(!planning.fetched(), "it lacks those updates");
     }
 
     #[test]
-    fn a_scheduler_that_is_gone_answers_nobody() {
+    fn cancelling_reports_whether_a_plan_is_still_needed() {
         let mut planning = Planning::default();
-        assert!(!planning.unanswered());
-        assert!(planning.want(None) && planning.fetched());
-        planning.asked("a", Time::from_millis(5));
-        planning.outdate();
-        assert!(!planning.unanswered(), "nobody wants a plan any more");
-        planning.asked("b", Time::from_millis(5));
-        assert!(planning.unanswered());
+        assert!(!planning.cancel_request());
+        assert!(planning.request_plan(None) && planning.fetched());
+        planning.request_sent("a", Time::from_millis(5));
+        planning.invalidate();
+        assert!(!planning.cancel_request(), "nobody wants a plan any more");
+        planning.request_sent("b", Time::from_millis(5));
+        assert!(planning.cancel_request());
     }
 }

@@ -26,7 +26,7 @@ pub struct Record {
 
 /// Why there is nothing to read in a record.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Unread {
+pub enum RecordError {
     /// The operation still runs, or was no transition's.
     NoResult,
     /// This is no transition key.
@@ -38,16 +38,17 @@ impl Record {
     ///
     /// # Errors
     /// There is no result in it, or nobody could say whose.
-    pub fn read(op: &Element) -> Result<Record, Unread> {
-        let key = op.get("transition-key").filter(|key| !key.is_empty()).ok_or(Unread::NoResult)?;
+    pub fn read(op: &Element) -> Result<Record, RecordError> {
+        let key =
+            op.get("transition-key").filter(|key| !key.is_empty()).ok_or(RecordError::NoResult)?;
         let number =
             |name: &str| op.get(name).and_then(|text| text.parse::<i32>().ok()).unwrap_or(0);
         let status = number("op-status");
         if status == status::PENDING {
-            return Err(Unread::NoResult);
+            return Err(RecordError::NoResult);
         }
         Ok(Record {
-            key: Key::parse(key).ok_or_else(|| Unread::BadKey(key.to_owned()))?,
+            key: Key::parse(key).ok_or_else(|| RecordError::BadKey(key.to_owned()))?,
             op_key: op.get("operation_key").unwrap_or("").to_owned(),
             rc: match number("rc-code") {
                 190 => 0,
@@ -67,48 +68,48 @@ impl Record {
 
 /// What a result means.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Meaning {
+pub enum ResultKind {
     /// It is known already.
     Known,
     /// It ends the action of its key.
-    Ends {
+    CompletesAction {
         /// A failure is to be ignored.
         ignores_failure: bool,
     },
     /// A recurring operation is cancelled; that may have been an action of the graph.
     Cancelled(Option<i32>),
     /// Nothing in the graph explains it: plan anew, for this reason.
-    Unforeseen(&'static str),
+    Unexpected(&'static str),
     /// The graph has no such action.
     Unknown,
 }
 
 impl Graph {
     /// Reads a result of a node; `engine` is our name in transition keys.
-    pub fn meaning(&self, engine: &str, node: &str, record: &Record) -> Meaning {
+    pub fn classify(&self, engine: &str, node: &str, record: &Record) -> ResultKind {
         let key = &record.key;
         if key.transition == -1 {
-            return Meaning::Unforeseen("Unexpected event");
+            return ResultKind::Unexpected("Unexpected event");
         }
         if key.action < 0 || key.uuid != engine {
-            return Meaning::Unforeseen("Foreign event");
+            return ResultKind::Unexpected("Foreign event");
         }
         if key.transition != self.id || self.complete {
             return match record.interval_ms {
-                0 if key.transition != self.id => Meaning::Unforeseen("Old event"),
-                0 => Meaning::Unforeseen("Inactive graph"),
+                0 if key.transition != self.id => ResultKind::Unexpected("Old event"),
+                0 => ResultKind::Unexpected("Inactive graph"),
                 _ if record.status == status::CANCELLED => {
-                    Meaning::Cancelled(self.cancellation(node, &record.op_key))
+                    ResultKind::Cancelled(self.cancellation(node, &record.op_key))
                 }
-                _ => Meaning::Unforeseen("Change in recurring result"),
+                _ => ResultKind::Unexpected("Change in recurring result"),
             };
         }
         match self.action(key.action) {
-            None => Meaning::Unknown,
-            Some(action) if action.confirmed => Meaning::Known,
-            Some(action) => {
-                Meaning::Ends { ignores_failure: action.meta("CRM_meta_on_fail") == Some("ignore") }
-            }
+            None => ResultKind::Unknown,
+            Some(action) if action.confirmed => ResultKind::Known,
+            Some(action) => ResultKind::CompletesAction {
+                ignores_failure: action.meta("CRM_meta_on_fail") == Some("ignore"),
+            },
         }
     }
 

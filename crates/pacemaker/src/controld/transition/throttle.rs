@@ -108,7 +108,7 @@ impl Throttle {
     }
 
     /// The mode to tell the others, if it is news.
-    pub fn news(&mut self, sample: Sample) -> Option<Mode> {
+    pub fn update_mode(&mut self, sample: Sample) -> Option<Mode> {
         let mode = self.mode(sample);
         if self.sent == Some(mode) {
             return None;
@@ -118,7 +118,7 @@ impl Throttle {
     }
 
     /// A node told its load.
-    pub fn told(&mut self, node: &str, mode: Mode, max: u32) {
+    pub fn set_node_load(&mut self, node: &str, mode: Mode, max: u32) {
         self.nodes.insert(node.to_ascii_lowercase(), (mode, max));
     }
 
@@ -164,19 +164,21 @@ mod tests {
         let mut throttle = Throttle::new(4, None);
         assert_eq!(throttle.job_max(), 8);
         assert_eq!(throttle.limit("new"), 4);
-        for (mode, want) in [(Mode::None, 8), (Mode::Low, 4), (Mode::Medium, 2), (Mode::High, 1)] {
-            throttle.told("A", mode, 8);
-            assert_eq!(throttle.limit("a"), want);
+        for (mode, expected) in
+            [(Mode::None, 8), (Mode::Low, 4), (Mode::Medium, 2), (Mode::High, 1)]
+        {
+            throttle.set_node_load("A", mode, 8);
+            assert_eq!(throttle.limit("a"), expected);
         }
         assert_eq!(throttle.batch_limit(0, 8), 4);
-        throttle.told("b", Mode::Extreme, 8);
+        throttle.set_node_load("b", Mode::Extreme, 8);
         assert_eq!(throttle.batch_limit(10, 8), 2);
     }
 
     #[test]
     fn load_is_classified() {
         let throttle = Throttle::new(4, None);
-        for (cib, load, want) in [
+        for (cib, load, expected) in [
             (0.0, 0.0, Mode::None),
             (0.0, 4.0, Mode::Low),
             (0.0, 5.2, Mode::Medium),
@@ -185,7 +187,7 @@ mod tests {
             (0.75, 0.0, Mode::Medium),
             (2.0, 0.0, Mode::Extreme),
         ] {
-            assert_eq!(throttle.mode(Sample { cib, load }), want, "{cib} {load}");
+            assert_eq!(throttle.mode(Sample { cib, load }), expected, "{cib} {load}");
         }
     }
 }

@@ -3,22 +3,22 @@
 //! Source: `spec/pacemaker-cluster.md` §5 (client).
 
 use super::*;
-use crate::controld::members::spoken::Spoken;
+use crate::controld::members::feature_set::FeatureSetNegotiation;
 
 impl Controller {
     // --- the joining node's side --------------------------------------------------------------
 
     /// Broadcasts that we want in.
     pub(in crate::controld) fn join_announce(&mut self) {
-        self.forget_dc();
+        self.unset_dc();
         let announce = self.request("join_announce", None, "dc", "crmd", None);
         self.send_peer(None, &announce);
     }
 
     /// A join offer came: may we accept its DC?
     pub(in crate::controld) fn join_check_offer(&mut self, message: &Element) {
-        if FeatureSet::of(message).is_none_or(Spoken::can_follow) {
-            self.input_message(FsmInput::JoinOffer, message, "handle_request");
+        if FeatureSet::of(message).is_none_or(FeatureSetNegotiation::can_follow) {
+            self.queue_message_input(FsmInput::JoinOffer, message, "handle_request");
             return;
         }
         let text = format!(
@@ -30,14 +30,14 @@ impl Controller {
         );
         self.log(Priority::Error, text);
         self.flags.stay_down = true;
-        self.exit_code_for(100);
+        self.halt(100);
     }
 
     /// Takes the sender of a message as DC, unless that contradicts what we know.
     pub(super) fn update_dc(&mut self, message: &Element) -> bool {
         let from = message.get("src").unwrap_or("").to_owned();
         let known = self.dc_name.clone();
-        let wrong = if self.flags.the_dc {
+        let wrong = if self.flags.is_dc {
             !self.is_own(&from)
         } else {
             known.as_deref().is_some_and(|dc| !dc.eq_ignore_ascii_case(&from))
@@ -64,7 +64,7 @@ impl Controller {
         true
     }
 
-    pub(in crate::controld) fn forget_dc(&mut self) {
+    pub(in crate::controld) fn unset_dc(&mut self) {
         if let Some(dc) = self.dc_name.take() {
             self.log(Priority::Info, format!("Unset DC {dc}"));
         }
@@ -75,12 +75,12 @@ impl Controller {
             return;
         }
         self.timers.dc = None;
-        self.spoken.follows(FeatureSet::of(offer).unwrap_or(FeatureSet::MIN));
+        self.feature_set.follow_dc(FeatureSet::of(offer).unwrap_or(FeatureSet::MIN));
         self.cib(CibCall::JoinQuery { offer: offer.clone() }, CibRequest::root());
     }
 
     /// Our CIB's version is known: ask for our place.
-    pub(in crate::controld) fn join_queried(
+    pub(in crate::controld) fn on_join_query_reply(
         &mut self,
         offer: &Element,
         rc: i32,
@@ -89,7 +89,7 @@ impl Controller {
         let from = offer.get("src").unwrap_or("").to_owned();
         let Some(cib) = output.filter(|_| rc == 0) else {
             self.log(Priority::Error, format!("Could not query CIB for a join: error {rc}"));
-            self.error(FsmInput::Error, "join_query_callback");
+            self.raise_error(FsmInput::Error, "join_query_callback");
             return;
         };
         if self.dc_name.as_deref() != Some(from.as_str()) {
@@ -102,8 +102,8 @@ impl Controller {
         let join_id = offer.get("join_id").unwrap_or("").to_owned();
         let mut request = self.request("join_request", Some(&from), "dc", "crmd", Some(tuple));
         request.set("join_id", join_id);
-        request.set("crm_feature_set", self.spoken.set().to_string());
-        self.join.had_quorum.tell(&mut request);
+        request.set("crm_feature_set", self.feature_set.current().to_string());
+        self.join.quorum_history.write_to(&mut request);
         self.send_peer(Some(&from), &request);
     }
 
@@ -119,16 +119,16 @@ impl Controller {
                 format!("The DC {from} refuses this node; its log says why. Not trying again"),
             );
             self.flags.stay_down = true;
-            self.error(FsmInput::Error, "do_cl_join_finalize_respond");
+            self.raise_error(FsmInput::Error, "do_cl_join_finalize_respond");
             return;
         }
-        if self.is_own(&from) && !self.flags.the_dc {
+        if self.is_own(&from) && !self.flags.is_dc {
             return;
         }
         if !self.update_dc(message) {
             return;
         }
-        self.learn_remote_hosts(message);
+        self.read_remote_hosts(message);
         self.join_confirm(message);
     }
 
@@ -140,22 +140,22 @@ impl Controller {
             return;
         }
         let own = self.own_name().to_owned();
-        let feature_set = self.spoken.set().to_string();
+        let feature_set = self.feature_set.current().to_string();
         self.set_attribute(&own, "#feature-set", Some(&feature_set));
         let state = self.executor_state("do_cl_join_finalize_respond");
         let mut confirm = self.request("join_confirm", Some(&from), "dc", "crmd", Some(state));
         confirm.set("join_id", join_id);
-        if !self.join.started_once {
-            self.join.started_once = true;
+        if !self.join.start_state_applied {
+            self.join.start_state_applied = true;
             self.apply_start_state();
         }
         self.flags.join_ok = true;
-        self.join.had_quorum.joined(ack);
+        self.join.quorum_history.joined(ack);
         self.send_peer(Some(&from), &confirm);
-        self.executors.local.confirmed(self.now);
+        self.executors.local.hold_history(self.now);
         self.catch_up_remote_nodes(&from);
-        if !self.flags.the_dc {
-            self.input(FsmInput::NotDc, Cause::Internal, "do_cl_join_finalize_respond");
+        if !self.flags.is_dc {
+            self.queue_input(FsmInput::NotDc, Cause::Internal, "do_cl_join_finalize_respond");
         }
     }
 
@@ -179,6 +179,6 @@ impl Controller {
             .with("value", value);
         let attributes = Element::new("instance_attributes").with("id", set).with_child(attribute);
         let nodes = Element::new("nodes").with_child(node.with_child(attributes));
-        self.cib_modify(CibCall::Quiet("start state"), "nodes", cib_option::CAN_CREATE, nodes);
+        self.cib_modify(CibCall::Plain("start state"), "nodes", cib_option::CAN_CREATE, nodes);
     }
 }

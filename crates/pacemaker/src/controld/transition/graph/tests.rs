@@ -67,7 +67,7 @@ fn an_abort_lets_only_higher_priorities_start() {
 
 /// The monitor of an operation whose failure has expired may fail again at once.
 #[test]
-fn failures_are_forgotten_before_there_can_be_new_ones() {
+fn failures_are_cleared_before_other_actions_start() {
     let text = TEXT.replace("operation='y'", "operation='clear_failcount'");
     let mut graph = Graph::unpack(&xml::parse(&text).unwrap(), "", |_| false).unwrap();
     assert_eq!(pass(&mut graph).0, [4, 1]);
@@ -92,7 +92,7 @@ fn a_lost_node_fails_its_actions() {
 }
 
 #[test]
-fn what_a_probe_finds_stops_all_but_probes() {
+fn an_unexpected_probe_result_aborts_all_but_probes() {
     let action = |id: u32, task: &str| {
         format!(
             "<synapse><action_set><rsc_op id='{id}' operation='{task}' on_node='a' \
@@ -110,7 +110,7 @@ fn what_a_probe_finds_stops_all_but_probes() {
     assert_eq!(graph.fire(0, |_| 1), [1]);
     graph.action_mut(1).unwrap().failed = true;
     graph.finish(1);
-    graph.abort_but_probes(1, Completion::Restart, "Event failed");
+    graph.abort_except_probes(1, Completion::Restart, "Event failed");
     assert_eq!(graph.fire(0, |_| 1), [3]);
     graph.finish(3);
     graph.abort(1, Completion::Restart, "Event failed");
@@ -119,7 +119,7 @@ fn what_a_probe_finds_stops_all_but_probes() {
 }
 
 #[test]
-fn a_full_node_keeps_nobody_waiting_but_its_own() {
+fn a_node_at_its_job_limit_does_not_block_others() {
     let action = |id: u32, task: &str, node: &str| {
         format!(
             "<synapse><action_set><rsc_op id='{id}' operation='{task}' on_node='{node}' \
@@ -144,22 +144,22 @@ fn a_full_node_keeps_nobody_waiting_but_its_own() {
 }
 
 #[test]
-fn what_the_transition_removes_is_no_news_once() {
+fn a_planned_removal_is_expected_once() {
     let text = "<transition_graph cluster-delay='60s' transition_id='5'><synapse><action_set>\
                 <rsc_op id='1' operation='delete' on_node='a' on_node_uuid='1'>\
                 <primitive id='D' type='x'/></rsc_op></action_set><inputs/></synapse>\
                 </transition_graph>";
     let mut graph = Graph::unpack(&xml::parse(text).unwrap(), "", |_| false).unwrap();
     let removal = Removal { node: "1".to_owned(), rsc: "D".to_owned(), what: Removed::History };
-    assert!(!graph.has_removed(&removal), "not yet");
+    assert!(!graph.take_expected_removal(&removal), "not yet");
     pass(&mut graph);
     graph.finish(1);
-    assert!(!graph.has_removed(&Removal { node: "2".to_owned(), ..removal.clone() }));
-    assert!(graph.has_removed(&removal) && !graph.has_removed(&removal));
+    assert!(!graph.take_expected_removal(&Removal { node: "2".to_owned(), ..removal.clone() }));
+    assert!(graph.take_expected_removal(&removal) && !graph.take_expected_removal(&removal));
 }
 
 #[test]
-fn broken_graphs_are_refused_or_survive() {
+fn malformed_graphs_do_not_panic() {
     for text in [
         "<transition_graph/>",
         "<transition_graph transition_id='1'/>",

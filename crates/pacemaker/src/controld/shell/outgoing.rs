@@ -1,12 +1,12 @@
 //! What the core wants asked: of the CIB manager, the executor, the fencer, the scheduler, the
 //! attribute manager.
 
-use super::super::fencing::Answer;
+use super::super::fencing::FencerReply;
 use super::super::output::cib_option;
 use super::*;
 
 impl Shell {
-    pub(super) fn ask_cib(&mut self, tag: u64, request: &CibRequest) {
+    pub(super) fn send_to_cib(&mut self, tag: u64, request: &CibRequest) {
         let (Some(cib), Some(op)) = (self.cib.as_mut(), Op::parse(request.op)) else {
             self.input(Input::CibReply { tag, rc: -107, output: None });
             return;
@@ -33,7 +33,7 @@ impl Shell {
         }
     }
 
-    pub(super) fn ask_executor(&mut self, tag: u64, command: Element) {
+    pub(super) fn send_to_executor(&mut self, tag: u64, command: Element) {
         let command = command.with("lrmd_async_id", self.executor_token.as_str());
         let rc = match self.executor.as_mut().map(|client| client.call(&command, CALL_TIMEOUT)) {
             Some(Ok(reply)) => {
@@ -62,15 +62,15 @@ impl Shell {
         }
     }
 
-    pub(super) fn ask_scheduler(&mut self, request: &Element) {
+    pub(super) fn send_to_scheduler(&mut self, request: &Element) {
         let sent = self.scheduler.as_mut().map(|client| client.send(request, 0));
         if let Some(Err(error)) = sent {
             base::error!("Could not ask the scheduler: {error}");
-            self.lose(Service::Scheduler);
+            self.on_connection_lost(Service::Scheduler);
         }
     }
 
-    pub(super) fn ask_fencer(&mut self, tag: u64, command: &Element) {
+    pub(super) fn send_to_fencer(&mut self, tag: u64, command: &Element) {
         let number = |name: &str| command.get(name).and_then(|text| text.parse::<u32>().ok());
         let data = command.child("st_calldata").and_then(|data| data.children().next()).cloned();
         let delay = command.get("st_delay").and_then(|text| text.parse().ok());
@@ -89,22 +89,22 @@ impl Shell {
             }
             Some(Err(error)) => {
                 base::error!("Could not ask the fencer: {error}");
-                let answer = Answer::none(8, "the fencer is not reachable");
+                let answer = FencerReply::failure(8, "the fencer is not reachable");
                 self.input(Input::FencerReply { tag, reply: &answer });
             }
             None => {
-                let answer = Answer::none(8, "the fencer is not connected");
+                let answer = FencerReply::failure(8, "the fencer is not connected");
                 self.input(Input::FencerReply { tag, reply: &answer });
             }
         }
     }
 
     /// The fencer has not answered for so long that it never will.
-    pub(super) fn fencer_gives_up(&mut self) {
-        let over = self.fencer.as_mut().map(Fenced::given_up).unwrap_or_default();
-        for call in over {
+    pub(super) fn expire_fencer_calls(&mut self) {
+        let expired = self.fencer.as_mut().map(Fenced::given_up).unwrap_or_default();
+        for call in expired {
             let Some(tag) = self.fencer_calls.remove(&call) else { continue };
-            let answer = Answer::none(2, "the fencer did not answer in time");
+            let answer = FencerReply::failure(2, "the fencer did not answer in time");
             self.input(Input::FencerReply { tag, reply: &answer });
         }
     }

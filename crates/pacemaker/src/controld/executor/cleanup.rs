@@ -34,7 +34,7 @@ impl Executor {
     }
 
     fn is_connection(&self, rsc: &str) -> bool {
-        self.resources.get(rsc).is_some_and(|memory| memory.info.is_connection())
+        self.resources.get(rsc).is_some_and(|state| state.info.is_connection())
     }
 
     pub(super) fn cancel(&mut self, data: &Element, info: &RscInfo, requester: Requester) {
@@ -59,26 +59,28 @@ impl Executor {
 
     /// Removes a recurring operation's entry from memory and CIB.
     pub(super) fn erase_entry(&mut self, rsc: &str, key: &str, requester: Option<Requester>) {
-        if let Some(memory) = self.resources.get_mut(rsc) {
-            memory.recurring.remove(key);
+        if let Some(state) = self.resources.get_mut(rsc) {
+            state.recurring.remove(key);
         }
         let xpath = format!("{}/lrm_rsc_op[@id='{key}']", self.path_of(rsc));
-        let ask = match requester {
-            Some(requester) => Ask::Erased { key: key.to_owned(), rsc: rsc.to_owned(), requester },
-            None => Ask::Quiet("cancelled operation"),
+        let kind = match requester {
+            Some(requester) => {
+                CibRequestKind::Erased { key: key.to_owned(), rsc: rsc.to_owned(), requester }
+            }
+            None => CibRequestKind::Plain("cancelled operation"),
         };
         self.flush();
-        self.output(Output::Cib(ask, CibRequest::delete(xpath, 0)));
+        self.output(Output::Cib(kind, CibRequest::delete(xpath, 0)));
     }
 
     pub(super) fn path_of(&self, rsc: &str) -> String {
-        format!("//node_state[@uname='{}']//lrm_resource[@id='{rsc}']", self.place.name)
+        format!("//node_state[@uname='{}']//lrm_resource[@id='{rsc}']", self.node_ref.name)
     }
 
     pub(super) fn erase(&mut self, what: &'static str, xpath: String) {
         self.flush();
         let request = CibRequest::delete(xpath, cib_option::MULTIPLE);
-        self.output(Output::Cib(Ask::Quiet(what), request));
+        self.output(Output::Cib(CibRequestKind::Plain(what), request));
     }
 
     /// The entry was not in the CIB, so nobody saw it go: tell who asked.
@@ -106,15 +108,15 @@ impl Executor {
         }
         // Who cleans up after failures does not want the connection cut.
         if requester.as_ref().is_none_or(|requester| requester.sys == "tengine") {
-            self.output(Output::ForgetConnection(rsc.clone()));
+            self.output(Output::RemoveConnection(rsc.clone()));
             return self.deleted(&rsc, requester);
         }
-        if let Some(memory) = self.resources.get_mut(&rsc) {
-            (memory.last, memory.failed) = (None, None);
-            memory.recurring.clear();
+        if let Some(state) = self.resources.get_mut(&rsc) {
+            (state.last, state.failed) = (None, None);
+            state.recurring.clear();
         }
         self.erase("resource history", self.path_of(&rsc));
-        self.tell_deleted(&rsc, requester);
+        self.acknowledge_deletion(&rsc, requester);
     }
 
     fn unregister(&mut self, rsc: &str, call: Call) {
@@ -126,19 +128,19 @@ impl Executor {
     }
 
     /// The daemon knows a resource no more.
-    pub(super) fn forgotten(&mut self, rsc: &str) {
+    pub(super) fn remove_resource(&mut self, rsc: &str) {
         self.resources.remove(rsc);
         self.pending.remove_resource(rsc);
     }
 
     pub(super) fn deleted(&mut self, rsc: &str, requester: Option<Requester>) {
-        self.forgotten(rsc);
+        self.remove_resource(rsc);
         self.erase("resource history", self.path_of(rsc));
-        self.tell_deleted(rsc, requester);
+        self.acknowledge_deletion(rsc, requester);
     }
 
     /// Tells who asked that a resource's history is deleted.
-    fn tell_deleted(&mut self, rsc: &str, requester: Option<Requester>) {
+    fn acknowledge_deletion(&mut self, rsc: &str, requester: Option<Requester>) {
         let Some(requester) = requester else { return };
         let by_administrator = requester.sys != "tengine";
         let op = self.deletion(rsc, &requester);
@@ -159,38 +161,43 @@ impl Executor {
         }
     }
 
-    pub(super) fn forget_everything(&mut self) {
+    pub(super) fn reprobe_all(&mut self) {
         // The whole history at once, and first: the DC plans anew for each deletion that it hears of,
         // and all nodes are about to do the same.
-        let path = format!("//node_state[@uname='{}']/lrm", self.place.name);
+        let path = format!("//node_state[@uname='{}']/lrm", self.node_ref.name);
         self.erase("operation history", path);
         let all: Vec<String> = self.resources.keys().cloned().collect();
         for rsc in all {
             if self.is_connection(&rsc) {
                 // The connection stays, and so does the node behind it.
-                self.forgotten(&rsc);
+                self.remove_resource(&rsc);
             } else {
-                self.unregister(&rsc, Call::Forget { rsc: rsc.clone() });
+                self.unregister(&rsc, Call::Reprobe { rsc: rsc.clone() });
             }
         }
         self.output(Output::Attribute("probe_complete", None));
     }
 
     /// The record of a resource's last failure is gone.
-    pub fn forget_failure(&mut self, now: Now, rsc: &str) {
+    pub fn clear_failure(&mut self, now: Now, rsc: &str) {
         self.now = now;
-        let memory = self.resources.get_mut(rsc);
-        let Some(failure) = memory.and_then(|memory| memory.failed.take()) else { return };
+        let state = self.resources.get_mut(rsc);
+        let Some(failure) = state.and_then(|state| state.failed.take()) else { return };
         if self.pending.get(failure.call_id).is_some_and(|monitor| monitor.fails) {
             self.cleared.add(failure, now.mono);
         }
     }
 
-    pub(super) fn simulate_failure(&mut self, data: &Element, info: RscInfo, asked: &Requester) {
+    pub(super) fn simulate_failure(
+        &mut self,
+        data: &Element,
+        info: RscInfo,
+        requester: &Requester,
+    ) {
         let mut op = self.new_op(data, &info, "asyncmon");
         op.interval_ms = 0;
-        let memory = self.resources.entry(info.id.clone()).or_default();
-        memory.info = info.clone();
+        let state = self.resources.entry(info.id.clone()).or_default();
+        state.info = info.clone();
         op.call_id = self.fake_call_id(&info.id);
         op.rc = 1;
         op.run_time = self.now.epoch;
@@ -199,36 +206,47 @@ impl Executor {
         op.key = None;
         self.result(op.clone(), None);
         op.rc = 0;
-        op.key.clone_from(&asked.key);
+        op.key.clone_from(&requester.key);
         op.exit_reason.clear();
-        self.output(Output::Acknowledge(asked.clone(), op));
+        self.output(Output::Acknowledge(requester.clone(), op));
     }
 
     // --- permissions --------------------------------------------------------------------------
 
     /// Tells a user that this is not theirs to do.
-    pub(super) fn deny(&mut self, data: &Element, info: &RscInfo, task: &str, asked: &Requester) {
+    pub(super) fn deny(
+        &mut self,
+        data: &Element,
+        info: &RscInfo,
+        task: &str,
+        requester: &Requester,
+    ) {
         let mut op = self.new_op(data, info, task);
         op.rc = 4;
         op.status = status::ERROR;
         op.call_id = self.fake_call_id(&info.id);
         op.run_time = self.now.epoch;
         op.exit_reason = "Unprivileged user cannot do this".to_owned();
-        self.output(Output::Acknowledge(asked.clone(), op));
+        self.output(Output::Acknowledge(requester.clone(), op));
     }
 
     /// Tries out whether a user may delete a resource's history from the CIB.
-    pub(super) fn try_delete(&mut self, info: &RscInfo, user: String, requester: Requester) {
+    pub(super) fn check_delete_permission(
+        &mut self,
+        info: &RscInfo,
+        user: String,
+        requester: Requester,
+    ) {
         let request = CibRequest::delete(self.path_of(&info.id), cib_option::DRYRUN);
         let request = CibRequest { user: Some(user), ..request };
-        let ask = Ask::DeleteAllowed { rsc: info.id.clone(), requester };
-        self.output(Output::Cib(ask, request));
+        let kind = CibRequestKind::DeleteAllowed { rsc: info.id.clone(), requester };
+        self.output(Output::Cib(kind, request));
     }
 
-    pub(super) fn delete_tried(&mut self, rsc: &str, rc: i32, requester: Requester) {
+    pub(super) fn on_delete_checked(&mut self, rsc: &str, rc: i32, requester: Requester) {
         // ENXIO: there is nothing to delete, which is no secret.
         if rc == 0 || rc == -6 {
-            let known = self.resources.get(rsc).map(|memory| memory.info.clone());
+            let known = self.resources.get(rsc).map(|state| state.info.clone());
             let info =
                 known.unwrap_or_else(|| RscInfo { id: rsc.to_owned(), ..RscInfo::default() });
             return self.delete_resource(&info, Some(requester));

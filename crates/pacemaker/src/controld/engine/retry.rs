@@ -3,51 +3,51 @@
 use pacemaker_client::brake::{ATTRIBUTE, Notice};
 
 use super::*;
-use crate::controld::brake::{Circle, Deed, Surroundings, Verdict};
+use crate::controld::backoff::{ClusterConditions, Occurrence, RepeatedAction, Verdict};
 
 impl Controller {
     /// Tells the brake what the graph that has just ended did.
-    pub(super) fn brake_hears_end(&mut self) {
+    pub(super) fn count_transition(&mut self) {
         let fenced = self.graph.actions().any(|action| action.task() == "stonith");
-        let deeds: Vec<Deed> = self
+        let occurrences: Vec<Occurrence> = self
             .graph
             .actions()
             .filter(|action| !fenced && action.kind != Kind::Pseudo && action.confirmed)
-            .map(|action| Deed::Action {
+            .map(|action| Occurrence::Action {
                 key: action.full_key().to_owned(),
                 node: action.on_node().to_owned(),
                 failed: action.failed,
             })
             .collect();
         // A configured delay is no pause that the cluster earned.
-        self.brake.ended(self.now.mono + self.options.transition_delay, &deeds);
+        self.backoff.record_transition(self.now.mono + self.options.transition_delay, &occurrences);
     }
 
     /// Tells the brake of something that no action of the graph brought about.
-    pub(in crate::controld) fn brake_hears(&mut self, what: &str, node: &str, removed: bool) {
+    pub(in crate::controld) fn count_event(&mut self, what: &str, node: &str, removed: bool) {
         let (what, node) = (what.to_owned(), node.to_owned());
-        self.brake.happened(self.now.mono, &Deed::Event { what, node, removed });
+        self.backoff.record_event(self.now.mono, &Occurrence::Event { what, node, removed });
     }
 
     /// Whether the scheduler may be asked about this CIB now. If not, the brake's deadline brings
     /// us back.
-    pub(super) fn brake_lets(&mut self, cib: &Element) -> bool {
+    pub(super) fn may_plan(&mut self, cib: &Element) -> bool {
         let version = |name: &str| cib.get(name).and_then(|text| text.parse().ok()).unwrap_or(0);
         let members = self.group.peers().iter().filter(|peer| peer.is_active());
-        let surroundings = Surroundings {
+        let conditions = ClusterConditions {
             configuration: (version("admin_epoch"), version("epoch")),
             members: members.map(|peer| peer.id).collect(),
             quorate: self.quorate,
         };
-        let verdict = self.brake.ask(self.now.mono, surroundings, || highest_threshold(cib));
-        self.tell_of_brake();
+        let verdict = self.backoff.may_plan(self.now.mono, conditions, || highest_threshold(cib));
+        self.report_backoff();
         verdict == Verdict::Now
     }
 
     /// The brake's deadline.
-    pub(in crate::controld) fn brake_timed_out(&mut self) {
-        let due = self.brake.handle_timeout(self.now.mono);
-        self.tell_of_brake();
+    pub(in crate::controld) fn on_backoff_timeout(&mut self) {
+        let due = self.backoff.handle_timeout(self.now.mono);
+        self.report_backoff();
         if due && self.fsm.state() == State::PolicyEngine {
             self.queue_actions(Actions::of(&[Action::PeInvoke]), None);
         }
@@ -55,9 +55,9 @@ impl Controller {
 
     /// A line in the log when a circle is found and when it is over; for `crm_mon` an attribute
     /// that is in no CIB.
-    pub(in crate::controld) fn tell_of_brake(&mut self) {
-        let Some((first, now)) = self.brake.news() else { return };
-        let notice = now.map(|circle| self.notice_of(&circle));
+    pub(in crate::controld) fn report_backoff(&mut self) {
+        let Some((first, now)) = self.backoff.take_change() else { return };
+        let notice = now.map(|repeated| self.notice_of(&repeated));
         match &notice {
             Some(notice) if first => self.log(
                 Priority::Warning,
@@ -75,15 +75,15 @@ impl Controller {
         self.set_private_attribute(&own, ATTRIBUTE, value.as_deref());
     }
 
-    fn notice_of(&self, circle: &Circle) -> Notice {
-        let left = circle.until.since(self.now.mono).as_secs();
+    fn notice_of(&self, repeated: &RepeatedAction) -> Notice {
+        let left = repeated.until.since(self.now.mono).as_secs();
         Notice {
             until: i64::try_from(self.epoch().saturating_add(left)).unwrap_or(i64::MAX),
-            wait: circle.wait.as_secs(),
-            times: circle.times,
-            fails: circle.fails,
-            node: circle.node.clone(),
-            key: circle.key.clone(),
+            wait: repeated.wait.as_secs(),
+            times: repeated.times,
+            fails: repeated.fails,
+            node: repeated.node.clone(),
+            key: repeated.key.clone(),
         }
     }
 }

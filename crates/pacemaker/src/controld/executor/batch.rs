@@ -12,32 +12,32 @@ use base::Time;
 use xml::Element;
 
 /// An operation that takes longer than this stands in the history while it runs.
-pub(super) const MOMENT: Duration = Duration::from_millis(300);
+pub(super) const RECORD_PENDING_AFTER: Duration = Duration::from_millis(300);
 /// An update that has no answer by then keeps others waiting no longer.
-const PATIENCE: Duration = Duration::from_millis(1000);
+const REPLY_TIMEOUT: Duration = Duration::from_millis(1000);
 
 /// Records in one update: a message has a limit.
 const UPDATE_MAX: usize = 50;
 
 /// The records and the operations that may need one.
 #[derive(Debug, Default)]
-pub(super) struct Records {
+pub(super) struct HistoryBatch {
     /// `<lrm_resource>` elements, in the order in which they came to be.
     waiting: Vec<Element>,
     /// An update is under way; so long it is waited for.
-    answer_by: Option<Time>,
+    reply_deadline: Option<Time>,
     /// Operations by the executor's number, and when they have run for more than a moment.
     begun: VecDeque<(Time, i32)>,
 }
 
-impl Records {
+impl HistoryBatch {
     pub(super) fn add(&mut self, resource: Element) {
         self.waiting.push(resource);
     }
 
     /// Whether an update may be sent now.
     pub(super) fn may_send(&self, now: Time) -> bool {
-        !self.waiting.is_empty() && self.answer_by.is_none_or(|end| end <= now)
+        !self.waiting.is_empty() && self.reply_deadline.is_none_or(|end| end <= now)
     }
 
     /// What waits, as one `<lrm_resources>` for each update: none has two records of one resource,
@@ -55,29 +55,29 @@ impl Records {
             }
         }
         if !updates.is_empty() {
-            self.answer_by = Some(now + PATIENCE);
+            self.reply_deadline = Some(now + REPLY_TIMEOUT);
         }
         updates
     }
 
     /// The last update was answered.
-    pub(super) fn answered(&mut self) {
-        self.answer_by = None;
+    pub(super) fn handle_cib_reply(&mut self) {
+        self.reply_deadline = None;
     }
 
     /// The executor has taken an operation.
     pub(super) fn began(&mut self, now: Time, call: i32) {
-        self.begun.push_back((now + MOMENT, call));
+        self.begun.push_back((now + RECORD_PENDING_AFTER, call));
     }
 
     /// An operation that has run for more than a moment, if it still does.
-    pub(super) fn lasting(&mut self, now: Time) -> Option<i32> {
+    pub(super) fn long_running(&mut self, now: Time) -> Option<i32> {
         let (_, call) = self.begun.pop_front_if(|(at, _)| *at <= now)?;
         Some(call)
     }
 
     pub(super) fn next_deadline(&self) -> Option<Time> {
-        let answer = self.answer_by.filter(|_| !self.waiting.is_empty());
+        let answer = self.reply_deadline.filter(|_| !self.waiting.is_empty());
         self.begun.front().map(|(at, _)| *at).into_iter().chain(answer).min()
     }
 }
@@ -91,8 +91,8 @@ mod tests {
     }
 
     #[test]
-    fn what_ends_during_an_update_goes_with_the_next() {
-        let mut records = Records::default();
+    fn results_during_an_update_are_batched() {
+        let mut records = HistoryBatch::default();
         let now = Time::from_millis(10);
         assert!(!records.may_send(now));
         records.add(record("a", "x"));
@@ -102,9 +102,9 @@ mod tests {
             records.add(record(rsc, op));
             assert!(!records.may_send(now));
         }
-        assert_eq!(records.next_deadline(), Some(now + PATIENCE));
-        assert!(records.may_send(now + PATIENCE));
-        records.answered();
+        assert_eq!(records.next_deadline(), Some(now + REPLY_TIMEOUT));
+        assert!(records.may_send(now + REPLY_TIMEOUT));
+        records.handle_cib_reply();
         assert!(records.may_send(now));
         let sent: Vec<String> = records.take(now).iter().map(Element::to_text).collect();
         assert_eq!(sent.len(), 2, "{sent:?}");
@@ -113,14 +113,14 @@ mod tests {
     }
 
     #[test]
-    fn only_what_lasts_is_told_of() {
-        let mut records = Records::default();
+    fn only_long_operations_are_recorded_as_pending() {
+        let mut records = HistoryBatch::default();
         let now = Time::from_millis(10);
         records.began(now, 1);
-        records.began(now + MOMENT, 2);
-        assert_eq!(records.lasting(now), None);
-        assert_eq!(records.next_deadline(), Some(now + MOMENT));
-        assert_eq!(records.lasting(now + MOMENT), Some(1));
-        assert_eq!(records.lasting(now + MOMENT), None);
+        records.began(now + RECORD_PENDING_AFTER, 2);
+        assert_eq!(records.long_running(now), None);
+        assert_eq!(records.next_deadline(), Some(now + RECORD_PENDING_AFTER));
+        assert_eq!(records.long_running(now + RECORD_PENDING_AFTER), Some(1));
+        assert_eq!(records.long_running(now + RECORD_PENDING_AFTER), None);
     }
 }

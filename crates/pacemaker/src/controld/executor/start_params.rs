@@ -13,23 +13,23 @@ use super::request::is_meta;
 
 /// `None` while nothing is known to run; an empty map is a start without parameters.
 #[derive(Debug, Default)]
-pub(super) struct Started(Option<BTreeMap<String, String>>);
+pub(super) struct StartParams(Option<BTreeMap<String, String>>);
 
-fn given(op: &OpRecord) -> Option<BTreeMap<String, String>> {
-    let given = op.params.iter().filter(|(name, _)| !is_meta(name));
-    Some(given.map(|(name, value)| (name.clone(), value.clone())).collect())
+fn instance_params(op: &OpRecord) -> Option<BTreeMap<String, String>> {
+    let instance_params = op.params.iter().filter(|(name, _)| !is_meta(name));
+    Some(instance_params.map(|(name, value)| (name.clone(), value.clone())).collect())
 }
 
-impl Started {
+impl StartParams {
     /// An operation is about to be executed: it gets the parameters of the instance it is for.
     pub(super) fn prepare(&mut self, op: &mut OpRecord) {
         match op.task.as_str() {
             // Also what failed to start may have left something behind that has to be stopped.
-            "start" | "migrate_from" => self.0 = given(op),
+            "start" | "migrate_from" => self.0 = instance_params(op),
             "stop" | "demote" => {
-                if let Some(started) = &self.0 {
+                if let Some(start_params) = &self.0 {
                     op.params.retain(|name, _| is_meta(name));
-                    op.params.extend(started.clone());
+                    op.params.extend(start_params.clone());
                 }
             }
             _ => {}
@@ -37,14 +37,16 @@ impl Started {
     }
 
     /// An operation has ended.
-    pub(super) fn learn(&mut self, op: &OpRecord) {
+    pub(super) fn record_result(&mut self, op: &OpRecord) {
         if op.status != status::DONE {
             return;
         }
         match (op.task.as_str(), op.rc) {
-            ("reload" | "reload-agent", 0) => self.0 = given(op),
+            ("reload" | "reload-agent", 0) => self.0 = instance_params(op),
             // Found running, by a controller that did not start it.
-            ("monitor", 0 | 8) if op.interval_ms == 0 && self.0.is_none() => self.0 = given(op),
+            ("monitor", 0 | 8) if op.interval_ms == 0 && self.0.is_none() => {
+                self.0 = instance_params(op)
+            }
             ("stop", 0) => self.0 = None,
             _ => {}
         }
@@ -67,21 +69,21 @@ mod tests {
                 .collect(),
             ..OpRecord::default()
         };
-        let mut started = Started::default();
+        let mut start_params = StartParams::default();
         for (task, rc, params) in steps {
             let mut op = op(task, params);
-            started.prepare(&mut op);
-            started.learn(&OpRecord { rc: *rc, ..op });
+            start_params.prepare(&mut op);
+            start_params.record_result(&OpRecord { rc: *rc, ..op });
         }
         let mut op = op(last, "new");
-        started.prepare(&mut op);
+        start_params.prepare(&mut op);
         assert_eq!(op.params.remove("CRM_meta_timeout").as_deref(), Some(last));
         op.params.keys().cloned().collect::<Vec<_>>().join(" ")
     }
 
     #[test]
     fn an_instance_is_stopped_with_what_it_was_started_with() {
-        for (steps, want) in [
+        for (steps, expected) in [
             (&[][..], "new"),
             (&[("start", 0, "")], ""),
             (&[("start", 0, "old")], "old"),
@@ -97,8 +99,8 @@ mod tests {
             (&[("start", 0, "old"), ("stop", 0, "")], "new"),
             (&[("start", 0, "old"), ("stop", 1, "")], "old"),
         ] {
-            assert_eq!(executed(steps, "stop"), want, "{steps:?}");
-            assert_eq!(executed(steps, "demote"), want, "{steps:?}");
+            assert_eq!(executed(steps, "stop"), expected, "{steps:?}");
+            assert_eq!(executed(steps, "demote"), expected, "{steps:?}");
         }
         assert_eq!(executed(&[("start", 0, "old")], "monitor"), "new");
         assert_eq!(executed(&[("start", 0, "old")], "start"), "new");

@@ -7,7 +7,7 @@ use super::*;
 impl Controller {
     // --- state changes ------------------------------------------------------------------------
 
-    pub(in crate::controld) fn state_changed(&mut self, from: State, to: State) {
+    pub(in crate::controld) fn on_state_change(&mut self, from: State, to: State) {
         let text = format!(
             "State transition {} -> {} | input={} cause={} origin={}",
             from.as_str(),
@@ -40,17 +40,17 @@ impl Controller {
         }
         if from == State::FinalizeJoin && to == State::PolicyEngine {
             self.populate_nodes();
-            self.populate_status(Facts::ALL, "do_state_transition");
+            self.populate_status(StateFields::ALL, "do_state_transition");
         }
         match to {
             State::Pending => {
                 self.cib_primary(false);
-                self.forget_dc();
-                self.spoken.leaderless();
+                self.unset_dc();
+                self.feature_set.clear_dc();
             }
             State::Election => {
-                self.forget_dc();
-                self.spoken.leaderless();
+                self.unset_dc();
+                self.feature_set.clear_dc();
             }
             State::NotDc => {
                 self.fencing.clear_cleanup();
@@ -88,9 +88,9 @@ impl Controller {
         }
         if n_confirmed > n_active {
             self.log(Priority::Warning, "More join confirmations than active peers");
-            self.input(FsmInput::Election, Cause::Internal, "do_state_transition");
+            self.queue_input(FsmInput::Election, Cause::Internal, "do_state_transition");
         } else if n_confirmed < n_active && self.join_is_outdated() {
-            self.input(FsmInput::NodeJoin, Cause::Internal, "do_state_transition");
+            self.queue_input(FsmInput::NodeJoin, Cause::Internal, "do_state_transition");
         }
     }
 
@@ -105,7 +105,7 @@ impl Controller {
             };
             period = if period.is_zero() { until } else { period.min(until) };
         }
-        if let Some(again) = self.fencing.again_after() {
+        if let Some(again) = self.fencing.retry_delay() {
             period = if period.is_zero() { again } else { period.min(again) };
         }
         self.timers.recheck = if period.is_zero() { None } else { self.after(period) };
@@ -133,7 +133,7 @@ impl Controller {
         }
         if due(&mut self.timers.dc, now) {
             self.log(Priority::Info, "Election trigger: no DC answered");
-            self.input(FsmInput::DcTimeout, Cause::Timer, "crm_timer_popped");
+            self.queue_input(FsmInput::DcTimeout, Cause::Timer, "crm_timer_popped");
         }
         if due(&mut self.timers.integrate, now) {
             let input = if self.join.count(Phase::Welcomed) == 0 {
@@ -143,29 +143,29 @@ impl Controller {
             };
             // Who did not ask in time is left out of this round.
             self.join_drop_welcomed();
-            self.input(input, Cause::Timer, "crm_timer_popped");
+            self.queue_input(input, Cause::Timer, "crm_timer_popped");
         }
         if due(&mut self.timers.finalize, now) && self.fsm.state() == State::FinalizeJoin {
-            self.input(FsmInput::Election, Cause::Timer, "crm_timer_popped");
+            self.queue_input(FsmInput::Election, Cause::Timer, "crm_timer_popped");
         }
         if due(&mut self.timers.recheck, now) && self.fsm.state() == State::Idle {
-            self.input(FsmInput::PeCalc, Cause::Timer, "crm_timer_popped");
+            self.queue_input(FsmInput::PeCalc, Cause::Timer, "crm_timer_popped");
         }
         if due(&mut self.timers.transition, now) {
-            self.input(FsmInput::PeCalc, Cause::Timer, "crm_timer_popped");
+            self.queue_input(FsmInput::PeCalc, Cause::Timer, "crm_timer_popped");
         }
         if due(&mut self.timers.shutdown, now) {
             self.log(Priority::Error, "Shutdown took too long, escalating");
-            self.input(FsmInput::Stop, Cause::Timer, "crm_timer_popped");
+            self.queue_input(FsmInput::Stop, Cause::Timer, "crm_timer_popped");
         }
         if due(&mut self.timers.quorum_gained, now) {
             self.abort_transition(INFINITY, Completion::Restart, "Quorum gained");
         }
         if self.planning.next_deadline().is_some_and(|at| at <= now) {
-            self.planning.unanswered();
-            if self.flags.the_dc {
+            self.planning.cancel_request();
+            if self.flags.is_dc {
                 self.log(Priority::Crit, "The scheduler did not answer in time; exiting");
-                self.exit_code_for(100);
+                self.halt(100);
             }
         }
         if due(&mut self.timers.throttle, now) {
@@ -175,11 +175,11 @@ impl Controller {
         if due(&mut self.timers.fence_history, now) {
             self.sync_fence_history();
         }
-        self.brake_timed_out();
+        self.on_backoff_timeout();
         let outcome = self.election.timed_out(now);
-        self.election_out(outcome);
-        self.grace_ends();
-        self.executors_timed_out();
-        self.actions_lost();
+        self.apply_election_outcome(outcome);
+        self.expire_grace_periods();
+        self.on_executor_timeout();
+        self.fail_overdue_actions();
     }
 }

@@ -44,7 +44,7 @@ impl Controller {
     }
 
     /// Queues an input at the end.
-    pub(in crate::controld) fn input(
+    pub(in crate::controld) fn queue_input(
         &mut self,
         input: FsmInput,
         cause: Cause,
@@ -54,7 +54,7 @@ impl Controller {
     }
 
     /// Queues an input at the head.
-    pub(in crate::controld) fn input_first(
+    pub(in crate::controld) fn queue_input_first(
         &mut self,
         input: FsmInput,
         cause: Cause,
@@ -64,7 +64,7 @@ impl Controller {
     }
 
     /// Queues an input about a message at the head (joins and routes).
-    pub(in crate::controld) fn input_message(
+    pub(in crate::controld) fn queue_message_input(
         &mut self,
         input: FsmInput,
         message: &Element,
@@ -86,7 +86,7 @@ impl Controller {
     }
 
     /// An action failed: handle this input before anything else.
-    pub(in crate::controld) fn error(&mut self, input: FsmInput, origin: &'static str) {
+    pub(in crate::controld) fn raise_error(&mut self, input: FsmInput, origin: &'static str) {
         self.fsm.interrupt(internal(input, origin));
     }
 
@@ -104,10 +104,10 @@ impl Controller {
         data: Option<Element>,
     ) -> Element {
         let reference = self.references.next(task, sys_from, self.epoch());
-        let version = self.spoken.set();
+        let version = self.feature_set.current();
         let what = Request { task, host_to, sys_to, sys_from, version };
         let mut request = envelope::request("controld", &what, &reference, data);
-        self.spoken.sign(&mut request);
+        self.feature_set.add_to_request(&mut request);
         request
     }
 
@@ -147,7 +147,7 @@ impl Controller {
     }
 
     /// Asks for something that nobody answers.
-    pub(in crate::controld) fn cib_tell(&mut self, mut request: CibRequest) {
+    pub(in crate::controld) fn cib_without_reply(&mut self, mut request: CibRequest) {
         request.options |= cib_option::DISCARD_REPLY;
         self.output(Output::Cib(0, request));
     }
@@ -170,7 +170,7 @@ impl Controller {
     ) {
         self.flush_history();
         let request = CibRequest::delete(xpath, options | cib_option::MULTIPLE);
-        self.cib(CibCall::Quiet(what), request);
+        self.cib(CibCall::Plain(what), request);
     }
 
     /// Asks the attribute manager for an update; `value` `None` deletes.

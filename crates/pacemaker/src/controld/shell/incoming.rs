@@ -4,18 +4,18 @@
 //! much one of them says, clients are answered meanwhile, and pacemakerd sees that we live. What is
 //! left keeps its descriptor readable.
 
-use super::super::fencing::Answer;
+use super::super::fencing::FencerReply;
 use super::*;
 
 /// Messages taken from one source in one turn.
-const TURN: usize = 50;
+const BATCH_SIZE: usize = 50;
 /// A turn ends after this time, too: some messages are a lot of work.
-const TURN_TIME: Duration = Duration::from_millis(50);
+const BATCH_TIME: Duration = Duration::from_millis(50);
 
 /// The messages that a source may still have taken: one for each that is left.
-pub(super) fn turn() -> impl Iterator<Item = ()> {
-    let end = qb::mainloop::now() + TURN_TIME;
-    (0..TURN).take_while(move |at| *at == 0 || qb::mainloop::now() < end).map(|_| ())
+pub(super) fn batch() -> impl Iterator<Item = ()> {
+    let end = qb::mainloop::now() + BATCH_TIME;
+    (0..BATCH_SIZE).take_while(move |at| *at == 0 || qb::mainloop::now() < end).map(|_| ())
 }
 
 impl Shell {
@@ -27,7 +27,7 @@ impl Shell {
     /// until its two minutes are over. So the quorum service is heard between taking a message
     /// from its queue and acting on it.
     pub(super) fn on_cluster(&mut self) {
-        for () in turn() {
+        for () in batch() {
             match self.wire.receive() {
                 Ok(Some(arrival)) => {
                     self.on_quorum();
@@ -73,7 +73,7 @@ impl Shell {
     }
 
     pub(super) fn on_cib(&mut self) {
-        for () in turn() {
+        for () in batch() {
             let Some(cib) = self.cib.as_mut() else { return };
             match cib.try_event() {
                 Ok(Some(cib::Event::Reply { call, rc, output })) => {
@@ -89,7 +89,9 @@ impl Shell {
                 }
                 Ok(Some(_)) => {}
                 Ok(None) => return,
-                Err(error) if error.is_disconnect() => return self.lose(Service::Cib),
+                Err(error) if error.is_disconnect() => {
+                    return self.on_connection_lost(Service::Cib);
+                }
                 Err(error) => base::warning!("Odd message of the CIB manager: {error}"),
             }
             self.drain();
@@ -97,12 +99,14 @@ impl Shell {
     }
 
     pub(super) fn on_executor(&mut self) {
-        for () in turn() {
+        for () in batch() {
             let Some(client) = self.executor.as_mut() else { return };
             match client.try_event() {
                 Ok(Some(event)) => self.input(Input::ExecutorNotification(&event)),
                 Ok(None) => return,
-                Err(error) if error.is_disconnect() => return self.lose(Service::Executor),
+                Err(error) if error.is_disconnect() => {
+                    return self.on_connection_lost(Service::Executor);
+                }
                 Err(error) => base::warning!("Odd message of the executor: {error}"),
             }
             self.drain();
@@ -110,7 +114,7 @@ impl Shell {
     }
 
     pub(super) fn on_fencer(&mut self) {
-        for () in turn() {
+        for () in batch() {
             let Some(fencer) = self.fencer.as_mut() else { return };
             match fencer.try_event() {
                 Ok(Some(event)) if event.get("t") == Some("st_notify") => {
@@ -122,11 +126,13 @@ impl Shell {
                     if is_reply
                         && let Some(tag) = call.and_then(|call| self.fencer_calls.remove(&call))
                     {
-                        self.input(Input::FencerReply { tag, reply: &Answer::of(&event) });
+                        self.input(Input::FencerReply { tag, reply: &FencerReply::of(&event) });
                     }
                 }
                 Ok(None) => return,
-                Err(error) if error.is_disconnect() => return self.lose(Service::Fencer),
+                Err(error) if error.is_disconnect() => {
+                    return self.on_connection_lost(Service::Fencer);
+                }
                 Err(error) => base::warning!("Odd message of the fencer: {error}"),
             }
             self.drain();
@@ -134,12 +140,14 @@ impl Shell {
     }
 
     pub(super) fn on_scheduler(&mut self) {
-        for () in turn() {
+        for () in batch() {
             let Some(client) = self.scheduler.as_mut() else { return };
             match client.try_event() {
                 Ok(Some(event)) => self.input(Input::SchedulerMessage(&event)),
                 Ok(None) => return,
-                Err(error) if error.is_disconnect() => return self.lose(Service::Scheduler),
+                Err(error) if error.is_disconnect() => {
+                    return self.on_connection_lost(Service::Scheduler);
+                }
                 Err(error) => base::warning!("Odd message of the scheduler: {error}"),
             }
             self.drain();

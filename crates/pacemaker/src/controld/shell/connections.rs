@@ -98,7 +98,7 @@ impl Shell {
     }
 
     /// A connection broke.
-    pub(super) fn lose(&mut self, service: Service) {
+    pub(super) fn on_connection_lost(&mut self, service: Service) {
         self.disconnect(service);
         self.input(Input::Disconnected(service));
         self.drain();

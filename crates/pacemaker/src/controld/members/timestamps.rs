@@ -13,12 +13,12 @@ const JUST_NOW: u64 = 1;
 
 /// Seconds since the epoch, by node.
 #[derive(Debug, Default)]
-pub(in crate::controld) struct Since {
+pub(in crate::controld) struct MembershipTimes {
     ring: BTreeMap<NodeId, u64>,
     controllers: BTreeMap<NodeId, u64>,
 }
 
-impl Since {
+impl MembershipTimes {
     /// Something about a peer changed.
     pub(in crate::controld) fn changed(&mut self, epoch: u64, change: &PeerChange) {
         let (id, is_member) = (change.peer.id, change.peer.state == Some(State::Member));
@@ -62,9 +62,9 @@ mod tests {
     use crate::cluster::peers::PeerCache;
 
     #[test]
-    fn a_controller_that_leaves_is_not_late() {
+    fn a_node_whose_controller_left_is_not_pending() {
         let id = NodeId(2);
-        let (mut peers, mut since) = (PeerCache::new(false), Since::default());
+        let (mut peers, mut since) = (PeerCache::new(false), MembershipTimes::default());
         let mut at = |epoch, change: &dyn Fn(&mut PeerCache)| {
             change(&mut peers);
             for change in peers.take_changes() {

@@ -17,7 +17,7 @@ const AGREED: &str = "agreed-feature-set";
 
 /// What a peer's controller can speak.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Voice {
+enum PeerSupport {
     /// Only this set.
     Fixed(FeatureSet),
     /// Whatever is wanted; its cluster agreed on this last.
@@ -26,80 +26,80 @@ enum Voice {
 
 /// The set we speak, and why.
 #[derive(Debug)]
-pub(in crate::controld) struct Spoken {
+pub(in crate::controld) struct FeatureSetNegotiation {
     set: FeatureSet,
     /// The last DC's set; before there was one, that of the document on disk.
     agreed: FeatureSet,
     has_dc: bool,
-    voices: BTreeMap<NodeId, Voice>,
+    peers: BTreeMap<NodeId, PeerSupport>,
 }
 
-impl Default for Spoken {
-    fn default() -> Spoken {
-        Spoken {
+impl Default for FeatureSetNegotiation {
+    fn default() -> FeatureSetNegotiation {
+        FeatureSetNegotiation {
             set: FeatureSet::MIN,
             agreed: FeatureSet::MIN,
             has_dc: false,
-            voices: BTreeMap::new(),
+            peers: BTreeMap::new(),
         }
     }
 }
 
-impl Spoken {
+impl FeatureSetNegotiation {
     /// The set we speak.
-    pub(in crate::controld) fn set(&self) -> FeatureSet {
+    pub(in crate::controld) fn current(&self) -> FeatureSet {
         self.set
     }
 
     /// The document on disk has that set.
-    pub(in crate::controld) fn found(&mut self, document: FeatureSet) {
+    pub(in crate::controld) fn read_from_cib(&mut self, document: FeatureSet) {
         if !self.has_dc {
             self.agreed = document.within_supported();
-            self.settle();
+            self.recompute();
         }
     }
 
     /// Says in a request what our cluster agreed on.
-    pub(in crate::controld) fn sign(&self, request: &mut Element) {
+    pub(in crate::controld) fn add_to_request(&self, request: &mut Element) {
         request.set(AGREED, self.agreed.to_string());
     }
 
     /// A request of a peer's controller.
-    pub(in crate::controld) fn hears(&mut self, from: NodeId, request: &Element) {
+    pub(in crate::controld) fn observe_request(&mut self, from: NodeId, request: &Element) {
         let set = |name| request.get(name).and_then(|text| text.parse().ok());
-        let voice = match (set(AGREED), set("version")) {
-            (Some(agreed), _) => Voice::Flexible(agreed),
-            (None, Some(set)) => Voice::Fixed(set),
+        let support = match (set(AGREED), set("version")) {
+            (Some(agreed), _) => PeerSupport::Flexible(agreed),
+            (None, Some(set)) => PeerSupport::Fixed(set),
             (None, None) => return,
         };
-        self.voices.insert(from, voice);
-        self.settle();
+        self.peers.insert(from, support);
+        self.recompute();
     }
 
     /// A peer's controller is gone.
     pub(in crate::controld) fn left(&mut self, id: NodeId) {
-        self.voices.remove(&id);
-        self.settle();
+        self.peers.remove(&id);
+        self.recompute();
     }
 
     /// There is no DC (any more).
-    pub(in crate::controld) fn leaderless(&mut self) {
+    pub(in crate::controld) fn clear_dc(&mut self) {
         self.has_dc = false;
-        self.settle();
+        self.recompute();
     }
 
     /// Without a DC we speak as those who cannot do otherwise. So a number neither wins an election
     /// against them nor loses it.
-    fn settle(&mut self) {
+    fn recompute(&mut self) {
         if !self.has_dc {
-            self.set = self.lowest().unwrap_or_else(|| self.agreed_by_ours()).within_supported();
+            self.set = self.lowest().unwrap_or_else(|| self.highest_agreed()).within_supported();
         }
     }
 
     fn fixed(&self) -> impl Iterator<Item = FeatureSet> {
-        self.voices.values().filter_map(|voice| match voice {
-            Voice::Fixed(set) => Some(*set),
-            Voice::Flexible(_) => None,
+        self.peers.values().filter_map(|support| match support {
+            PeerSupport::Fixed(set) => Some(*set),
+            PeerSupport::Flexible(_) => None,
         })
     }
 
@@ -108,12 +108,12 @@ impl Spoken {
     }
 
     /// A cluster's set rises in the course of time: who knows a lower one was away.
-    fn agreed_by_ours(&self) -> FeatureSet {
-        let told = self.voices.values().filter_map(|voice| match voice {
-            Voice::Flexible(agreed) => Some(*agreed),
-            Voice::Fixed(_) => None,
+    fn highest_agreed(&self) -> FeatureSet {
+        let of_peers = self.peers.values().filter_map(|support| match support {
+            PeerSupport::Flexible(agreed) => Some(*agreed),
+            PeerSupport::Fixed(_) => None,
         });
-        told.chain([self.agreed]).max().unwrap_or(self.agreed).within_supported()
+        of_peers.chain([self.agreed]).max().unwrap_or(self.agreed).within_supported()
     }
 
     /// Whether we can take part under a DC of that set. One that is newer than all we know would give
@@ -123,7 +123,7 @@ impl Spoken {
     }
 
     /// A DC offered us a place.
-    pub(in crate::controld) fn follows(&mut self, dc: FeatureSet) {
+    pub(in crate::controld) fn follow_dc(&mut self, dc: FeatureSet) {
         self.agreed = dc.within_supported();
         self.set = self.agreed;
         self.has_dc = true;
@@ -133,11 +133,11 @@ impl Spoken {
     ///
     /// The set falls to what the oldest member understands. It rises only if nobody is away who might
     /// not understand it, and all others have announced more.
-    pub(in crate::controld) fn leads(&mut self, is_complete: bool) {
-        let agreed = self.agreed_by_ours();
+    pub(in crate::controld) fn become_dc(&mut self, is_complete: bool) {
+        let agreed = self.highest_agreed();
         // Who speaks less than we can cannot join us.
         let lowest = self.fixed().filter(|set| *set >= FeatureSet::MIN).min();
-        let are_all_fixed = self.fixed().count() == self.voices.len();
+        let are_all_fixed = self.fixed().count() == self.peers.len();
         self.agreed = match lowest.map(FeatureSet::within_supported) {
             Some(lowest) if lowest < agreed || is_complete && are_all_fixed => lowest,
             _ => agreed,
@@ -149,14 +149,14 @@ impl Spoken {
     /// Whether a node could join us but would discard our documents, because its set is lower in the
     /// third number.
     pub(in crate::controld) fn locks_out(&self, id: NodeId) -> bool {
-        matches!(self.voices.get(&id), Some(Voice::Fixed(set)) if *set < self.set && set.can_join(self.set))
+        matches!(self.peers.get(&id), Some(PeerSupport::Fixed(set)) if *set < self.set && set.can_join(self.set))
     }
 
     /// Whether a node that is refused expects to hear so.
-    pub(in crate::controld) fn expects_refusal(&self, id: NodeId) -> bool {
-        match self.voices.get(&id) {
-            Some(Voice::Fixed(set)) => set.has_refusals(),
-            Some(Voice::Flexible(_)) => true,
+    pub(in crate::controld) fn expects_nack(&self, id: NodeId) -> bool {
+        match self.peers.get(&id) {
+            Some(PeerSupport::Fixed(set)) => set.has_refusals(),
+            Some(PeerSupport::Flexible(_)) => true,
             None => false,
         }
     }
@@ -172,13 +172,13 @@ mod tests {
 
     /// A controller whose document has that set, and which has heard these peers: Pacemaker's with
     /// their set, ours with `=` and what they agreed on.
-    fn spoken(document: &str, peers: &[&str]) -> Spoken {
-        let mut spoken = Spoken::default();
-        spoken.found(set(document));
+    fn negotiation(document: &str, peers: &[&str]) -> FeatureSetNegotiation {
+        let mut negotiation = FeatureSetNegotiation::default();
+        negotiation.read_from_cib(set(document));
         for (peer, id) in peers.iter().zip(2..) {
-            spoken.hears(NodeId(id), &request(peer));
+            negotiation.observe_request(NodeId(id), &request(peer));
         }
-        spoken
+        negotiation
     }
 
     fn request(peer: &str) -> Element {
@@ -189,18 +189,18 @@ mod tests {
     }
 
     #[test]
-    fn a_controller_that_starts_speaks_as_its_document() {
-        for (document, speaks) in
+    fn a_starting_controller_uses_the_set_of_its_cib() {
+        for (document, expected) in
             [("3.16.1", "3.16.1"), ("3.20.0", "3.20.0"), ("3.9.0", "3.16.1"), ("3.21.0", "3.20.5")]
         {
-            assert_eq!(spoken(document, &[]).set(), set(speaks), "{document}");
+            assert_eq!(negotiation(document, &[]).current(), set(expected), "{document}");
         }
-        assert_eq!(Spoken::default().set(), FeatureSet::MIN);
+        assert_eq!(FeatureSetNegotiation::default().current(), FeatureSet::MIN);
     }
 
     #[test]
-    fn without_a_dc_it_speaks_as_the_oldest_peer() {
-        for (document, peers, speaks) in [
+    fn without_a_dc_the_lowest_peer_set_is_used() {
+        for (document, peers, expected) in [
             ("3.16.1", &["3.20.5", "3.20.0"][..], "3.20.0"),
             ("3.20.5", &["3.20.0"], "3.20.0"),
             ("3.20.5", &["3.15.0"], "3.16.1"),
@@ -210,19 +210,23 @@ mod tests {
             ("3.20.5", &["=3.16.1"], "3.20.5"),
             ("3.20.5", &["=3.16.1", "3.20.0"], "3.20.0"),
         ] {
-            assert_eq!(spoken(document, peers).set(), set(speaks), "{document} {peers:?}");
+            assert_eq!(
+                negotiation(document, peers).current(),
+                set(expected),
+                "{document} {peers:?}"
+            );
         }
-        let mut alone = spoken("3.16.1", &["3.20.5"]);
+        let mut alone = negotiation("3.16.1", &["3.20.5"]);
         alone.left(NodeId(2));
-        assert_eq!(alone.set(), set("3.16.1"));
+        assert_eq!(alone.current(), set("3.16.1"));
         // Not a request of a controller.
-        alone.hears(NodeId(2), &Element::new("r").with("version", "new"));
-        assert_eq!(alone.set(), set("3.16.1"));
+        alone.observe_request(NodeId(2), &Element::new("r").with("version", "new"));
+        assert_eq!(alone.current(), set("3.16.1"));
     }
 
     #[test]
-    fn it_speaks_as_the_dc() {
-        for (dc, speaks) in [
+    fn a_member_uses_the_set_of_the_dc() {
+        for (dc, expected) in [
             ("3.16.1", Some("3.16.1")),
             ("3.20.5", Some("3.20.5")),
             // Pacemaker 2.1.4's DC takes a node of 2.1.5.
@@ -233,21 +237,21 @@ mod tests {
             ("4.0.0", None),
             ("2.99.0", None),
         ] {
-            assert_eq!(Spoken::can_follow(set(dc)), speaks.is_some(), "{dc}");
-            let Some(speaks) = speaks else { continue };
-            let mut member = spoken("3.19.6", &["3.20.0"]);
-            member.follows(set(dc));
+            assert_eq!(FeatureSetNegotiation::can_follow(set(dc)), expected.is_some(), "{dc}");
+            let Some(expected) = expected else { continue };
+            let mut member = negotiation("3.19.6", &["3.20.0"]);
+            member.follow_dc(set(dc));
             // Others are heard, but do not change that.
-            member.hears(NodeId(3), &request("3.17.4"));
-            assert_eq!(member.set(), set(speaks), "{dc}");
-            member.leaderless();
-            assert_eq!(member.set(), set("3.17.4"));
+            member.observe_request(NodeId(3), &request("3.17.4"));
+            assert_eq!(member.current(), set(expected), "{dc}");
+            member.clear_dc();
+            assert_eq!(member.current(), set("3.17.4"));
         }
     }
 
     #[test]
-    fn a_dc_speaks_what_every_member_understands() {
-        for (document, peers, is_complete, speaks) in [
+    fn the_dc_picks_a_set_that_all_members_support() {
+        for (document, peers, is_complete, expected) in [
             ("3.20.5", &["3.20.5", "3.20.0"][..], true, "3.20.0"),
             ("3.20.5", &["3.20.0"], false, "3.20.0"),
             ("3.20.5", &["=3.20.5"], true, "3.20.5"),
@@ -265,34 +269,34 @@ mod tests {
             // It cannot join anyway.
             ("3.20.0", &["3.15.0"], true, "3.20.0"),
         ] {
-            let mut dc = spoken(document, peers);
-            dc.leads(is_complete);
-            assert_eq!(dc.set(), set(speaks), "{document} {peers:?} {is_complete}");
+            let mut dc = negotiation(document, peers);
+            dc.become_dc(is_complete);
+            assert_eq!(dc.current(), set(expected), "{document} {peers:?} {is_complete}");
         }
     }
 
     /// Pacemaker 3.0.0 joins a cluster of 3.0.3, and then discards its documents.
     #[test]
     fn a_node_whose_third_number_is_lower_is_not_locked_out() {
-        let mut dc = spoken("3.20.5", &["=3.20.5"]);
-        dc.leads(true);
+        let mut dc = negotiation("3.20.5", &["=3.20.5"]);
+        dc.become_dc(true);
         for (joiner, is_locked_out) in
             [("3.20.0", true), ("3.20.5", false), ("3.21.0", false), ("3.19.6", false)]
         {
-            dc.hears(NodeId(3), &request(joiner));
+            dc.observe_request(NodeId(3), &request(joiner));
             assert_eq!(dc.locks_out(NodeId(3)), is_locked_out, "{joiner}");
         }
-        dc.hears(NodeId(3), &request("3.20.0"));
-        dc.leaderless();
-        dc.leads(true);
-        assert_eq!(dc.set(), set("3.20.0"));
+        dc.observe_request(NodeId(3), &request("3.20.0"));
+        dc.clear_dc();
+        dc.become_dc(true);
+        assert_eq!(dc.current(), set("3.20.0"));
         assert!(!dc.locks_out(NodeId(3)));
     }
 
     #[test]
-    fn old_nodes_are_refused_in_silence() {
-        let dc = spoken("3.20.5", &["3.16.1", "3.17.4", "=3.16.1"]);
-        let told = [1, 2, 3, 4].map(|id| dc.expects_refusal(NodeId(id)));
-        assert_eq!(told, [false, false, true, true]);
+    fn old_nodes_get_no_nack() {
+        let dc = negotiation("3.20.5", &["3.16.1", "3.17.4", "=3.16.1"]);
+        let of_peers = [1, 2, 3, 4].map(|id| dc.expects_nack(NodeId(id)));
+        assert_eq!(of_peers, [false, false, true, true]);
     }
 }

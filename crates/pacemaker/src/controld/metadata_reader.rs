@@ -50,7 +50,7 @@ impl MetadataReader {
     }
 
     /// Asks for an agent's meta-data.
-    pub(super) fn ask(&self, key: String, agent: AgentName) {
+    pub(super) fn request(&self, key: String, agent: AgentName) {
         if self.jobs.send(Job { key, agent }).is_err() {
             base::error!("The helper thread for meta-data is gone");
         }

@@ -37,7 +37,7 @@ impl Generation {
 
 /// What a node's document has for certain.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-enum Standing {
+enum QuorumRank {
     /// The node comes from a part without quorum, or has only just started.
     #[default]
     Unknown,
@@ -48,33 +48,33 @@ enum Standing {
     Member,
 }
 
-impl Standing {
-    const ALL: [(Standing, &'static str); 3] = [
-        (Standing::Unknown, "no"),
-        (Standing::Majority, "among-majority"),
-        (Standing::Member, "since-join"),
+impl QuorumRank {
+    const ALL: [(QuorumRank, &'static str); 3] = [
+        (QuorumRank::Unknown, "no"),
+        (QuorumRank::Majority, "among-majority"),
+        (QuorumRank::Member, "since-join"),
     ];
 
-    fn parse(text: Option<&str>) -> Standing {
-        let known = Standing::ALL.into_iter().find(|(_, word)| Some(*word) == text);
-        known.map(|(standing, _)| standing).unwrap_or_default()
+    fn parse(text: Option<&str>) -> QuorumRank {
+        let known = QuorumRank::ALL.into_iter().find(|(_, word)| Some(*word) == text);
+        known.map(|(quorum_rank, _)| quorum_rank).unwrap_or_default()
     }
 }
 
 /// A node's document.
 #[derive(Clone, PartialEq, Eq, Debug)]
-struct Claim {
+struct Candidate {
     node: String,
     generation: Generation,
-    standing: Standing,
+    quorum_rank: QuorumRank,
     last_quorum: Option<u64>,
     feature_set: Option<FeatureSet>,
 }
 
 /// What those who want to join have.
 #[derive(Debug, Default)]
-pub(super) struct Claims {
-    all: Vec<Claim>,
+pub(super) struct CibCandidates {
+    all: Vec<Candidate>,
 }
 
 /// The document that the cluster takes.
@@ -96,7 +96,7 @@ impl Winner {
     }
 
     /// Tells a node that is taken in whose document it has now.
-    pub(super) fn tell(&self, ack: &mut Element) {
+    pub(super) fn write_to(&self, ack: &mut Element) {
         if let Some(ring) = self.last_quorum {
             ack.set(LAST_QUORUM, ring.to_string());
         }
@@ -107,14 +107,14 @@ fn last_quorum(message: &Element) -> Option<u64> {
     message.get(LAST_QUORUM)?.parse().ok()
 }
 
-impl Claims {
+impl CibCandidates {
     /// A node asks to join.
     pub(super) fn add(&mut self, node: &str, request: &Element, version: &Element) {
-        self.all.retain(|claim| claim.node != node);
-        self.all.push(Claim {
+        self.all.retain(|candidate| candidate.node != node);
+        self.all.push(Candidate {
             node: node.to_owned(),
             generation: Generation::of(version),
-            standing: Standing::parse(request.get(HAD_QUORUM)),
+            quorum_rank: QuorumRank::parse(request.get(HAD_QUORUM)),
             last_quorum: last_quorum(request),
             feature_set: FeatureSet::of(version),
         });
@@ -122,33 +122,36 @@ impl Claims {
 
     /// Whose document is to be distributed. `own` is the DC, which may have asked long before those who
     /// join now: what it said then counts as far as it still holds. Of equal documents its own is taken.
-    pub(super) fn winner(&self, own: &str, had_quorum: HadQuorum) -> Option<Winner> {
-        let rank = |claim: &Claim| {
-            let is_own = claim.node == own;
-            let still_holds = if is_own { had_quorum.standing() } else { Standing::Member };
-            let standing = claim.standing.min(still_holds);
-            (claim.generation.admin_epoch, standing, claim.generation, is_own)
+    pub(super) fn winner(&self, own: &str, quorum_history: QuorumHistory) -> Option<Winner> {
+        let rank = |candidate: &Candidate| {
+            let is_own = candidate.node == own;
+            let still_holds =
+                if is_own { quorum_history.quorum_rank() } else { QuorumRank::Member };
+            let quorum_rank = candidate.quorum_rank.min(still_holds);
+            (candidate.generation.admin_epoch, quorum_rank, candidate.generation, is_own)
         };
-        let mut best = self.all.iter().max_by_key(|claim| rank(claim))?;
-        let (admin_epoch, standing, ..) = rank(best);
-        if standing == Standing::Unknown {
-            let equals = self.all.iter().filter(|claim| rank(claim).0 == admin_epoch);
-            let (last, unknown): (Vec<&Claim>, _) = equals.partition(|c| c.last_quorum.is_some());
-            let last = last.into_iter().max_by_key(|claim| (claim.last_quorum, rank(claim)));
+        let mut best = self.all.iter().max_by_key(|candidate| rank(candidate))?;
+        let (admin_epoch, quorum_rank, ..) = rank(best);
+        if quorum_rank == QuorumRank::Unknown {
+            let equals = self.all.iter().filter(|candidate| rank(candidate).0 == admin_epoch);
+            let (last, unknown): (Vec<&Candidate>, _) =
+                equals.partition(|c| c.last_quorum.is_some());
+            let last =
+                last.into_iter().max_by_key(|candidate| (candidate.last_quorum, rank(candidate)));
             // Who has just started may have been in any ring: its version decides.
-            best = unknown.into_iter().chain(last).max_by_key(|claim| rank(claim))?;
+            best = unknown.into_iter().chain(last).max_by_key(|candidate| rank(candidate))?;
         }
-        let highest = self.all.iter().map(|claim| claim.generation).max()?;
+        let highest = self.all.iter().map(|candidate| candidate.generation).max()?;
         let epoch = (best.generation < highest).then_some(highest.epoch + 1);
         let (node, last_quorum) = (best.node.clone(), best.last_quorum);
         Some(Winner { node, epoch, last_quorum, feature_set: best.feature_set })
     }
 
     /// The winner's document has that epoch now.
-    pub(super) fn raised(&mut self, winner: &Winner) {
-        for claim in self.all.iter_mut().filter(|claim| claim.node == winner.node) {
+    pub(super) fn apply_epoch(&mut self, winner: &Winner) {
+        for candidate in self.all.iter_mut().filter(|candidate| candidate.node == winner.node) {
             if let Some(epoch) = winner.epoch {
-                claim.generation.epoch = epoch;
+                candidate.generation.epoch = epoch;
             }
         }
     }
@@ -156,7 +159,7 @@ impl Claims {
 
 /// How far this node has had quorum, as the quorum service told it.
 #[derive(Clone, Copy, Debug, Default)]
-pub(in crate::controld) struct HadQuorum {
+pub(in crate::controld) struct QuorumHistory {
     ring: u64,
     is_quorate: bool,
     /// Whether it was in the ring before this one.
@@ -166,7 +169,7 @@ pub(in crate::controld) struct HadQuorum {
     last: Option<u64>,
 }
 
-impl HadQuorum {
+impl QuorumHistory {
     /// The DC has taken us in, with the cluster's document.
     pub(in crate::controld) fn joined(&mut self, ack: &Element) {
         self.is_member = self.is_quorate;
@@ -175,7 +178,7 @@ impl HadQuorum {
     }
 
     /// What the quorum service says.
-    pub(in crate::controld) fn hears(&mut self, ring: u64, is_quorate: bool) {
+    pub(in crate::controld) fn update(&mut self, ring: u64, is_quorate: bool) {
         self.is_member &= is_quorate;
         if ring != self.ring {
             self.was_quorate = self.is_quorate;
@@ -186,19 +189,19 @@ impl HadQuorum {
         }
     }
 
-    fn standing(self) -> Standing {
+    fn quorum_rank(self) -> QuorumRank {
         if self.is_member {
-            Standing::Member
+            QuorumRank::Member
         } else if self.was_quorate {
-            Standing::Majority
+            QuorumRank::Majority
         } else {
-            Standing::Unknown
+            QuorumRank::Unknown
         }
     }
 
-    pub(super) fn tell(self, request: &mut Element) {
-        let standing = self.standing();
-        let word = Standing::ALL.into_iter().find(|(known, _)| *known == standing);
+    pub(super) fn write_to(self, request: &mut Element) {
+        let quorum_rank = self.quorum_rank();
+        let word = QuorumRank::ALL.into_iter().find(|(known, _)| *known == quorum_rank);
         request.set(HAD_QUORUM, word.map_or("no", |(_, word)| word));
         if let Some(ring) = self.last {
             request.set(LAST_QUORUM, ring.to_string());
@@ -210,30 +213,35 @@ impl HadQuorum {
 mod tests {
     use super::*;
 
-    const MEMBER: HadQuorum =
-        HadQuorum { ring: 1, is_quorate: true, was_quorate: true, is_member: true, last: Some(1) };
+    const MEMBER: QuorumHistory = QuorumHistory {
+        ring: 1,
+        is_quorate: true,
+        was_quorate: true,
+        is_member: true,
+        last: Some(1),
+    };
 
-    fn claims(all: &[(&str, &str, Option<&str>)]) -> Claims {
-        let mut claims = Claims::default();
-        for (node, version, had_quorum) in all {
+    fn candidates(all: &[(&str, &str, Option<&str>)]) -> CibCandidates {
+        let mut candidates = CibCandidates::default();
+        for (node, version, quorum_history) in all {
             let mut numbers = version.split('.');
             let mut tuple = Element::new("generation_tuple");
             for name in ["admin_epoch", "epoch", "num_updates"] {
                 tuple.set(name, numbers.next().unwrap());
             }
             let mut request = Element::new("r");
-            if let Some(had_quorum) = had_quorum {
-                request.set(HAD_QUORUM, *had_quorum);
+            if let Some(quorum_history) = quorum_history {
+                request.set(HAD_QUORUM, *quorum_history);
             }
-            claims.add(node, &request, &tuple);
+            candidates.add(node, &request, &tuple);
         }
-        claims
+        candidates
     }
 
     #[test]
     fn the_newest_document_of_those_with_quorum_wins() {
         let (yes, some, no) = (Some("since-join"), Some("among-majority"), Some("no"));
-        let without = HadQuorum::default();
+        let without = QuorumHistory::default();
         for (dc, all, source, epoch) in [
             (without, &[("dc", "0.5.1", no), ("b", "0.6.0", no)][..], "b", None),
             (without, &[("b", "0.5.1", no), ("dc", "0.5.1", no)], "dc", None),
@@ -257,17 +265,17 @@ mod tests {
             // An administrator wants this one.
             (MEMBER, &[("dc", "0.5.1", yes), ("b", "1.0.0", no)], "b", None),
         ] {
-            let mut claims = claims(all);
-            let winner = claims.winner("dc", dc).unwrap();
+            let mut candidates = candidates(all);
+            let winner = candidates.winner("dc", dc).unwrap();
             assert_eq!((winner.node.as_str(), winner.epoch), (source, epoch), "{all:?}");
-            claims.raised(&winner);
-            assert_eq!(claims.winner("dc", dc).unwrap().epoch, None, "once: {all:?}");
+            candidates.apply_epoch(&winner);
+            assert_eq!(candidates.winner("dc", dc).unwrap().epoch, None, "once: {all:?}");
         }
     }
 
     /// The first part lost its quorum to the second, the second lost it, too, and both meet.
     #[test]
-    fn of_parts_without_quorum_the_last_that_had_it_wins() {
+    fn the_most_recently_quorate_partition_wins() {
         let last = |node: &str, ring: Option<u64>| (node.to_owned(), ring);
         for (all, winner) in [
             ([last("a", Some(8)), last("b", Some(12))], "b"),
@@ -275,75 +283,75 @@ mod tests {
             // It may have been in a later one.
             ([last("a", None), last("b", Some(12))], "a"),
         ] {
-            let mut claims = Claims::default();
+            let mut candidates = CibCandidates::default();
             for ((node, ring), updates) in all.iter().zip(["90", "31"]) {
                 let mut request = Element::new("r").with(HAD_QUORUM, "no");
                 if let Some(ring) = ring {
                     request.set(LAST_QUORUM, ring.to_string());
                 }
                 let tuple = Element::new("t").with("epoch", "9").with("num_updates", updates);
-                claims.add(node, &request, &tuple);
+                candidates.add(node, &request, &tuple);
             }
-            let found = claims.winner("c", HadQuorum::default()).unwrap();
+            let found = candidates.winner("c", QuorumHistory::default()).unwrap();
             assert_eq!(found.node, winner, "{all:?}");
             assert_eq!(found.epoch.is_some(), winner == "b");
-            claims.raised(&found);
-            assert_eq!(claims.winner("c", HadQuorum::default()).unwrap().epoch, None);
+            candidates.apply_epoch(&found);
+            assert_eq!(candidates.winner("c", QuorumHistory::default()).unwrap().epoch, None);
         }
     }
 
     #[test]
     fn a_document_keeps_the_ring_that_it_was_last_quorate_in() {
-        let mut had = HadQuorum::default();
-        let told = |had: HadQuorum| {
+        let mut history = QuorumHistory::default();
+        let announced = |history: QuorumHistory| {
             let mut request = Element::new("r");
-            had.tell(&mut request);
+            history.write_to(&mut request);
             last_quorum(&request)
         };
-        had.hears(4, true);
-        assert_eq!(told(had), None, "it has only just started");
-        had.joined(&Element::new("ack"));
-        had.hears(8, true);
-        assert_eq!(told(had), Some(8));
-        had.hears(12, false);
-        assert_eq!(told(had), Some(8));
+        history.update(4, true);
+        assert_eq!(announced(history), None, "it has only just started");
+        history.joined(&Element::new("ack"));
+        history.update(8, true);
+        assert_eq!(announced(history), Some(8));
+        history.update(12, false);
+        assert_eq!(announced(history), Some(8));
         // The others there have a later document.
-        had.joined(&Element::new("ack").with(LAST_QUORUM, "10"));
-        assert_eq!(told(had), Some(10));
-        had.hears(16, true);
-        assert_eq!(told(had), Some(10), "not taken in yet");
+        history.joined(&Element::new("ack").with(LAST_QUORUM, "10"));
+        assert_eq!(announced(history), Some(10));
+        history.update(16, true);
+        assert_eq!(announced(history), Some(10), "not taken in yet");
     }
 
     #[test]
-    fn who_was_without_quorum_has_to_join_again() {
+    fn a_node_that_lost_quorum_must_rejoin_to_rank_as_member() {
         // What happens: a ring with quorum, one without, a join.
-        let standing = |course: &str| {
-            let mut had = HadQuorum::default();
-            for (ring, event) in course.chars().enumerate() {
+        let quorum_rank = |events: &str| {
+            let mut history = QuorumHistory::default();
+            for (ring, event) in events.chars().enumerate() {
                 match event {
-                    'j' => had.joined(&Element::new("ack")),
-                    event => had.hears(ring as u64 + 1, event == 'q'),
+                    'j' => history.joined(&Element::new("ack")),
+                    event => history.update(ring as u64 + 1, event == 'q'),
                 }
             }
-            had.standing()
+            history.quorum_rank()
         };
-        for (course, expected) in [
-            ("", Standing::Unknown),
+        for (events, expected) in [
+            ("", QuorumRank::Unknown),
             // It has only just started, in a cluster that goes on.
-            ("q", Standing::Unknown),
-            ("-q", Standing::Unknown),
-            ("-qj", Standing::Member),
-            ("-qjqq", Standing::Member),
-            ("-qj-q", Standing::Unknown),
+            ("q", QuorumRank::Unknown),
+            ("-q", QuorumRank::Unknown),
+            ("-qj", QuorumRank::Member),
+            ("-qjqq", QuorumRank::Member),
+            ("-qj-q", QuorumRank::Unknown),
             // It may still have what it had without quorum; but so do those who were with it since.
-            ("-qj-qq", Standing::Majority),
-            ("-qj-qj", Standing::Member),
+            ("-qj-qq", QuorumRank::Majority),
+            ("-qj-qj", QuorumRank::Member),
             // Nobody has led yet, and a part was away meanwhile.
-            ("-qqq", Standing::Majority),
-            ("-q-j", Standing::Unknown),
-            ("-q-jq", Standing::Unknown),
+            ("-qqq", QuorumRank::Majority),
+            ("-q-j", QuorumRank::Unknown),
+            ("-q-jq", QuorumRank::Unknown),
         ] {
-            assert_eq!(standing(course), expected, "{course}");
+            assert_eq!(quorum_rank(events), expected, "{events}");
         }
     }
 }
