@@ -399,7 +399,7 @@ impl Controller {
         let is_complete = peers.n_active() >= n_configured && peers.iter().all(Peer::is_active);
         self.feature_set.become_dc(is_complete);
         let feature_set = self.feature_set.current().to_string();
-        self.log(Priority::Info, format!("The cluster speaks feature set {feature_set}"));
+        self.log(Priority::Info, format!("The cluster uses feature set {feature_set}"));
         let cib = Element::new("cib").with("crm_feature_set", feature_set);
         self.cib_modify(CibCall::Takeover, "cib", 0, cib);
         let watchdog = if self.setup.have_watchdog { "true" } else { "false" };

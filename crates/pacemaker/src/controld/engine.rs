@@ -155,7 +155,10 @@ impl Controller {
                 }
                 Reply::Plan => {
                     // Its actions for that node would go to nobody.
-                    self.log(Priority::Info, "Plan ignored: a controller died meanwhile");
+                    self.log(
+                        Priority::Info,
+                        "Ignoring scheduler reply: a peer's controller exited",
+                    );
                     self.planning.request_plan(Some(Blocker::Controller));
                 }
                 Reply::Outdated { again } => {
@@ -189,14 +192,14 @@ impl Controller {
             return;
         }
         if self.timers.transition.is_some() {
-            self.log(Priority::Debug, "The transition timer wins over this new graph");
+            self.log(Priority::Debug, "Discarding new graph: transition-delay has not elapsed");
             return;
         }
         // What failed before comes after everything else. Its next failure ends the transition, and
         // where few actions may run at a time (under load), others would never have their turn.
         let failed = |a: &GraphAction| self.backoff.has_failed(a.full_key(), a.on_node());
         let Some(graph) = Graph::unpack(xml, &source, failed) else {
-            self.log(Priority::Error, "The scheduler's graph makes no sense");
+            self.log(Priority::Error, "The scheduler returned an invalid transition graph");
             self.raise_error(FsmInput::Error, "do_te_invoke");
             return;
         };

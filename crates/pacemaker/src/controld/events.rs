@@ -42,7 +42,7 @@ impl Controller {
         let settled =
             matches!(self.fsm.state(), State::Idle | State::PolicyEngine | State::TransitionEngine);
         if self.flags.is_dc && settled && sections & 0x5 != 0 {
-            self.log(Priority::Notice, "The CIB was replaced: all nodes join anew");
+            self.log(Priority::Notice, "The CIB was replaced; all nodes must rejoin");
             self.populate_nodes();
             self.queue_input(FsmInput::Election, Cause::Internal, "do_cib_replaced");
         }

@@ -237,7 +237,7 @@ impl Controller {
     pub(super) fn on_fencer_connected(&mut self) {
         self.timers.fence_history = self.after(Duration::from_secs(30));
         if std::mem::take(&mut self.fencing.waiting_for_fencer) && self.flags.is_dc {
-            self.abort_transition(INFINITY, Completion::Restart, "Fencer is back");
+            self.abort_transition(INFINITY, Completion::Restart, "Fencer reconnected");
         }
         self.query_pending_fencing();
     }
@@ -261,7 +261,10 @@ impl Controller {
             let is_member = members.any(|member| member.eq_ignore_ascii_case(name))
                 || self.group.peers().by_name(name).is_some();
             if !is_member {
-                self.log(Priority::Notice, format!("{name} is being fenced: its end is awaited"));
+                self.log(
+                    Priority::Notice,
+                    format!("{name} is being fenced; waiting for the result"),
+                );
                 self.remote_fencing_begins(name);
             }
         }
@@ -297,13 +300,17 @@ impl Controller {
         });
         if let Some((transition, number)) = open {
             (*transition, *number) = (self.graph.id, action.id);
-            let text = format!("Fencing ({kind}) of {target} is under way already: waiting for it");
+            let text =
+                format!("Fencing ({kind}) of {target} is already in progress; waiting for it");
             self.log(Priority::Notice, text);
             return;
         }
         if !self.connected.contains(&Service::Fencer) {
             // No attempt: all would be used up before it is back.
-            self.log(Priority::Warning, format!("Fencing of {target} waits for the fencer"));
+            self.log(
+                Priority::Warning,
+                format!("Cannot fence {target} until the fencer is connected"),
+            );
             self.fencing.waiting_for_fencer = true;
             return self.fail_fencing(action.id, Completion::Wait, "No connection to the fencer");
         }
@@ -375,13 +382,9 @@ impl Controller {
             }
             if is_old {
                 let text =
-                    format!("{target} may have come back from this fencing and been lost again");
+                    format!("{target} may have rejoined after this fencing and been lost again");
                 self.log(Priority::Notice, text);
-                return self.fail_fencing(
-                    action,
-                    Completion::Restart,
-                    "Target of fencing was back",
-                );
+                return self.fail_fencing(action, Completion::Restart, "Fencing target rejoined");
             }
             if kind == "on" {
                 let now = self.now.epoch.to_string();
@@ -498,7 +501,7 @@ impl Controller {
         // Who has never joined has nothing to stop either, whatever its fencer has seen.
         let unseen = data.get("st_unseen") == Some("true") || !self.flags.join_ok;
         if ok && self.is_own(&target) && self.fencing.loss_log.predates_start(unseen) {
-            let text = "This node was fenced before it started: that is done with";
+            let text = "Ignoring fencing of this node that happened before it started";
             self.log(Priority::Notice, text);
             return;
         }

@@ -52,7 +52,7 @@ impl MetadataReader {
     /// Asks for an agent's meta-data.
     pub(super) fn request(&self, key: String, agent: AgentName) {
         if self.jobs.send(Job { key, agent }).is_err() {
-            base::error!("The helper thread for meta-data is gone");
+            base::error!("Cannot read agent metadata: the reader thread has exited");
         }
     }
 

@@ -89,7 +89,7 @@ impl Controller {
                 let host = self.own_name().to_owned();
                 let node_ref = NodeRef { uuid, name: node.to_owned(), host };
                 let mut unknown = Executor::new(node_ref.clone());
-                let reason = "No connection to this node was ever made here";
+                let reason = "This controller has no connection to the node";
                 unknown.request_unreachable(now, &request, reason);
                 while let Some(output) = unknown.poll_output() {
                     self.perform(&node_ref, output);

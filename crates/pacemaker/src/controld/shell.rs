@@ -89,7 +89,7 @@ pub fn main(args: &[String]) -> i32 {
     match run() {
         Ok(exit) => exit,
         Err(error) => {
-            base::error!("Cannot go on: {error}");
+            base::error!("Exiting after a fatal error: {error}");
             CrmExit::Error.code()
         }
     }

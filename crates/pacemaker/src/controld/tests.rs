@@ -505,7 +505,7 @@ fn malformed_messages_do_not_panic() {
         "<rsc_op mode='cib'><primitive type='x'/></rsc_op>",
     ];
     for task in tasks {
-        for to in ["crmd", "dc", "lrmd", "tengine", "cib", "nobody", ""] {
+        for to in ["crmd", "dc", "lrmd", "tengine", "cib", "unknown", ""] {
             for data in datas {
                 let mut message = Element::new("m")
                     .with("t", "crmd")

@@ -199,7 +199,7 @@ impl Host {
                 self.panicked = true;
             }
             Output::Exit(code) => {
-                self.say(env, format!("the controller ends with {code}"));
+                self.say(env, format!("the controller exits with status {code}"));
                 if code == 100 {
                     self.troubles.push(format!("{}: the controller gave up", self.name));
                 }

@@ -49,7 +49,7 @@ impl Fixture {
         while self.backoff.may_plan(self.now, self.conditions.clone(), || self.threshold)
             == Verdict::Wait
         {
-            self.now = self.backoff.next_deadline().expect("who waits has a deadline");
+            self.now = self.backoff.next_deadline().expect("a delay has a deadline");
         }
         self.now.since(begun)
     }
@@ -190,7 +190,7 @@ fn changed_conditions_reset_the_backoff() {
         change(&mut fixture.conditions);
         assert!(fixture.wait().is_zero());
         assert_eq!(fixture.backoff.repeated(), None);
-        assert!(fixture.transition(&restart(), 5).is_zero(), "it counts anew");
+        assert!(fixture.transition(&restart(), 5).is_zero(), "the count starts over");
     }
 }
 
@@ -213,7 +213,7 @@ fn new_events_skip_the_delay_but_repeated_ones_do_not() {
     }
     assert!(!round(None).is_zero());
     assert!(round(Some("web_monitor_10000")).is_zero(), "another resource failed");
-    assert!(!round(None).is_zero(), "the circle goes on");
+    assert!(!round(None).is_zero(), "the backoff continues");
 }
 
 #[test]

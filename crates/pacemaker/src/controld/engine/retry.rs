@@ -62,13 +62,13 @@ impl Controller {
             Some(notice) if first => self.log(
                 Priority::Warning,
                 format!(
-                    "{}: the next try waits {}s, later ones longer, up to a minute, until the configuration or the membership changes or the resource is cleaned up",
+                    "{}: retrying in {}s. The delay grows to at most 60s, until the configuration or the membership changes or the resource is cleaned up",
                     notice.story(),
                     notice.wait
                 ),
             ),
             Some(_) => {}
-            None => self.log(Priority::Notice, "No action is repeated in vain any more"),
+            None => self.log(Priority::Notice, "Repeated failures ended; retry delay reset"),
         }
         let own = self.own_name().to_owned();
         let value = notice.map(|notice| notice.to_string());

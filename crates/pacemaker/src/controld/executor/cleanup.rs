@@ -226,7 +226,7 @@ impl Executor {
         op.status = status::ERROR;
         op.call_id = self.fake_call_id(&info.id);
         op.run_time = self.now.epoch;
-        op.exit_reason = "Unprivileged user cannot do this".to_owned();
+        op.exit_reason = "Permission denied for unprivileged user".to_owned();
         self.output(Output::Acknowledge(requester.clone(), op));
     }
 

@@ -333,7 +333,7 @@ impl Connection {
                 return self.end(op, status::DONE, 0, "");
             }
             "reload" | "reload-agent" => return self.end(op, status::DONE, 0, ""),
-            _ => return self.end(op, status::NOT_SUPPORTED, 3, "Connections cannot do this"),
+            _ => return self.end(op, status::NOT_SUPPORTED, 3, "Unsupported operation"),
         };
         self.current = Some(Current { op, step, deadline });
         if step == Step::Connecting {

@@ -365,7 +365,7 @@ impl Executor {
             self.log(
                 Priority::Notice,
                 format!(
-                    "{} on {} still fails after that was cleared",
+                    "{} on {} is still failing after its failure was cleared",
                     failure.op_key(),
                     self.node_ref.name
                 ),

@@ -185,11 +185,7 @@ mod tests {
         assert!(!lose(&mut loss_log, 16), "it was up: this is a failure");
         loss_log.rejoined(at(15), N);
         assert_eq!(loss_log.fenced(at(17), N, None), FencingEffect::AlreadyRejoined);
-        assert_eq!(
-            loss_log.fenced(at(30), N, None),
-            FencingEffect::Down,
-            "and this another fencing"
-        );
+        assert_eq!(loss_log.fenced(at(30), N, None), FencingEffect::Down, "a separate fencing");
     }
 
     #[test]

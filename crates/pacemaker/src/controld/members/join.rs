@@ -151,7 +151,10 @@ impl Controller {
         };
         let from = message.get("src").unwrap_or("").to_owned();
         let Some(peer) = self.group.peers().by_name(&from) else {
-            self.log(Priority::Warning, format!("Can't offer a place to unknown node {from:?}"));
+            self.log(
+                Priority::Warning,
+                format!("Cannot send a join offer to unknown node {from:?}"),
+            );
             return;
         };
         let (id, active) = (peer.id, peer.is_active());
@@ -186,7 +189,7 @@ impl Controller {
         }
         if self.feature_set.locks_out(id) {
             let text = format!(
-                "All nodes join anew: {from} understands an older feature set than {}",
+                "All nodes must rejoin: {from} only supports a feature set older than {}",
                 self.feature_set.current()
             );
             self.log(Priority::Notice, text);
@@ -203,7 +206,7 @@ impl Controller {
             let theirs = message.get("crm_feature_set").unwrap_or("");
             Some(format!("its feature set {theirs:?} is not compatible with {set}"))
         } else if self.join.sync_failed.contains(&id) {
-            Some("its CIB could not be fetched when it was the newest".to_owned())
+            Some("an earlier attempt to sync the CIB from it failed".to_owned())
         } else {
             None
         };
@@ -277,7 +280,7 @@ impl Controller {
         if !self.is_own(&source) && self.join.count(Phase::Confirmed) > 0 {
             self.log(
                 Priority::Notice,
-                format!("All nodes join anew: the newest CIB is that of {source}, which was away"),
+                format!("All nodes must rejoin: joining node {source} has the newest CIB"),
             );
             self.queue_input_first(FsmInput::Election, Cause::Internal, "do_dc_join_finalize");
             return;
@@ -287,8 +290,8 @@ impl Controller {
             changes.set("epoch", epoch.to_string());
             self.join.candidates.apply_epoch(&winner);
             let text = format!(
-                "The configuration of {source} is taken: it had quorum while others, which counted \
-                 more changes, had not"
+                "Keeping the configuration of {source}: it had quorum, and the nodes with a \
+                 higher CIB version did not"
             );
             self.log(Priority::Notice, text);
         }

@@ -159,12 +159,12 @@ impl Controller {
     /// The node itself wants to shut down.
     pub(in crate::controld) fn remote_shutdown(&mut self, node: &str, granted: bool) {
         let answer = if granted {
-            self.log(Priority::Notice, format!("Remote node {node} wants to shut down"));
+            self.log(Priority::Notice, format!("Remote node {node} requested shutdown"));
             let now = self.now.epoch.to_string();
             self.set_attribute(node, "shutdown", Some(&now));
             ToRemote::ShutdownAck
         } else {
-            let text = format!("Remote node {node} in maintenance mode shuts down by itself");
+            let text = format!("Remote node {node} is shutting down in maintenance mode");
             self.log(Priority::Notice, text);
             ToRemote::ShutdownNack
         };

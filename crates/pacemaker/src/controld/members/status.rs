@@ -169,7 +169,7 @@ impl Controller {
         } else if self.may_restart(peer, change.what) {
             self.log(
                 Priority::Warning,
-                format!("Controller of {name} is gone; its node gets a moment to bring it back"),
+                format!("Controller of {name} exited; waiting {GRACE:?} for it to restart"),
             );
             self.grace.insert(peer.id, self.now.mono + GRACE);
             self.join.set_phase(peer.id, Phase::None);
@@ -459,7 +459,8 @@ impl Controller {
             lost.push((id, state.get("uname").unwrap_or("").to_owned()));
         }
         for (id, name) in lost {
-            let text = format!("Node {name} is lost: the CIB has it as a member, the ring has not");
+            let text =
+                format!("Node {name} is lost: it is a member in the CIB but not in Corosync");
             self.log(Priority::Warning, text);
             self.fencing.loss_log.lost(self.now.mono, id);
             let mut state =

@@ -24,7 +24,7 @@ impl Shell {
         let mut cib = Live::connect("cib_shm", "crmd")?;
         cib.keep_copy()?;
         if let Err(error) = cib.notify("cib_refresh_notify", true) {
-            base::debug!("No notifications of refreshes: {error}");
+            base::debug!("Could not subscribe to CIB refresh notifications: {error}");
         }
         self.watch(cib.fd(), CIB);
         self.cib = Some(cib);

@@ -92,7 +92,7 @@ impl Shell {
                 Err(error) if error.is_disconnect() => {
                     return self.on_connection_lost(Service::Cib);
                 }
-                Err(error) => base::warning!("Odd message of the CIB manager: {error}"),
+                Err(error) => base::warning!("Invalid message from the CIB manager: {error}"),
             }
             self.drain();
         }
@@ -107,7 +107,7 @@ impl Shell {
                 Err(error) if error.is_disconnect() => {
                     return self.on_connection_lost(Service::Executor);
                 }
-                Err(error) => base::warning!("Odd message of the executor: {error}"),
+                Err(error) => base::warning!("Invalid message from the executor: {error}"),
             }
             self.drain();
         }
@@ -133,7 +133,7 @@ impl Shell {
                 Err(error) if error.is_disconnect() => {
                     return self.on_connection_lost(Service::Fencer);
                 }
-                Err(error) => base::warning!("Odd message of the fencer: {error}"),
+                Err(error) => base::warning!("Invalid message from the fencer: {error}"),
             }
             self.drain();
         }
@@ -148,7 +148,7 @@ impl Shell {
                 Err(error) if error.is_disconnect() => {
                     return self.on_connection_lost(Service::Scheduler);
                 }
-                Err(error) => base::warning!("Odd message of the scheduler: {error}"),
+                Err(error) => base::warning!("Invalid message from the scheduler: {error}"),
             }
             self.drain();
         }

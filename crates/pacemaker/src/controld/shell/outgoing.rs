@@ -27,7 +27,7 @@ impl Shell {
                 self.cib_calls.insert(call, tag);
             }
             Err(error) => {
-                base::error!("Could not ask the CIB manager for {}: {error}", request.op);
+                base::error!("Could not send {} to the CIB manager: {error}", request.op);
                 self.input(Input::CibReply { tag, rc: error.rc().wire(), output: None });
             }
         }
@@ -40,7 +40,7 @@ impl Shell {
                 reply.get("lrmd_rc").and_then(|text| text.parse().ok()).unwrap_or(-71)
             }
             Some(Err(error)) => {
-                base::error!("The executor did not take a command: {error}");
+                base::error!("Could not send a command to the executor: {error}");
                 error.rc().wire()
             }
             None => -107,
@@ -65,7 +65,7 @@ impl Shell {
     pub(super) fn send_to_scheduler(&mut self, request: &Element) {
         let sent = self.scheduler.as_mut().map(|client| client.send(request, 0));
         if let Some(Err(error)) = sent {
-            base::error!("Could not ask the scheduler: {error}");
+            base::error!("Could not send a request to the scheduler: {error}");
             self.on_connection_lost(Service::Scheduler);
         }
     }
@@ -88,7 +88,7 @@ impl Shell {
                 self.fencer_calls.insert(call, tag);
             }
             Some(Err(error)) => {
-                base::error!("Could not ask the fencer: {error}");
+                base::error!("Could not send a request to the fencer: {error}");
                 let answer = FencerReply::failure(8, "the fencer is not reachable");
                 self.input(Input::FencerReply { tag, reply: &answer });
             }
@@ -130,7 +130,7 @@ impl Shell {
                     self.attrd_queue.pop_front();
                 }
                 Err(error) => {
-                    base::info!("The attribute manager took no update: {error}");
+                    base::info!("Could not send an update to the attribute manager: {error}");
                     self.attrd = None;
                     self.attrd_retry = Some(qb::mainloop::now() + ATTRD_RETRY);
                     if !error.is_disconnect() {

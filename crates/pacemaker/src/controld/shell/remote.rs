@@ -287,7 +287,7 @@ impl Shell {
                 self.close_channel(token);
                 self.end_session(link, &session);
             }
-            Err(error) => base::warning!("Odd message for a tool on a remote node: {error}"),
+            Err(error) => base::warning!("Invalid message for a tool on a remote node: {error}"),
         }
         true
     }

@@ -163,7 +163,7 @@ fn a_lost_node_is_fenced_once_and_the_controller_waits_for_the_fencer() {
     // Longer than any timeout that the controller knows of.
     cluster.wait(Duration::from_secs(7200));
     assert_eq!((cluster.device.n_fencings, cluster.states()[0]), (1, State::TransitionEngine));
-    assert_eq!(cluster.device.options & 0x2000, 0x2000, "the fencer is to tell how long it takes");
+    assert_eq!(cluster.device.options & 0x2000, 0x2000, "timeout updates are requested");
     cluster.fencing_ends("pacemaker-controld.101");
     cluster.wait(Duration::from_secs(1));
     assert_eq!((cluster.device.n_fencings, cluster.states()[0]), (1, State::Idle));
@@ -231,7 +231,7 @@ fn a_new_dc_learns_which_remote_nodes_are_being_fenced() {
         [("1", "rem1", true), ("2", "rem1", false), ("1", "n3", false)]
     {
         let mut cluster = Cluster::with_power();
-        let tag = cluster.device.history_query.expect("it asks as soon as it leads");
+        let tag = cluster.device.history_query.expect("a new DC queries the history");
         cluster.nodes[0].cib.clear();
         let now = cluster.now();
         cluster.nodes[0]

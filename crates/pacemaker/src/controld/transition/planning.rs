@@ -128,7 +128,7 @@ mod tests {
     fn only_one_scheduler_request_is_pending() {
         let mut planning = Planning::default();
         assert!(planning.request_plan(None));
-        assert!(!planning.request_plan(None), "the document is on its way");
+        assert!(!planning.request_plan(None), "the CIB query is pending");
         assert!(planning.fetched());
         planning.request_sent("a", Time::from_millis(5));
         for _ in 0..200 {
@@ -161,7 +161,7 @@ mod tests {
         assert!(planning.request_plan(None) && planning.fetched());
         planning.request_sent("a", Time::from_millis(5));
         planning.invalidate();
-        assert!(!planning.cancel_request(), "nobody wants a plan any more");
+        assert!(!planning.cancel_request(), "no plan is needed");
         planning.request_sent("b", Time::from_millis(5));
         assert!(planning.cancel_request());
     }

@@ -112,7 +112,7 @@ fn an_expired_connection_failure_is_reported_again() {
     let mut fixture = Fixture::up();
     assert_eq!(report_loss_again(&mut fixture), [""; 0], "the link is there");
     fixture.handle_disconnect();
-    assert_eq!(report_loss_again(&mut fixture), [""; 0], "the DC is just being told");
+    assert_eq!(report_loss_again(&mut fixture), [""; 0], "the loss was just reported");
     fixture.wait(30_000);
     // As a failure of the monitor: once that expires, the monitor runs anew.
     assert_eq!(report_loss_again(&mut fixture), ["again monitor #2 4/1"]);

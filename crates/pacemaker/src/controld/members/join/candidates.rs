@@ -319,7 +319,7 @@ mod tests {
         history.joined(&Element::new("ack").with(LAST_QUORUM, "10"));
         assert_eq!(announced(history), Some(10));
         history.update(16, true);
-        assert_eq!(announced(history), Some(10), "not taken in yet");
+        assert_eq!(announced(history), Some(10), "not joined yet");
     }
 
     #[test]

@@ -22,8 +22,8 @@ impl Controller {
             return;
         }
         let text = format!(
-            "This node cannot join: the DC {} speaks feature set {}, this version of Quorate speaks up \
-             to {}. Update this node.",
+            "This node cannot join: the DC {} uses feature set {}, but this version of Quorate \
+             supports only up to {}. Upgrade this node.",
             message.get("src").unwrap_or(""),
             message.get("crm_feature_set").unwrap_or(""),
             FeatureSet::MAX
@@ -116,7 +116,7 @@ impl Controller {
         if message.get("join_ack_nack") != Some("true") {
             self.log(
                 Priority::Error,
-                format!("The DC {from} refuses this node; its log says why. Not trying again"),
+                format!("The DC {from} rejected the join request; not retrying. See the DC's log"),
             );
             self.flags.stay_down = true;
             self.raise_error(FsmInput::Error, "do_cl_join_finalize_respond");

@@ -61,7 +61,7 @@ fn an_abort_lets_only_higher_priorities_start() {
     graph.abort(5, Completion::Restart, "Configuration change");
     assert_eq!(pass(&mut graph).0, [4]);
     assert_eq!(graph.counts().skipped, 1);
-    assert!(!graph.abort(3, Completion::Done, "later"), "lower priorities are no news");
+    assert!(!graph.abort(3, Completion::Done, "later"), "a lower priority changes nothing");
     assert_eq!(graph.abort_reason, "Configuration change");
 }
 
