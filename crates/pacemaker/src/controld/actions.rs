@@ -1,4 +1,4 @@
-//! What the state machine's actions do, what a change of state brings, and what timers do.
+//! Executes the actions of the state machine: start-up, elections, DC takeover and shutdown.
 //!
 //! Source: `spec/pacemaker-cluster.md` §4.3, §4.5, §4.8, §4.10.
 
@@ -20,8 +20,8 @@ use crate::alerts::Alerts;
 use crate::cluster::election::{Outcome, Phase as ElectionPhase};
 use crate::cluster::peers::Peer;
 
-/// What it reads of the configuration: options, alerts, and the device that says whom watchdogs fence,
-/// wherever a resource may stand. Full paths: the manager looks for them at each change.
+/// The configuration that the controller reads: options, alerts, and the watchdog fence device
+/// wherever a resource can appear. The paths are absolute because the query runs on every change.
 const CONFIG: &str = "/cib/configuration/crm_config|/cib/configuration/alerts\
      |/cib/configuration/resources/primitive[@id='watchdog']\
      |/cib/configuration/resources/clone/primitive[@id='watchdog']\
@@ -29,7 +29,6 @@ const CONFIG: &str = "/cib/configuration/crm_config|/cib/configuration/alerts\
      |/cib/configuration/resources/clone/group/primitive[@id='watchdog']";
 
 impl Controller {
-    /// Executes one action.
     pub(super) fn execute(&mut self, action: Action) {
         let message = self.current.message.clone();
         let message = message.as_ref();
@@ -199,8 +198,8 @@ impl Controller {
             self.raise_error(FsmInput::Error, "connect");
             return;
         }
-        // The shell tries at once and reports back; until then this action waits, unless a
-        // pause after a failed attempt is running.
+        // The action stalls until the shell reports the result. No attempt is made during the retry
+        // delay after a failed one.
         if self.timers.wait.is_none() && self.connecting.insert(service) {
             self.output(Output::Connect(service));
         }
@@ -224,7 +223,7 @@ impl Controller {
         );
     }
 
-    /// The options were read (or there are none).
+    /// Applies the result of the configuration query.
     pub(super) fn on_config(&mut self, rc: i32, output: Option<&Element>) {
         // ENXIO: nothing is configured.
         if rc != 0 && rc != -6 {
@@ -264,7 +263,8 @@ impl Controller {
             self.stall(Action::Started);
             return;
         }
-        // Agents set attributes, and what the manager does not know of a node it erases when it starts.
+        // Wait for the attribute manager: agents set attributes, and at start-up it erases those of
+        // this node that it does not hold.
         if !self.connected.contains(&Service::Attributes) {
             return self.connect(Service::Attributes, Action::Started);
         }
@@ -421,7 +421,7 @@ impl Controller {
         self.read_config();
     }
 
-    /// The cluster name in the CIB was looked for: set it if nobody has.
+    /// Sets the cluster name if the query found none in the CIB.
     pub(super) fn on_cluster_name_reply(&mut self, rc: i32) {
         if rc != 0
             && self.flags.is_dc

@@ -1,88 +1,73 @@
-//! The brake: a transition that does again what was done before, without anything being gained,
-//! waits before the next try, longer each time.
+//! Delays transitions that only repeat earlier actions, with exponential backoff.
 //!
-//! What counts is what transitions *did*. As long as each does something that none did before (the
-//! next resource, the next node), the cluster gets on. A resource that fails goes through the same
-//! few actions again; that is normal recovery, and `migration-threshold` ends it, so the first
-//! repetitions are free. After a pause the account is blank: something held for a while.
+//! A transition makes progress if it runs at least one new action (another resource, another node).
+//! A failing resource repeats the same few actions. That is normal recovery, which
+//! `migration-threshold` ends, so the first repetitions are not delayed. The counts are reset once
+//! the cluster has been idle for [`IDLE_RESET`].
 //!
-//! Pure: [`RetryBackoff::record_transition`] is told what a transition did, [`RetryBackoff::record_event`] what came from
-//! elsewhere, and [`RetryBackoff::may_plan`] says whether to plan now. Nothing of it can be seen by other
-//! nodes; upstream's controllers have no brake.
+//! The backoff is local to the DC and not part of the protocol. Pacemaker has no equivalent.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use base::{NodeId, Time};
 
-/// How often the same may be done before it is called a circle. More than any usual
-/// `migration-threshold`; a higher one is respected.
+/// Repetitions allowed without delay. This exceeds any usual `migration-threshold`; a higher
+/// threshold raises the limit.
 const FREE_REPEATS: u32 = 10;
-/// A threshold above this is as good as none.
+/// Higher thresholds are capped at this value.
 const THRESHOLD_MAX: u32 = 100;
-/// The first wait. It doubles each time.
+/// The first delay. It doubles on each retry.
 const WAIT_MIN: Duration = Duration::from_secs(1);
-/// The longest: what was repaired outside of the cluster is found out this late.
+/// The longest delay, and thus the longest time until a repair outside the cluster is noticed.
 const WAIT_MAX: Duration = Duration::from_secs(60);
-/// A pause of this length means that the last transition gained something: the shortest interval
-/// at which monitors and time rules bring up something by themselves is a second.
+/// Idle time after which the last transition counts as successful. It is just below one second, the
+/// shortest interval at which monitors and time rules can trigger a transition.
 const IDLE_RESET: Duration = Duration::from_millis(900);
 
-/// Something that was done or that happened, as far as repetitions of it are the same.
+/// An action or event whose repetitions are counted.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Occurrence {
-    /// An action of a transition has ended.
+    /// A completed graph action.
     Action {
-        /// Its operation key.
+        /// The operation key.
         key: String,
-        /// Where.
         node: String,
-        /// Whether the result was bad.
         failed: bool,
     },
-    /// Something else that calls for a plan: an attribute, a result that nobody waited for.
+    /// Another reason to run the scheduler, such as an attribute change or an unexpected result.
     Event {
-        /// What it is about.
+        /// The attribute, resource or operation that changed.
         what: String,
-        /// Where.
         node: String,
-        /// Whether it is gone by this.
         removed: bool,
     },
 }
 
-/// What a plan depends on beside the status. When it changes, everything may go differently.
+/// Scheduler inputs other than the status section. Any change resets the backoff.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct ClusterConditions {
     /// Version of the configuration: `admin_epoch` and `epoch`.
     pub configuration: (u64, u64),
-    /// The nodes that take part.
     pub members: Vec<NodeId>,
-    /// Whether they have quorum.
     pub quorate: bool,
 }
 
-/// An action that goes round, and the wait before it is tried again.
+/// An action that keeps being repeated, and its current retry delay.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RepeatedAction {
-    /// Its operation key.
+    /// The operation key.
     pub key: String,
-    /// Where.
     pub node: String,
-    /// Whether it fails (or succeeds, and is wanted again).
+    /// False if it succeeds but is scheduled again anyway.
     pub fails: bool,
-    /// How often it was done.
     pub times: u32,
-    /// How long the wait is.
     pub wait: Duration,
-    /// When it ends.
     pub until: Time,
 }
 
-/// What [`RetryBackoff::may_plan`] says.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// Plan.
     Now,
     /// Ask again when [`RetryBackoff::next_deadline`] has passed.
     Wait,
@@ -90,39 +75,44 @@ pub enum Verdict {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 enum Phase {
-    /// A plan was allowed and is being made or executed, or there was none yet.
+    /// No delay applies: a transition is being planned or executed, or none has run yet.
     #[default]
     Free,
-    /// A transition ended then; everything it did had been done so often.
-    Ended { at: Time, times: u32 },
-    /// The next one is wanted already.
-    Requested { times: u32 },
-    /// It waits.
-    Delayed { until: Time },
+    /// A transition ended; each of its actions had run at least `times` times.
+    Ended {
+        at: Time,
+        times: u32,
+    },
+    /// The next transition has been requested.
+    Requested {
+        times: u32,
+    },
+    Delayed {
+        until: Time,
+    },
 }
 
-/// The brake.
 #[derive(Debug, Default)]
 pub struct RetryBackoff {
     phase: Phase,
     seen: BTreeMap<Occurrence, u32>,
     conditions: ClusterConditions,
     repeated: Option<RepeatedAction>,
-    /// The wait that was told last.
+    /// The end of the delay that was reported last.
     reported: Option<Time>,
 }
 
 impl RetryBackoff {
-    /// A transition has ended. `deeds` are the actions it did; one with fencing has none, since
-    /// attempts at fencing have a limit of their own.
+    /// Counts the actions of a finished transition. The caller passes none for a transition with
+    /// fencing, because fencing has its own retry limit.
     pub fn record_transition(&mut self, now: Time, occurrences: &[Occurrence]) {
         let counted: Vec<(u32, &Occurrence)> =
             occurrences.iter().map(|occurrence| (self.count(occurrence), occurrence)).collect();
-        // One thing done for the first time is enough to have gained something.
+        // One new action is enough to count as progress.
         let times = counted.iter().map(|(times, _)| *times).min().unwrap_or(0);
         self.phase = Phase::Ended { at: now, times };
-        // What fails is what interests, also if this transition was given up before it came to that; if
-        // nothing does, what was done most often.
+        // Report a failing action if there is one, even if this transition was aborted before
+        // reaching it. Otherwise report the most repeated action.
         let failures = self.seen.iter().filter(|(occurrence, times)| {
             FREE_REPEATS <= **times && matches!(occurrence, Occurrence::Action { failed: true, .. })
         });
@@ -146,8 +136,8 @@ impl RetryBackoff {
         }
     }
 
-    /// Something happened that no transition did. News ends a wait; what comes with each round
-    /// (a fail count, a promotion score) soon is none any more.
+    /// Counts an event that no transition caused. A new event ends the delay; one that recurs in
+    /// every round (a fail count, a promotion score) stops doing so after [`FREE_REPEATS`].
     pub fn record_event(&mut self, now: Time, occurrence: &Occurrence) {
         self.reset_if_idle(now);
         if self.count(occurrence) <= FREE_REPEATS {
@@ -161,14 +151,13 @@ impl RetryBackoff {
         *times
     }
 
-    /// After a pause everything is new.
     fn reset_if_idle(&mut self, now: Time) {
         if matches!(self.phase, Phase::Ended { at, .. } if IDLE_RESET <= now.since(at)) {
             self.reset();
         }
     }
 
-    /// A plan is wanted. What it is made from may take a moment to arrive; then [`ask`](Self::ask).
+    /// Ends the idle time. Call [`may_plan`](Self::may_plan) once the CIB has been fetched.
     pub fn plan_requested(&mut self, now: Time) {
         self.reset_if_idle(now);
         if let Phase::Ended { times, .. } = self.phase {
@@ -176,8 +165,8 @@ impl RetryBackoff {
         }
     }
 
-    /// Whether to plan now. `threshold` gives the highest `migration-threshold` in use; it is
-    /// asked only when it matters.
+    /// Whether to run the scheduler now. `threshold` returns the highest `migration-threshold` in
+    /// use and is called only when needed.
     pub fn may_plan(
         &mut self,
         now: Time,
@@ -206,20 +195,19 @@ impl RetryBackoff {
         Verdict::Now
     }
 
-    /// Whether an action has failed lately. It should not stand in the way of others.
+    /// Whether the action has failed since the last reset.
     pub fn has_failed(&self, key: &str, node: &str) -> bool {
         let (key, node) = (key.to_owned(), node.to_owned());
         self.seen.contains_key(&Occurrence::Action { key, node, failed: true })
     }
 
-    /// Forgets everything: what is done next is done for the first time.
     pub fn reset(&mut self) {
         self.phase = Phase::Free;
         self.seen.clear();
         self.repeated = None;
     }
 
-    /// Time passes. Returns true when a wait is over: a plan is due.
+    /// Returns true when a delay has ended and the scheduler should run.
     pub fn handle_timeout(&mut self, now: Time) -> bool {
         self.reset_if_idle(now);
         let due = matches!(self.phase, Phase::Delayed { until } if until <= now);
@@ -229,23 +217,22 @@ impl RetryBackoff {
         due
     }
 
-    /// When [`handle_timeout`](Self::handle_timeout) is wanted.
     pub fn next_deadline(&self) -> Option<Time> {
         match self.phase {
             Phase::Delayed { until } => Some(until),
-            // The story is over if nothing follows.
+            // Reset if no further transition follows.
             Phase::Ended { at, .. } if self.repeated.is_some() => Some(at + IDLE_RESET),
             _ => None,
         }
     }
 
-    /// The action that goes round, from its first wait until something changes.
+    /// The repeated action, from its first delay until the next reset.
     pub fn repeated(&self) -> Option<&RepeatedAction> {
         self.repeated.as_ref().filter(|repeated| !repeated.wait.is_zero())
     }
 
-    /// What others should know now: whether it is the first they hear of it, and the circle, or
-    /// `None` when it is over. Nothing if they know.
+    /// Returns any change since the last call: whether this is the first delay, and the repeated
+    /// action (`None` once the backoff has ended).
     pub fn take_change(&mut self) -> Option<(bool, Option<RepeatedAction>)> {
         let until = self.repeated().map(|repeated| repeated.until);
         let reported = std::mem::replace(&mut self.reported, until);

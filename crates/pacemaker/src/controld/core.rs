@@ -1,12 +1,15 @@
-//! The controller's core: everything that happens comes in through a method here, everything it
-//! wants done goes out through [`Controller::poll_output`].
+//! The controller's core, without I/O. Events come in through [`Controller::handle_input`] and
+//! [`Controller::handle_timeout`]; requests for the shell go out through
+//! [`Controller::poll_output`].
 //!
-//! The parts that own their state: [`executor`](super::executor) (what a node runs),
-//! [`transition`](super::transition) (the graph), [`backoff`](super::backoff), [`proxy`](super::proxy).
-//! What connects them, an `impl Controller` in a module each: [`actions`](super::actions) (what the
-//! state machine does), [`members`](super::members) (who belongs to the cluster),
-//! [`engine`](super::engine) (the transition engine), [`executors`](super::executors) (operations),
-//! [`events`](super::events) (results), [`routing`](super::routing) (messages),
+//! These parts own their state: [`executor`](super::executor) (operations of one node),
+//! [`transition`](super::transition) (the graph), [`backoff`](super::backoff) and
+//! [`proxy`](super::proxy).
+//!
+//! These modules extend `Controller` and connect the parts: [`actions`](super::actions) (state
+//! machine actions), [`members`](super::members) (membership and joins), [`engine`](super::engine)
+//! (the transition engine), [`operations`](super::operations) (resource operations),
+//! [`events`](super::events) (CIB events), [`routing`](super::routing) (messages) and
 //! [`fencing`](super::fencing).
 
 mod helpers;
@@ -98,38 +101,37 @@ pub enum Input<'a> {
     RemoteSession(&'a str),
 }
 
-/// What an answer of the CIB manager is for.
+/// The purpose of a pending CIB request, which determines how its reply is handled.
 #[derive(Clone, Debug)]
 pub(super) enum CibCall {
-    /// Nothing depends on it; the text names it in the log.
+    /// An update without follow-up. The text names it in the log if it fails.
     Plain(&'static str),
-    /// The feature set of the document that was here when we started.
+    /// Reads the feature set of the local CIB at start-up.
     FeatureSet,
-    /// The cluster options.
+    /// Reads the cluster options.
     Config,
-    /// Our own version, wanted for the request of that offer.
+    /// Reads the local CIB version in order to answer this join offer.
     JoinQuery { offer: Element },
-    /// The best CIB was distributed.
+    /// Distributes the chosen CIB.
     JoinSync { join_id: u32 },
-    /// A joined node's state was written.
+    /// Writes a joined node's state.
     JoinConfirmed { join_id: u32 },
-    /// The whole CIB, for the scheduler.
+    /// Reads the whole CIB for the scheduler.
     Schedule,
-    /// The feature set of the new DC.
+    /// Writes the feature set of the new DC.
     Takeover,
-    /// The cluster's name, to be set if there is none.
+    /// Checks whether the cluster name is set.
     ClusterName,
-    /// A fenced node's state.
+    /// Writes the state of a fenced node or a remote node.
     Down { target: String },
-    /// The history of a remote node whose connection has moved here.
+    /// Reads the history of a remote node whose connection migrated here.
     Adopted { node: String },
-    /// The same, after we have joined again.
+    /// Reads a remote node's history after this node rejoined.
     Rejoined { node: String },
-    /// What the executor of a node asked.
+    /// A request on behalf of a node's executor.
     Executor { node: String, kind: CibRequestKind },
 }
 
-/// Timers, by what they are for.
 #[derive(Debug, Default)]
 pub(super) struct Timers {
     pub dc: Option<Time>,
@@ -139,9 +141,10 @@ pub(super) struct Timers {
     pub shutdown: Option<Time>,
     pub transition: Option<Time>,
     pub quorum_gained: Option<Time>,
-    /// Until then nothing that waits for a connection is tried again.
+    /// The retry delay after a failed connection attempt.
     pub wait: Option<Time>,
-    /// When the fencer is looked for again. Nothing waits for that, so it has a time of its own.
+    /// The next attempt to connect to the fencer. Separate from `wait` because no action stalls on
+    /// the fencer.
     pub fencer: Option<Time>,
     pub throttle: Option<Time>,
     pub fence_history: Option<Time>,
@@ -183,16 +186,16 @@ pub(super) struct Flags {
     pub sent_stops: bool,
 }
 
-/// What a controller is told at its birth.
+/// Settings that are fixed at start-up.
 #[derive(Clone, Debug)]
 pub struct Setup {
-    /// A random UUID: the transition engine's name in this life.
+    /// A random UUID that identifies this process in transition keys.
     pub te_uuid: String,
     /// Our version, for `dc-version`.
     pub version: String,
     /// Corosync's `totem.cluster_name`.
     pub cluster_name: Option<String>,
-    /// How many nodes the configuration promises, if it does.
+    /// The number of nodes in Corosync's configuration, if known.
     pub n_configured: Option<usize>,
     /// Whether an sbd process runs here.
     pub have_watchdog: bool,
@@ -200,22 +203,20 @@ pub struct Setup {
     pub start_state: Option<String>,
     /// `PCMK_node_action_limit`.
     pub node_action_limit: Option<u32>,
-    /// Number of cores.
     pub n_cores: u32,
-    /// The process id, for the name under which the fencer knows us.
+    /// Part of the client name that the fencer reports for this controller.
     pub pid: u32,
-    /// pacemakerd has started this daemon again: resources may be running.
+    /// pacemakerd restarted this daemon, so resources may be running.
     pub respawned: bool,
 }
 
-/// The controller.
 pub struct Controller {
     /// The CPG group and the peers.
     pub group: Group,
     pub(super) setup: Setup,
     pub(super) now: Now,
     pub(super) fsm: Fsm,
-    /// The event whose actions are executed.
+    /// The event whose actions are being executed.
     pub(super) current: Event,
     pub(super) flags: Flags,
     pub(super) timers: Timers,
@@ -225,15 +226,14 @@ pub struct Controller {
     pub(super) references: References,
     pub(super) connected: BTreeSet<Service>,
     pub(super) connect_tries: BTreeMap<Service, u32>,
-    /// Attempts that the shell has not reported on.
+    /// Connection attempts without a result yet.
     pub(super) connecting: BTreeSet<Service>,
     pub(super) cib_calls: BTreeMap<u64, CibCall>,
     pub(super) next_tag: u64,
     pub(super) dc_name: Option<String>,
-    /// Which feature set we speak.
     pub(super) feature_set: FeatureSetNegotiation,
     pub(super) membership_times: MembershipTimes,
-    /// Which member is connected to a remote node.
+    /// Maps each remote node to the cluster node that holds its connection.
     pub(super) remote_hosts: BTreeMap<String, String>,
     pub(super) quorate: bool,
     pub(super) ever_quorate: bool,
@@ -241,8 +241,8 @@ pub struct Controller {
     pub(super) ring_seq: u64,
     /// Nodes whose daemon left in the configuration change being handled.
     pub(super) leaving: Vec<NodeId>,
-    /// Living nodes whose controller died a moment ago, and until when it may come back before
-    /// the node counts as failed.
+    /// Members whose controller exited, with the deadline for its restart. After that the node
+    /// counts as failed.
     pub(super) grace: BTreeMap<NodeId, Time>,
     pub(super) join: Join,
     pub(super) graph: Graph,
@@ -250,7 +250,7 @@ pub struct Controller {
     pub(super) pass_requested: bool,
     pub(super) planning: Planning,
     pub(super) executors: ExecutorSet,
-    /// What a connection wants is being done.
+    /// Set while an output of a remote connection is performed, to prevent re-entry.
     pub(super) in_connection_output: bool,
     pub(super) fencing: Fencing,
     pub(super) throttle: Throttle,
@@ -259,17 +259,16 @@ pub struct Controller {
     pub(super) exit_code: i32,
     pub(super) cpu_time: Age,
     fast_start_armed: bool,
-    /// The process is about to end: nothing more is done.
+    /// The process is exiting; no further actions run.
     halted: bool,
     outputs: VecDeque<Output>,
 }
 
-/// How long an existing DC gets to answer our announcement when nobody is missing. (It takes
-/// milliseconds; waiting `dc-deadtime` is for nodes that are still booting.)
+/// How long an existing DC has to answer our announcement when all nodes are present. It normally
+/// takes milliseconds; `dc-deadtime` is meant for nodes that are still booting.
 const FAST_START: Duration = Duration::from_millis(800);
 
 impl Controller {
-    /// A controller that has not started.
     pub fn new(group: Group, setup: Setup) -> Controller {
         let own_name = group.own_name().to_owned();
         let own_uuid = group.own_id().to_string();
@@ -320,25 +319,22 @@ impl Controller {
         }
     }
 
-    /// The next thing to do.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }
 
-    /// The state machine's state.
     pub fn state(&self) -> State {
         self.fsm.state()
     }
 
-    /// Whether this node is the DC.
     pub fn is_dc(&self) -> bool {
         self.flags.is_dc
     }
 }
 
-/// How long to wait before connecting to a daemon is tried again.
+/// The delay between attempts to connect to a daemon.
 const CONNECT_RETRY: Duration = Duration::from_millis(50);
-/// How often, before it counts as broken: for a minute.
+/// Attempts before giving up: one minute in total.
 pub(super) const CONNECT_TRIES_MAX: u32 = 1200;
 
 pub(super) fn internal(input: FsmInput, origin: &'static str) -> Event {

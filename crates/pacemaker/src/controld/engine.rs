@@ -1,5 +1,5 @@
-//! The transition engine: asks the scheduler, starts what the graph allows, and knows when to
-//! ask again.
+//! The transition engine: invokes the scheduler, executes the graph, and aborts it when the cluster
+//! changes.
 //!
 //! Source: `spec/pacemaker-cluster.md` §6.1–6.5, §6.8.
 
@@ -21,7 +21,6 @@ use super::transition::key::Key;
 use super::transition::planning::{Blocker, Reply};
 use crate::cluster::envelope;
 
-/// How long the scheduler may think.
 const SCHEDULER_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(120);
 
 impl Controller {
@@ -54,8 +53,8 @@ impl Controller {
         let blocker = if !self.grace.is_empty() {
             Some(Blocker::Controller)
         } else {
-            // Updates of our own that are still under way would make the answer outdated at once:
-            // the last of them brings us back here.
+            // Our pending CIB updates would invalidate the result at once. The reply to the last
+            // one calls this function again.
             (self.n_cib_writes() > 0).then_some(Blocker::Updates)
         };
         if !self.planning.request_plan(blocker) {
@@ -74,7 +73,7 @@ impl Controller {
         );
     }
 
-    /// Updates of the CIB by us that are not answered yet.
+    /// The number of pending CIB updates that scheduling and joins wait for.
     pub(super) fn n_cib_writes(&self) -> usize {
         self.cib_calls
             .values()
@@ -91,7 +90,7 @@ impl Controller {
             .count()
     }
 
-    /// The CIB for the scheduler is here.
+    /// Sends the fetched CIB to the scheduler.
     pub(super) fn on_scheduler_input(&mut self, rc: i32, cib: Option<&Element>) {
         let wanted = self.planning.fetched();
         if !wanted || !self.flags.is_dc || self.fsm.state() != State::PolicyEngine {
@@ -128,7 +127,7 @@ impl Controller {
         self.output(Output::Scheduler(request));
     }
 
-    /// Names of nodes that the CIB knows (remote ones too).
+    /// Caches the names of all nodes in the CIB, including remote nodes.
     fn cache_node_names(&mut self, cib: &Element) {
         self.node_cache.clear();
         if let Some(nodes) = cib.at(&["configuration", "nodes"]) {
@@ -154,7 +153,7 @@ impl Controller {
                     self.queue_message_input(FsmInput::PeSuccess, message, "handle_response");
                 }
                 Reply::Plan => {
-                    // Its actions for that node would go to nobody.
+                    // Actions sent to the restarting controller would be lost.
                     self.log(
                         Priority::Info,
                         "Ignoring scheduler reply: a peer's controller exited",
@@ -172,7 +171,7 @@ impl Controller {
         }
     }
 
-    /// What a plan waited for is over.
+    /// Invokes the scheduler again after a blocker has cleared.
     pub(super) fn plan_again(&mut self) {
         self.queue_actions(Actions::of(&[Action::PeInvoke]), None);
     }
@@ -195,8 +194,8 @@ impl Controller {
             self.log(Priority::Debug, "Discarding new graph: transition-delay has not elapsed");
             return;
         }
-        // What failed before comes after everything else. Its next failure ends the transition, and
-        // where few actions may run at a time (under load), others would never have their turn.
+        // Run previously failed actions last. Another failure aborts the transition, which would
+        // starve the other actions when the job limit is low.
         let failed = |a: &GraphAction| self.backoff.has_failed(a.full_key(), a.on_node());
         let Some(graph) = Graph::unpack(xml, &source, failed) else {
             self.log(Priority::Error, "The scheduler returned an invalid transition graph");
@@ -214,7 +213,6 @@ impl Controller {
         self.pass_requested = true;
     }
 
-    /// A new DC has no graph yet.
     pub(super) fn reset_graph(&mut self) {
         self.graph = Graph::default();
         self.flags.in_transition = false;
@@ -246,7 +244,7 @@ impl Controller {
             self.initiate(id);
         }
         match self.graph.outcome() {
-            // What was done by that has asked for another pass.
+            // Each action requests another pass when it completes.
             Pass::Active | Pass::Pending => {}
             pass @ (Pass::Complete | Pass::Terminated) => self.graph_done(pass),
         }
@@ -298,14 +296,14 @@ impl Controller {
         }
     }
 
-    /// Whatever was planned is outdated.
+    /// Aborts the current transition and invalidates any pending scheduler request.
     pub(super) fn abort_transition(&mut self, priority: i32, completion: Completion, reason: &str) {
         if self.engine_is_off() {
             return;
         }
         self.planning.invalidate();
         if self.graph.complete {
-            // One change may have hundreds of reasons.
+            // One CIB change can cause hundreds of aborts.
             if self.fsm.is_queued(FsmInput::PeCalc) {
                 return;
             }
@@ -335,7 +333,7 @@ impl Controller {
     }
 }
 
-/// Sets a cluster option in a copy of the CIB, wherever it stands.
+/// Sets a cluster option in a copy of the CIB, in the first property set that has it.
 fn force_option(cib: &mut Element, name: &str, value: &str) {
     let Some(config) = cib.at_mut(&["configuration", "crm_config"]) else { return };
     for set in config.children_mut() {

@@ -1,4 +1,4 @@
-//! What the CIB manager tells and answers, and what follows when a daemon is lost.
+//! Handles CIB notifications, CIB replies, and lost connections to other daemons.
 
 use ::cib::FeatureSet;
 use base::log::Priority;
@@ -26,8 +26,8 @@ impl Controller {
         }
     }
 
-    /// Should we lead next: whom the DC had fenced is known from the fencer, too, unless ours was away
-    /// when it was told.
+    /// Remembers fenced nodes in case this node becomes DC. The local fencer reports them too, but
+    /// only if it was running at the time.
     fn record_expected_down(&mut self, diff: &Element) {
         for id in diff::expected_down(diff).filter_map(|id| id.parse().ok()) {
             if self.group.peers().get(id).is_some_and(|peer| !peer.is_active()) {
@@ -36,8 +36,7 @@ impl Controller {
         }
     }
 
-    /// The document was replaced as a whole. `sections`: 1 nodes, 2 alerts, 4 status. The status
-    /// that came with it may lack what the nodes know: everybody joins anew and tells.
+    /// The new status section may be incomplete, so all nodes rejoin and resend their history.
     pub(super) fn on_cib_replaced(&mut self, sections: u32) {
         let settled =
             matches!(self.fsm.state(), State::Idle | State::PolicyEngine | State::TransitionEngine);
@@ -57,12 +56,12 @@ impl Controller {
             .unwrap_or_else(|| uuid.to_owned())
     }
 
-    // --- answers of the CIB manager -----------------------------------------------------------
+    // --- CIB replies --------------------------------------------------------------------------
 
     pub(super) fn on_cib_reply(&mut self, call: CibCall, rc: i32, output: Option<&Element>) {
         match call {
             CibCall::Plain(what) => {
-                // ENXIO: what was to be deleted is not there.
+                // ENXIO: there was nothing to delete.
                 if rc != 0 && rc != -6 {
                     let text = format!("Update of the CIB ({what}) failed: error {rc}");
                     self.log(Priority::Warning, text);
@@ -148,7 +147,7 @@ impl Controller {
             Service::Scheduler => {
                 let waiting = self.planning.cancel_request();
                 if self.flags.pe_required {
-                    // Its answer, if one is due, will not come: ask the next one.
+                    // A pending reply is lost, so repeat the request after reconnecting.
                     self.log(Priority::Error, "Lost connection to the scheduler");
                     if waiting || self.fsm.state() == State::PolicyEngine {
                         self.queue_actions(Actions::of(&[Action::PeInvoke]), None);

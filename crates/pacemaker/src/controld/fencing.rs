@@ -1,5 +1,4 @@
-//! Fencing, as far as the controller has to do with it: asking the fencer on behalf of the graph,
-//! and making sure that the CIB knows who is down.
+//! Requests fencing for graph actions and records fenced nodes in the CIB.
 //!
 //! Source: `spec/pacemaker-cluster.md` §9, `spec/pacemaker-ipc.md` §9.
 
@@ -29,7 +28,7 @@ const ALLOW_SELF: u32 = 0x2;
 const TIMEOUT_UPDATES: u32 = 0x2000;
 const SYNC_HISTORY: u32 = 0x0010_1000;
 
-/// What a request to the fencer was for.
+/// The purpose of a pending request to the fencer.
 #[derive(Debug)]
 enum Call {
     Action {
@@ -38,32 +37,29 @@ enum Call {
         target: String,
         uuid: String,
         kind: String,
-        /// The target has come back since. If it is lost again, this says nothing about that.
+        /// The target rejoined after the request, so the result may not cover a later loss.
         outlived: bool,
     },
     History,
-    /// Who is being fenced.
+    /// Lists the fencing operations in progress.
     PendingQuery,
 }
 
-/// How the fencer answered a command.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FencerReply {
     /// Execution status; 0 is done.
     pub status: i32,
     /// Exit status; 0 is success.
     pub rc: i32,
-    /// Why it failed.
     pub reason: String,
-    /// Whether the target may have come back from this fencing before its end was told. Debian's
-    /// fencer does not say.
+    /// Whether the target may have rejoined between the fencing and this reply. Pacemaker's fencer
+    /// does not report this.
     pub outlived: Option<bool>,
-    /// Those whose fencing has begun and not ended, where that was asked for.
+    /// For a history query: the targets of operations in progress.
     pub pending_targets: Vec<String>,
 }
 
 impl FencerReply {
-    /// Reads a reply.
     pub fn of(reply: &Element) -> FencerReply {
         let outcome = Outcome::of(reply);
         FencerReply {
@@ -75,7 +71,7 @@ impl FencerReply {
         }
     }
 
-    /// There will be no answer.
+    /// A locally generated failure, for when the fencer cannot reply.
     pub fn failure(status: i32, reason: &str) -> FencerReply {
         FencerReply {
             status,
@@ -87,7 +83,7 @@ impl FencerReply {
     }
 }
 
-/// The target of an entry of the history, if its fencing goes on.
+/// The target of a history entry whose fencing is still in progress.
 fn pending_targets(entry: &Element) -> Option<String> {
     let is_pending = matches!(entry.get("st_state"), Some("0" | "1"));
     let fences = entry.name() == "st_execute" && entry.get("st_device_action") != Some("on");
@@ -98,47 +94,45 @@ fn outlived(message: &Element) -> Option<bool> {
     message.get("st_outlived").map(|value| value == "true")
 }
 
-/// How soon a node that could not be fenced is tried again, without anything having changed. It
-/// doubles each time; `cluster-recheck-interval` may be shorter.
+/// The first retry delay after giving up on fencing a node. It doubles each time;
+/// `cluster-recheck-interval` may trigger a retry sooner.
 const RETRY_MIN: Duration = Duration::from_secs(60);
 const RETRY_MAX: Duration = Duration::from_secs(900);
 
-/// Books about fencing.
 #[derive(Debug, Default)]
 pub(super) struct Fencing {
     pub(super) loss_log: NodeLossLog,
     calls: BTreeMap<u64, Call>,
     failures: BTreeMap<String, u32>,
-    /// Nodes for which it was given up for now, and when to try again after that.
+    /// Nodes whose fencing was given up for now, with their retry delay.
     given_up: BTreeMap<String, Duration>,
     /// Fenced nodes that the next DC has to mark as down.
     cleanup: BTreeSet<String>,
-    /// Something is to be fenced once the fencer is back.
+    /// Fencing is needed as soon as the fencer reconnects.
     waiting_for_fencer: bool,
-    /// The fencing whose end the fencer told last.
+    /// The operation id in the fencer's latest notification.
     last_notified_op: String,
 }
 
 impl Fencing {
-    /// When to plan again although nothing has changed: a node that must be fenced cannot wait for
-    /// ever for somebody to touch the cluster.
+    /// When to run the scheduler even if nothing changes, so that failed fencing is retried without
+    /// an administrator's help.
     pub(super) fn retry_delay(&self) -> Option<Duration> {
         self.given_up.values().copied().min()
     }
 
-    /// A node is down, or it is back.
+    /// Call when the node has been fenced or has rejoined.
     pub(super) fn cancel_retry(&mut self, name: &str) {
         self.given_up.remove(name);
     }
 
-    /// Whether a node's fencing was asked for and not answered.
+    /// Whether a request to fence the node is pending.
     fn awaits(&self, name: &str) -> bool {
         let matches_target =
             |call: &Call| matches!(call, Call::Action { target, .. } if target == name);
         self.calls.values().any(matches_target)
     }
 
-    /// Something about a peer changed.
     pub(super) fn peer_changed(&mut self, now: Time, change: &PeerChange) {
         let peer = &change.peer;
         let left = match change.what {
@@ -157,7 +151,6 @@ impl Fencing {
         }
     }
 
-    /// A node has come back while its fencing was under way.
     fn note_target_returned(&mut self, name: &str) {
         for call in self.calls.values_mut() {
             if let Call::Action { target, outlived, .. } = call {
@@ -233,7 +226,6 @@ impl Controller {
         }
     }
 
-    /// The fencer can be reached, for the first time or again.
     pub(super) fn on_fencer_connected(&mut self) {
         self.timers.fence_history = self.after(Duration::from_secs(30));
         if std::mem::take(&mut self.fencing.waiting_for_fencer) && self.flags.is_dc {
@@ -242,9 +234,9 @@ impl Controller {
         self.query_pending_fencing();
     }
 
-    /// The fencer may be at work for the last DC, or for an earlier life of this one whose CIB died
-    /// with it. A remote node that was connected before the end would then count as fenced although
-    /// it is back.
+    /// The fencer may still be working for the previous DC, or for a previous instance of this
+    /// controller whose CIB was lost. A remote node that reconnected before that operation ended
+    /// would count as fenced although it is up.
     pub(super) fn query_pending_fencing(&mut self) {
         if self.flags.is_dc && self.connected.contains(&Service::Fencer) {
             let data = Element::new("st_fence_history").with("st_origin", "controld");
@@ -270,7 +262,7 @@ impl Controller {
         }
     }
 
-    /// Has the target of a graph's action fenced.
+    /// Executes a fencing action of the graph.
     pub(super) fn fence(&mut self, action: &GraphAction) {
         let kind = action.meta("CRM_meta_stonith_action").unwrap_or("reboot").to_owned();
         let target = action.on_node().to_owned();
@@ -283,13 +275,13 @@ impl Controller {
             self.confirm_action(action.id);
             return;
         }
-        // Again, too, if it is under way: where parts of a cluster met, the word of the other may be kept.
+        // Write the mark even if fencing is already in progress: after a partition heals, the other
+        // side's status may have replaced it.
         if kind != "on" && self.is_remote_node(&target) {
             self.remote_fencing_begins(&target);
         }
-        // Two requests of one client are never merged by the fencer: an earlier transition's, if it
-        // is still under way, stands for this one, too. What it says of a target that was back
-        // meanwhile is seen then.
+        // The fencer never merges two requests from one client, so reuse a pending request of an
+        // earlier transition. Its reply handler checks whether the target rejoined meanwhile.
         let open = self.fencing.calls.values_mut().find_map(|call| match call {
             Call::Action { transition, action, target: call_target, kind: how, .. }
                 if *call_target == target && *how == kind =>
@@ -306,7 +298,8 @@ impl Controller {
             return;
         }
         if !self.connected.contains(&Service::Fencer) {
-            // No attempt: all would be used up before it is back.
+            // Do not count this as an attempt: all attempts would be used up before the fencer is
+            // back.
             self.log(
                 Priority::Warning,
                 format!("Cannot fence {target} until the fencer is connected"),
@@ -330,13 +323,13 @@ impl Controller {
                 action.id
             ),
         );
-        // No `st_origin`: upstream's fencer would take it for the name of the asking node.
+        // No `st_origin`: Pacemaker's fencer would read it as the name of the requesting node.
         let data = Element::new("st_fence")
             .with("st_target", target.as_str())
             .with("st_device_action", kind.as_str())
             .with("st_timeout", timeout.to_string())
-            // Never a fencing of before: it may have ended in the very second in which the node was
-            // lost again, or by a clock that is ahead of ours.
+            // Never accept an earlier fencing: it may have ended in the same second in which the
+            // node was lost again, or been timed by a clock that is ahead of ours.
             .with("st_tolerance", "0")
             .with("st_delay", delay.to_string())
             .with("st_heard", self.fencing.last_notified_op.as_str());
@@ -348,8 +341,8 @@ impl Controller {
             kind,
             outlived: false,
         };
-        // The action has no deadline here. How long the devices take only the fencer knows; it tells
-        // its client, which answers in its place if the fencer never does.
+        // The action has no deadline here, because only the fencer has the device timeouts. It
+        // sends them to the client library, which fails the call if no reply arrives.
         self.fencer_command("st_fence", options, timeout, Some(data), call);
     }
 
@@ -431,7 +424,7 @@ impl Controller {
         self.fail_fencing(action, completion, "Stonith failed");
     }
 
-    /// The target of a fencing in the graph is not known to be off.
+    /// Fails a fencing action and aborts the transition.
     fn fail_fencing(&mut self, action: i32, completion: Completion, reason: &'static str) {
         if let Some(action) = self.graph.action_mut(action) {
             action.failed = true;
@@ -440,7 +433,6 @@ impl Controller {
         self.confirm_action(action);
     }
 
-    /// The connection to the fencer is gone.
     pub(super) fn on_fencer_lost(&mut self) {
         if self.flags.shutdown {
             return;
@@ -498,7 +490,7 @@ impl Controller {
             );
             return;
         }
-        // Who has never joined has nothing to stop either, whatever its fencer has seen.
+        // A node that never joined has no resources to stop, whatever its fencer saw.
         let unseen = data.get("st_unseen") == Some("true") || !self.flags.join_ok;
         if ok && self.is_own(&target) && self.fencing.loss_log.predates_start(unseen) {
             let text = "Ignoring fencing of this node that happened before it started";
@@ -526,10 +518,10 @@ impl Controller {
             ),
         );
         let is_own = client == format!("pacemaker-controld.{}", self.setup.pid);
-        // What was done when the answer came. The node may be back since.
+        // Our own request was handled when its reply arrived. The node may have reconnected since.
         let is_done = is_own && self.flags.is_dc && !self.fencing.awaits(&target);
         if ok && is_done && self.is_remote_node(&target) {
-            // Now it may be connected again, which its failure kept from being planned.
+            // The scheduler can now plan a reconnect, which the failure had blocked.
             self.abort_transition(INFINITY, Completion::Restart, "Remote node was fenced");
             return;
         }
@@ -556,8 +548,8 @@ impl Controller {
             return;
         }
         let Some(peer) = self.group.peers().by_name(&target) else {
-            // Lost and fenced before this controller could see it, which may have been restarted: should
-            // it lead, it would have the node fenced as one that it never saw.
+            // The node was fenced before this controller (perhaps just restarted) saw it. Remember
+            // that, or as DC we would fence it again as an unseen node.
             if !self.flags.is_dc && self.dc_name.is_none() {
                 self.fencing.cleanup.insert(target);
             }
@@ -574,7 +566,7 @@ impl Controller {
             }
         } else if self.fencing.loss_log.fenced(now, id, outlived) == FencingEffect::AlreadyRejoined
         {
-            // The next DC must not take it for down.
+            // Do not mark it down: this node may be the next DC.
         } else if self.dc_name.as_deref().is_none_or(|dc| dc.eq_ignore_ascii_case(&target)) {
             let own = self.own_name().to_owned();
             if executioner.eq_ignore_ascii_case(&own) {
@@ -583,12 +575,12 @@ impl Controller {
             self.join.expected.insert(id, "down");
             self.fencing.cleanup.insert(target);
         } else {
-            // Should we lead next, it has not left without reason.
+            // Remember that the loss is expected, in case this node becomes DC.
             self.join.expected.insert(id, "down");
         }
     }
 
-    /// A remote node was fenced, at that time by this host's clock: a link of before is dead.
+    /// Closes the link to a fenced remote node unless it was opened after `ended` (local clock).
     fn drop_connection(&mut self, target: &str, ended: Option<Time>) {
         let now = self.now;
         if let Some(remote) = self.executors.remote_mut(target) {
@@ -597,8 +589,7 @@ impl Controller {
         }
     }
 
-    /// A node was switched off or reset. Unless it has come back since, it is down. Returns whether
-    /// it is.
+    /// Marks a fenced node down unless it has already rejoined. Returns whether it is down.
     fn fenced(&mut self, target: &str, uuid: &str, outlived: Option<bool>) -> bool {
         let verdict = match uuid.parse() {
             Ok(id) => self.fencing.loss_log.fenced(self.now.mono, id, outlived),
@@ -614,7 +605,7 @@ impl Controller {
         verdict == FencingEffect::Down
     }
 
-    /// A node is down for certain: the peer cache and the CIB have to know.
+    /// Records in the peer cache and the CIB that a node is confirmed down.
     pub(super) fn mark_down(&mut self, target: &str, uuid: &str) {
         if self.is_remote_node(target) {
             self.remote_node_fenced(target);
@@ -628,7 +619,7 @@ impl Controller {
                 self.group.peers_mut().set_state(id, PeerState::Lost);
             }
             self.group.peers_mut().set_online(id, false);
-            // What is known about it now is written here; the usual reaction would do it again.
+            // Discard the change events: their handler would write the state below a second time.
             self.group.peers_mut().take_changes();
             self.join.set_phase(id, Phase::None);
             self.join.expected.insert(id, "down");
@@ -646,8 +637,8 @@ impl Controller {
         state.set("expected", "down");
         state.set("crm-debug-origin", "send_stonith_update");
         let status = Element::new("status").with_child(state);
-        // The DC writes it on all nodes: the next DC would have the node fenced once more. Without a
-        // DC each node writes it for itself.
+        // The DC updates all nodes, so that the next DC does not fence the target again. Without a
+        // DC, each node updates its own copy.
         let scope = if self.flags.is_dc { 0 } else { cib_option::SCOPE_LOCAL };
         self.cib_modify(
             CibCall::Down { target: target.to_owned() },
@@ -659,7 +650,7 @@ impl Controller {
         self.cib_delete_xpath("fenced node's state", xpath, scope);
     }
 
-    /// A new DC marks those as down whom nobody may have marked.
+    /// On takeover, marks down the nodes that were fenced while no DC could record it.
     pub(super) fn fencing_cleanup(&mut self) {
         for target in std::mem::take(&mut self.fencing.cleanup) {
             let Some(uuid) = self.group.id_of(&target).map(|id| id.to_string()) else { continue };

@@ -1,7 +1,9 @@
-//! The controller's finite state machine: its states, inputs and actions, and the engine that
-//! turns a queue of inputs into actions in a fixed order.
+//! The controller's finite state machine: states, inputs, actions, and the queue that turns inputs
+//! into actions in a fixed order.
 //!
-//! The table is in [`fsm_table`](super::fsm_table); what actions do is the controller's business.
+//! The table is in [`fsm_table`](super::fsm_table); [`actions`](super::actions) executes the
+//! actions.
+//!
 //! Source: `spec/pacemaker-cluster.md` §4.1–4.4.
 
 use std::collections::VecDeque;
@@ -20,10 +22,9 @@ macro_rules! words {
         }
 
         impl $name {
-            /// All of them.
             pub const ALL: [$name; [$($word,)+].len()] = [$($name::$variant,)+];
 
-            /// The word in logs and messages.
+            /// The name used in logs and messages.
             pub const fn as_str(self) -> &'static str {
                 match self { $($name::$variant => $word,)+ }
             }
@@ -32,7 +33,6 @@ macro_rules! words {
 }
 
 words! {
-    /// What the controller is doing.
     State {
         Idle = "S_IDLE",
         Election = "S_ELECTION",
@@ -52,7 +52,6 @@ words! {
 }
 
 words! {
-    /// What may happen to it.
     FsmInput {
         Null = "I_NULL",
         CibOp = "I_CIB_OP",
@@ -91,7 +90,7 @@ words! {
 }
 
 words! {
-    /// What it may have to do, in the order in which pending actions are executed.
+    /// Listed in the order in which pending actions are executed.
     Action {
         Error = "A_ERROR",
         Warn = "A_WARN",
@@ -157,9 +156,8 @@ words! {
 pub struct Actions(u64);
 
 impl Actions {
-    /// No action.
     pub const NONE: Actions = Actions(0);
-    /// Leave everything and exit.
+    /// Disconnect from everything and exit.
     pub const EXIT: Actions = Actions::of(&[
         Action::Shutdown,
         Action::Stop,
@@ -176,9 +174,9 @@ impl Actions {
         Action::TeStop,
         Action::DcReleased,
     ]);
-    /// Wait for a DC anew.
+    /// Restart the wait for a DC.
     pub const DC_TIMER_RESTART: Actions = Actions::of(&[Action::DcTimerStop, Action::DcTimerStart]);
-    /// What nobody needs any more once we stop.
+    /// Start-up actions, which are dropped during shutdown.
     const START_UP: Actions = Actions::of(&[
         Action::Startup,
         Action::CibStart,
@@ -189,7 +187,6 @@ impl Actions {
         Action::ClJoinQuery,
     ]);
 
-    /// The set of these.
     pub const fn of(actions: &[Action]) -> Actions {
         let mut bits = 0;
         let mut at = 0;
@@ -200,29 +197,25 @@ impl Actions {
         Actions(bits)
     }
 
-    /// Both sets together.
     #[must_use]
     pub const fn and(self, other: Actions) -> Actions {
         Actions(self.0 | other.0)
     }
 
-    /// Without those of `other`.
     #[must_use]
     pub const fn without(self, other: Actions) -> Actions {
         Actions(self.0 & !other.0)
     }
 
-    /// Whether one is in it.
     pub const fn has(self, action: Action) -> bool {
         self.0 & (1 << action as u8) != 0
     }
 
-    /// Whether it is empty.
     pub const fn is_empty(self) -> bool {
         self.0 == 0
     }
 
-    /// Takes the first one out, in execution order.
+    /// Removes and returns the first action in execution order.
     fn pop(&mut self) -> Option<Action> {
         let at = self.0.trailing_zeros() as usize;
         let action = *Action::ALL.get(at)?;
@@ -231,16 +224,14 @@ impl Actions {
     }
 }
 
-/// Why an input arose; some actions depend on it, and it stands in the log.
+/// The source of an input, for the log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Cause {
-    /// The start of the process.
     Startup,
     /// A message of a peer or a client.
     Message,
     /// The state machine itself.
     Internal,
-    /// A timer.
     Timer,
     /// SIGTERM.
     Shutdown,
@@ -249,7 +240,7 @@ pub enum Cause {
 }
 
 impl Cause {
-    /// The word in logs.
+    /// The name used in logs.
     pub const fn as_str(self) -> &'static str {
         match self {
             Cause::Startup => "C_STARTUP",
@@ -265,28 +256,23 @@ impl Cause {
 /// One entry of the queue.
 #[derive(Clone, Debug)]
 pub struct Event {
-    /// The input.
     pub input: FsmInput,
-    /// Why.
     pub cause: Cause,
-    /// Actions besides those of the table.
+    /// Actions in addition to those from the table.
     pub actions: Actions,
-    /// The message it is about.
+    /// The message that caused the input.
     pub message: Option<Element>,
     /// Where in the code it arose, for the log.
     pub origin: &'static str,
 }
 
-/// A state change, as the log tells it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Change {
-    /// State before.
     pub from: State,
-    /// State after.
     pub to: State,
 }
 
-/// The next step of the engine.
+/// The result of [`Fsm::step`].
 #[derive(Debug)]
 pub enum Step {
     /// An event was taken from the queue; the state may have changed.
@@ -295,13 +281,12 @@ pub enum Step {
     Do(Action),
 }
 
-/// The engine.
 #[derive(Debug)]
 pub struct Fsm {
     state: State,
     queue: VecDeque<Event>,
     pending: Actions,
-    /// Actions that wait for something, with the event they belong to.
+    /// Stalled actions, with the event they belong to.
     waiting: Vec<Event>,
     /// Whether start-up actions are dropped.
     pub shutting_down: bool,
@@ -328,27 +313,23 @@ pub fn look_up(input: FsmInput, state: State) -> (State, Actions) {
 }
 
 impl Fsm {
-    /// The state.
     pub fn state(&self) -> State {
         self.state
     }
 
-    /// Whether that input waits in the queue.
     pub fn is_queued(&self, input: FsmInput) -> bool {
         self.queue.iter().any(|event| event.input == input)
     }
 
-    /// Adds an input at the end of the queue.
     pub fn push(&mut self, event: Event) {
         self.queue.push_back(event);
     }
 
-    /// Adds an input at the head of the queue.
     pub fn push_front(&mut self, event: Event) {
         self.queue.push_front(event);
     }
 
-    /// An action failed: `event` is handled next, what was pending after it.
+    /// Handles `event` next after an action failed; the pending actions follow it.
     pub fn interrupt(&mut self, event: Event) {
         if !self.pending.is_empty() {
             let rest = Event {
@@ -373,8 +354,8 @@ impl Fsm {
         self.pending = self.pending.without(actions);
     }
 
-    /// An action of `current` has to wait, and with it what was to follow. Other events go on;
-    /// [`resume`](Self::resume) tries it again.
+    /// Postpones `action` and the remaining actions of `current` until [`resume`](Self::resume).
+    /// Other events are still processed.
     pub fn stall(&mut self, action: Action, current: &Event) {
         let actions = std::mem::take(&mut self.pending).and(Actions::of(&[action]));
         let known = current.message.is_none()
@@ -384,7 +365,7 @@ impl Fsm {
         }
     }
 
-    /// What stalled actions wait for may have happened.
+    /// Queues the stalled actions for another attempt.
     pub fn resume(&mut self) {
         for event in std::mem::take(&mut self.waiting).into_iter().rev() {
             self.queue.push_front(event);

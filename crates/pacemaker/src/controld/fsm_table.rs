@@ -11,7 +11,7 @@ const fn set<const N: usize>(actions: [A; N]) -> Actions {
     Actions::of(&actions)
 }
 
-/// The rows of an input. Each state stands in exactly one of them (a test checks it).
+/// The rows for an input. Each state appears in exactly one row; a test checks this.
 #[rustfmt::skip]
 pub(super) const fn rows(input: I) -> &'static [Row] {
     match input {

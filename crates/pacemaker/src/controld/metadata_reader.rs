@@ -1,18 +1,15 @@
-//! Agents' meta-data, fetched by a helper thread: agents are programs, and the controller's loop
-//! waits for none.
+//! Reads agent metadata in a separate thread, so that running an agent never blocks the event loop.
 
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::sync::mpsc::{Receiver, Sender, channel};
 
 use agents::{AgentName, Places};
 
-/// One agent to be asked.
 struct Job {
     key: String,
     agent: AgentName,
 }
 
-/// The thread and the way to it.
 pub(super) struct MetadataReader {
     jobs: Sender<Job>,
     done: Receiver<(String, Option<String>)>,
@@ -44,22 +41,21 @@ impl MetadataReader {
         Ok(MetadataReader { jobs, done, wake })
     }
 
-    /// Readable when an answer is there.
+    /// Readable when a result is available.
     pub(super) fn fd(&self) -> BorrowedFd<'_> {
         self.wake.as_fd()
     }
 
-    /// Asks for an agent's meta-data.
     pub(super) fn request(&self, key: String, agent: AgentName) {
         if self.jobs.send(Job { key, agent }).is_err() {
             base::error!("Cannot read agent metadata: the reader thread has exited");
         }
     }
 
-    /// The next answer.
+    /// The next result: the cache key and the metadata, if any.
     pub(super) fn next(&self) -> Option<(String, Option<String>)> {
         let mut bytes = [0; 64];
-        // Only empties the pipe; the answers are in the channel.
+        // This only drains the pipe; the results are in the channel.
         let _ = rustix::io::read(&self.wake, &mut bytes);
         self.done.try_recv().ok()
     }

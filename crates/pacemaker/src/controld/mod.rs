@@ -1,7 +1,8 @@
-//! pacemaker-controld: elects the DC, lets nodes join, and on the DC executes what the scheduler
-//! decides.
+//! pacemaker-controld: elects the DC, runs the join protocol and, on the DC, executes transitions.
 //!
-//! [`fsm`] is the frame in which everything happens. Source: `spec/pacemaker-cluster.md` §4–10.
+//! Start reading at [`core`]. [`fsm`] is the state machine, and [`shell`] does the I/O.
+//!
+//! Source: `spec/pacemaker-cluster.md` §4–10.
 
 mod actions;
 mod backoff;

@@ -1,5 +1,5 @@
-//! The executors of this controller: that of its own node, and those of the nodes behind the
-//! connections that it holds. Requests find theirs here, and what they want done is done.
+//! Routes resource operations to the local or a remote executor, and performs the outputs of the
+//! executors.
 //!
 //! Source: `spec/pacemaker-cluster.md` §7, `spec/remote-and-fencing.md` §4.
 
@@ -23,7 +23,7 @@ use crate::cluster::envelope;
 impl Controller {
     // --- requests -----------------------------------------------------------------------------
 
-    /// A request to the executor of this node, or of one that is connected here.
+    /// Passes a request to the executor of its target node.
     pub(super) fn lrm_invoke(&mut self, message: &Element) {
         let task = message.get("crm_task").unwrap_or("");
         if task == "lrm_refresh" {
@@ -33,7 +33,7 @@ impl Controller {
         let data = envelope::data(message).cloned().unwrap_or_else(|| Element::new("none"));
         let src = message.get("src").filter(|src| !src.is_empty());
         if sys == "tengine" && (src.is_none() || src == self.dc_name.as_deref()) {
-            // The DC asks for actions once the history of all who joined is in the CIB.
+            // The DC sends actions only after it has written the history of all joined nodes.
             self.release_history();
         }
         let requester = Requester {
@@ -99,7 +99,7 @@ impl Controller {
         self.drain_executor_outputs();
     }
 
-    /// Why no operation is begun now.
+    /// The reason to reject this operation in the current state, if any.
     fn refusal(&self, task: &Task) -> Option<&'static str> {
         let Task::Run(operation) = task else { return None };
         let ready = matches!(
@@ -115,7 +115,7 @@ impl Controller {
         }
     }
 
-    // --- what comes back ----------------------------------------------------------------------
+    // --- replies and events -------------------------------------------------------------------
 
     pub(super) fn on_executor_reply(&mut self, tag: u64, rc: i32) {
         self.executors.local.handle_reply(self.now, tag, rc);
@@ -180,16 +180,15 @@ impl Controller {
         self.drain_executor_outputs();
     }
 
-    /// Time passes.
     pub(super) fn on_executor_timeout(&mut self) {
         self.executors.handle_timeout(self.now);
         self.drain_executor_outputs();
     }
 
-    // --- what they want done ------------------------------------------------------------------
+    // --- executor outputs ---------------------------------------------------------------------
 
-    /// Does all that the executors and the connections want done. What a connection wants is done
-    /// wholly before its next wish: the cluster knows of a node before it knows that it was started.
+    /// Performs all outputs of executors and connections. Each connection output completes before
+    /// the next begins, so a remote node is announced before its start is recorded.
     pub(super) fn drain_executor_outputs(&mut self) {
         loop {
             if let Some((node_ref, output)) = self.executors.poll_output() {
@@ -225,7 +224,7 @@ impl Controller {
                 }
             }
             executor::Output::RemoveConnection(node) => {
-                // Also an attempt to connect that is under way.
+                // This also aborts a connection attempt.
                 if self.executors.remove(&node).is_some() {
                     self.output(Output::Remote(node, Order::Close));
                 }
@@ -315,7 +314,7 @@ impl Controller {
         });
     }
 
-    /// Sends a result past the CIB to who asked for it.
+    /// Sends a result directly to the requester, bypassing the CIB.
     fn acknowledge(&mut self, requester: &Requester, op: &OpRecord, node_ref: &NodeRef) {
         const ORIGIN: &str = "controld_ack_event_directly";
         let mut resource = Element::new("lrm_resource").with("id", op.rsc.as_str());
@@ -372,20 +371,20 @@ impl Controller {
 
     // --- the history --------------------------------------------------------------------------
 
-    /// Sends what is recorded. Whoever removes something from the history does this before, so that
-    /// nothing comes back.
+    /// Sends all queued results. Call this before deleting history, or a queued result could
+    /// recreate a deleted entry.
     pub(super) fn flush_history(&mut self) {
         self.executors.all().for_each(Executor::flush);
         self.drain_executor_outputs();
     }
 
-    /// The DC's update for our confirmed join is there, or is waited for no more.
+    /// Writes the results that were held back during a join.
     pub(super) fn release_history(&mut self) {
         self.executors.local.release_history(self.now);
         self.drain_executor_outputs();
     }
 
-    /// Our node state with the whole executor state, for a join.
+    /// This node's `<node_state>` with its full history, for a join.
     pub(super) fn executor_state(&mut self, origin: &str) -> Element {
         let (uuid, own) = (self.own_uuid(), self.own_name().to_owned());
         let fields = StateFields { cluster: true, peer: true, ..StateFields::default() };

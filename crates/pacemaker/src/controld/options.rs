@@ -7,7 +7,6 @@ use std::time::Duration;
 use cib::settings::{self, FencingReaction, NoQuorum, Timeout, Values};
 use xml::Element;
 
-/// The options as the controller needs them.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Options {
     /// How long to wait for a DC.
@@ -16,27 +15,26 @@ pub struct Options {
     pub election_timeout: Duration,
     /// How long a shutdown may take.
     pub shutdown_escalation: Duration,
-    /// How long nodes may take to ask for their place.
+    /// How long the DC waits for join requests.
     pub integration_timeout: Duration,
-    /// How long they may take to confirm it.
+    /// How long the DC waits for join confirmations.
     pub finalization_timeout: Duration,
     /// How long to wait for more changes before asking the scheduler.
     pub transition_delay: Duration,
-    /// How often to ask it without a reason; zero is never.
+    /// How often to run the scheduler when nothing changes; zero disables this.
     pub recheck_interval: Duration,
-    /// Jobs per node; 0 is "by its cores".
+    /// Concurrent jobs per node; 0 means twice the number of cores.
     pub node_action_limit: u32,
-    /// CPU load, in percent, above which fewer jobs are given.
+    /// CPU load, in percent, above which jobs are throttled.
     pub load_threshold: u32,
     /// `no-quorum-policy=fence`.
     pub suicide_without_quorum: bool,
     /// `fencing-reaction=panic`.
     pub panic_when_fenced: bool,
-    /// Failures of fencing a node before giving up for now.
+    /// Failed attempts to fence a node before backing off.
     pub stonith_max_attempts: u32,
-    /// `fencing-watchdog-timeout` as it was typed, unless it is zero.
+    /// The unparsed `fencing-watchdog-timeout`, unless it is zero.
     pub watchdog_timeout: Option<String>,
-    /// `shutdown-lock`.
     pub shutdown_lock: bool,
 }
 
@@ -46,7 +44,7 @@ impl Default for Options {
     }
 }
 
-/// The nodes that the resource `watchdog` names as those that their own watchdog fences. `None`: all.
+/// The nodes that the `watchdog` device covers; `None` means all nodes.
 pub fn watchdog_nodes(found: &Element) -> Option<Vec<String>> {
     let mut resources = found.descendants().filter(|element| element.name() == "primitive");
     let device = resources.find(|resource| {
@@ -59,7 +57,6 @@ pub fn watchdog_nodes(found: &Element) -> Option<Vec<String>> {
 }
 
 impl Options {
-    /// Reads them.
     pub fn read(values: &Values<'_>) -> Options {
         let small = |number: i64| u32::try_from(number.max(0)).unwrap_or(u32::MAX);
         let watchdog = values.get(&settings::FENCING_WATCHDOG_TIMEOUT) != Timeout(0);

@@ -1,4 +1,4 @@
-//! What the parts of the controller want done outside of it, and what they are told with each call.
+//! The controller's outputs: the I/O that the shell performs for it.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ pub mod cib_option {
     pub const MULTIPLE: u32 = 0x4;
     /// Add what does not exist.
     pub const CAN_CREATE: u32 = 0x8;
-    /// Nobody waits for the reply.
+    /// Do not send a reply.
     pub const DISCARD_REPLY: u32 = 0x10;
     /// Without children.
     pub const NO_CHILDREN: u32 = 0x20;
@@ -39,7 +39,7 @@ pub enum Service {
     Scheduler,
     /// pacemaker-fenced.
     Fencer,
-    /// pacemaker-attrd. Waited for at the start; updates find their way to it later, too.
+    /// pacemaker-attrd. Required at start-up; afterwards the shell reconnects on demand.
     Attributes,
 }
 
@@ -52,11 +52,10 @@ pub struct CibRequest {
     pub section: Option<String>,
     /// Call options.
     pub options: u32,
-    /// Call data.
     pub data: Option<Element>,
-    /// The node whose CIB manager is meant.
+    /// The node whose CIB manager handles the request.
     pub host: Option<String>,
-    /// Whose permissions apply, if not ours.
+    /// The user whose ACLs apply, if not the controller's own.
     pub user: Option<String>,
 }
 
@@ -101,52 +100,43 @@ impl CibRequest {
 /// What the shell has to do.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Output {
-    /// Connect to a daemon and report with [`Controller::connected`](super::core::Controller::connected).
+    /// Connect to a daemon and return `Input::ConnectResult`.
     Connect(Service),
-    /// Disconnect from it.
     Disconnect(Service),
     /// Join the CPG group and follow quorum.
     JoinGroup,
-    /// Leave them.
+    /// Leave the CPG group.
     LeaveGroup,
-    /// Ask the CIB manager; the answer goes to
-    /// [`Controller::cib_reply`](super::core::Controller::cib_reply).
+    /// Send a CIB request and return `Input::CibReply` with the same tag.
     Cib(u64, CibRequest),
     /// Send an update to the attribute manager.
     Attrd(Element),
-    /// Send a command to the executor; its answer goes to
-    /// [`Controller::executor_reply`](super::core::Controller::executor_reply).
+    /// Send a command to the executor and return `Input::ExecutorReply` with the same tag.
     Executor(u64, Element),
-    /// Do that about the remote node of that name.
+    /// Act on the link to the named remote node.
     Remote(String, Order),
-    /// Have the executor run an alert; nobody waits for it.
+    /// Run an alert through the executor, without waiting for its result.
     Alert(alerts::Call),
     /// Send a request to the scheduler.
     Scheduler(Element),
-    /// Send a command to the fencer; its answer goes to
-    /// [`Controller::fencer_reply`](super::core::Controller::fencer_reply).
+    /// Send a command to the fencer and return `Input::FencerReply` with the same tag.
     Fencer(u64, Element),
-    /// Find out an agent's meta-data and report with
-    /// [`Controller::metadata`](super::core::Controller::metadata).
+    /// Read an agent's metadata and return `Input::Metadata`.
     Metadata {
         /// Its key in the cache.
         key: String,
-        /// Standard.
         class: String,
-        /// Provider.
         provider: Option<String>,
-        /// Agent.
         agent: String,
     },
     /// Sample this host's load and return it as `Input::Load`.
     ReadLoad,
     /// Accept clients.
     OpenIpc,
-    /// No more clients.
+    /// Stop accepting clients.
     CloseIpc,
     /// Send to a client.
     Client(String, Element),
-    /// Something worth a log line.
     Log(Priority, String),
     /// Watchdog fencing is configured, with this timeout: end the process if sbd does not run here
     /// or cannot satisfy it.
@@ -160,37 +150,34 @@ pub enum Output {
 /// An attempt to connect to a node that runs Pacemaker Remote.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Attempt {
-    /// Tells this link from earlier ones; what comes over it is reported with this number.
+    /// Distinguishes this link from earlier ones. All inputs from the link carry this number.
     pub link: u64,
     /// Name or address.
     pub host: String,
     /// Port, if one is configured.
     pub port: Option<u16>,
-    /// How long it may take.
     pub timeout: Duration,
 }
 
-/// What is to be done about a node that runs Pacemaker Remote.
+/// An action on the link to a remote node.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Order {
-    /// Connect and register; the answer goes to
-    /// [`Controller::remote_opened`](super::core::Controller::remote_opened).
+    /// Connect, register, and return `Input::RemoteOpened`.
     Open(Attempt),
-    /// End the link, or the attempt to make it.
+    /// Close the link or abort the connection attempt.
     Close,
-    /// Send a command to the node's executor. Unless the number is 0 its answer goes to
-    /// [`Controller::remote_reply`](super::core::Controller::remote_reply).
+    /// Send a command to the node's executor. Return `Input::RemoteReply` unless the tag is 0.
     Command(u64, Element),
-    /// Answer what the node itself, or a tool on it, said.
+    /// Send a proxy message to the node or to a tool on it.
     Tell(ToRemote),
 }
 
-/// Who asked for something.
+/// The sender of a request, to which the result is addressed.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Requester {
-    /// Its node; `None` is whoever is the DC.
+    /// `None` means the current DC.
     pub host: Option<String>,
-    /// The part of a controller, or a client.
+    /// A controller subsystem or a client id.
     pub sys: String,
     /// The transition key to answer with.
     pub key: Option<String>,

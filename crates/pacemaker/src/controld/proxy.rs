@@ -1,8 +1,9 @@
-//! Tools on a remote node are connected to this node's daemons, each through a session of its own.
-//! What they ask is asked in the remote node's name, whoever they are there.
+//! Proxies IPC between tools on a remote node and this node's daemons, with one session per
+//! connection. Requests run with the remote node's permissions, whichever user sent them.
 //!
-//! A pure codec and a table; the sockets are the shell's. Source: `spec/pacemaker-ipc.md` §10,
-//! `spec/remote-and-fencing.md` §5.
+//! This module only translates messages and tracks sessions; the shell owns the sockets.
+//!
+//! Source: `spec/pacemaker-ipc.md` §10, `spec/remote-and-fencing.md` §5.
 
 use std::collections::BTreeMap;
 
@@ -12,47 +13,29 @@ use xml::Element;
 
 /// The daemons that tools on remote nodes may talk to.
 const SERVICES: [&str; 4] = ["cib_rw", "cib_ro", "attrd", "stonith-ng"];
-/// The one that is this process.
+/// The service that this process provides itself.
 const OWN_SERVICE: &str = "crmd";
 
-/// What is to be done for a tool.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Output {
-    /// Connect to that daemon in the session's name.
-    Connect {
-        /// The session.
-        session: String,
-        /// The daemon's service.
-        service: String,
-    },
-    /// End that connection, if there is one.
+    /// Connect to a daemon for this session.
+    Connect { session: String, service: String },
+    /// Close the session's connection, if any.
     Disconnect(String),
-    /// Send a request over it.
-    Forward {
-        /// The session.
-        session: String,
-        /// The request.
-        message: Element,
-        /// The flags it is sent with.
-        flags: u32,
-    },
-    /// It is for this controller.
-    ToController {
-        /// The session, which stands for a client.
-        session: String,
-        /// The request.
-        message: Element,
-    },
-    /// Tell the remote node.
+    /// Send a request over the session's connection.
+    Forward { session: String, message: Element, flags: u32 },
+    /// Pass a request to this controller, with the session as the client id.
+    ToController { session: String, message: Element },
+    /// Send a message to the remote node.
     Send(ToRemote),
-    /// The node wants to shut down.
+    /// The node requests shutdown.
     Shutdown,
 }
 
 #[derive(Debug)]
 struct Session {
     is_own: bool,
-    /// The request that an answer belongs to: tools ask one thing at a time.
+    /// The id for the next response. Tools send one request at a time.
     last_request: i32,
 }
 
@@ -61,7 +44,7 @@ struct Session {
 pub struct Sessions(BTreeMap<String, Session>);
 
 impl Sessions {
-    /// The remote node said something.
+    /// Handles a proxy message from the remote node.
     pub fn handle_message(&mut self, node: &str, incoming: ToCluster) -> Vec<Output> {
         match incoming {
             ToCluster::New { session, service } => {
@@ -104,7 +87,7 @@ impl Sessions {
         }
     }
 
-    /// A daemon said something to a session's connection.
+    /// Wraps a daemon's response or event for the remote node.
     pub fn relay(&self, session: &str, flags: u32, message: Element) -> Option<ToRemote> {
         let known = self.0.get(session)?;
         let session = session.to_owned();
@@ -115,7 +98,7 @@ impl Sessions {
         })
     }
 
-    /// A request could not be sent.
+    /// The error response for a request that could not be forwarded.
     pub fn failed(&self, session: &str, rc: i32) -> Option<ToRemote> {
         let nack = Element::new("nack")
             .with("function", "remote_proxy_cb")
@@ -124,7 +107,7 @@ impl Sessions {
         self.relay(session, flags::PROXIED_RELAY_RESPONSE, nack)
     }
 
-    /// A daemon is gone, or was never there.
+    /// Ends a session whose daemon is unreachable.
     pub fn end(&mut self, session: &str) -> Option<ToRemote> {
         self.0.remove(session)?;
         Some(ToRemote::Destroy { session: session.to_owned() })
@@ -135,13 +118,13 @@ impl Sessions {
         self.0.get(session).is_some_and(|session| session.is_own)
     }
 
-    /// Those that talk to this controller.
+    /// The sessions that are connected to this controller.
     pub fn own(&self) -> impl Iterator<Item = &str> {
         self.0.iter().filter(|(_, session)| session.is_own).map(|(id, _)| id.as_str())
     }
 }
 
-/// Puts the remote node in the place of whoever asks: a name that has no rights but its own.
+/// Replaces the sender's identity with the remote node's name, so that only its ACLs apply.
 fn act_for(node: &str, message: &mut Element) {
     for name in ["cib_user", "attr_user", "crm_user", "st_user"] {
         message.unset(name);

@@ -1,4 +1,4 @@
-//! Messages: which are for whom, and what each request means.
+//! Routes messages from peers and clients, and handles requests to the controller.
 //!
 //! Source: `spec/pacemaker-cluster.md` §4.11, `spec/pacemaker-ipc.md` §7.2–7.3.
 
@@ -15,7 +15,7 @@ use crate::cluster::envelope;
 use crate::cluster::peers::State as PeerState;
 
 impl Controller {
-    // --- where messages come from -------------------------------------------------------------
+    // --- incoming messages --------------------------------------------------------------------
 
     pub(super) fn on_peer_message(&mut self, from: NodeId, name: &str, message: &Element) {
         let now = self.now.mono;
@@ -241,7 +241,7 @@ impl Controller {
                     self.join.expected.insert(id, "down");
                 }
             }
-            // Our own broadcast was heeded when it was sent.
+            // Our own broadcast was handled when it was sent.
             "remote_state" if !self.is_own(&from) => self.remote_node_changed(message),
             "remote_state" => {}
             "maintenance_nodes" => {
@@ -393,7 +393,7 @@ impl Controller {
         if let Some(executor) = self.executors.of(&node) {
             executor.clear_failure(now, &rsc);
         }
-        // The graph's action is done by this; nothing will come back through the CIB.
+        // Confirm the action here, because no result will arrive through the CIB.
         if let Some(key) =
             message.get("transition-key").and_then(super::transition::key::Key::parse)
             && self.flags.is_dc

@@ -46,9 +46,9 @@ const SCHEDULER: Token = Token(7);
 const METADATA: Token = Token(8);
 const SIGNALS: Token = Token(9);
 
-/// Whole documents go to the scheduler.
+/// Scheduler requests contain the whole CIB.
 const SCHEDULER_BUFFER: usize = 5 * 1024 * 1024;
-/// How long to wait before the attribute manager is looked for again.
+/// The delay before reconnecting to the attribute manager.
 const ATTRD_RETRY: Duration = Duration::from_millis(200);
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 

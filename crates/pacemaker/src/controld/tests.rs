@@ -1,5 +1,5 @@
-//! Several controllers in one test: elections, joins, hand-over, and a transition, with a wire
-//! that keeps one order and daemons that answer at once.
+//! Tests with several controllers: elections, joins, DC takeover and transitions. Messages are
+//! delivered in total order, and the simulated daemons reply immediately.
 
 mod fencing;
 mod growth;
@@ -39,13 +39,13 @@ struct Cluster {
     nodes: Vec<Node>,
     wire: VecDeque<(usize, Vec<u8>)>,
     now: Time,
-    /// The graph that schedulers answer with, without its number.
+    /// The synapses that the simulated scheduler returns.
     graph: String,
     /// The CIB's feature set.
     document_set: &'static str,
-    /// What stands in the CIB's status.
+    /// The content of the CIB's status section.
     status: String,
-    /// The document that was planned from last.
+    /// The latest scheduler input.
     planned: Element,
     next_graph: u32,
     ring: u64,
@@ -53,7 +53,7 @@ struct Cluster {
 }
 
 impl Node {
-    /// The controller of a node of `n`.
+    /// Creates node `id` of an `n`-node cluster.
     fn new(id: u32, pid: u32, n: u32) -> Node {
         let names: BTreeMap<NodeId, String> =
             (1..=n).map(|id| (NodeId(id), format!("n{id}"))).collect();
@@ -121,7 +121,7 @@ impl Cluster {
         self.run();
     }
 
-    /// Everybody who is up sees the same members, in CPG and in quorum.
+    /// Delivers the same CPG and quorum membership to all running nodes.
     fn membership(&mut self, left: &[Address]) {
         self.ring += 4;
         let members: Vec<Address> =
@@ -384,7 +384,7 @@ fn a_request_to_shut_down_becomes_an_attribute() {
     assert!(requested, "{:#?}", cluster.nodes[0].attrd);
 }
 
-/// What the CIB manager tells when something is new below a path.
+/// A patch set that creates `element` below `path`.
 fn created(path: &str, element: Element) -> Element {
     let change = Element::new("change").with("operation", "create").with("path", path);
     Element::new("diff").with("format", "2").with_child(change.with_child(element))
@@ -395,7 +395,7 @@ const START_D: &str = "<synapse id='0'><action_set><rsc_op id='1' operation='sta
     provider='heartbeat' type='Dummy'/><attributes crm_feature_set='3.16.1' \
     CRM_meta_timeout='20000' CRM_meta_name='start'/></rsc_op></action_set><inputs/></synapse>";
 
-/// Runs the start of D on node 2 up to its result, and hands the DC what the CIB would tell.
+/// Starts D on node 2 with result `rc` and delivers the CIB change to the DC.
 fn start_d(rc: i32) -> Cluster {
     let mut cluster = Cluster::new(2);
     cluster.graph = START_D.to_owned();
@@ -533,7 +533,7 @@ fn malformed_messages_do_not_panic() {
 }
 
 impl Cluster {
-    /// The controller of a node dies; the node lives on.
+    /// Kills a controller while its node stays in the ring.
     fn kill_controller(&mut self, at: usize) {
         self.nodes[at].up = false;
         let left = [self.nodes[at].address];
@@ -602,7 +602,7 @@ fn request_lrm(user: &str, task: &str) -> (Cluster, Vec<Element>) {
         match output {
             Output::Client(client, message) if client == "c1" => sent.push(message),
             Output::Cib(tag, request) => {
-                // Only the dry run asks for another user's permission: refuse it.
+                // Only the permission check runs as another user; deny it.
                 let rc = if request.user.is_some() { -13 } else { 0 };
                 cluster.nodes[0].cib.push(request);
                 cluster.nodes[0].core.handle_input(now, Input::CibReply { tag, rc, output: None });

@@ -1,4 +1,4 @@
-//! What a change of state brings, and what timers do.
+//! Handles state changes of the state machine and expired timers.
 //!
 //! Source: `spec/pacemaker-cluster.md` §4.5, §4.10.
 
@@ -122,7 +122,7 @@ impl Controller {
             }
             due
         }
-        // What waits for a connection is tried again after every event.
+        // Clearing the timer is enough: stalled actions are retried after every event.
         due(&mut self.timers.wait, now);
         if due(&mut self.timers.fencer, now)
             && self.flags.started
@@ -141,7 +141,7 @@ impl Controller {
             } else {
                 FsmInput::Integrated
             };
-            // Who did not ask in time is left out of this round.
+            // Nodes that sent no join request in time are left out of this round.
             self.join_drop_welcomed();
             self.queue_input(input, Cause::Timer, "crm_timer_popped");
         }

@@ -1,4 +1,4 @@
-//! Circles and normal recovery, with made-up times.
+//! Tests that retry loops are delayed and normal recovery is not.
 
 use super::*;
 
@@ -13,7 +13,6 @@ fn event(what: &str) -> Occurrence {
     Occurrence::Event { what: what.to_owned(), node: N1.to_owned(), removed: false }
 }
 
-/// A brake, and a clock.
 struct Fixture {
     backoff: RetryBackoff,
     now: Time,
@@ -33,8 +32,7 @@ impl Fixture {
         self.backoff.handle_timeout(self.now);
     }
 
-    /// A transition that takes 50 ms, and how long the next plan waits that is wanted `gap` ms
-    /// after its end.
+    /// Runs a 50 ms transition, requests the next one `gap` ms later, and returns its delay.
     fn transition(&mut self, occurrences: &[Occurrence], gap: u64) -> Duration {
         self.advance(50);
         self.backoff.record_transition(self.now, occurrences);
@@ -42,7 +40,7 @@ impl Fixture {
         self.wait()
     }
 
-    /// Asks until the answer is "now".
+    /// Advances time until planning is allowed; returns the time waited.
     fn wait(&mut self) -> Duration {
         let begun = self.now;
         self.backoff.plan_requested(self.now);
@@ -72,7 +70,7 @@ fn a_failing_restart_waits_longer_each_time() {
 
 #[test]
 fn a_loop_over_several_transitions_is_detected() {
-    // Wherever it is started it fails, and by then the first node is forgiven.
+    // The start fails on each node in turn, and by then the first node's failure has expired.
     let mut fixture = Fixture::new(NO_THRESHOLD);
     let mut waited = Duration::ZERO;
     for round in 0..12 {
@@ -83,7 +81,7 @@ fn a_loop_over_several_transitions_is_detected() {
     }
 }
 
-/// An attribute that comes late cuts each transition in two.
+/// A late attribute update splits each transition in two.
 #[test]
 fn the_failed_action_is_reported_even_after_a_stop_only_transition() {
     let mut fixture = Fixture::new(NO_THRESHOLD);
@@ -114,11 +112,11 @@ fn counting_up_to_a_threshold_is_not_slowed_down() {
         for _ in 0..threshold {
             assert!(fixture.transition(&restart(), 5).is_zero(), "{threshold}");
         }
-        // It moves on: another node, another action.
+        // The resource moves to another node, which is a new action.
         let moved = [action("db_stop_0", N1, false), action("db_start_0", "n2", false)];
         assert!(fixture.transition(&moved, 5).is_zero(), "{threshold}");
     }
-    // Nobody waits for failure number 5000.
+    // A very high threshold is capped.
     let mut fixture = Fixture::new(5000);
     assert!((0..150).any(|_| !fixture.transition(&restart(), 5).is_zero()));
 }
@@ -157,14 +155,14 @@ fn transitions_that_make_progress_are_not_delayed() {
             [action("db_start_0", N1, true), action(&format!("r{n}_start_0"), N1, false)];
         assert!(fixture.transition(&occurrences, 0).is_zero());
     }
-    // Nor are those that do nothing: many updates, nothing to be done about them.
+    // Empty transitions are not delayed either.
     for _ in 0..1000 {
         fixture.backoff.record_event(fixture.now, &event("ping"));
         assert!(fixture.transition(&[], 0).is_zero());
     }
 }
 
-/// A brake that has just said "wait".
+/// A fixture whose delay has just begun.
 fn delayed() -> Fixture {
     let mut fixture = Fixture::new(NO_THRESHOLD);
     for _ in 0..15 {
@@ -200,7 +198,7 @@ fn new_events_skip_the_delay_but_repeated_ones_do_not() {
     let mut round = |extra_event: Option<&str>| {
         fixture.advance(50);
         fixture.backoff.record_transition(fixture.now, &restart());
-        // Each round leaves its own traces.
+        // Each round updates these attributes.
         fixture.backoff.record_event(fixture.now, &event("fail-count-db"));
         fixture.backoff.record_event(fixture.now, &event("last-failure-db"));
         if let Some(what) = extra_event {

@@ -1,4 +1,5 @@
-//! What the parts of the controller have in common: queueing inputs, messages, requests.
+//! Helpers for all handlers: queueing state machine inputs, peer messages, and CIB and attribute
+//! requests.
 
 use super::*;
 
@@ -29,7 +30,7 @@ impl Controller {
         u64::try_from(self.now.epoch).unwrap_or(0)
     }
 
-    /// Tells the configured alerts of an event, if there is an executor to run them.
+    /// Runs the configured alerts for an event, if the executor is connected.
     pub(in crate::controld) fn alert(&mut self, event: &alerts::Event<'_>) {
         if self.alerts.is_empty() || !self.connected.contains(&Service::Executor) {
             return;
@@ -43,7 +44,6 @@ impl Controller {
         self.outputs.push_back(Output::Log(priority, text.into()));
     }
 
-    /// Queues an input at the end.
     pub(in crate::controld) fn queue_input(
         &mut self,
         input: FsmInput,
@@ -53,7 +53,6 @@ impl Controller {
         self.fsm.push(Event { cause, ..internal(input, origin) });
     }
 
-    /// Queues an input at the head.
     pub(in crate::controld) fn queue_input_first(
         &mut self,
         input: FsmInput,
@@ -63,7 +62,7 @@ impl Controller {
         self.fsm.push_front(Event { cause, ..internal(input, origin) });
     }
 
-    /// Queues an input about a message at the head (joins and routes).
+    /// Puts an input and the message that caused it at the front of the queue.
     pub(in crate::controld) fn queue_message_input(
         &mut self,
         input: FsmInput,
@@ -146,7 +145,7 @@ impl Controller {
         tag
     }
 
-    /// Asks for something that nobody answers.
+    /// Sends a CIB request that gets no reply.
     pub(in crate::controld) fn cib_without_reply(&mut self, mut request: CibRequest) {
         request.options |= cib_option::DISCARD_REPLY;
         self.output(Output::Cib(0, request));
@@ -173,7 +172,7 @@ impl Controller {
         self.cib(CibCall::Plain(what), request);
     }
 
-    /// Asks the attribute manager for an update; `value` `None` deletes.
+    /// Updates a node attribute; `None` deletes it.
     pub(in crate::controld) fn set_attribute(
         &mut self,
         node: &str,
@@ -183,7 +182,7 @@ impl Controller {
         self.update_attribute(node, name, value, false);
     }
 
-    /// The same for an attribute that is told to all nodes but not written into the CIB.
+    /// Updates an attribute that is shared with all nodes but not written to the CIB.
     pub(in crate::controld) fn set_private_attribute(
         &mut self,
         node: &str,

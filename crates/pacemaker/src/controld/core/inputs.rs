@@ -1,4 +1,4 @@
-//! What the shell tells the controller, and the loop that runs until nothing is left to do.
+//! The controller's entry points and the loop that drives the state machine.
 
 use super::*;
 
@@ -97,14 +97,14 @@ impl Controller {
         }
     }
 
-    /// A deadline has passed.
+    /// Handles all expired timers.
     pub fn handle_timeout(&mut self, now: Now) {
         self.now = now;
         self.pop_timers();
         self.run();
     }
 
-    /// When [`handle_timeout`](Self::handle_timeout) is wanted.
+    /// When to call [`handle_timeout`](Self::handle_timeout) next.
     pub fn next_deadline(&self) -> Option<Time> {
         self.timers
             .all()
@@ -158,14 +158,14 @@ impl Controller {
                 break;
             }
             self.graph_pass();
-            // Some wait for the end of the transition.
+            // Stalled actions may be waiting for the transition to end.
             self.fsm.resume();
         }
         self.maybe_start_fast();
     }
 
-    /// When everybody who is configured is there and quorate, there is no point in waiting
-    /// `dc-deadtime` for a DC that may be booting: one that exists would have answered by now.
+    /// Shortens `dc-deadtime` when all configured nodes are present and quorate: no DC can still be
+    /// booting, and a running one answers at once.
     pub(super) fn maybe_start_fast(&mut self) {
         if self.fsm.state() != State::Pending || self.dc_name.is_some() {
             self.fast_start_armed = false;
@@ -173,7 +173,7 @@ impl Controller {
         }
         let Some(deadline) = self.timers.dc else { return };
         let wanted = self.setup.n_configured.unwrap_or(usize::MAX);
-        // Who has been part of this cluster before knows that its DC died a moment ago.
+        // A node that has joined before has just lost its DC and need not wait for missing nodes.
         let complete = self.flags.join_ok || self.group.peers().n_active() >= wanted;
         if self.fast_start_armed || !self.quorate || !complete {
             return;
@@ -192,7 +192,7 @@ impl Controller {
         }
     }
 
-    /// The single action of a stalled step.
+    /// Postpones `action` and the remaining actions of the current event.
     pub(in crate::controld) fn stall(&mut self, action: Action) {
         let current = self.current.clone();
         self.fsm.stall(action, &current);

@@ -1,4 +1,4 @@
-//! Actions whose turn has come are handed to who does them.
+//! Dispatches graph actions to the nodes that execute them, and handles action timeouts.
 
 use super::*;
 use crate::controld::executor::NodeRef;
@@ -47,7 +47,7 @@ impl Controller {
         .to_string()
     }
 
-    /// Returns true if the action is done by this.
+    /// Returns true if there is no result to wait for.
     pub(super) fn initiate_cluster(&mut self, action: &GraphAction) -> bool {
         let task = action.task().to_owned();
         let from_cib = action.xml.get("mode") == Some("cib");
@@ -95,7 +95,7 @@ impl Controller {
         false
     }
 
-    /// Returns true if the action is done by this.
+    /// Returns true if there is no result to wait for.
     pub(super) fn initiate_resource(&mut self, action: &GraphAction) -> bool {
         let router = action.router().to_owned();
         let own = self.is_own(&router);
@@ -116,7 +116,7 @@ impl Controller {
         let mut xml = action.xml.clone();
         xml.set("transition-key", key);
         let mut request = self.request("lrm_invoke", Some(&router), "lrmd", "tengine", Some(xml));
-        // The timer first: a local operation may be answered before this returns.
+        // Set the deadline first: a local operation may complete before this function returns.
         if !no_wait {
             let deadline = self.now.mono + action.timeout + self.graph.network_delay;
             self.graph.set_deadline(action.id, deadline);
@@ -131,13 +131,12 @@ impl Controller {
         no_wait
     }
 
-    /// An action's result is known and good, or marked bad before.
+    /// Completes an action. A failed action must be marked as failed first.
     pub(in crate::controld) fn confirm_action(&mut self, id: i32) {
         self.graph.finish(id);
         self.pass_requested = true;
     }
 
-    /// Actions whose result did not come in time.
     pub(in crate::controld) fn fail_overdue_actions(&mut self) {
         if self.graph.complete {
             return;

@@ -1,4 +1,4 @@
-//! Results: what a change of the CIB or a direct message says about the actions of the graph.
+//! Matches CIB changes and direct acknowledgements to graph actions, and updates fail counts.
 //!
 //! Source: `spec/pacemaker-cluster.md` §6.7.
 
@@ -8,7 +8,6 @@ use crate::controld::transition::diff::{self, Attribute, Reaction};
 use crate::controld::transition::result::{Record, RecordError, ResultKind};
 
 impl Controller {
-    /// The CIB changed.
     pub(in crate::controld) fn process_patch(&mut self, diff: &Element) {
         let state = self.fsm.state();
         if self.graph.complete
@@ -16,9 +15,9 @@ impl Controller {
         {
             return;
         }
-        // A failed operation stands in the history twice, as the last one and as the last failure.
+        // A failed operation is recorded twice: as the last operation and as the last failure.
         let mut seen = std::collections::BTreeSet::new();
-        // Everything is planned anew: only what the graph waits for is still of interest.
+        // After an abort that supersedes the patch, only results of running actions matter.
         let mut only_awaited = false;
         for reaction in diff::reactions(diff) {
             match reaction {
@@ -84,7 +83,7 @@ impl Controller {
         }
     }
 
-    /// Whether a record is the result of an action of the graph that has none yet.
+    /// Whether a history entry is the result of a running graph action.
     fn awaits(&self, op: &Element) -> bool {
         let key = op.get("transition-key").and_then(Key::parse);
         key.is_some_and(|key| self.graph.awaits(&self.setup.te_uuid, &key))
@@ -108,7 +107,7 @@ impl Controller {
         }
     }
 
-    /// Results that a peer's executor part sent directly.
+    /// Processes results that were sent directly instead of through the CIB.
     pub(in crate::controld) fn direct_results(&mut self, data: &Element) {
         for state in std::iter::once(data)
             .chain(data.descendants().skip(1))
@@ -192,7 +191,7 @@ impl Controller {
         }
     }
 
-    /// A result that nobody wanted raises the resource's fail count.
+    /// Updates the fail count and the last-failure time after a failed operation.
     fn count_failure(&mut self, node: &str, op: &Element, record: &Record, ignore: bool) {
         if op.get("crm-debug-origin") == Some("build_active_RAs") {
             return;
@@ -251,7 +250,7 @@ fn split_key(key: &str) -> Option<(&str, &str)> {
     rest.rsplit_once('_')
 }
 
-/// The literal that attrd understands for a configured offset.
+/// Converts a fail count offset to the value to send to the attribute manager.
 fn offset(text: &str) -> &'static str {
     match text {
         "1" => "value++",

@@ -1,4 +1,4 @@
-//! The transition engine and its brake: what the brake is told, and what it has others told.
+//! Connects the transition engine to the retry backoff and reports delays.
 
 use pacemaker_client::brake::{ATTRIBUTE, Notice};
 
@@ -6,7 +6,7 @@ use super::*;
 use crate::controld::backoff::{ClusterConditions, Occurrence, RepeatedAction, Verdict};
 
 impl Controller {
-    /// Tells the brake what the graph that has just ended did.
+    /// Records the actions of the finished graph.
     pub(super) fn count_transition(&mut self) {
         let fenced = self.graph.actions().any(|action| action.task() == "stonith");
         let occurrences: Vec<Occurrence> = self
@@ -19,18 +19,17 @@ impl Controller {
                 failed: action.failed,
             })
             .collect();
-        // A configured delay is no pause that the cluster earned.
+        // `transition-delay` must not count as idle time.
         self.backoff.record_transition(self.now.mono + self.options.transition_delay, &occurrences);
     }
 
-    /// Tells the brake of something that no action of the graph brought about.
+    /// Records an event that no graph action caused.
     pub(in crate::controld) fn count_event(&mut self, what: &str, node: &str, removed: bool) {
         let (what, node) = (what.to_owned(), node.to_owned());
         self.backoff.record_event(self.now.mono, &Occurrence::Event { what, node, removed });
     }
 
-    /// Whether the scheduler may be asked about this CIB now. If not, the brake's deadline brings
-    /// us back.
+    /// Whether the scheduler may run now. If not, it is invoked again when the delay ends.
     pub(super) fn may_plan(&mut self, cib: &Element) -> bool {
         let version = |name: &str| cib.get(name).and_then(|text| text.parse().ok()).unwrap_or(0);
         let members = self.group.peers().iter().filter(|peer| peer.is_active());
@@ -44,7 +43,6 @@ impl Controller {
         verdict == Verdict::Now
     }
 
-    /// The brake's deadline.
     pub(in crate::controld) fn on_backoff_timeout(&mut self) {
         let due = self.backoff.handle_timeout(self.now.mono);
         self.report_backoff();
@@ -53,8 +51,7 @@ impl Controller {
         }
     }
 
-    /// A line in the log when a circle is found and when it is over; for `crm_mon` an attribute
-    /// that is in no CIB.
+    /// Logs the start and end of a backoff, and publishes it for `crm_mon` as a private attribute.
     pub(in crate::controld) fn report_backoff(&mut self) {
         let Some((first, now)) = self.backoff.take_change() else { return };
         let notice = now.map(|repeated| self.notice_of(&repeated));
@@ -88,7 +85,7 @@ impl Controller {
     }
 }
 
-/// The highest `migration-threshold` that ends something.
+/// The highest finite `migration-threshold` in the configuration.
 fn highest_threshold(cib: &Element) -> u32 {
     let config = cib.child("configuration").into_iter().flat_map(Element::descendants);
     config

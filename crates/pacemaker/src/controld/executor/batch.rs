@@ -1,9 +1,8 @@
-//! Records on their way into the history in the CIB.
+//! Batches operation results into CIB updates.
 //!
-//! Every update goes to all nodes, so they are kept few. While one is under way, what ends meanwhile
-//! waits and then goes in one: nobody waits while there is little to do, and many results cost
-//! little more than one. And an operation that is over in a moment leaves only its result, not also
-//! that it began.
+//! Every update goes to all nodes, so updates are expensive. While one is pending, further results
+//! are queued and then sent together. This adds no delay under low load. A short operation records
+//! only its result, without a pending entry first.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -11,22 +10,21 @@ use std::time::Duration;
 use base::Time;
 use xml::Element;
 
-/// An operation that takes longer than this stands in the history while it runs.
+/// An operation that runs longer than this is recorded as pending.
 pub(super) const RECORD_PENDING_AFTER: Duration = Duration::from_millis(300);
-/// An update that has no answer by then keeps others waiting no longer.
+/// How long an unanswered update holds back the next one.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(1000);
 
-/// Records in one update: a message has a limit.
+/// Records per update, to stay below the message size limit.
 const UPDATE_MAX: usize = 50;
 
-/// The records and the operations that may need one.
 #[derive(Debug, Default)]
 pub(super) struct HistoryBatch {
-    /// `<lrm_resource>` elements, in the order in which they came to be.
+    /// Unsent `<lrm_resource>` elements, oldest first.
     waiting: Vec<Element>,
-    /// An update is under way; so long it is waited for.
+    /// Set while an update is pending.
     reply_deadline: Option<Time>,
-    /// Operations by the executor's number, and when they have run for more than a moment.
+    /// When to record each operation as pending, with its call id.
     begun: VecDeque<(Time, i32)>,
 }
 
@@ -35,13 +33,12 @@ impl HistoryBatch {
         self.waiting.push(resource);
     }
 
-    /// Whether an update may be sent now.
     pub(super) fn may_send(&self, now: Time) -> bool {
         !self.waiting.is_empty() && self.reply_deadline.is_none_or(|end| end <= now)
     }
 
-    /// What waits, as one `<lrm_resources>` for each update: none has two records of one resource,
-    /// since the later would hide the earlier.
+    /// Takes the queued records as one `<lrm_resources>` per update. An update never has two
+    /// records of one resource, because the second would overwrite the first.
     pub(super) fn take(&mut self, now: Time) -> Vec<Element> {
         let mut updates: Vec<Element> = Vec::new();
         for resource in std::mem::take(&mut self.waiting) {
@@ -60,17 +57,16 @@ impl HistoryBatch {
         updates
     }
 
-    /// The last update was answered.
     pub(super) fn handle_cib_reply(&mut self) {
         self.reply_deadline = None;
     }
 
-    /// The executor has taken an operation.
+    /// Notes that the executor accepted an operation.
     pub(super) fn began(&mut self, now: Time, call: i32) {
         self.begun.push_back((now + RECORD_PENDING_AFTER, call));
     }
 
-    /// An operation that has run for more than a moment, if it still does.
+    /// Takes the next call id older than [`RECORD_PENDING_AFTER`]. It may have finished already.
     pub(super) fn long_running(&mut self, now: Time) -> Option<i32> {
         let (_, call) = self.begun.pop_front_if(|(at, _)| *at <= now)?;
         Some(call)

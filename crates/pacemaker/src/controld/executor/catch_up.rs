@@ -1,8 +1,8 @@
-//! What was done on a remote node while its controller was apart from the cluster.
+//! Repairs a remote node's history after the host of its connection was partitioned.
 //!
-//! A controller that joins tells what its own executor knows. What was done meanwhile behind the
-//! connections that it holds stands in a copy of the CIB that has been given up: a resource that was
-//! stopped there would count as running for ever, since nobody monitors it any more.
+//! A joining controller sends only its own node's history. Results from its remote nodes were
+//! written to a CIB that has since been discarded. Without this repair, a resource stopped there
+//! would count as running indefinitely, because no monitor checks it any more.
 
 use std::collections::BTreeMap;
 
@@ -13,10 +13,9 @@ use super::Executor;
 use super::history::OpRecord;
 
 impl Executor {
-    /// `lrm` is the node's history as the cluster has it. What was done here and is not in it is
-    /// recorded again; monitors that have ended are taken out. What this controller never heard of is
-    /// from before it connected, when it had the history deleted: that is done again, and the DC asks
-    /// anew.
+    /// Reconciles `lrm`, the node's history in the cluster's CIB, with the local state: records
+    /// missing results and removes ended monitors. Unknown resources predate this connection; their
+    /// history is deleted again so that the DC probes them.
     pub fn catch_up(&mut self, now: Now, lrm: &Element) {
         self.now = now;
         let resources = lrm.descendants().filter(|element| element.name() == "lrm_resource");
@@ -24,7 +23,7 @@ impl Executor {
             resources.filter_map(|resource| Some((resource.id()?, resource))).collect();
         let (mut missing, mut stale) = (Vec::new(), Vec::new());
         for (rsc, state) in &self.resources {
-            // What another controller has done is known from the CIB alone.
+            // Skip operations of another controller: they are only known from the CIB.
             let Some(last) = state.last.as_ref().filter(|op| is_ours(op)) else { continue };
             let entries: Vec<&Element> =
                 known.get(rsc.as_str()).into_iter().flat_map(|r| r.children()).collect();
@@ -62,7 +61,7 @@ impl Executor {
     }
 }
 
-/// Whether this controller has had it done: then it knows what the operation was given.
+/// Whether this controller ran the operation. Only then are its parameters known.
 fn is_ours(op: &OpRecord) -> bool {
     !op.params.is_empty()
 }

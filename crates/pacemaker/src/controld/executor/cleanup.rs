@@ -1,4 +1,4 @@
-//! Cancelling operations and forgetting resources.
+//! Cancels recurring operations, deletes resource history, and simulates failures.
 //!
 //! Source: `spec/pacemaker-cluster.md` §7.1.
 
@@ -15,7 +15,7 @@ impl Executor {
         }
     }
 
-    /// Ends a recurring operation, wherever it runs.
+    /// Cancels a recurring operation in the executor daemon or on a remote connection.
     pub(super) fn end_recurring(&mut self, rsc: &str, key: &str, requester: Option<Requester>) {
         let Some(op) = self.pending.find_mut(rsc, key).map(|pending| pending.op.clone()) else {
             return;
@@ -52,7 +52,7 @@ impl Executor {
         pending.remove = Some(requester.clone());
         self.end_recurring(&info.id, &key, Some(requester.clone()));
         if info.is_connection() {
-            // Nothing more is heard of it.
+            // A connection sends no cancellation result.
             self.erase_entry(&info.id, &key, Some(requester));
         }
     }
@@ -83,7 +83,8 @@ impl Executor {
         self.output(Output::Cib(CibRequestKind::Plain(what), request));
     }
 
-    /// The entry was not in the CIB, so nobody saw it go: tell who asked.
+    /// Acknowledges a cancellation directly if no entry was deleted, since the requester then sees
+    /// no CIB change.
     pub(super) fn erased(&mut self, rsc: &str, rc: i32, requester: &Requester) {
         if rc == 0 {
             return;
@@ -99,14 +100,14 @@ impl Executor {
         self.output(Output::Acknowledge(requester.clone(), op));
     }
 
-    // --- forgetting ---------------------------------------------------------------------------
+    // --- deleting -----------------------------------------------------------------------------
 
     pub(super) fn delete_resource(&mut self, info: &RscInfo, requester: Option<Requester>) {
         let rsc = info.id.clone();
         if !info.is_connection() && !self.is_connection(&rsc) {
             return self.unregister(&rsc, Call::Unregister { rsc: rsc.clone(), requester });
         }
-        // Who cleans up after failures does not want the connection cut.
+        // A cleanup by an administrator must not close the connection.
         if requester.as_ref().is_none_or(|requester| requester.sys == "tengine") {
             self.output(Output::RemoveConnection(rsc.clone()));
             return self.deleted(&rsc, requester);
@@ -127,7 +128,7 @@ impl Executor {
         self.command("lrmd_rsc_unregister", 0, unregister, call);
     }
 
-    /// The daemon knows a resource no more.
+    /// Drops the local state of a resource.
     pub(super) fn remove_resource(&mut self, rsc: &str) {
         self.resources.remove(rsc);
         self.pending.remove_resource(rsc);
@@ -139,7 +140,6 @@ impl Executor {
         self.acknowledge_deletion(rsc, requester);
     }
 
-    /// Tells who asked that a resource's history is deleted.
     fn acknowledge_deletion(&mut self, rsc: &str, requester: Option<Requester>) {
         let Some(requester) = requester else { return };
         let by_administrator = requester.sys != "tengine";
@@ -162,14 +162,14 @@ impl Executor {
     }
 
     pub(super) fn reprobe_all(&mut self) {
-        // The whole history at once, and first: the DC plans anew for each deletion that it hears of,
-        // and all nodes are about to do the same.
+        // Delete the whole history first, in one update: each deletion makes the DC run the
+        // scheduler, and all nodes are about to do the same.
         let path = format!("//node_state[@uname='{}']/lrm", self.node_ref.name);
         self.erase("operation history", path);
         let all: Vec<String> = self.resources.keys().cloned().collect();
         for rsc in all {
             if self.is_connection(&rsc) {
-                // The connection stays, and so does the node behind it.
+                // Keep the connection open so that the remote node stays up.
                 self.remove_resource(&rsc);
             } else {
                 self.unregister(&rsc, Call::Reprobe { rsc: rsc.clone() });
@@ -178,7 +178,7 @@ impl Executor {
         self.output(Output::Attribute("probe_complete", None));
     }
 
-    /// The record of a resource's last failure is gone.
+    /// Clears a resource's last failure. If its monitor still fails, the failure is reported again.
     pub fn clear_failure(&mut self, now: Now, rsc: &str) {
         self.now = now;
         let state = self.resources.get_mut(rsc);
@@ -213,7 +213,7 @@ impl Executor {
 
     // --- permissions --------------------------------------------------------------------------
 
-    /// Tells a user that this is not theirs to do.
+    /// Rejects a request from an unprivileged user.
     pub(super) fn deny(
         &mut self,
         data: &Element,
@@ -230,7 +230,7 @@ impl Executor {
         self.output(Output::Acknowledge(requester.clone(), op));
     }
 
-    /// Tries out whether a user may delete a resource's history from the CIB.
+    /// Checks with a dry run whether a user may delete a resource's history.
     pub(super) fn check_delete_permission(
         &mut self,
         info: &RscInfo,
@@ -244,7 +244,7 @@ impl Executor {
     }
 
     pub(super) fn on_delete_checked(&mut self, rsc: &str, rc: i32, requester: Requester) {
-        // ENXIO: there is nothing to delete, which is no secret.
+        // ENXIO: there is nothing to delete, which any user may learn.
         if rc == 0 || rc == -6 {
             let known = self.resources.get(rsc).map(|state| state.info.clone());
             let info =

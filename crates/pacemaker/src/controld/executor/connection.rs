@@ -1,8 +1,8 @@
-//! The connection to a node that runs Pacemaker Remote, as the resource that it is in the
-//! configuration: started, stopped, watched, and moved from one controller to another.
+//! The `ocf:pacemaker:remote` resource: starts, stops, monitors and migrates the connection to a
+//! remote node.
 //!
-//! Operations, what the network brings, and the time go in; results and what to do on the network
-//! come out of [`Connection::poll_output`]. Operations run one at a time, in the order in which they came.
+//! This module does no I/O. Results and network requests come out of [`Connection::poll_output`].
+//! Operations run one at a time, in order of arrival.
 //!
 //! Source: `spec/remote-and-fencing.md` §2, §6.
 
@@ -16,57 +16,53 @@ use pacemaker_client::remote::executor::Report;
 use super::super::output::Attempt;
 use super::history::{OpRecord, status};
 
-/// One attempt to connect may take so long.
+/// The timeout of one connection attempt.
 const ATTEMPT_MAX: Duration = Duration::from_secs(10);
-/// How long to wait before the next one.
+/// The delay between attempts.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
-/// With less time left there is no next one.
+/// A retry needs more than this much of the operation's timeout.
 const RETRY_TIME_MIN: Duration = Duration::from_secs(3);
 
 /// Why an attempt to connect failed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Failure {
-    /// No key, or the wrong one: the next attempt would fail, too.
+    /// The key is missing or wrong; a retry would fail too.
     Refused(String),
-    /// There is no such host.
     UnknownHost(String),
-    /// Nobody answered (in time): that may pass.
+    /// The host did not respond; a retry may succeed.
     Unreachable(String),
 }
 
-/// What happened to the node behind the connection.
+/// A change in the state of the remote node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum RemoteNodeEvent {
-    /// It was connected: whatever was known of it belongs to an earlier life.
+    /// Newly connected; any earlier state is stale.
     Up,
-    /// It was up all the time; its connection has moved here.
+    /// The connection migrated here; the node stayed up.
     Adopted,
-    /// It was disconnected on purpose.
+    /// The connection was stopped.
     Down,
-    /// Its connection has moved elsewhere.
+    /// The connection migrated to another controller.
     HandedOver,
-    /// The connection broke: what the node was doing for us it will not tell.
+    /// The connection broke; results of pending operations are lost.
     Broken,
 }
 
-/// What a connection wants done.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Output {
-    /// A line in the log.
     Log(Priority, String),
-    /// Connect. The answer goes to [`Connection::handle_connect_result`] with the number.
+    /// Connect, and pass the result to [`Connection::handle_connect_result`].
     Open(Attempt),
-    /// End the link, or the attempt to make it.
+    /// Close the link or abort the connection attempt.
     Close,
-    /// Ask for a sign of life ([`Connection::handle_poke_reply`]).
+    /// Send a liveness check; its reply goes to [`Connection::handle_poke_reply`].
     Poke,
     /// An operation of the resource ended, or its result changed.
     Result(OpRecord),
-    /// The cluster has to know.
     NodeEvent(RemoteNodeEvent),
-    /// The node wants to shut down: whether it has to wait until its resources are stopped.
+    /// Answer a shutdown request. If `granted`, the node waits until the cluster has stopped its
+    /// resources; otherwise the cluster takes no action.
     Shutdown {
-        /// If not, the cluster does nothing for it.
         granted: bool,
     },
 }
@@ -78,28 +74,28 @@ enum Link {
     Open(u64),
 }
 
-/// Whether another controller connects instead of this one.
+/// The progress of a migration to another controller.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Takeover {
     None,
-    /// `migrate_to` was done.
+    /// `migrate_to` has run.
     Expected,
-    /// The other one is connected.
+    /// The other controller has connected.
     Done,
 }
 
-/// How far the operation in progress is.
+/// What the current operation is waiting for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Step {
-    /// It begins later.
+    /// The end of its start delay.
     Delayed(Time),
-    /// An attempt to connect is under way.
+    /// The result of a connection attempt.
     Connecting,
-    /// The next attempt follows.
+    /// The next attempt.
     RetryAt(Time),
-    /// A sign of life is waited for.
+    /// The reply to a liveness check.
     Poked,
-    /// The other controller is waited for.
+    /// The other controller's takeover.
     HandingOver(Time),
 }
 
@@ -107,12 +103,11 @@ enum Step {
 struct Current {
     op: OpRecord,
     step: Step,
-    /// When its time is up.
     deadline: Time,
 }
 
-/// A result as it is told. `told` is when the success before it was: two results of one second could
-/// not be told apart.
+/// Builds a result. Its change time is later than `reported_at`, the time of the preceding success,
+/// because two results in the same second cannot be ordered.
 fn result(
     op: OpRecord,
     epoch: i64,
@@ -134,9 +129,9 @@ fn result(
 #[derive(Clone, Debug)]
 struct Monitor {
     op: OpRecord,
-    /// When its success was told, in seconds since 1970.
+    /// When its success was reported, in seconds since 1970.
     reported_at: Option<i64>,
-    /// When it runs next; `None` while it waits for its turn or runs.
+    /// When it runs next; `None` while it is queued or running.
     next: Option<Time>,
 }
 
@@ -146,10 +141,9 @@ enum Job {
     Recurring(String),
 }
 
-/// How long a loss takes to be known to the DC, and what it has asked before that to come in.
+/// Time for a loss to reach the DC and for the DC's earlier requests to arrive here.
 const LOSS_REPORT_INTERVAL: Duration = Duration::from_secs(5);
 
-/// A connection.
 #[derive(Debug)]
 pub struct Connection {
     node: String,
@@ -163,20 +157,18 @@ pub struct Connection {
     queue: VecDeque<Job>,
     current: Option<Current>,
     monitors: BTreeMap<String, Monitor>,
-    /// One that was there when the link broke.
+    /// A monitor that was active when the link broke.
     last_monitor: Option<OpRecord>,
     takeover: Takeover,
     /// It was started here and not stopped since.
     is_active: bool,
     is_in_maintenance: bool,
     is_guest: bool,
-    /// When it was told last that the link broke.
     loss_reported_at: Time,
     outputs: VecDeque<Output>,
 }
 
 impl Connection {
-    /// One that nobody has started.
     pub fn new(node: &str) -> Connection {
         Connection {
             node: node.to_owned(),
@@ -198,7 +190,6 @@ impl Connection {
         }
     }
 
-    /// The next thing that it wants done.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }
@@ -208,7 +199,7 @@ impl Connection {
         matches!(self.link, Link::Open(_))
     }
 
-    /// What the node reported of itself when it was connected last.
+    /// What the node reported when it last connected.
     pub fn report(&self) -> &Report {
         &self.report
     }
@@ -218,22 +209,21 @@ impl Connection {
         self.is_active
     }
 
-    /// Whether the node is one inside of a virtual machine or a container.
+    /// Whether the node runs in a virtual machine or container managed by the cluster.
     pub fn is_guest(&self) -> bool {
         self.is_guest
     }
 
-    /// Whether that link is the one in use. Others are heard no more.
+    /// Whether `link` is the current link. Events from older links are ignored.
     pub fn is_link(&self, link: u64) -> bool {
         matches!(self.link, Link::Open(known) | Link::Opening(known) if known == link)
     }
 
-    /// Whether another controller has taken the node over: what still comes from it is not for us.
+    /// Whether another controller has taken over, so that results from the node must be ignored.
     pub fn is_handed_over(&self) -> bool {
         self.takeover == Takeover::Done
     }
 
-    /// When time alone makes a difference.
     pub fn next_deadline(&self) -> Option<Time> {
         let current = self.current.as_ref().map(|current| match current.step {
             Step::Delayed(at) | Step::RetryAt(at) | Step::HandingOver(at) => at,
@@ -249,7 +239,7 @@ impl Connection {
 
     // --- operations ---------------------------------------------------------------------------
 
-    /// An operation of the resource is wanted; its `call_id` is what it is known by.
+    /// Queues an operation. Its `call_id` must already be set.
     pub fn handle_request(&mut self, now: Now, op: OpRecord) {
         self.now = now;
         if op.task != "monitor" || op.interval_ms == 0 {
@@ -257,7 +247,7 @@ impl Connection {
             return self.run_queue();
         }
         let key = op.op_key();
-        // A monitor that is there already goes on, and its next success is told once more.
+        // An existing monitor keeps running, and its next success is reported again.
         let is_waiting = self.monitors.get(&key).is_none_or(|monitor| monitor.next.is_some());
         if let Some(current) = self.current.as_mut().filter(|current| current.op.op_key() == key) {
             current.op = op.clone();
@@ -269,7 +259,7 @@ impl Connection {
         self.run_queue();
     }
 
-    /// A recurring monitor is wanted no more.
+    /// Cancels a recurring monitor.
     pub fn cancel(&mut self, now: Now, key: &str) {
         self.now = now;
         self.monitors.remove(key);
@@ -279,7 +269,7 @@ impl Connection {
         self.run_queue();
     }
 
-    /// The next operation has its turn, unless one is in progress.
+    /// Starts queued operations until one has to wait.
     fn run_queue(&mut self) {
         while self.current.is_none() {
             let op = match self.queue.pop_front() {
@@ -341,7 +331,7 @@ impl Connection {
         }
     }
 
-    /// An operation is over.
+    /// Reports the result of an operation.
     fn end(&mut self, op: OpRecord, status: i32, rc: i32, reason: &str) {
         let reported_at = self.monitors.get(&op.op_key()).and_then(|monitor| monitor.reported_at);
         self.output(Output::Result(result(op, self.now.epoch, reported_at, (status, rc), reason)));
@@ -361,7 +351,6 @@ impl Connection {
         self.output(Output::Open(Attempt { link: self.n_links, host, port, timeout }));
     }
 
-    /// An attempt to connect has ended.
     pub fn handle_connect_result(&mut self, now: Now, link: u64, result: Result<Report, Failure>) {
         self.now = now;
         if self.link != Link::Opening(link) {
@@ -407,7 +396,7 @@ impl Connection {
         }
     }
 
-    /// The operation in progress has ended.
+    /// Completes the current operation and starts the next.
     fn finish(&mut self, status: i32, rc: i32, reason: &str) {
         if let Some(current) = self.current.take() {
             self.end(current.op, status, rc, reason);
@@ -467,9 +456,9 @@ impl Connection {
         }
     }
 
-    // --- watching -----------------------------------------------------------------------------
+    // --- monitoring ---------------------------------------------------------------------------
 
-    /// The node gave the sign of life that it was asked for.
+    /// Completes the current monitor successfully.
     pub fn handle_poke_reply(&mut self, now: Now) {
         self.now = now;
         let Some(current) = self.current.take_if(|current| current.step == Step::Poked) else {
@@ -492,7 +481,6 @@ impl Connection {
         self.run_queue();
     }
 
-    /// Time passes.
     pub fn handle_timeout(&mut self, now: Now) {
         self.now = now;
         for (key, monitor) in &mut self.monitors {
@@ -511,7 +499,7 @@ impl Connection {
                     self.current = None;
                     self.stop(current.op);
                 }
-                // The attempt has a limit of its own; it is late only if the answer got lost.
+                // The attempt has its own timeout; this only covers a lost result.
                 Step::Connecting if current.deadline + RETRY_DELAY <= now.mono => {
                     self.close();
                     self.finish(status::TIMEOUT, 1, "Pacemaker Remote did not answer in time");
@@ -529,7 +517,7 @@ impl Connection {
 
     // --- loss ---------------------------------------------------------------------------------
 
-    /// The link broke by itself.
+    /// Handles an unexpected loss of the link.
     pub fn handle_disconnect(&mut self, now: Now) {
         self.now = now;
         if !self.is_open() {
@@ -541,8 +529,8 @@ impl Connection {
         self.broken("Lost connection to remote executor", (status::ERROR, monitor_result));
     }
 
-    /// The node was fenced: that the link is dead would be seen only when time is up. `ended`: when,
-    /// if that is known. A link that is younger is alive.
+    /// Closes the link to a fenced node without waiting for a timeout. A link opened after the
+    /// fencing `ended` is kept.
     pub fn fenced(&mut self, now: Now, ended: Option<Time>) {
         self.now = now;
         if self.is_open() && ended.is_none_or(|ended| self.opened <= ended) {
@@ -552,7 +540,7 @@ impl Connection {
         }
     }
 
-    /// The link is gone, and nobody wanted that. `of_poked` is how a monitor ends that is in progress.
+    /// Reports a broken link. `monitor_result` is the status and reason for a monitor in progress.
     fn broken(&mut self, reason: &str, monitor_result: (i32, &str)) {
         self.output(Output::NodeEvent(RemoteNodeEvent::Broken));
         let monitors = std::mem::take(&mut self.monitors);
@@ -562,7 +550,7 @@ impl Connection {
         let mut is_reported = false;
         let mut poked = String::new();
         match self.current.take() {
-            // It is about to be stopped, since it has moved.
+            // A stop was only waiting for the migration to finish.
             Some(Current { op, step: Step::HandingOver(_), .. }) => {
                 self.stop(op);
                 return self.run_queue();
@@ -606,20 +594,20 @@ impl Connection {
             }
         }
         if !is_reported {
-            // Without a monitor nobody else would tell.
+            // There is no monitor to fail, so report a failed probe.
             let probe = self.synthetic_op("monitor");
             self.output(Output::Result(result(probe, epoch, None, (status::ERROR, 1), reason)));
         }
         self.run_queue();
     }
 
-    /// An operation that nobody asked for.
+    /// An operation that the DC did not request.
     fn synthetic_op(&self, task: &str) -> OpRecord {
         OpRecord { rsc: self.node.clone(), task: task.to_owned(), ..OpRecord::default() }
     }
 
-    /// Something was asked of the node although the link broke. That it did may have been forgotten since,
-    /// as failures expire: then it has to be told again, or the DC would ask for ever.
+    /// Call when a request arrives for a broken link. The failure may have expired since; unless it
+    /// is reported again, the DC repeats the request indefinitely.
     pub fn report_loss_again(&mut self, now: Now) {
         self.now = now;
         let is_known = now.mono < self.loss_reported_at + LOSS_REPORT_INTERVAL;
@@ -632,12 +620,10 @@ impl Connection {
         self.output(Output::Result(result(monitor, now.epoch, None, (status::ERROR, 1), reason)));
     }
 
-    /// The node was put into maintenance, or out of it.
     pub fn set_maintenance(&mut self, on: bool) {
         self.is_in_maintenance = on;
     }
 
-    /// The node wants to shut down.
     pub fn handle_shutdown_request(&mut self) {
         self.output(Output::Shutdown { granted: !self.is_in_maintenance });
     }

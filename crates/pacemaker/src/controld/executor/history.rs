@@ -1,4 +1,4 @@
-//! One operation's record, as it stands in the CIB's status section and travels in direct
+//! Operation history entries, as stored in the CIB's status section and sent in direct
 //! acknowledgements.
 //!
 //! Source: `spec/pacemaker-cluster.md` §7.3–7.4.
@@ -13,28 +13,21 @@ use super::metadata::Metadata;
 
 /// Execution status numbers.
 pub mod status {
-    /// Still running.
     pub const PENDING: i32 = -1;
-    /// Ran to its end.
     pub const DONE: i32 = 0;
-    /// Stopped before its end because somebody asked.
     pub const CANCELLED: i32 = 1;
-    /// Took too long.
     pub const TIMEOUT: i32 = 2;
-    /// The agent cannot do it.
     pub const NOT_SUPPORTED: i32 = 3;
-    /// Failed.
     pub const ERROR: i32 = 4;
-    /// The agent is not there.
     pub const NOT_INSTALLED: i32 = 7;
     /// The executor is not reachable.
     pub const NOT_CONNECTED: i32 = 8;
-    /// Was never tried.
+    /// The operation was not attempted.
     pub const INVALID: i32 = 9;
     /// No device can fence the target.
     pub const NO_FENCE_DEVICE: i32 = 10;
 
-    /// The word in logs.
+    /// The name used in logs.
     pub fn word(status: i32) -> &'static str {
         match status {
             PENDING => "pending",
@@ -55,18 +48,17 @@ pub mod status {
     }
 }
 
-/// A resource as the executor knows it.
+/// A resource as registered with the executor.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct RscInfo {
-    /// Its id (clone instances without number, where anonymous).
+    /// Without the instance number for anonymous clones.
     pub id: String,
-    /// Standard of its agent.
+    /// The agent standard, such as `ocf`.
     pub class: String,
     /// Provider, for OCF.
     pub provider: Option<String>,
-    /// The agent.
     pub agent: String,
-    /// What a connection leads into, if it belongs to a guest node or a bundle.
+    /// For the connection of a guest node or bundle: the resource that hosts the node.
     pub container: Option<String>,
 }
 
@@ -83,17 +75,13 @@ impl RscInfo {
 /// One operation and its result.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct OpRecord {
-    /// Resource id.
     pub rsc: String,
-    /// The task.
     pub task: String,
-    /// Milliseconds; 0 for one-shot operations.
+    /// 0 for one-shot operations.
     pub interval_ms: u32,
-    /// Milliseconds.
     pub timeout_ms: u32,
-    /// Milliseconds.
     pub start_delay_ms: u32,
-    /// The executor's number of it.
+    /// Assigned by the executor.
     pub call_id: i32,
     /// The agent's result.
     pub rc: i32,
@@ -105,11 +93,11 @@ pub struct OpRecord {
     pub run_time: i64,
     /// When its result last changed.
     pub rc_change: i64,
-    /// Milliseconds it ran.
+    /// Execution time in milliseconds.
     pub exec_time: u32,
-    /// Milliseconds it waited.
+    /// Time in the queue in milliseconds.
     pub queue_time: u32,
-    /// Why it failed, in the agent's words.
+    /// The failure reason given by the agent.
     pub exit_reason: String,
     /// What the agent printed.
     pub output: String,
@@ -118,7 +106,7 @@ pub struct OpRecord {
 }
 
 impl OpRecord {
-    /// Reads an `<lrm_rsc_op>`; what the operation was given is not in it.
+    /// Parses an `<lrm_rsc_op>`. History entries do not contain parameters.
     pub fn from_history(rsc: &str, entry: &Element) -> OpRecord {
         let number = |name: &str| entry.get(name).and_then(|text| text.parse::<i64>().ok());
         let small = |name: &str| number(name).and_then(|n| i32::try_from(n).ok());
@@ -141,7 +129,7 @@ impl OpRecord {
         format!("{}_{}_{}", self.rsc, self.task, self.interval_ms)
     }
 
-    /// How logs call it.
+    /// The operation's name in logs.
     pub fn describe(&self) -> &str {
         if self.task == "monitor" && self.interval_ms == 0 { "probe" } else { &self.task }
     }
@@ -151,7 +139,6 @@ impl OpRecord {
         self.key.as_deref().and_then(Key::parse).map_or(0, |key| key.target_rc)
     }
 
-    /// Whether it counts as a failure.
     pub fn did_fail(&self) -> bool {
         match self.status {
             status::NOT_SUPPORTED
@@ -166,7 +153,7 @@ impl OpRecord {
         }
     }
 
-    /// The task as it is recorded: a reload counts as what it reached.
+    /// A completed reload is recorded as a start, any other reload as a monitor.
     fn recorded_task(&self) -> &str {
         match self.task.as_str() {
             "reload" | "reload-agent" if self.status == status::DONE => "start",
@@ -179,7 +166,7 @@ impl OpRecord {
         format!("{}:{};{key}", self.status, self.rc)
     }
 
-    /// Ids under which it stands in the history.
+    /// The ids of its history entries.
     fn ids(&self) -> Vec<String> {
         let rsc = &self.rsc;
         if self.did_fail() {
@@ -261,9 +248,9 @@ impl OpRecord {
     }
 
     fn add_digests(&self, op: &mut Element, metadata: Option<&Metadata>) {
-        // What was not given parameters has no digest to compare later.
         let all = self.digest_params();
-        // The entry names the DC's feature set: the DC compares the digests with its own.
+        // Escape as the DC's feature set requires, because the DC compares these digests with its
+        // own.
         let escaping = Escaping::of_writer(op);
         op.set("op-digest", digest(&all, escaping));
         let Some(metadata) = metadata else { return };
@@ -312,7 +299,7 @@ impl OpRecord {
     }
 }
 
-/// Whether an operation leaves a trace in the CIB.
+/// Whether an operation is recorded in the CIB.
 pub fn is_recordable(task: &str) -> bool {
     !matches!(task, "cancel" | "delete" | "notify" | "meta-data")
 }
@@ -328,7 +315,6 @@ fn padded_list<'a>(names: impl Iterator<Item = &'a str>) -> String {
     list
 }
 
-/// The digest of parameters.
 fn digest(params: &BTreeMap<&str, &str>, escaping: Escaping) -> String {
     let digest = ParameterDigest::of(params.iter().map(|(name, value)| (*name, *value)));
     digest.escaped(escaping).to_owned()

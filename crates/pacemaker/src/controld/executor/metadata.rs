@@ -1,4 +1,4 @@
-//! What the controller needs of an agent's meta-data: which parameters may change without a
+//! The parts of agent metadata that the controller needs: which parameters can change without a
 //! restart, and which are private.
 //!
 //! Source: `spec/pacemaker-cluster.md` §7.4–7.5.
@@ -7,26 +7,24 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use xml::Element;
 
-/// Parameters that are private when the agent does not say so itself.
+/// Parameters treated as private if the agent marks none.
 const PRIVATE_BY_NAME: [&str; 3] = ["password", "passwd", "user"];
 
-/// The facts of one agent.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Metadata {
-    /// It can reload its definition (`reload-agent`, OCF 1.1).
+    /// The agent supports `reload-agent` (OCF 1.1).
     pub reload_agent: bool,
-    /// It has the older `reload`.
+    /// The agent supports the older `reload`.
     pub reload_legacy: bool,
     /// Parameters whose change needs no restart (OCF 1.1).
     reloadable: BTreeSet<String>,
-    /// Parameters marked unique (what the older standard has instead).
+    /// Parameters marked unique. Before OCF 1.1, changing one requires a restart.
     unique: BTreeSet<String>,
     private: BTreeSet<String>,
     all: BTreeSet<String>,
 }
 
 impl Metadata {
-    /// Reads the agent's document.
     pub fn parse(text: &str) -> Option<Metadata> {
         let document = xml::parse(text.trim_start_matches(|c: char| c != '<')).ok()?;
         let version = document.child("version").map(|v| v.text().trim().to_owned());
@@ -83,7 +81,7 @@ fn is_true(element: &&Element, name: &str) -> bool {
     element.get(name).is_some_and(|text| matches!(text, "1" | "true" | "yes" | "on"))
 }
 
-/// Agents' meta-data by `class[:provider]:type`. `None` stands for an agent that has none.
+/// Metadata by `class[:provider]:type`; `None` if the agent returned none.
 pub type Cache = BTreeMap<String, Option<Metadata>>;
 
 #[cfg(test)]

@@ -1,13 +1,12 @@
-//! What one node runs: its operations, their history, and what is known of the agents.
+//! Tracks the resource operations of one node: pending operations, history, and agent metadata.
 //!
-//! A controller has one [`Executor`] for its own node and one for each node that runs Pacemaker
-//! Remote and whose connection it holds. Each is a value that owns its state: a request, an answer
-//! of the daemon that runs the agents, or the time goes in; what it wants done comes out of
-//! [`Executor::poll_output`]. It knows neither messages nor the state machine of the controller.
+//! A controller has one [`Executor`] for its own node and one for each remote node that it is
+//! connected to. Each is the controller's view of an executor daemon (`pacemaker-execd` or
+//! `pacemaker-remoted`). It does no I/O and is independent of the controller's state machine.
 //!
-//! [`request`] reads what is asked for, [`results`] what the daemon says, [`forget`] cancels and
-//! deletes, [`catch_up`] tells what the CIB has missed, [`connection`] holds the connection to a
-//! remote node.
+//! [`request`] parses requests, [`results`] handles the daemon's replies, [`cleanup`] cancels and
+//! deletes, [`catch_up`] repairs the CIB after a partition, and [`connection`] manages the
+//! connection to a remote node.
 //!
 //! Source: `spec/pacemaker-cluster.md` §7, `spec/pacemaker-ipc.md` §8.
 
@@ -44,27 +43,26 @@ use pending::InProgress;
 use request::{Request, Task, meta_ms, parameters};
 use start_params::StartParams;
 
-/// A start reads the agent's meta-data anew, since the agent may have been replaced; not if they are
-/// younger than this. Hundreds of resources may share an agent, and each reading is a program.
+/// A start re-reads the metadata in case the agent was replaced, unless the cached copy is newer
+/// than this. Hundreds of resources may share an agent, and each read spawns a process.
 const METADATA_FRESH: Duration = Duration::from_secs(30);
 
 /// Call options of the daemon.
 const DROP_RECURRING: u32 = 0x3;
 const NOTIFY_CHANGES_ONLY: u32 = 0x4;
-/// Upstream's answers.
+/// The daemon's reply when a resource to be unregistered still has a running operation.
 const EINPROGRESS: i32 = -115;
 
-/// The number of an operation that has none.
+/// The placeholder call id for results that did not come from the daemon.
 const NO_CALL: i32 = 999_999_999;
 
-/// Whose operations these are.
+/// Identifies the node on which operations run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeRef {
-    /// The node's id in the CIB; that of a remote node is its name.
+    /// The node's id in the CIB. For a remote node this is its name.
     pub uuid: String,
-    /// Its name.
     pub name: String,
-    /// The cluster node whose controller has them done.
+    /// The cluster node whose controller requests the operations.
     pub host: String,
 }
 
@@ -92,60 +90,44 @@ impl NodeRef {
     }
 }
 
-/// What an executor wants done.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Output {
-    /// A line in the log.
     Log(Priority, String),
     /// Send a command to the daemon; its answer goes to [`Executor::handle_reply`].
     Command(u64, Element),
-    /// An operation on a connection to Pacemaker Remote. Whoever holds those tells how it ends with
-    /// [`Executor::connection_result`]. The string is the `shutdown-lock` of the action.
+    /// Run an operation of a remote connection resource and pass the result to
+    /// [`Executor::connection_result`]. The string is the action's `shutdown-lock`.
     Connection(OpRecord, Option<String>),
-    /// The recurring operation of that key on a connection is wanted no more.
+    /// Cancel a connection's recurring operation: node name and operation key.
     CancelConnection(String, String),
-    /// A connection is configured no more.
+    /// The connection resource was deleted.
     RemoveConnection(String),
-    /// Ask the CIB manager.
     Cib(CibRequestKind, CibRequest),
-    /// Tell a result past the CIB to who asked.
+    /// Send a result directly to the requester, bypassing the CIB.
     Acknowledge(Requester, OpRecord),
-    /// An operation has ended: alerts want to know.
+    /// An operation finished; run the alerts.
     Ended(OpRecord),
     /// Set an attribute of the node; `None` deletes it.
     Attribute(&'static str, Option<&'static str>),
-    /// Find out an agent's meta-data; they go to [`Executor::handle_metadata`].
+    /// Read an agent's metadata and pass it to [`Executor::handle_metadata`].
     Metadata(String, RscInfo),
-    /// An administrator had a history deleted: everybody shall look again.
+    /// An administrator deleted resource history; update `last-lrm-refresh` to trigger probes.
     Refreshed,
 }
 
-/// What a question to the CIB manager is for. The answers go to [`Executor::handle_cib_reply`].
+/// The purpose of a CIB request. Replies go to [`Executor::handle_cib_reply`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CibRequestKind {
-    /// Nothing depends on it; the text names it in the log.
+    /// An update without follow-up. The text names it in the log if it fails.
     Plain(&'static str),
-    /// Operations' records.
+    /// Writes operation results.
     History,
-    /// Whether a user may delete a resource's history was tried out.
-    DeleteAllowed {
-        /// The resource.
-        rsc: String,
-        /// Who wants to.
-        requester: Requester,
-    },
-    /// A cancelled operation's record was removed.
-    Erased {
-        /// The operation.
-        key: String,
-        /// The resource.
-        rsc: String,
-        /// Who wanted it.
-        requester: Requester,
-    },
+    /// A dry run that checks whether a user may delete a resource's history.
+    DeleteAllowed { rsc: String, requester: Requester },
+    /// Removes the entry of a cancelled operation.
+    Erased { key: String, rsc: String, requester: Requester },
 }
 
-/// What is remembered of one resource.
 #[derive(Debug, Default)]
 struct ResourceState {
     info: RscInfo,
@@ -158,22 +140,22 @@ struct ResourceState {
 }
 
 impl ResourceState {
-    /// What was done, the last first.
+    /// The last operation, the last failure, and the recurring operations, in that order.
     fn completed_ops(&self) -> impl Iterator<Item = &OpRecord> {
         self.last.iter().chain(&self.failed).chain(self.recurring.values())
     }
 }
 
-/// An operation that is worked on.
+/// An operation that the daemon has accepted.
 #[derive(Debug, Clone)]
 struct Pending {
     op: OpRecord,
-    /// Its history entry goes when it is cancelled, and this wants to hear of it.
+    /// Set if the history entry must be removed on cancellation; holds the requester.
     remove: Option<Requester>,
     lock: Option<String>,
-    /// The executor has told a result; a recurring operation goes on after that.
+    /// A recurring operation stays pending after its first result.
     has_result: bool,
-    /// That result was a failure.
+    /// The latest result was a failure.
     fails: bool,
 }
 
@@ -183,13 +165,12 @@ impl Pending {
     }
 }
 
-/// Whether somebody wants an operation to stand in the history while it runs. The scheduler does so
-/// for one that moves a resource.
+/// The operation's `record-pending` setting, if any. The scheduler sets it for migrations.
 fn records_pending(op: &OpRecord) -> Option<bool> {
     op.params.get("CRM_meta_record_pending").map(|text| text != "false")
 }
 
-/// How an operation stands in the history while it runs; `None` if it does not.
+/// The history entry for a running operation; `None` if it is not recorded.
 fn pending_record(op: &OpRecord, epoch: i64) -> Option<OpRecord> {
     let wanted = records_pending(op) != Some(false);
     (wanted && history::is_recordable(&op.task)).then(|| OpRecord {
@@ -219,17 +200,17 @@ enum Call {
         rsc: String,
         requester: Option<Requester>,
     },
-    /// The same, but its history is gone already.
+    /// Like `Unregister`, but the history has already been deleted.
     Reprobe {
         rsc: String,
     },
-    /// Of what resource this is the result. Another controller had the operation begun.
+    /// Looks up the resource for a result of an operation that another controller started.
     Describe {
         op: OpRecord,
     },
 }
 
-/// What one node runs.
+/// The resources and operations of one node.
 #[derive(Debug)]
 pub struct Executor {
     node_ref: NodeRef,
@@ -241,22 +222,21 @@ pub struct Executor {
     records: HistoryBatch,
     metadata: Cache,
     metadata_pending: BTreeSet<String>,
-    /// When an agent told its meta-data last.
+    /// When each agent's metadata was last read.
     metadata_read: BTreeMap<String, Time>,
     /// Results that wait for their agent's meta-data.
     waiting: Vec<(OpRecord, Option<Pending>)>,
-    /// The DC is about to put our confirmed history into the CIB; waited for until then.
+    /// Set while waiting for the DC to write the history from our join confirmation.
     hold_until: Option<Time>,
-    /// Records that wait for that.
+    /// Results held back during that wait.
     held: Vec<(OpRecord, Option<String>)>,
     cleared: ClearedFailures,
-    /// Resources to be forgotten when their last operation ended.
+    /// Resources to delete once their last operation ends.
     deletions: BTreeMap<String, Vec<Requester>>,
     outputs: VecDeque<Output>,
 }
 
 impl Executor {
-    /// That of a node of which nothing is known yet.
     pub fn new(node_ref: NodeRef) -> Executor {
         Executor {
             node_ref,
@@ -278,17 +258,14 @@ impl Executor {
         }
     }
 
-    /// Whose operations these are.
     pub fn node_ref(&self) -> &NodeRef {
         &self.node_ref
     }
 
-    /// The next thing that it wants done.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }
 
-    /// When time alone makes a difference.
     pub fn next_deadline(&self) -> Option<Time> {
         let of_records = self.records.next_deadline();
         let of_cleared = self.cleared.next_deadline();
@@ -303,8 +280,7 @@ impl Executor {
         self.output(Output::Log(priority, text.into()));
     }
 
-    /// Everything is forgotten: the node was started anew. What is known of agents stays if
-    /// `keep_agents`.
+    /// Drops all resource state after the node connected or disconnected.
     pub fn reset(&mut self, keep_metadata: bool) {
         self.flush();
         self.resources.clear();
@@ -323,7 +299,7 @@ impl Executor {
 
     // --- requests -----------------------------------------------------------------------------
 
-    /// Somebody wants something done. `refusal` is why no operation is begun now.
+    /// If `refusal` is set, new operations are rejected with that reason.
     pub fn handle_request(&mut self, now: Now, request: Request, refusal: Option<&'static str>) {
         self.now = now;
         let Request { task, data, info, requester, user } = request;
@@ -361,7 +337,7 @@ impl Executor {
         }
     }
 
-    /// Nobody can reach the node: says so to who asked.
+    /// Fails a request because the node is unreachable.
     pub fn request_unreachable(&mut self, now: Now, request: &Request, reason: &'static str) {
         self.now = now;
         let Some(info) = &request.info else { return };
@@ -450,7 +426,7 @@ impl Executor {
         if !registered && !is_connection {
             self.register(&info);
         }
-        // A break of a connection that moves away is to be seen, until it has moved.
+        // Keep monitoring a connection while it migrates, so that a failure is noticed.
         let keeps_running =
             matches!(operation, "monitor" | "notify") || is_connection && operation == "migrate_to";
         if op.interval_ms == 0 && !keeps_running {
@@ -498,7 +474,7 @@ impl Executor {
         self.command("lrmd_rsc_register", DROP_RECURRING, register, Call::Plain);
     }
 
-    /// An operation that has begun stands in the history, so that a new DC waits for it.
+    /// Records a running operation in the history, so that a new DC waits for it.
     fn record_pending(&mut self, op: &OpRecord) {
         if let Some(op) = pending_record(op, self.now.epoch) {
             self.write_history(&op, None);
@@ -546,7 +522,7 @@ impl Executor {
         self.output(Output::Metadata(key.to_owned(), info.clone()));
     }
 
-    /// An agent's meta-data is known (or will not be).
+    /// Caches an agent's metadata (`None` if unavailable) and processes results that waited for it.
     pub fn handle_metadata(&mut self, now: Now, key: &str, found: Option<&Metadata>) {
         self.now = now;
         if !self.metadata_pending.remove(key) {
@@ -579,8 +555,7 @@ impl Executor {
 }
 
 impl RscInfo {
-    /// Whether it is a connection to Pacemaker Remote: its agent is a name only, which stands for
-    /// the controller's own work.
+    /// Whether this is a remote connection resource, which the controller implements itself.
     pub fn is_connection(&self) -> bool {
         connections::is_agent(&self.class, self.provider.as_deref(), &self.agent)
     }

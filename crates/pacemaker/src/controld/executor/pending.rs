@@ -1,11 +1,10 @@
-//! The operations that the executor works on. There are as many recurring ones as resources with a
-//! monitor, so what is asked for each new operation is found without looking at all.
+//! Pending operations, indexed by call id and by resource. Every monitored resource has one, so
+//! lookups must not scan them all.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Pending;
 
-/// The operations, by the executor's number for them and by resource.
 #[derive(Debug, Default)]
 pub(super) struct InProgress {
     by_call: BTreeMap<i32, Pending>,
@@ -38,36 +37,30 @@ impl InProgress {
         Some(pending)
     }
 
-    /// All of them, which end by that.
     pub(super) fn into_all(self) -> Vec<Pending> {
         self.by_call.into_values().collect()
     }
 
-    /// All of them.
     pub(super) fn all(&self) -> impl Iterator<Item = &Pending> {
         self.by_call.values()
     }
 
-    /// Those of a resource.
     pub(super) fn of(&self, rsc: &str) -> impl Iterator<Item = &Pending> {
         let calls = self.by_resource.get(rsc).into_iter().flatten();
         calls.filter_map(|call| self.by_call.get(call))
     }
 
-    /// The resource's operation of that key.
     pub(super) fn find_mut(&mut self, rsc: &str, key: &str) -> Option<&mut Pending> {
         let call = self.call_of(rsc, key)?;
         self.by_call.get_mut(&call)
     }
 
-    /// The resource's operations of that key end.
     pub(super) fn remove_key(&mut self, rsc: &str, key: &str) {
         while let Some(call) = self.call_of(rsc, key) {
             self.remove(call);
         }
     }
 
-    /// All operations of a resource end.
     pub(super) fn remove_resource(&mut self, rsc: &str) {
         for call in self.by_resource.remove(rsc).unwrap_or_default() {
             self.by_call.remove(&call);

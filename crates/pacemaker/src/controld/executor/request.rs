@@ -1,4 +1,4 @@
-//! What somebody asks of an executor, read once from the message.
+//! Parses requests to an executor.
 //!
 //! Source: `spec/pacemaker-cluster.md` §7.1, `spec/pacemaker-ipc.md` §8.4.
 
@@ -10,22 +10,21 @@ use xml::Element;
 use super::super::output::Requester;
 use super::history::RscInfo;
 
-/// What is to be done.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Task {
-    /// An operation of a resource.
+    /// Run a resource operation.
     Run(String),
-    /// A recurring operation is to end.
+    /// Cancel a recurring operation.
     Cancel,
-    /// A resource is to be forgotten.
+    /// Delete a resource and its history.
     Delete,
-    /// Everything is to be forgotten, so that it is looked for again.
+    /// Delete all history, so that every resource is probed again.
     Reprobe,
-    /// A failure is to be made up.
+    /// Simulate a failure.
     Fail,
-    /// All resources have been looked for.
+    /// All probes are complete.
     Complete,
-    /// It says nothing.
+    /// The request names no operation.
     Nothing,
 }
 
@@ -43,23 +42,19 @@ impl fmt::Display for Task {
     }
 }
 
-/// A request.
 #[derive(Debug, Clone)]
 pub struct Request {
-    /// What is to be done.
     pub task: Task,
-    /// Its data: the action of a graph, or what a tool sent in its place.
+    /// The graph action, or its equivalent from a tool.
     pub data: Element,
-    /// The resource that it is about.
     pub info: Option<RscInfo>,
-    /// Who asked.
     pub requester: Requester,
-    /// The account whose permissions apply; `None` if it may do everything.
+    /// The user whose permissions must be checked; `None` for a privileged caller.
     pub user: Option<String>,
 }
 
 impl Request {
-    /// Reads it. `task` is the message's, `user` who needs the CIB's permission.
+    /// `task` is the message's `crm_task`.
     pub fn read(task: &str, data: Element, requester: Requester, user: Option<String>) -> Request {
         let task = match (task, data.get("operation").unwrap_or("")) {
             ("lrm_fail", _) => Task::Fail,

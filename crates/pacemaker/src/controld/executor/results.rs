@@ -1,22 +1,23 @@
-//! What the daemon answers and tells, and who gets to hear of it: the CIB, or whoever asked.
+//! Handles replies and results from the executor daemon, and writes them to the CIB or sends them
+//! to the requester.
 //!
 //! Source: `spec/pacemaker-cluster.md` §7.3–7.4.
 
 use super::history::is_recordable;
 use super::*;
 
-/// How long the DC's update for a confirmed join is waited for.
+/// How long to wait for the DC's history update after confirming a join.
 const JOIN_UPDATE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Who says so in the history.
+/// The `crm-debug-origin` of history updates.
 const ORIGIN: &str = "do_update_resource";
 
-/// A recurring operation that begins later than this is confirmed when the executor has taken it:
-/// the transition would stand still for so long.
+/// A recurring operation with a longer start delay is confirmed as soon as the executor accepts it,
+/// so that it does not block the transition.
 const START_DELAY_MAX_MS: u32 = 5 * 60 * 1000;
 
 impl Executor {
-    // --- the daemon answers -------------------------------------------------------------------
+    // --- replies and results ------------------------------------------------------------------
 
     /// The daemon of a remote node answered a command.
     pub fn handle_remote_reply(&mut self, now: Now, tag: u64, reply: &Element) {
@@ -59,7 +60,7 @@ impl Executor {
             }
             Some(Call::Reprobe { rsc }) => {
                 if rc == EINPROGRESS {
-                    // What still runs will leave a record, which goes when it has ended.
+                    // The running operation will write an entry; delete it when the operation ends.
                     self.deletions.entry(rsc).or_default();
                 } else {
                     self.remove_resource(&rsc);
@@ -76,7 +77,7 @@ impl Executor {
         }
     }
 
-    /// An operation is worked on under that number.
+    /// Tracks an operation that was accepted with call id `call`.
     fn accepted(&mut self, mut op: OpRecord, lock: Option<String>, call: i32) {
         op.call_id = call;
         if op.interval_ms > 0 {
@@ -94,7 +95,7 @@ impl Executor {
         }
     }
 
-    /// An operation on a connection is worked on under the number that it carries.
+    /// Tracks an operation of a connection resource. Its `call_id` must already be set.
     pub fn connection_op_accepted(&mut self, now: Now, op: OpRecord, lock: Option<String>) {
         self.now = now;
         let call = op.call_id;
@@ -105,7 +106,7 @@ impl Executor {
     pub fn connection_result(&mut self, now: Now, op: OpRecord) {
         self.now = now;
         let known = self.pending.get(op.call_id).cloned();
-        // A connection that broke is watched no more.
+        // A failure ends a connection's monitor.
         let broke = op.did_fail().then_some(op.call_id);
         self.ended(op, known);
         if let Some(call) = broke {
@@ -113,7 +114,7 @@ impl Executor {
         }
     }
 
-    /// The daemon tells that an operation ended (or changed its result).
+    /// Handles a finished operation or a changed result of a recurring one.
     pub fn handle_notification(&mut self, now: Now, event: &Element) {
         self.now = now;
         if event.get("lrmd_op") != Some("lrmd_rsc_exec") {
@@ -276,12 +277,12 @@ impl Executor {
 
     // --- the history --------------------------------------------------------------------------
 
-    /// Puts a record into the CIB's history of the node.
+    /// Writes a result to the node's history in the CIB.
     ///
-    /// Not between confirming a join and the DC's update for it: that update puts in place of the
-    /// whole history the one that was confirmed, and a result written in between would be lost.
-    /// The DC would start elsewhere what has just been started here. (Found by `quorate sim
-    /// --stack`; the spec's joins have the gap.)
+    /// Results are held back between a join confirmation and the DC's update for it. That update
+    /// replaces the whole history, so a result written in between would be lost, and the DC could
+    /// start the resource a second time elsewhere. (The join protocol in the specification has this
+    /// race; `quorate sim --stack` found it.)
     pub(super) fn write_history(&mut self, op: &OpRecord, lock: Option<&str>) {
         if self.hold_until.is_some() {
             self.held.push((op.clone(), lock.map(str::to_owned)));
@@ -304,15 +305,15 @@ impl Executor {
         self.send_history();
     }
 
-    /// Sends what is recorded, unless an update is under way.
+    /// Sends queued results unless an update is pending.
     fn send_history(&mut self) {
         if self.records.may_send(self.now.mono) {
             self.flush();
         }
     }
 
-    /// Sends what is recorded. Whoever removes something from the history does this before, so that
-    /// nothing comes back.
+    /// Sends all queued results. Call this before deleting history, or a queued result could
+    /// recreate a deleted entry.
     pub fn flush(&mut self) {
         for resources in self.records.take(self.now.mono) {
             let status = Element::new("status").with_child(self.node_ref.state(ORIGIN, resources));
@@ -321,11 +322,10 @@ impl Executor {
         }
     }
 
-    /// The CIB manager answered.
     pub fn handle_cib_reply(&mut self, now: Now, kind: CibRequestKind, rc: i32) {
         self.now = now;
         match kind {
-            // ENXIO: what was to be deleted is not there.
+            // ENXIO: there was nothing to delete.
             CibRequestKind::Plain(what) if rc != 0 && rc != -6 => {
                 let text = format!("Update of the CIB ({what}) failed: error {rc}");
                 self.log(Priority::Warning, text);
@@ -352,7 +352,7 @@ impl Executor {
         }
     }
 
-    /// Time passes: what has run for more than a moment stands in the history from now on.
+    /// Releases held results, repeats cleared failures, and records long operations as pending.
     pub fn handle_timeout(&mut self, now: Now) {
         self.now = now;
         if self.hold_until.is_some_and(|end| end <= now.mono) {
@@ -385,13 +385,13 @@ impl Executor {
 
     // --- the node joins, or leaves ------------------------------------------------------------
 
-    /// Our history was confirmed to the DC: what is recorded from now on waits until the DC has
-    /// put it into the CIB, but not for long, in case that DC is gone.
+    /// Holds back results until the DC has written the history from our join confirmation. The
+    /// timeout covers the loss of that DC.
     pub fn hold_history(&mut self, now: Now) {
         self.hold_until = Some(now.mono + JOIN_UPDATE_TIMEOUT);
     }
 
-    /// The DC's update is there, or is waited for no more.
+    /// Writes the results that were held back.
     pub fn release_history(&mut self, now: Now) {
         self.now = now;
         if self.hold_until.take().is_none() {
@@ -402,10 +402,10 @@ impl Executor {
         }
     }
 
-    /// `<lrm>` with all that is known, for a join.
+    /// The complete `<lrm>` element for a join confirmation.
     pub fn full_history(&self) -> Element {
         let mut resources = Element::new("lrm_resources");
-        // What runs at this moment stands in the history too, so that the DC waits for it.
+        // Include running operations so that the DC waits for them.
         let epoch = self.now.epoch;
         let pending = self.pending.all().map(|pending| &pending.op);
         let running: Vec<OpRecord> = pending
@@ -426,10 +426,10 @@ impl Executor {
         self.node_ref.lrm(resources)
     }
 
-    /// The records of a resource's operations, as they are told to who has none.
+    /// Builds the history entries of one resource, one per id.
     pub(super) fn entries<'a>(&self, ops: impl Iterator<Item = &'a OpRecord>) -> Vec<Element> {
-        // A failure stands in two slots. One, that of what ran last, belongs to what runs now or ran
-        // later; the other to the latest failure, which need not be what ran last.
+        // A failure yields two entries. `_last_0` belongs to the running or most recent operation.
+        // `_last_failure_0` belongs to the latest failure, which may be a different operation.
         let mut entries: Vec<Element> = Vec::new();
         for op in ops {
             let is_latest =
@@ -448,8 +448,8 @@ impl Executor {
         entries
     }
 
-    /// The node's connection has moved here, and what runs there was begun by another controller.
-    /// `lrm` is its history in the CIB.
+    /// Takes over resources and monitors from another controller after the node's connection
+    /// migrated here. `lrm` is the node's history in the CIB.
     pub fn adopt(&mut self, now: Now, lrm: &Element) {
         self.now = now;
         let resources = lrm.descendants().filter(|element| element.name() == "lrm_resource");
@@ -474,7 +474,7 @@ impl Executor {
         }
     }
 
-    /// No recurring operation is wanted any more: the controller ends.
+    /// Cancels all recurring operations at shutdown.
     pub fn stop_monitors(&mut self, now: Now) {
         self.now = now;
         let recurring = self.pending.all().filter(|pending| pending.op.interval_ms > 0);
@@ -485,12 +485,12 @@ impl Executor {
         }
     }
 
-    /// Whether an operation runs that will end by itself.
+    /// Whether a non-recurring operation is pending.
     pub fn is_busy(&self) -> bool {
         self.pending.all().any(|pending| pending.op.interval_ms == 0)
     }
 
-    /// The connection to the daemon broke by itself: what it worked on has no result.
+    /// Fails all pending operations after the connection to the daemon broke.
     pub fn handle_disconnect(&mut self, now: Now) {
         self.now = now;
         let accepted = std::mem::take(&mut self.pending).into_all();

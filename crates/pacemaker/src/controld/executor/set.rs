@@ -1,5 +1,4 @@
-//! The nodes whose operations a controller has done: its own, and those behind the connections that
-//! it holds.
+//! The executors of one controller: one for the local node and one per remote node.
 
 use std::collections::BTreeMap;
 
@@ -8,43 +7,36 @@ use base::{Now, Time};
 use super::connection::{self, Connection};
 use super::{Executor, NodeRef, Output};
 
-/// A node that runs Pacemaker Remote, as its host knows it.
+/// A remote node and the connection to it.
 #[derive(Debug)]
 pub struct Remote {
-    /// The way to it.
     pub connection: Connection,
-    /// What runs there.
     pub executor: Executor,
 }
 
-/// All of them.
 #[derive(Debug)]
 pub struct ExecutorSet {
-    /// That of the own node.
     pub local: Executor,
-    /// By the node's name in lower case. A name is here as soon as its connection was looked for.
+    /// By lower-case node name. The first operation on a connection, usually a probe, adds it.
     remote: BTreeMap<String, Remote>,
     last_call: i32,
 }
 
 impl ExecutorSet {
-    /// The own node's, of that id and name.
+    /// `uuid` and `name` identify the local node.
     pub fn new(uuid: String, name: String) -> ExecutorSet {
         let local = Executor::new(NodeRef { uuid, host: name.clone(), name });
         ExecutorSet { local, remote: BTreeMap::new(), last_call: 0 }
     }
 
-    /// A remote node.
     pub fn remote(&self, name: &str) -> Option<&Remote> {
         self.remote.get(&name.to_ascii_lowercase())
     }
 
-    /// A remote node.
     pub fn remote_mut(&mut self, name: &str) -> Option<&mut Remote> {
         self.remote.get_mut(&name.to_ascii_lowercase())
     }
 
-    /// All remote nodes.
     pub fn remotes_mut(&mut self) -> impl Iterator<Item = &mut Remote> {
         self.remote.values_mut()
     }
@@ -55,7 +47,7 @@ impl ExecutorSet {
         active.map(|remote| remote.executor.node_ref().name.as_str())
     }
 
-    /// A remote node, which is known from now on.
+    /// Returns a remote node, adding it if necessary.
     pub fn ensure(&mut self, name: &str) -> &mut Remote {
         let host = &self.local.node_ref().name;
         self.remote.entry(name.to_ascii_lowercase()).or_insert_with(|| Remote {
@@ -68,7 +60,6 @@ impl ExecutorSet {
         })
     }
 
-    /// A remote node is known no more.
     pub fn remove(&mut self, name: &str) -> Option<Remote> {
         self.remote.remove(&name.to_ascii_lowercase())
     }
@@ -81,19 +72,17 @@ impl ExecutorSet {
         self.remote_mut(name).map(|remote| &mut remote.executor)
     }
 
-    /// All executors.
     pub fn all(&mut self) -> impl Iterator<Item = &mut Executor> {
         std::iter::once(&mut self.local)
             .chain(self.remote.values_mut().map(|remote| &mut remote.executor))
     }
 
-    /// The number of the next operation on a connection: they are counted over all of them.
+    /// The next call id for a connection operation. All connections share the counter.
     pub fn next_call(&mut self) -> i32 {
         self.last_call = self.last_call.saturating_add(1);
         self.last_call
     }
 
-    /// When time alone makes a difference.
     pub fn next_deadline(&self) -> Option<Time> {
         let remote = self.remote.values().flat_map(|remote| {
             [remote.connection.next_deadline(), remote.executor.next_deadline()]
@@ -101,7 +90,6 @@ impl ExecutorSet {
         remote.chain([self.local.next_deadline()]).flatten().min()
     }
 
-    /// Time passes.
     pub fn handle_timeout(&mut self, now: Now) {
         self.local.handle_timeout(now);
         for remote in self.remote.values_mut() {
@@ -110,7 +98,7 @@ impl ExecutorSet {
         }
     }
 
-    /// The next thing that an executor wants done, and whose it is.
+    /// The next output of any executor, with its node.
     pub fn poll_output(&mut self) -> Option<(NodeRef, Output)> {
         self.all().find_map(|executor| {
             let output = executor.poll_output()?;
@@ -118,7 +106,7 @@ impl ExecutorSet {
         })
     }
 
-    /// The next thing that a connection wants done, and to which node it leads.
+    /// The next output of any connection, with the name of its node.
     pub fn poll_connection_output(&mut self) -> Option<(String, connection::Output)> {
         self.remote.values_mut().find_map(|remote| {
             let output = remote.connection.poll_output()?;

@@ -1,8 +1,7 @@
-//! The parameters that the running instance of a resource was started with.
+//! Remembers the parameters that a resource was started with.
 //!
-//! A changed parameter reaches a resource by stopping it and starting it again. The instance that
-//! is stopped knows nothing of the change: its address, its mount point, its pid file are the old
-//! ones, and so are the parameters it is stopped with.
+//! A parameter change restarts the resource. The running instance still uses the old address, mount
+//! point or pid file, so it must be stopped with the old parameters.
 //!
 //! Source: `spec/pacemaker-cluster.md` §7.2.
 
@@ -21,10 +20,10 @@ fn instance_params(op: &OpRecord) -> Option<BTreeMap<String, String>> {
 }
 
 impl StartParams {
-    /// An operation is about to be executed: it gets the parameters of the instance it is for.
+    /// Saves the parameters of a start, and restores them for a stop or demote.
     pub(super) fn prepare(&mut self, op: &mut OpRecord) {
         match op.task.as_str() {
-            // Also what failed to start may have left something behind that has to be stopped.
+            // Even a failed start may leave something that has to be stopped.
             "start" | "migrate_from" => self.0 = instance_params(op),
             "stop" | "demote" => {
                 if let Some(start_params) = &self.0 {
@@ -36,14 +35,13 @@ impl StartParams {
         }
     }
 
-    /// An operation has ended.
     pub(super) fn record_result(&mut self, op: &OpRecord) {
         if op.status != status::DONE {
             return;
         }
         match (op.task.as_str(), op.rc) {
             ("reload" | "reload-agent", 0) => self.0 = instance_params(op),
-            // Found running, by a controller that did not start it.
+            // A probe found a resource that this controller did not start.
             ("monitor", 0 | 8) if op.interval_ms == 0 && self.0.is_none() => {
                 self.0 = instance_params(op)
             }

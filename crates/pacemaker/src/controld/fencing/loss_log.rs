@@ -1,56 +1,52 @@
-//! Which loss of a node belongs to which fencing.
+//! Matches node losses with fencing results.
 //!
-//! A fenced node is told of three times, by different messengers: the ring loses it, the fencer
-//! says that it was fenced, and it comes back. They arrive in any order; a quick node is a member
-//! again before either of the others is heard. Without a ledger the late one of them is taken for
-//! something new: a loss for another failure, which has the node shot again, or the fencer's word
-//! for the death of a node that has long come back.
+//! Fencing a node causes three events from different sources: the node leaves the ring, the fencer
+//! reports the result, and the node rejoins. They arrive in any order, and a fast node rejoins
+//! before the other two. Without this log, a late loss would look like a new failure and cause a
+//! second fencing, and a late result would mark a running node as down.
 //!
-//! Where the order leaves a doubt, the answer is the safe one: a loss counts as fenced only if the
-//! fencing is certain to be the cause.
+//! In doubt, the safe answer wins: a loss counts as fenced only if fencing certainly caused it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use base::{NodeId, Time};
 
-/// How long after a loss the word of a fencing may still be about it, although the node is back.
-/// Longer than any switch takes.
+/// How long after a loss a fencing result may still refer to it although the node has rejoined.
+/// Longer than any fence device takes.
 const LATE_RESULT_WINDOW: Duration = Duration::from_secs(600);
 
-/// How a node stands, as far as fencing is concerned.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum NodeState {
-    /// It takes part. `lost`: it was lost then and came back without anybody saying why.
-    Up { lost: Option<Time> },
-    /// It was fenced, but the ring has not missed it yet.
+    /// A member. `lost` is the time of an earlier loss that no fencing result has explained.
+    Up {
+        lost: Option<Time>,
+    },
+    /// Fenced, but still in the ring.
     FencedButMember,
-    /// It is gone.
-    Gone { since: Time, fenced: bool },
+    Gone {
+        since: Time,
+        fenced: bool,
+    },
 }
 
-/// What a fencing means for what is known of the node.
+/// What a fencing result means for the node's current state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FencingEffect {
-    /// It is down.
     Down,
-    /// It was, and has come back since.
     AlreadyRejoined,
 }
 
-/// The end of one fencing may be told twice within this time: as the answer to our request, and as
-/// news for everybody.
+/// One result can arrive twice within this time: as the reply to our request and as a notification.
 const DUPLICATE_WINDOW: Duration = Duration::from_secs(1);
 
-/// The books.
 #[derive(Debug, Default)]
 pub struct NodeLossLog {
     nodes: BTreeMap<NodeId, NodeState>,
-    /// When it was told last that a node was fenced.
+    /// When the latest fencing result arrived.
     fenced_at: BTreeMap<NodeId, Time>,
-    /// When a fencing ended that its target had outlived.
+    /// When a result arrived that may predate the node's latest rejoin.
     outlived: BTreeMap<NodeId, Time>,
-    /// When each node came back last.
     rejoined_at: BTreeMap<NodeId, Time>,
     /// Since its controller started, this node may have run resources without the others.
     ran_alone: bool,
@@ -61,15 +57,15 @@ impl NodeLossLog {
         self.nodes.entry(node).or_insert(NodeState::Up { lost: None })
     }
 
-    /// This node may have run resources on its own: it became the DC, or its controller was
-    /// started again beside them.
+    /// Notes that this node may have run resources on its own: it became DC, or its controller was
+    /// restarted while they were running.
     pub fn note_ran_alone(&mut self) {
         self.ran_alone = true;
     }
 
-    /// Whether the fencing of this very node belongs to its earlier life, so that there is nothing
-    /// left to be stopped. `unseen`: our fencer was not there when it began. A node that was cut off
-    /// at the time has not seen it either, and must obey.
+    /// Whether this node was fenced before it started, so that nothing needs stopping. `unseen`
+    /// means that the local fencer did not see the operation begin. That is also true of a node
+    /// that was partitioned at the time, and such a node must still stop.
     pub fn predates_start(&self, unseen: bool) -> bool {
         unseen && !self.ran_alone
     }
@@ -89,7 +85,6 @@ impl NodeLossLog {
         matches!(self.nodes.get(&node), Some(NodeState::Gone { fenced: true, .. }))
     }
 
-    /// The node takes part again.
     pub fn rejoined(&mut self, now: Time, node: NodeId) {
         self.rejoined_at.insert(node, now);
         let state = self.state(node);
@@ -102,14 +97,14 @@ impl NodeLossLog {
         };
     }
 
-    /// Whether the node has come back in the time that a fencing may take.
+    /// Whether the node rejoined within [`LATE_RESULT_WINDOW`].
     pub fn rejoined_recently(&self, now: Time, node: NodeId) -> bool {
         self.rejoined_at.get(&node).is_some_and(|at| now.since(*at) < LATE_RESULT_WINDOW)
     }
 
-    /// The fencer says that the node was switched off or reset. `outlived`: whether that may have been
-    /// before the node came back last, and so says nothing about a loss since then. Where it is not
-    /// said, the news means what the answer meant that came with it.
+    /// Records a successful fencing. `outlived` says whether it may predate the node's latest
+    /// rejoin and thus not cover a later loss. With `None`, a notification inherits the value of
+    /// the reply just before it.
     pub fn fenced(&mut self, now: Time, node: NodeId, outlived: Option<bool>) -> FencingEffect {
         match outlived {
             Some(true) => self.outlived.insert(node, now),
@@ -150,7 +145,7 @@ mod tests {
         Time::from_millis(seconds * 1000)
     }
 
-    /// Loses the node; whether that is explained.
+    /// Records a loss and returns whether fencing explains it.
     fn lose(loss_log: &mut NodeLossLog, seconds: u64) -> bool {
         loss_log.lost(at(seconds), N);
         loss_log.is_fenced(N)
@@ -170,7 +165,7 @@ mod tests {
         let mut loss_log = NodeLossLog::default();
         assert!(!lose(&mut loss_log, 12));
         assert_eq!(loss_log.fenced(at(13), N, None), FencingEffect::Down);
-        // Its controller left before; now the whole node does: still the same loss.
+        // The controller left earlier and now the node does; this is the same loss.
         assert!(lose(&mut loss_log, 14));
         loss_log.rejoined(at(15), N);
         assert!(!lose(&mut loss_log, 20));

@@ -1,8 +1,8 @@
-//! Which feature set this controller speaks.
+//! Negotiates the feature set that this controller uses.
 //!
-//! Pacemaker's controllers speak the set of their release and no other. Ours speak any from
-//! [`FeatureSet::MIN`] to [`FeatureSet::MAX`]: the DC's as long as there is one. So the set of a cluster
-//! only changes when a DC takes over, and then only as far as every member understands it.
+//! A Pacemaker controller supports only the set of its release. Quorate supports every set from
+//! [`FeatureSet::MIN`] to [`FeatureSet::MAX`] and uses the DC's while there is a DC. A cluster's
+//! set therefore changes only at a DC takeover, and only to one that all members support.
 //!
 //! Source: `spec/versions.md` §2.5.
 
@@ -12,23 +12,22 @@ use base::NodeId;
 use cib::FeatureSet;
 use xml::Element;
 
-/// In requests of our controllers: what their cluster agreed on last. It tells them from Pacemaker's.
+/// Request attribute with the set that the sender's cluster last agreed on. Only Quorate sends it.
 const AGREED: &str = "agreed-feature-set";
 
-/// What a peer's controller can speak.
+/// The feature sets that a peer supports.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum PeerSupport {
-    /// Only this set.
+    /// Pacemaker: only this set.
     Fixed(FeatureSet),
-    /// Whatever is wanted; its cluster agreed on this last.
+    /// Quorate: any set. The value is the one that its cluster last agreed on.
     Flexible(FeatureSet),
 }
 
-/// The set we speak, and why.
 #[derive(Debug)]
 pub(in crate::controld) struct FeatureSetNegotiation {
     set: FeatureSet,
-    /// The last DC's set; before there was one, that of the document on disk.
+    /// The last DC's set or, before the first DC, that of the CIB on disk.
     agreed: FeatureSet,
     has_dc: bool,
     peers: BTreeMap<NodeId, PeerSupport>,
@@ -46,12 +45,11 @@ impl Default for FeatureSetNegotiation {
 }
 
 impl FeatureSetNegotiation {
-    /// The set we speak.
     pub(in crate::controld) fn current(&self) -> FeatureSet {
         self.set
     }
 
-    /// The document on disk has that set.
+    /// Starts from the feature set of the CIB on disk.
     pub(in crate::controld) fn read_from_cib(&mut self, document: FeatureSet) {
         if !self.has_dc {
             self.agreed = document.within_supported();
@@ -59,12 +57,12 @@ impl FeatureSetNegotiation {
         }
     }
 
-    /// Says in a request what our cluster agreed on.
+    /// Adds the agreed set to an outgoing request.
     pub(in crate::controld) fn add_to_request(&self, request: &mut Element) {
         request.set(AGREED, self.agreed.to_string());
     }
 
-    /// A request of a peer's controller.
+    /// Records what a peer supports, based on one of its requests.
     pub(in crate::controld) fn observe_request(&mut self, from: NodeId, request: &Element) {
         let set = |name| request.get(name).and_then(|text| text.parse().ok());
         let support = match (set(AGREED), set("version")) {
@@ -82,14 +80,13 @@ impl FeatureSetNegotiation {
         self.recompute();
     }
 
-    /// There is no DC (any more).
     pub(in crate::controld) fn clear_dc(&mut self) {
         self.has_dc = false;
         self.recompute();
     }
 
-    /// Without a DC we speak as those who cannot do otherwise. So a number neither wins an election
-    /// against them nor loses it.
+    /// Without a DC, match the oldest Pacemaker peer, so that the version does not decide an
+    /// election against it.
     fn recompute(&mut self) {
         if !self.has_dc {
             self.set = self.lowest().unwrap_or_else(|| self.highest_agreed()).within_supported();
@@ -107,7 +104,7 @@ impl FeatureSetNegotiation {
         self.fixed().min()
     }
 
-    /// A cluster's set rises in the course of time: who knows a lower one was away.
+    /// A cluster's set rises over time, so a lower one comes from a node that was offline.
     fn highest_agreed(&self) -> FeatureSet {
         let of_peers = self.peers.values().filter_map(|support| match support {
             PeerSupport::Flexible(agreed) => Some(*agreed),
@@ -116,26 +113,26 @@ impl FeatureSetNegotiation {
         of_peers.chain([self.agreed]).max().unwrap_or(self.agreed).within_supported()
     }
 
-    /// Whether we can take part under a DC of that set. One that is newer than all we know would give
-    /// us documents that our CIB manager discards, even if only the third number is greater.
+    /// Whether we can join a DC with this set. Our CIB manager discards a CIB with a set above the
+    /// maximum, even if only the third number is greater.
     pub(in crate::controld) fn can_follow(dc: FeatureSet) -> bool {
         dc <= FeatureSet::MAX && dc.within_supported().can_join(dc)
     }
 
-    /// A DC offered us a place.
+    /// Adopts the set from a join offer.
     pub(in crate::controld) fn follow_dc(&mut self, dc: FeatureSet) {
         self.agreed = dc.within_supported();
         self.set = self.agreed;
         self.has_dc = true;
     }
 
-    /// We are the DC. `is_complete`: every node that belongs to the cluster is here.
+    /// Chooses the cluster's set. `is_complete` means that all configured nodes are present.
     ///
-    /// The set falls to what the oldest member understands. It rises only if nobody is away who might
-    /// not understand it, and all others have announced more.
+    /// The set drops to that of the oldest member. It rises only if no node is missing and all
+    /// peers have announced a higher one.
     pub(in crate::controld) fn become_dc(&mut self, is_complete: bool) {
         let agreed = self.highest_agreed();
-        // Who speaks less than we can cannot join us.
+        // Peers below our minimum cannot join anyway.
         let lowest = self.fixed().filter(|set| *set >= FeatureSet::MIN).min();
         let are_all_fixed = self.fixed().count() == self.peers.len();
         self.agreed = match lowest.map(FeatureSet::within_supported) {
@@ -152,7 +149,7 @@ impl FeatureSetNegotiation {
         matches!(self.peers.get(&id), Some(PeerSupport::Fixed(set)) if *set < self.set && set.can_join(self.set))
     }
 
-    /// Whether a node that is refused expects to hear so.
+    /// Whether the peer supports an explicit rejection of its join request.
     pub(in crate::controld) fn expects_nack(&self, id: NodeId) -> bool {
         match self.peers.get(&id) {
             Some(PeerSupport::Fixed(set)) => set.has_refusals(),
@@ -170,8 +167,8 @@ mod tests {
         text.parse().unwrap()
     }
 
-    /// A controller whose document has that set, and which has heard these peers: Pacemaker's with
-    /// their set, ours with `=` and what they agreed on.
+    /// Builds the state for a CIB with set `document` and these peers. A plain set is a Pacemaker
+    /// peer; `=SET` is a Quorate peer that agreed on that set.
     fn negotiation(document: &str, peers: &[&str]) -> FeatureSetNegotiation {
         let mut negotiation = FeatureSetNegotiation::default();
         negotiation.read_from_cib(set(document));
@@ -205,7 +202,7 @@ mod tests {
             ("3.20.5", &["3.20.0"], "3.20.0"),
             ("3.20.5", &["3.15.0"], "3.16.1"),
             ("3.16.1", &["3.21.0"], "3.20.5"),
-            // Ours speak as they like: what they say now does not matter, only what was agreed on.
+            // For Quorate peers only the agreed set counts, not the one in use.
             ("3.16.1", &["=3.19.6"], "3.19.6"),
             ("3.20.5", &["=3.16.1"], "3.20.5"),
             ("3.20.5", &["=3.16.1", "3.20.0"], "3.20.0"),
@@ -229,9 +226,9 @@ mod tests {
         for (dc, expected) in [
             ("3.16.1", Some("3.16.1")),
             ("3.20.5", Some("3.20.5")),
-            // Pacemaker 2.1.4's DC takes a node of 2.1.5.
+            // A Pacemaker 2.1.4 DC accepts a 2.1.5 node.
             ("3.15.0", Some("3.16.1")),
-            // Pacemaker's own check would pass this one, and the CIB manager discard its document.
+            // Pacemaker's join check would accept this, but the CIB manager would discard the CIB.
             ("3.20.6", None),
             ("3.21.0", None),
             ("4.0.0", None),
@@ -241,7 +238,7 @@ mod tests {
             let Some(expected) = expected else { continue };
             let mut member = negotiation("3.19.6", &["3.20.0"]);
             member.follow_dc(set(dc));
-            // Others are heard, but do not change that.
+            // Other peers do not change the set while there is a DC.
             member.observe_request(NodeId(3), &request("3.17.4"));
             assert_eq!(member.current(), set(expected), "{dc}");
             member.clear_dc();
@@ -255,18 +252,18 @@ mod tests {
             ("3.20.5", &["3.20.5", "3.20.0"][..], true, "3.20.0"),
             ("3.20.5", &["3.20.0"], false, "3.20.0"),
             ("3.20.5", &["=3.20.5"], true, "3.20.5"),
-            // Everybody has announced more.
+            // All peers announced a higher set.
             ("3.16.1", &["3.20.5", "3.20.0"], true, "3.20.0"),
             ("3.16.1", &["3.21.0"], true, "3.20.5"),
-            // Somebody who may be older is away.
+            // A missing node may be older.
             ("3.16.1", &["3.20.5"], false, "3.16.1"),
-            // Another of ours has not.
+            // A Quorate peer has not announced a higher set.
             ("3.16.1", &["3.20.5", "=3.16.1"], true, "3.16.1"),
             ("3.16.1", &["=3.16.1"], true, "3.16.1"),
             ("3.16.1", &[], true, "3.16.1"),
-            // It was away while the cluster's set rose.
+            // This node was offline while the cluster's set rose.
             ("3.16.1", &["=3.20.0"], false, "3.20.0"),
-            // It cannot join anyway.
+            // The peer is too old to join.
             ("3.20.0", &["3.15.0"], true, "3.20.0"),
         ] {
             let mut dc = negotiation(document, peers);

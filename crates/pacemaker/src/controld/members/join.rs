@@ -1,7 +1,8 @@
-//! Joining: how the DC gives every active node its place, and how a node takes it.
+//! The DC's side of the join protocol; [`client`] is the joining node's side.
 //!
-//! The DC offers; a node requests with the version of its CIB; when all have answered, the best
-//! CIB is distributed; the DC acknowledges; the node confirms with its executor's state.
+//! The DC sends offers. Each node replies with a request that carries its CIB version. When all
+//! have replied, the DC distributes the best CIB and acknowledges the requests. Each node then
+//! confirms with its operation history.
 //!
 //! Source: `spec/pacemaker-cluster.md` §5.
 
@@ -23,42 +24,41 @@ use crate::controld::output::{CibRequest, cib_option};
 use crate::controld::transition::graph::{Completion, INFINITY};
 use candidates::{CibCandidates, QuorumHistory, Winner};
 
-/// How far a node has come, as the DC sees it.
+/// A node's progress through the join protocol, as seen by the DC.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(in crate::controld) enum Phase {
-    /// Refused.
+    /// Request rejected.
     Nack = -1,
-    /// Nothing yet.
     #[default]
     None = 0,
-    /// Has an offer.
+    /// Offer sent.
     Welcomed = 1,
-    /// Has asked.
+    /// Request accepted.
     Integrated = 2,
-    /// Has our acknowledgement.
+    /// Acknowledgement sent.
     Finalized = 3,
-    /// Is in.
+    /// Confirmation received.
     Confirmed = 4,
 }
 
-/// The DC's books about joining.
+/// The state of the join protocol.
 #[derive(Debug, Default)]
 pub(in crate::controld) struct Join {
     pub id: u32,
     phases: BTreeMap<NodeId, Phase>,
-    /// What the CIB shall expect of a node (`member`, `down`, `pending`, `nack`).
+    /// Each node's `expected` value for the CIB: `member`, `down`, `pending` or `nack`.
     pub expected: BTreeMap<NodeId, &'static str>,
     candidates: CibCandidates,
-    /// Whose document was distributed last.
+    /// The CIB that was distributed last.
     winner: Option<Winner>,
     pub quorum_history: QuorumHistory,
-    /// Membership when offers were made last.
+    /// The ring id at the time of the last offers.
     offered_seq: u64,
-    /// Membership for which a new round was asked for already.
+    /// The ring id for which a new round has already been requested.
     rejoined_seq: u64,
-    /// Nodes whose document was wanted and could not be fetched, until they leave.
+    /// Nodes whose CIB could not be fetched. They are rejected until they leave.
     sync_failed: BTreeSet<NodeId>,
-    /// The node state of our own join was used already (`PCMK_node_start_state` is applied once).
+    /// `PCMK_node_start_state` is applied only on the first join.
     start_state_applied: bool,
 }
 
@@ -67,7 +67,7 @@ impl Join {
         self.phases.get(&id).copied().unwrap_or_default()
     }
 
-    /// A phase only advances by one step, or falls back.
+    /// A phase can only advance by one step or be reset.
     pub(in crate::controld) fn set_phase(&mut self, id: NodeId, phase: Phase) {
         let now = self.phase(id);
         if phase <= Phase::None || phase as i8 == now as i8 + 1 {
@@ -75,7 +75,7 @@ impl Join {
         }
     }
 
-    /// A node is gone; when it comes back, it gets another chance.
+    /// Clears the sync failure of a node that left, so that it can join again.
     pub(in crate::controld) fn left(&mut self, id: NodeId) {
         self.sync_failed.remove(&id);
     }
@@ -228,7 +228,7 @@ impl Controller {
         self.check_join_state("do_dc_join_filter_offer");
     }
 
-    /// Looks whether the current step of joining is complete.
+    /// Advances the state machine if the current join step is complete.
     pub(in crate::controld) fn check_join_state(&mut self, origin: &'static str) {
         if !self.flags.is_dc {
             return;
@@ -265,8 +265,8 @@ impl Controller {
             self.check_join_state("do_dc_join_finalize");
             return;
         }
-        // An update of ours that is still under way would overtake the copy that is distributed,
-        // and everybody would refuse that as outdated.
+        // A pending update would overtake the distributed CIB, which all nodes would then reject as
+        // outdated.
         if self.flags.in_transition || self.n_cib_writes() > 0 {
             self.stall(Action::DcJoinFinalize);
             return;
@@ -275,8 +275,8 @@ impl Controller {
         let winner = self.join.candidates.winner(&own, self.join.quorum_history);
         let winner = winner.unwrap_or_else(|| Winner::unknown(own));
         let source = winner.node.clone();
-        // A copy from a node that was away lacks what the members did meanwhile. They have to tell
-        // it once more, and only who joins tells. (By the spec only the newcomers join.)
+        // A returning node's CIB lacks the members' recent history. Nodes send their history only
+        // when they join, so all must rejoin. (In the specification only new nodes join.)
         if !self.is_own(&source) && self.join.count(Phase::Confirmed) > 0 {
             self.log(
                 Priority::Notice,
@@ -301,8 +301,8 @@ impl Controller {
             changes.set("crm_feature_set", set.to_string());
         }
         if changes.attrs().next().is_some() {
-            // Nobody answers a change of one host's copy. The copy is asked for after it, on the
-            // same way.
+            // An update of a single host's CIB gets no reply. The sync request below takes the same
+            // path and so arrives after it.
             self.cib_without_reply(CibRequest {
                 op: "cib_modify",
                 section: Some("cib".to_owned()),
@@ -339,7 +339,7 @@ impl Controller {
         }
         if rc != 0 {
             self.log(Priority::Error, format!("Could not sync CIB for join-{join_id}: error {rc}"));
-            // One that is only outdated comes in the next round.
+            // A CIB that was merely outdated is retried in the next round.
             let source = self.join.winner.as_ref().map(|winner| winner.node.clone());
             let source = source.filter(|node| rc != Rc::OLD_DATA.wire() && !self.is_own(node));
             if let Some(id) = source.and_then(|node| Some(self.group.peers().by_name(&node)?.id)) {
@@ -384,7 +384,7 @@ impl Controller {
         self.check_join_state("finalize_sync_callback");
     }
 
-    /// Who is refused and knows what that means stays down instead of asking again and again.
+    /// Notifies rejected nodes that support it, so that they stay down instead of retrying.
     fn send_nacks(&mut self, join_id: u32) {
         let refused: Vec<String> = self
             .group
@@ -457,7 +457,7 @@ impl Controller {
         self.ring_seq != self.join.offered_seq
     }
 
-    /// Integration took too long: who has not asked yet is not waited for.
+    /// Stops waiting for join requests after the integration timeout.
     pub(in crate::controld) fn join_drop_welcomed(&mut self) {
         for phase in self.join.phases.values_mut() {
             if *phase == Phase::Welcomed {
@@ -466,7 +466,7 @@ impl Controller {
         }
     }
 
-    /// The last step: who we are and whether we have quorum goes to the CIB.
+    /// Completes the round by writing the DC's id and the quorum state to the CIB.
     pub(in crate::controld) fn join_final(&mut self) {
         self.write_quorum(true);
     }

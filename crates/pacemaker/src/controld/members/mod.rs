@@ -1,5 +1,5 @@
-//! Who belongs to the cluster: nodes that appear and leave ([`status`]), how they join ([`join`]), which
-//! feature set they agree on ([`feature_set`]), and remote nodes, which do none of that ([`remote`]).
+//! Cluster membership: node state and quorum ([`status`]), the join protocol ([`join`]), feature
+//! set negotiation ([`feature_set`]), and remote nodes ([`remote`]).
 
 pub(super) mod feature_set;
 pub(super) mod join;

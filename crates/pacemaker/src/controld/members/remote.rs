@@ -1,6 +1,5 @@
-//! Nodes that run Pacemaker Remote, as the cluster sees them: they are no members, neither join nor
-//! vote, and have neither `crmd` nor `join` in their state. The controller that holds the connection
-//! tells the others when one appears or is lost.
+//! Tracks the state of remote nodes. They are not Corosync members, do not join or vote, and have
+//! no `crmd` or `join` attribute. The controller that holds the connection announces their state.
 //!
 //! Source: `spec/remote-and-fencing.md` §3.3, §6.
 
@@ -17,12 +16,11 @@ use crate::controld::output::{CibRequest, Output, cib_option};
 use crate::controld::transition::action::GraphAction;
 use crate::controld::transition::graph::{Completion, INFINITY};
 
-/// In a remote node's state: whether its fencing has begun and not ended.
+/// `<node_state>` attribute: fencing of this remote node is in progress.
 const FENCING: &str = "node_fencing";
 
 impl Controller {
-    /// Whether that is the name of a node that is no member of the cluster. (Members have numbers
-    /// for ids, remote nodes their names.)
+    /// Cluster nodes have numeric ids; a remote node's id is its name.
     pub(in crate::controld) fn is_remote_node(&self, name: &str) -> bool {
         self.executors.remote(name).is_some()
             || self.node_cache.contains_key(name) && self.group.peers().by_name(name).is_none()
@@ -30,7 +28,7 @@ impl Controller {
 
     // --- the host of a connection -------------------------------------------------------------
 
-    /// Something happened to a node whose connection is ours.
+    /// Handles a state change of a node whose connection this controller holds.
     pub(in crate::controld) fn on_remote_node_event(&mut self, node: &str, event: RemoteNodeEvent) {
         let (now, is_leaving) = (self.now, self.flags.shutdown);
         let Some(remote) = self.executors.remote_mut(node) else { return };
@@ -42,7 +40,8 @@ impl Controller {
             }
             RemoteNodeEvent::Adopted => {
                 remote.executor.reset(false);
-                // Our own copy may be behind, and tell what was there before the node was restarted.
+                // Query the DC: the local CIB may still have the history from before the node
+                // restarted.
                 let dc = self.dc_name.clone().unwrap_or_default();
                 let request = self.history_query(node, &dc);
                 self.cib(CibCall::Adopted { node: node.to_owned() }, request);
@@ -58,8 +57,8 @@ impl Controller {
         }
     }
 
-    /// We have joined. What we did meanwhile on nodes whose connections are ours may stand in a copy
-    /// of the CIB that was given up; the DC has the one that counts.
+    /// After a join, fetches the history of our remote nodes from the DC. Recent results may have
+    /// been written to a CIB that was discarded.
     pub(in crate::controld) fn catch_up_remote_nodes(&mut self, dc: &str) {
         let held: Vec<String> = self.executors.held().map(str::to_owned).collect();
         for node in held {
@@ -68,7 +67,7 @@ impl Controller {
         }
     }
 
-    /// What the DC's CIB manager knows of a remote node's operations.
+    /// A query for a remote node's history in the DC's CIB.
     fn history_query(&self, node: &str, dc: &str) -> CibRequest {
         let is_own = dc.is_empty() || self.is_own(dc);
         CibRequest {
@@ -95,7 +94,7 @@ impl Controller {
             format!("{state}/*")
         };
         self.cib_delete_xpath("earlier state of a remote node", old, 0);
-        // By this the attribute managers learn that the name is that of a remote node.
+        // This update marks the node as remote in the attribute managers.
         self.set_attribute(node, "probe_complete", None);
         self.announce_remote_state(node, true);
         let here = Place::Ring.value(self.feature_set.current(), Some(self.epoch()));
@@ -103,7 +102,7 @@ impl Controller {
         self.write_remote_state(node, state.with("node_fenced", "0").with(FENCING, "0"));
     }
 
-    /// `PCMK_node_start_state` of a remote node that was started: it comes up in standby, or out of it.
+    /// Applies the remote node's `PCMK_node_start_state`: standby or online.
     fn apply_remote_start_state(&mut self, node: &str) {
         let report = self.executors.remote(node).map(|remote| remote.connection.report());
         let standby = match report.and_then(|report| report.start_state.as_deref()) {
@@ -115,7 +114,7 @@ impl Controller {
         self.write_standby(element.with("id", node).with("uname", node), standby);
     }
 
-    /// A node is gone, and of what is known of it that too which is below its state there.
+    /// Marks a remote node down and deletes `below`, an XPath relative to its `<node_state>`.
     fn remote_node_down(&mut self, node: &str, below: &str) {
         self.purge_attributes(node);
         let xpath = format!("//node_state[@uname='{node}']{below}");
@@ -136,7 +135,7 @@ impl Controller {
         ));
     }
 
-    /// Tells the DC, or all where all want to know.
+    /// Sends the state to the DC, or to all controllers if the feature set requires it.
     fn announce_remote_state(&mut self, node: &str, up: bool) {
         let state = if up { "member" } else { "lost" };
         self.alert(&alerts::Event::Node { name: node, id: 0, state });
@@ -156,7 +155,7 @@ impl Controller {
         self.remote_node_changed(&message);
     }
 
-    /// The node itself wants to shut down.
+    /// Answers a remote node's shutdown request.
     pub(in crate::controld) fn remote_shutdown(&mut self, node: &str, granted: bool) {
         let answer = if granted {
             self.log(Priority::Notice, format!("Remote node {node} requested shutdown"));
@@ -178,8 +177,8 @@ impl Controller {
         self.drain_executor_outputs();
     }
 
-    /// A tool on a remote node connected. Its host is told how this cluster uses watchdogs, and ends
-    /// its daemon if its own does not fit. (Guests have none.)
+    /// Sends the watchdog timeout when a tool on a remote node connects. The remote daemon exits if
+    /// its own watchdog does not match. Guest nodes have no watchdog.
     pub(in crate::controld) fn on_remote_session(&mut self, node: &str) {
         let is_guest = self.executors.remote(node).is_none_or(|r| r.connection.is_guest());
         let Some(timeout) = self.options.watchdog_timeout.clone().filter(|_| !is_guest) else {
@@ -198,7 +197,7 @@ impl Controller {
         self.output(Output::Remote(node.to_owned(), Order::Command(0, check)));
     }
 
-    /// Nodes are put into maintenance, or out of it.
+    /// Applies a `maintenance_nodes` action to the connections held here.
     pub(in crate::controld) fn maintain_remote_nodes(&mut self, action: &Element) {
         let nodes = action.children_named("maintenance").flat_map(|m| m.children_named("node"));
         for node in nodes {
@@ -218,8 +217,7 @@ impl Controller {
 
     // --- the DC -------------------------------------------------------------------------------
 
-    /// The controller that holds a connection tells that its node is there, or lost. It also writes
-    /// the node's state.
+    /// Handles a `remote_state` message. The sender writes the node's state to the CIB.
     pub(in crate::controld) fn remote_node_changed(&mut self, message: &Element) {
         let Some(name) = message.get("id").filter(|name| !name.is_empty()) else { return };
         let up = message.get("in_ccm") == Some("true");
@@ -253,7 +251,7 @@ impl Controller {
         }
     }
 
-    /// Tells a node that joins who is connected to which remote node.
+    /// Adds the host of each remote connection to a join acknowledgement.
     pub(super) fn add_remote_hosts(&self, ack: &mut Element) {
         if self.remote_hosts.is_empty() || !self.feature_set.current().has_shared_remote_hosts() {
             return;
@@ -270,7 +268,7 @@ impl Controller {
         ack.push(nodes);
     }
 
-    /// The DC told us, when we joined.
+    /// Reads the host of each remote connection from a join acknowledgement.
     pub(super) fn read_remote_hosts(&mut self, ack: &Element) {
         let nodes = ack.children_named("nodes").flat_map(|nodes| nodes.children_named("node"));
         for node in nodes {
@@ -280,14 +278,14 @@ impl Controller {
         }
     }
 
-    /// The fencing of a remote node begins. Should we not see its end, the next DC has to know: the
-    /// connection is stopped at the same time, and then looks as if nothing had been wrong.
+    /// Records that fencing is in progress, in case the DC changes. The connection is stopped at
+    /// the same time, so the next DC would otherwise see a clean stop.
     pub(in crate::controld) fn remote_fencing_begins(&mut self, name: &str) {
         let state = remote_state(name, "remote_fencing_begins").with(FENCING, "1");
         self.write_remote_state(name, state);
     }
 
-    /// A remote node was fenced: nothing runs there any more.
+    /// Records that a remote node was fenced and deletes its history and attributes.
     pub(in crate::controld) fn remote_node_fenced(&mut self, name: &str) {
         let now = self.now.epoch.to_string();
         let state = remote_state(name, "send_stonith_update").with("node_fenced", now);
@@ -296,7 +294,7 @@ impl Controller {
         self.cib_delete_xpath("remote node's state", xpath, 0);
     }
 
-    /// The graph says that guest nodes went down with what they run in.
+    /// Marks guest nodes down after their virtual machine or container has stopped.
     pub(in crate::controld) fn guest_nodes_down(&mut self, action: &GraphAction) {
         let downed = action.xml.child("downed");
         let nodes = downed.into_iter().flat_map(|downed| downed.children_named("node"));

@@ -1,4 +1,4 @@
-//! Nodes: what happens when one appears or leaves, what stands about it in the CIB, and quorum.
+//! Handles membership and quorum changes and writes node state to the CIB.
 //!
 //! Source: `spec/pacemaker-cluster.md` §4.7.
 
@@ -16,7 +16,7 @@ use crate::controld::output::{Output, Service, cib_option};
 use crate::controld::transition::graph::{Completion, INFINITY};
 use crate::controld::transition::planning::Blocker;
 
-/// Which facts of a node go to the CIB.
+/// Selects the `<node_state>` attributes to write: `in_ccm`, `crmd`, `join` and `expected`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(in crate::controld) struct StateFields {
     pub cluster: bool,
@@ -30,12 +30,12 @@ impl StateFields {
         StateFields { cluster: true, peer: true, join: true, expected: true };
 }
 
-/// How long a living node has to start its controller again. Upstream's takes a second to
-/// announce itself, ours a tenth of that.
+/// How long a member has to restart its controller. Pacemaker's controller announces itself after
+/// about 1 s, Quorate's after 0.1 s.
 const GRACE: std::time::Duration = std::time::Duration::from_millis(2000);
 
 impl Controller {
-    /// `<node_state>` of a peer with some facts; `None` while nothing is known of it.
+    /// Builds a peer's `<node_state>`; `None` if its name or state is unknown.
     pub(in crate::controld) fn node_state(
         &self,
         peer: &Peer,
@@ -74,7 +74,6 @@ impl Controller {
         self.cib_modify(CibCall::Plain("node state"), "status", options, status);
     }
 
-    /// Something about a peer changed.
     pub(in crate::controld) fn peer_changed(&mut self, change: &PeerChange) {
         let peer = &change.peer;
         self.flags.peer_data = true;
@@ -128,8 +127,8 @@ impl Controller {
                 if !appeared {
                     self.election.remove_voter(&name);
                 } else if !self.flags.is_dc {
-                    // Should we lead when it is lost: until it says that it leaves, or was fenced, it
-                    // has no reason to be gone.
+                    // In case this node becomes DC: the peer is expected to be up until it
+                    // announces a shutdown or is fenced.
                     self.join.expected.insert(peer.id, "member");
                 }
                 if !self.connected.contains(&Service::Cib) || self.fsm.state() == State::Stopping {
@@ -140,16 +139,16 @@ impl Controller {
                     self.queue_input(FsmInput::Error, Cause::Callback, "peer_update_callback");
                     return;
                 }
-                // When only the controller of a living node died, the node's attributes are as true
-                // as before, and its attribute manager would not write them again. (Upstream
-                // deletes them even then, and with them promotion scores: roles would move.)
+                // If only the controller exited, the node's attributes are still valid and its
+                // attribute manager would not rewrite them. (Pacemaker deletes them anyway,
+                // including promotion scores, which moves roles.)
                 let node_left = peer.went_down
                     || peer.state != Some(PeerState::Member)
                     || self.join.expected.get(&peer.id) == Some(&"down");
                 let was_dc = self.dc_name.as_deref() == Some(name.as_str());
                 if was_dc && !peer.is_active() {
                     self.log(Priority::Notice, format!("Our peer on the DC ({name}) is dead"));
-                    // Having lost against a dead node says nothing about the next election.
+                    // An election lost to a dead node must not affect the next one.
                     self.election.clear_dampening();
                     self.queue_input(FsmInput::Election, Cause::Callback, "peer_update_callback");
                     if node_left {
@@ -174,7 +173,7 @@ impl Controller {
             self.grace.insert(peer.id, self.now.mono + GRACE);
             self.join.set_phase(peer.id, Phase::None);
             self.check_join_state("peer_update_callback");
-            // What it was doing for us it will not report: its successor knows nothing of it.
+            // The restarted controller will not report the results of pending actions.
             self.fail_incompletable(&peer.uuid(), &name);
             self.pass_requested = true;
             return;
@@ -185,9 +184,9 @@ impl Controller {
         self.pass_requested = true;
     }
 
-    /// A controller died, but corosync says that its node lives, and nobody asked it to leave:
-    /// pacemakerd is about to start it again. Its resources run on undisturbed meanwhile, so
-    /// recovering (or fencing) them at once would do the only harm.
+    /// Whether a controller exited unexpectedly on a node that is still a Corosync member.
+    /// pacemakerd will restart it and the resources keep running, so immediate recovery or fencing
+    /// would only do harm.
     fn may_restart(&self, peer: &Peer, what: Change) -> bool {
         matches!(what, Change::Online(true))
             && peer.state == Some(PeerState::Member)
@@ -204,7 +203,7 @@ impl Controller {
         }
     }
 
-    /// Controllers that did not come back in time: their nodes failed.
+    /// Treats nodes as failed if their controller did not restart in time.
     pub(in crate::controld) fn expire_grace_periods(&mut self) {
         let now = self.now.mono;
         let over: Vec<NodeId> =
@@ -290,7 +289,7 @@ impl Controller {
         self.write_node_state(peer, fields, "peer_update_callback");
     }
 
-    /// Actions that a lost node will never finish fail.
+    /// Fails the actions that a lost node can no longer complete.
     pub(in crate::controld) fn fail_incompletable(&mut self, uuid: &str, name: &str) {
         if self.graph.complete {
             return;
@@ -399,7 +398,7 @@ impl Controller {
         self.write_quorum(false);
     }
 
-    /// Tells the CIB about quorum, if we are the DC and it is news (or `force`).
+    /// On the DC, writes the quorum state to the CIB if it changed or `force` is set.
     pub(in crate::controld) fn write_quorum(&mut self, force: bool) {
         if !self.flags.is_dc {
             self.quorum_written = None;
@@ -415,16 +414,16 @@ impl Controller {
             .with("dc-uuid", self.own_uuid());
         self.cib_modify(CibCall::Plain("quorum"), "cib", 0, cib);
         if changed && self.quorate {
-            // A node that comes back with quorum is usually not the only one: give them a moment.
+            // More nodes usually follow the one that restores quorum, so wait for them.
             self.timers.quorum_gained = self.after(std::time::Duration::from_millis(5000));
         } else if changed {
             self.abort_transition(INFINITY, Completion::Restart, "Quorum lost");
         }
     }
 
-    // --- what the CIB knows of nodes ----------------------------------------------------------
+    // --- nodes in the CIB ---------------------------------------------------------------------
 
-    /// The node list of the CIB: from corosync's configuration and from the peers.
+    /// Writes the CIB's node list from Corosync's configuration and the peer cache.
     pub(in crate::controld) fn populate_nodes(&mut self) {
         let mut nodes = Element::new("nodes");
         let mut all: std::collections::BTreeMap<NodeId, String> = self.group.names().clone();
@@ -442,10 +441,9 @@ impl Controller {
         }
     }
 
-    /// Whom the ring does not have is lost, whatever the CIB says. It speaks of a member that is none
-    /// when nobody saw it go: the DC died with its host, and the controllers of all others were
-    /// started again before one of them had taken over. Corrects the copy that is planned from, and
-    /// the CIB.
+    /// Marks nodes as lost that are members in the CIB but not in the ring. This happens when no
+    /// controller saw the loss: the DC's host died, and all other controllers restarted before one
+    /// took over. Corrects both the scheduler's input and the CIB.
     pub(in crate::controld) fn correct_members(&mut self, cib: &mut Element) {
         let states = cib.child_mut("status").into_iter().flat_map(Element::children_mut);
         let mut lost = Vec::new();
@@ -480,7 +478,7 @@ impl Controller {
         }
     }
 
-    /// All nodes' state (DC).
+    /// Writes the state of all nodes, except those whose controller is restarting.
     pub(in crate::controld) fn populate_status(
         &mut self,
         fields: StateFields,
@@ -503,7 +501,7 @@ impl Controller {
     }
 }
 
-/// Whether a `<node_state>` is that of a node that takes part in the ring.
+/// Whether a `<node_state>` describes a cluster node that is in the ring.
 fn is_listed_as_member(state: &Element) -> bool {
     state.name() == "node_state"
         && state.get("remote_node") != Some("true")

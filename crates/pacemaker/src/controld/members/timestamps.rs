@@ -1,4 +1,4 @@
-//! Since when nodes take part, by this host's clock.
+//! Records when each node joined the ring and the controllers' group, by the local clock.
 //!
 //! Source: `spec/versions.md` §5.2.
 
@@ -8,7 +8,8 @@ use base::NodeId;
 
 use crate::cluster::peers::{Change, PeerChange, State};
 
-/// "A member since now, whenever that is read": the node's controller has left, so it is not late.
+/// Special value that readers treat as the current time. Used after a controller has left, so that
+/// its node does not time out as pending.
 const JUST_NOW: u64 = 1;
 
 /// Seconds since the epoch, by node.
@@ -19,7 +20,6 @@ pub(in crate::controld) struct MembershipTimes {
 }
 
 impl MembershipTimes {
-    /// Something about a peer changed.
     pub(in crate::controld) fn changed(&mut self, epoch: u64, change: &PeerChange) {
         let (id, is_member) = (change.peer.id, change.peer.state == Some(State::Member));
         match change.what {
@@ -45,12 +45,12 @@ impl MembershipTimes {
         }
     }
 
-    /// Since when a node that is in the ring is there.
+    /// When the node joined the ring.
     pub(in crate::controld) fn in_ring(&self, id: NodeId) -> u64 {
         self.ring.get(&id).copied().unwrap_or(JUST_NOW)
     }
 
-    /// Since when a controller that is in the group is there.
+    /// When the node's controller joined the group.
     pub(in crate::controld) fn in_group(&self, id: NodeId) -> u64 {
         self.controllers.get(&id).copied().unwrap_or(JUST_NOW)
     }

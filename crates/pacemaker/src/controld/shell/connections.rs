@@ -1,4 +1,4 @@
-//! The connections to the other daemons and to the cluster: made, broken, lost.
+//! Opens and closes the connections to Corosync and the other daemons.
 
 use super::*;
 
@@ -97,7 +97,6 @@ impl Shell {
         }
     }
 
-    /// A connection broke.
     pub(super) fn on_connection_lost(&mut self, service: Service) {
         self.disconnect(service);
         self.input(Input::Disconnected(service));

@@ -1,31 +1,29 @@
-//! What comes in: from the cluster, from the other daemons, from clients.
+//! Reads events from Corosync, the other daemons and clients, and passes them to the core.
 //!
-//! Every source has its turn, and none has more than one between two looks at the others: however
-//! much one of them says, clients are answered meanwhile, and pacemakerd sees that we live. What is
-//! left keeps its descriptor readable.
+//! Busy sources are read in limited batches, so that clients and pacemakerd's health checks are
+//! still answered. Unread messages keep the descriptor readable.
 
 use super::super::fencing::FencerReply;
 use super::*;
 
-/// Messages taken from one source in one turn.
+/// The maximum number of messages per batch.
 const BATCH_SIZE: usize = 50;
-/// A turn ends after this time, too: some messages are a lot of work.
+/// The time limit of a batch, because some messages are expensive.
 const BATCH_TIME: Duration = Duration::from_millis(50);
 
-/// The messages that a source may still have taken: one for each that is left.
+/// Yields once for each message that may still be read in this batch.
 pub(super) fn batch() -> impl Iterator<Item = ()> {
     let end = qb::mainloop::now() + BATCH_TIME;
     (0..BATCH_SIZE).take_while(move |at| *at == 0 || qb::mainloop::now() < end).map(|_| ())
 }
 
 impl Shell {
-    /// The group's messages, one by one, each after what the quorum service said before it.
+    /// Handles CPG messages, processing pending quorum events before each one.
     ///
-    /// The engine tells a new membership before it delivers the first message sent in it, but
-    /// over two connections. Read in the wrong order, a vote of a node that has just come back is
-    /// a vote of a stranger: it is not counted, nobody repeats it, and the election stands still
-    /// until its two minutes are over. So the quorum service is heard between taking a message
-    /// from its queue and acting on it.
+    /// Corosync announces a new membership before it delivers the first message sent in it, but on
+    /// a different connection. In the wrong order, the vote of a node that just rejoined would be
+    /// dropped as coming from a non-member. Votes are not resent, so the election would stall until
+    /// its two-minute timeout.
     pub(super) fn on_cluster(&mut self) {
         for () in batch() {
             match self.wire.receive() {

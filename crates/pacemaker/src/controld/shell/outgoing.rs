@@ -1,5 +1,4 @@
-//! What the core wants asked: of the CIB manager, the executor, the fencer, the scheduler, the
-//! attribute manager.
+//! Sends the core's requests to the CIB manager, executor, fencer, scheduler and attribute manager.
 
 use super::super::fencing::FencerReply;
 use super::super::output::cib_option;
@@ -99,7 +98,7 @@ impl Shell {
         }
     }
 
-    /// The fencer has not answered for so long that it never will.
+    /// Fails the calls that the fencer did not answer in time.
     pub(super) fn expire_fencer_calls(&mut self) {
         let expired = self.fencer.as_mut().map(Fenced::given_up).unwrap_or_default();
         for call in expired {
@@ -134,7 +133,8 @@ impl Shell {
                     self.attrd = None;
                     self.attrd_retry = Some(qb::mainloop::now() + ATTRD_RETRY);
                     if !error.is_disconnect() {
-                        // It may have been taken; counting a failure twice would be wrong.
+                        // Do not retry: the update may have been applied, and a failure must not
+                        // count twice.
                         self.attrd_queue.pop_front();
                     }
                     return;

@@ -1,4 +1,4 @@
-//! The links to remote nodes, and what tools there want of this node's daemons.
+//! I/O for links to remote nodes and for the proxy sessions of tools on them.
 
 use pacemaker_client::remote::executor::{Event, Failure, PORT, RemoteExecutor};
 use pacemaker_client::remote::proxy::{ToCluster, ToRemote};
@@ -9,24 +9,24 @@ use super::super::proxy::{self, Sessions};
 use super::incoming::batch;
 use super::*;
 
-/// Descriptors of links and sessions have numbers from here on.
+/// Event loop tokens of links and sessions start above this value.
 const FIRST_TOKEN: u64 = 100;
 
 /// A link to a remote node.
 struct Link {
     node: String,
-    /// The number by which the core knows it.
+    /// The core's id for this link.
     number: u64,
     executor: RemoteExecutor,
-    /// Commands whose answer the core waits for: ours and the core's number.
+    /// Maps the id of each pending command to the core's tag.
     commands: BTreeMap<u32, u64>,
     sessions: Sessions,
 }
 
-/// What a descriptor is.
+/// A connection in the event loop.
 enum Channel {
     Link(Box<Link>),
-    /// A tool's connection to a daemon: the link that it came over, and its name there.
+    /// A tool's connection to a local daemon. `link` is the token of the link that carries it.
     Session {
         link: u64,
         session: String,
@@ -34,7 +34,7 @@ enum Channel {
     },
 }
 
-/// All of them, by their token.
+/// All links and sessions.
 #[derive(Default)]
 pub(super) struct RemoteChannels {
     by_token: BTreeMap<u64, Channel>,
@@ -74,7 +74,6 @@ impl RemoteChannels {
         })
     }
 
-    /// When a link wants to be looked at although nothing happened.
     pub(super) fn next_deadline(&self) -> Option<Time> {
         let links = self.by_token.values().filter_map(|channel| match channel {
             Channel::Link(link) => link.executor.next_deadline(),
@@ -141,7 +140,6 @@ impl Shell {
         }
     }
 
-    /// Links whose time is up.
     pub(super) fn on_link_timeouts(&mut self) {
         let now = qb::mainloop::now();
         let late = |link: &Link| link.executor.next_deadline().is_some_and(|at| at <= now);
@@ -165,7 +163,7 @@ impl Shell {
         }
     }
 
-    /// The next thing that a link has to say; false if there is nothing more.
+    /// Handles one event from a link; returns false if there is none.
     fn on_link(&mut self, token: u64) -> bool {
         let Some(link) = self.remotes.link(token) else { return false };
         let (node, number) = (link.node.clone(), link.number);
@@ -268,7 +266,7 @@ impl Shell {
         self.send_to_remote(token, ended);
     }
 
-    /// The next thing that a daemon has to say to a tool; false if there is nothing more.
+    /// Relays one message from a daemon to a tool; returns false if there is none.
     fn on_session(&mut self, token: u64) -> bool {
         let Some(Channel::Session { link, session, client }) =
             self.remotes.by_token.get_mut(&token)
@@ -292,7 +290,7 @@ impl Shell {
         true
     }
 
-    /// Tells a tool on a remote node, if that is whom the name stands for.
+    /// Sends a message to a tool on a remote node, if the session exists.
     pub(super) fn send_to_session(&mut self, session: &str, message: &Element) {
         let link = self.remotes.links().find(|(_, link)| link.sessions.has_own(session));
         if let Some((_, link)) = link
@@ -312,7 +310,7 @@ fn port_of_environment() -> Option<u16> {
     std::env::var("PCMK_remote_port").ok()?.trim().parse().ok()
 }
 
-/// What a failure means for the next attempt.
+/// Classifies a failure so that the core can decide whether to retry.
 fn classify(failure: &Failure) -> connection::Failure {
     let reason = match failure {
         Failure::Connect(error) if error.kind() == io::ErrorKind::TimedOut => {

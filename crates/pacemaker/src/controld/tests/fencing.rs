@@ -1,28 +1,28 @@
-//! A lost node is fenced once, whoever asked for it and in whatever order the news arrives.
+//! A lost node is fenced exactly once, regardless of the requester and the order of events.
 
 use super::*;
 use crate::controld::fencing::FencerReply;
 
-/// A fencing has ended well. `outlived`: what the fencer says of the target's return.
+/// The reply for a successful fencing.
 fn success(outlived: Option<bool>) -> FencerReply {
     FencerReply { status: 0, rc: 0, reason: String::new(), outlived, pending_targets: Vec::new() }
 }
 
-/// Node 3's power switch, its fencer, and what a scheduler would think of node 3.
+/// Simulates node 3's fence device, the fencer, and the scheduler's decision to fence node 3.
 #[derive(Default)]
 pub(super) struct FenceDevice {
-    /// Whether any of this is used.
+    /// Enables the simulation.
     on: bool,
-    /// What the CIB says of node 3.
+    /// The attributes of node 3's `<node_state>`.
     state: BTreeMap<String, String>,
-    /// An operation that somebody else has asked for is under way.
+    /// Another client's fencing operation is in progress.
     busy: bool,
-    /// Requests that wait for its end.
+    /// Pending requests: node index and tag.
     waiting: Vec<(usize, u64)>,
-    /// How often the switch was pressed for a controller.
+    /// Fencing operations started by a controller.
     n_fencings: u32,
     options: u32,
-    /// The DC's question about the history.
+    /// The tag of the DC's history query.
     history_query: Option<u64>,
 }
 
@@ -32,7 +32,7 @@ const FENCE_N3: &str = "<synapse id='0'><action_set><crm_event id='1' operation=
     </crm_event></action_set><inputs/></synapse>";
 
 impl FenceDevice {
-    /// An update of the CIB.
+    /// Applies a CIB update.
     pub(super) fn receive(&mut self, request: &CibRequest) {
         let states = request.data.iter().flat_map(Element::descendants);
         for state in states.filter(|e| e.name() == "node_state" && e.id() == Some("3")) {
@@ -42,7 +42,7 @@ impl FenceDevice {
         }
     }
 
-    /// Upstream's scheduler has a node fenced that left without having been expected to.
+    /// The scheduler fences a node that left unexpectedly.
     fn is_unclean(&self) -> bool {
         let has = |name: &str, value: &str| self.state.get(name).is_some_and(|v| v == value);
         has("expected", "member") && (has("in_ccm", "false") || has("crmd", "offline"))
@@ -52,7 +52,7 @@ impl FenceDevice {
         (self.on && self.is_unclean()).then_some(FENCE_N3)
     }
 
-    /// A controller has its fencer do something.
+    /// Handles a controller's command to its fencer.
     pub(super) fn requested(&mut self, at: usize, tag: u64, command: &Element) {
         if !self.on || command.get("st_op") != Some("st_fence") {
             let is_query = command.get("st_callopt") == Some("0");
@@ -61,7 +61,7 @@ impl FenceDevice {
         }
         self.options = command.get("st_callopt").unwrap().parse().unwrap();
         let data = command.at(&["st_calldata", "st_fence"]).unwrap();
-        // Lost again in the second in which its last fencing ended, it is not off.
+        // A node lost again in the second in which its last fencing ended may still be running.
         assert_eq!(data.get("st_tolerance"), Some("0"));
         self.n_fencings += u32::from(!self.busy);
         self.waiting.push((at, tag));
@@ -78,7 +78,7 @@ impl Cluster {
         cluster
     }
 
-    /// The fencing of node 3 ends well: who waits for it is answered, all others hear of it.
+    /// Completes the fencing of node 3: replies to pending requests and notifies all nodes.
     fn fencing_ends(&mut self, client: &str) {
         self.device.busy = false;
         let now = self.now();
@@ -111,7 +111,6 @@ impl Cluster {
         self.run();
     }
 
-    /// Node 3 starts again.
     fn restart_n3(&mut self) {
         self.nodes[2] = Node::new(3, self.nodes[2].address.pid + 1000, 3);
         let now = self.now();
@@ -124,8 +123,8 @@ impl Cluster {
 
 #[test]
 fn an_externally_fenced_node_is_not_fenced_again() {
-    // N: the fencer's news; L: the ring misses the node; G: only the group misses its controller,
-    // for the node was too quick for the ring; B: it is back.
+    // N: fencing notification. L: the node leaves the ring. G: only its controller leaves the
+    // group, because the node rebooted before the ring noticed. B: the node is back.
     for order in ["NLB", "LNB", "LBN", "NGB", "GNB", "GBN"] {
         for pause in [0, 30, 400, 2500] {
             let mut cluster = Cluster::with_power();
@@ -148,7 +147,7 @@ fn an_externally_fenced_node_is_not_fenced_again() {
             assert!(!cluster.device.is_unclean(), "{:?} {log}", cluster.device.state);
             assert_eq!(cluster.states(), [State::Idle, State::NotDc, State::NotDc], "{log}");
             assert_eq!(cluster.nodes[2].exit, None, "{log}");
-            // A real failure later is one.
+            // A later failure is still fenced.
             cluster.crash(2);
             cluster.wait(Duration::from_secs(3));
             assert_eq!(cluster.device.n_fencings, 1, "{log}");
@@ -160,7 +159,7 @@ fn an_externally_fenced_node_is_not_fenced_again() {
 fn a_lost_node_is_fenced_once_and_the_controller_waits_for_the_fencer() {
     let mut cluster = Cluster::with_power();
     cluster.crash(2);
-    // Longer than any timeout that the controller knows of.
+    // Longer than any controller timeout.
     cluster.wait(Duration::from_secs(7200));
     assert_eq!((cluster.device.n_fencings, cluster.states()[0]), (1, State::TransitionEngine));
     assert_eq!(cluster.device.options & 0x2000, 0x2000, "timeout updates are requested");
@@ -172,7 +171,7 @@ fn a_lost_node_is_fenced_once_and_the_controller_waits_for_the_fencer() {
     assert_eq!((cluster.device.n_fencings, cluster.states()[2]), (1, State::NotDc));
 }
 
-/// Its predecessor had the node fenced and was killed, with the CIB manager and all that it knew.
+/// The previous controller requested the fencing and was then killed along with the CIB manager.
 #[test]
 fn a_fencing_notification_makes_a_new_controller_mark_the_node_down() {
     let mut cluster = Cluster::new(3);
@@ -216,7 +215,7 @@ fn connecting_to_the_scheduler_does_not_cancel_the_fencer_retry() {
     assert_eq!(cluster.device.n_fencings, 1, "{:#?}", cluster.nodes[1].log);
 }
 
-/// It was restarted with the CIB manager, and the fencer is at work for its predecessor.
+/// The controller and the CIB manager restarted while the fencer was working on an earlier request.
 #[test]
 fn a_new_dc_learns_which_remote_nodes_are_being_fenced() {
     let reply = |state: &str, target: &str| {
@@ -267,7 +266,7 @@ fn a_new_dc_whose_fencer_was_away_learns_of_a_fencing_from_the_cib() {
     let mut cluster = Cluster::with_power();
     cluster.device.busy = true;
     cluster.crash(2);
-    // Its fencer tells node 2 nothing; what the DC wrote reaches its CIB.
+    // Node 2 gets no notification from its fencer, only the DC's CIB update.
     let diff = xml::parse(
         "<diff format='2'><change operation='modify' path=\"/cib/status/node_state[@id='3']\">\
          <change-list><change-attr name='expected' operation='set' value='down'/></change-list>\
@@ -343,7 +342,7 @@ fn a_new_transition_waits_for_the_fencing_that_the_last_one_began() {
     cluster.crash(2);
     cluster.wait(Duration::from_secs(1));
     assert_eq!(cluster.device.waiting.len(), 1);
-    // All nodes join anew, and the graph is planned again.
+    // All nodes rejoin, and the scheduler runs again.
     let now = cluster.now();
     cluster.nodes[0].core.reset_graph();
     cluster.nodes[0].core.handle_input(now, Input::CibReplaced(4));
@@ -356,8 +355,8 @@ fn a_new_transition_waits_for_the_fencing_that_the_last_one_began() {
     assert_eq!((cluster.states()[0], cluster.device.n_fencings), (State::Idle, 1));
 }
 
-/// The switch is slow, the node is back before it has answered, and is lost again: that is another
-/// loss, of a node that may be alive. Unless the fencer knows that the switch came after the return.
+/// The node rejoins before the slow device replies, and is lost again. It may now be running, so it
+/// must be fenced again, unless the fencer confirms that the device acted after the rejoin.
 #[test]
 fn a_late_fencing_result_does_not_cover_a_second_loss() {
     for (outlived, again) in [(None, true), (Some(true), true), (Some(false), false)] {
@@ -382,7 +381,7 @@ fn a_late_fencing_result_does_not_cover_a_second_loss() {
     }
 }
 
-/// The same, as those see it who do not lead: one of them may be the next DC.
+/// The same sequence on a node that becomes DC afterwards.
 #[test]
 fn a_late_fencing_result_does_not_cover_a_second_loss_on_a_non_dc() {
     for (outlived, fenced) in [("true", false), ("false", true)] {

@@ -1,4 +1,4 @@
-//! What a large transition costs the DC: for twice the actions it looks at twice as many things.
+//! Checks that the DC's work grows linearly with the size of a transition.
 
 use super::*;
 use crate::controld::transition::cost::visits;
@@ -6,7 +6,7 @@ use crate::controld::transition::cost::visits;
 const N_NODES: usize = 16;
 const N_RESOURCES: usize = 1000;
 
-/// Each resource is looked for on some nodes, started on one and watched there.
+/// A graph that probes each resource on `n_probes` nodes, then starts and monitors it on one.
 fn first_start(n_probes: usize) -> String {
     let mut text = String::new();
     let mut n_actions = 0;
@@ -33,7 +33,7 @@ fn first_start(n_probes: usize) -> String {
     text
 }
 
-/// How many things the DC looks at to execute the transition.
+/// Executes the transition and returns the number of items that the DC visited.
 fn execute(n_probes: usize) -> u64 {
     let mut cluster = Cluster::new(u32::try_from(N_NODES).unwrap());
     cluster.start();
@@ -45,7 +45,7 @@ fn execute(n_probes: usize) -> u64 {
         let now = cluster.now();
         cluster.nodes[0].core.handle_input(now, Input::CibChanged(&diff));
         cluster.drain(0);
-        // What the others would get: they are not part of the measurement.
+        // The other nodes are not measured, so drop their messages.
         cluster.wire.clear();
         cluster.nodes[0].log.clear();
         cluster.nodes[0].cib.clear();
@@ -82,6 +82,6 @@ fn execute(n_probes: usize) -> u64 {
 fn a_transition_of_twice_the_actions_costs_twice_as_much() {
     let (half, whole) = (execute(7), execute(16));
     assert!(half > 9000, "{half}");
-    // To begin and to end cost something, too.
+    // Allow for the fixed cost of a transition.
     assert!(whole * 100 <= half * 201, "{half} for 9,000 actions, {whole} for 18,000");
 }

@@ -1,4 +1,4 @@
-//! The transition engine goes on, whatever comes, and does not go round in circles.
+//! Checks that the transition engine neither stalls nor retries in a tight loop.
 
 use super::*;
 
@@ -9,8 +9,8 @@ const MONITOR_LATE: &str = "<synapse id='0'><action_set><rsc_op id='1' operation
     CRM_meta_name='monitor'/></rsc_op></action_set><inputs/></synapse>";
 
 impl Cluster {
-    /// Node 2's executor ends what it was asked for since the last call; the DC hears of it through
-    /// the CIB, with the lock's attribute if there is one.
+    /// Completes node 2's pending operations and delivers the CIB changes to the DC, with
+    /// `shutdown-lock` set to `lock`. Returns the number of operations.
     fn executor_ends(&mut self, rc: i32, lock: Option<&str>) -> usize {
         self.executor_ends_with(|_| rc, lock)
     }
@@ -83,7 +83,7 @@ fn monitors_that_begin_late_do_not_hold_up_the_transition() {
         let mut cluster = Cluster::new(2);
         cluster.graph = MONITOR_LATE.replace("DELAY", delay);
         cluster.start();
-        // The first answers of the schedulers repeat the graph; one is enough.
+        // The simulated scheduler would keep returning this graph; once is enough.
         cluster.wait(Duration::from_millis(900));
         cluster.graph.clear();
         cluster.wait(Duration::from_secs(5));
@@ -139,7 +139,7 @@ fn repeated_failures_are_delayed_and_reported() {
     };
     assert!(attribute(&cluster).is_some_and(|value| value.ends_with(" 1 n2 D_start_0")));
 
-    // Somebody changes the configuration: the next try comes at once, and the story is over.
+    // A configuration change resets the backoff and triggers an immediate retry.
     let change = Element::new("change").with("operation", "modify");
     let change = change.with("path", "/cib/configuration/resources");
     let now = cluster.now();

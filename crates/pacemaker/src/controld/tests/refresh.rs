@@ -1,4 +1,4 @@
-//! Everything is forgotten and looked for again, in few steps.
+//! Checks that refreshing all resources needs few CIB updates.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! A remote node whose connection one of the controllers holds: started, used, lost.
+//! Tests of remote nodes: connecting, running operations, connection loss and fencing.
 
 use pacemaker_client::remote::executor::Report;
 use pacemaker_client::remote::proxy::ToRemote;
@@ -38,7 +38,7 @@ impl Cluster {
         self.graph.clear();
     }
 
-    /// What the second node was asked to do about the remote one.
+    /// Takes node 2's outputs for the remote link.
     fn orders(&mut self) -> Vec<Order> {
         std::mem::take(&mut self.nodes[1].orders)
     }
@@ -54,7 +54,7 @@ impl Cluster {
         self.replicate_to_dc();
     }
 
-    /// The DC hears through the CIB what the second node wrote.
+    /// Delivers node 2's status updates to the DC.
     fn replicate_to_dc(&mut self) {
         let states: Vec<Element> = self.nodes[1]
             .cib
@@ -194,7 +194,7 @@ fn pending_operations_fail_when_the_link_breaks() {
     let written = cluster.written();
     assert!(written.contains("rc-code=\"1\" op-status=\"8\""), "{written}");
     assert!(written.contains("Lost connection to remote executor"), "{written}");
-    // Requests that still come for it are answered at once.
+    // Further requests for the node fail immediately.
     cluster.replicate_to_dc();
     cluster.execute(&action(3, "start", "D", ON_REMOTE, ""));
     assert_eq!(cluster.orders(), []);
@@ -249,7 +249,7 @@ fn a_fenced_remote_node_is_not_waited_for() {
     assert!(cluster.written().contains("Remote node was fenced"), "{}", cluster.written());
 }
 
-/// The DC has its answer, plans, and has the node connected again before it reads the news of the
+/// The DC gets the fencer's reply and reconnects the node before it reads the notification for the
 /// same fencing.
 #[test]
 fn a_late_fencing_notification_does_not_disconnect_a_reconnected_node() {
@@ -297,8 +297,8 @@ fn a_remote_node_that_shuts_down_is_emptied_first() {
     assert_eq!(sent, ["shutdown", "rem1", "1"]);
 }
 
-/// What leaves the node starts elsewhere in the same transition: the next would have it wait for the
-/// node to come back.
+/// Resources that leave the node must start elsewhere in the same transition. A new transition
+/// would make them wait for the node to return.
 #[test]
 fn a_connection_that_is_stopped_as_planned_ends_no_transition() {
     for (downed, aborted) in [("<downed><node id='rem1'/></downed>", false), ("", true)] {
@@ -312,7 +312,7 @@ fn a_connection_that_is_stopped_as_planned_ends_no_transition() {
     }
 }
 
-/// Should the DC be lost before the fencing ends, nothing else would tell its successor.
+/// If the DC is lost during the fencing, this is the only record for the next DC.
 #[test]
 fn pending_fencing_of_a_remote_node_is_recorded_in_the_cib() {
     let mut cluster = Cluster::connected();
@@ -329,7 +329,7 @@ fn pending_fencing_of_a_remote_node_is_recorded_in_the_cib() {
         states.filter_map(|state| state.get("node_fencing").map(str::to_owned)).collect()
     };
     assert_eq!(marks(&cluster), ["1"]);
-    // Parts of the cluster meet, and the state of the other one is kept, without the mark.
+    // A partition heals, and the other side's status, which lacks the mark, is kept.
     cluster.graph = fence.to_owned();
     let now = cluster.now();
     cluster.nodes[0].core.handle_input(now, Input::CibReplaced(4));

@@ -1,9 +1,9 @@
-//! A controller among Pacemaker's, which speak the feature set of their release and no other.
+//! Tests of mixed clusters with Pacemaker controllers, which support only one feature set.
 
 use super::*;
 use crate::cluster::message::{Kind, To};
 
-/// A controller of Pacemaker on node 2: it says what the test wants.
+/// A scripted Pacemaker controller on node 2.
 struct Pacemaker {
     group: Group,
     set: &'static str,
@@ -13,7 +13,7 @@ const NODES: [Address; 2] =
     [Address { node: NodeId(1), pid: 101 }, Address { node: NodeId(2), pid: 202 }];
 
 impl Pacemaker {
-    /// Appears beside a controller of ours whose document has the set `document`.
+    /// Creates the peer and a Quorate node whose CIB has the feature set `document`.
     fn with_cluster(document: &'static str, set: &'static str) -> (Cluster, Pacemaker) {
         let mut cluster = Cluster::new(1);
         cluster.document_set = document;
@@ -35,7 +35,7 @@ impl Pacemaker {
         cluster.drain(0);
     }
 
-    /// Sends a request; returns what our controller says until it is silent.
+    /// Sends a request and returns all messages that the Quorate controller sends in response.
     fn send(&mut self, cluster: &mut Cluster, task: &str, text: &str) -> Vec<Element> {
         let mut request = xml::parse(text).unwrap();
         for (name, value) in
@@ -83,7 +83,7 @@ fn find<'a>(messages: &'a [Element], task: &str) -> Option<&'a Element> {
     messages.iter().rev().find(|message| message.get("crm_task") == Some(task))
 }
 
-/// Waits, and returns what our controller said meanwhile.
+/// Advances time and returns the messages that the Quorate controller sent.
 fn wait(cluster: &mut Cluster, peer: &mut Pacemaker, seconds: u64) -> Vec<Element> {
     let mut received = peer.receive(cluster);
     for _ in 0..seconds * 10 {
@@ -147,7 +147,7 @@ fn a_node_that_cannot_join_stays_down() {
     }
 }
 
-/// Pacemaker 3.0.0 would take the offer of a DC that speaks 3.0.3's set, and then discard its CIB.
+/// Pacemaker 3.0.0 would accept an offer with the set of 3.0.3 and then discard the DC's CIB.
 #[test]
 fn the_dc_lowers_the_feature_set_for_an_older_node() {
     let (mut cluster, mut peer) = Pacemaker::with_cluster("3.20.5", "3.20.0");
@@ -165,7 +165,7 @@ fn the_dc_lowers_the_feature_set_for_an_older_node() {
     );
     let mut received = peer.send(&mut cluster, "join_request", &request);
     assert!(find(&received, "vote").is_some(), "{:#?}", cluster.nodes[0].log);
-    // It has no say: its vote does not come.
+    // The peer never votes, so the election has to time out.
     received.extend(wait(&mut cluster, &mut peer, 130));
     let offer = find(&received, "join_offer").unwrap();
     assert_eq!(offer.get("crm_feature_set"), Some("3.20.0"));

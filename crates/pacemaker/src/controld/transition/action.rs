@@ -6,25 +6,20 @@ use std::time::Duration;
 
 use xml::Element;
 
-/// What kind of thing an action is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Kind {
-    /// Done as soon as it may start.
+    /// An ordering point that completes immediately.
     Pseudo,
     /// An operation of a resource.
     Resource,
-    /// Something the controllers do themselves.
+    /// Performed by a controller, such as fencing or shutdown.
     Cluster,
 }
 
-/// One action.
 #[derive(Clone, Debug)]
 pub struct GraphAction {
-    /// Its number.
     pub id: i32,
-    /// What it is.
     pub kind: Kind,
-    /// Its whole element.
     pub xml: Element,
     /// How long it may take (start delay included).
     pub timeout: Duration,
@@ -32,27 +27,23 @@ pub struct GraphAction {
     pub executed: bool,
     /// Its result is known.
     pub confirmed: bool,
-    /// Its result is bad.
     pub failed: bool,
     /// A failure does not block what depends on it.
     pub can_fail: bool,
 }
 
-/// Something that is gone from the history.
+/// A deletion from the operation history.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Removal {
     /// The node's id.
     pub node: String,
-    /// The resource.
     pub rsc: String,
-    /// What is gone of it.
     pub what: Removed,
 }
 
-/// What is gone of a resource's history.
+/// Which part of a resource's history was deleted.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Removed {
-    /// Everything.
     History,
     /// The record of the last failure.
     Failure,
@@ -88,7 +79,6 @@ impl GraphAction {
         self.xml.child("attributes")?.get(name)
     }
 
-    /// The operation.
     pub fn task(&self) -> &str {
         self.xml.get("operation").unwrap_or("")
     }
@@ -113,24 +103,21 @@ impl GraphAction {
         self.xml.get("operation_key").unwrap_or("")
     }
 
-    /// The operation key with the number of the clone's instance, if it is one.
+    /// The operation key, including the instance number for a clone.
     pub fn full_key(&self) -> &str {
         self.xml.get("internal_operation_key").unwrap_or(self.key())
     }
 
-    /// Whether a resource moves by this while it runs.
     pub fn migrates(&self) -> bool {
         matches!(self.task(), "migrate_to" | "migrate_from")
     }
 
-    /// Whether it only looks whether a resource runs.
     pub fn is_probe(&self) -> bool {
         self.kind == Kind::Resource
             && self.task() == "monitor"
             && meta_ms(&self.xml, "CRM_meta_interval") == 0
     }
 
-    /// Whether it makes the cluster forget failures.
     pub fn clears_failures(&self) -> bool {
         self.task() == "clear_failcount"
     }

@@ -1,49 +1,42 @@
-//! What a change of the CIB means to the transition engine: nothing, results of operations, or a
-//! reason to ask the scheduler again.
+//! Extracts operation results and reasons to abort the transition from a CIB patch set.
 //!
 //! Source: `spec/pacemaker-cluster.md` §6.7 (the table of changes), `spec/cib.md` §9.1.
 
 use xml::Element;
 
-/// One thing that the transition engine has to react to, in order of the patch.
+/// A change that the transition engine must handle. Reactions are in patch order.
 ///
-/// After an abort that replaces everything (the configuration, a ticket, an attribute) the rest of
-/// the patch is no news any more, with one exception: a result that somebody waits for. Whoever
-/// reads the reactions sees to that, so that no patch, however odd, makes an action time out.
+/// An abort for a configuration, ticket or attribute change supersedes the rest of the patch. The
+/// caller must still process results of running actions, or those actions would time out.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Reaction {
-    /// Abort, whatever is going on. `last`: what follows is outdated by this.
+    /// Abort unconditionally.
     Abort {
-        /// Why.
         reason: &'static str,
-        /// Only awaited results still count behind this.
+        /// In the rest of the patch, only results of running actions matter.
         last: bool,
     },
     /// Abort unless the named node (by id) is being taken down.
     AbortUnlessDown {
-        /// Why.
         reason: &'static str,
         /// The node's id.
         node: String,
-        /// The attribute that it is about, if it is about one.
         what: Attribute,
-        /// The patch element removes something (only then being down excuses it).
+        /// The change is a deletion. Only deletions are expected for a node that is going down.
         removed: bool,
         /// As in [`Reaction::Abort`].
         last: bool,
     },
-    /// All that is known of a resource on a node was removed.
+    /// A resource's whole history on a node was removed.
     HistoryRemoved {
         /// The node's id.
         node: String,
-        /// The resource.
         rsc: String,
     },
     /// An operation's record was removed.
     OpRemoved {
         /// The node's id.
         node: String,
-        /// The resource.
         rsc: String,
         /// The record's id, which is its operation key unless it is a "last" record.
         op: String,
@@ -52,21 +45,19 @@ pub enum Reaction {
     Event {
         /// The node's id.
         node: String,
-        /// The record.
         op: Element,
     },
-    /// Many resources' history came at once: only a reason to abort while nothing runs.
+    /// The history of several resources arrived at once. Aborts only if no action is running.
     HistoryRefresh,
 }
 
-/// What an abort may be about.
+/// The attribute that caused an abort.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Attribute {
-    /// No attribute.
     None,
-    /// A fail count or the time of a failure: the trace of a result that is known already.
+    /// A fail count or last-failure time, which follows from a result that was already handled.
     FailureRecord,
-    /// The one of this id.
+    /// Any other attribute, by id.
     Other(String),
 }
 
@@ -85,8 +76,7 @@ pub fn reactions(diff: &Element) -> Vec<Reaction> {
     found
 }
 
-/// Whether a patch puts a whole history in place for the node of that id, as the DC does when a
-/// node has joined.
+/// Whether a patch creates the whole history of the node with this id, as the DC does after a join.
 pub fn brings_history(diff: &Element, node: &str) -> bool {
     diff.children_named("change").filter(|change| change.get("operation") == Some("create")).any(
         |change| {
@@ -100,7 +90,7 @@ pub fn brings_history(diff: &Element, node: &str) -> bool {
     )
 }
 
-/// Ids of the nodes that the DC wrote down as gone for a reason: shut down or fenced.
+/// Ids of the nodes that the patch marks as expected down, after a shutdown or fencing.
 pub fn expected_down(diff: &Element) -> impl Iterator<Item = &str> {
     diff.children_named("change")
         .filter_map(|change| object(change, change.get("operation")?))
@@ -108,7 +98,7 @@ pub fn expected_down(diff: &Element) -> impl Iterator<Item = &str> {
         .filter_map(Element::id)
 }
 
-/// The new state of what a change is about, without children for a modification.
+/// The created or modified element. A modified element comes without its children.
 fn object<'a>(change: &'a Element, operation: &str) -> Option<&'a Element> {
     match operation {
         "create" => change.children().next(),
@@ -159,8 +149,7 @@ fn read_change(change: &Element, operation: &str, path: &str, found: &mut Vec<Re
     read_history(object, &node_of(path).unwrap_or_default(), found);
 }
 
-/// The attribute that a change of transient attributes is about: the first that is no trace of a
-/// failure, if there is one.
+/// The changed transient attribute, preferring the first one that is not a failure record.
 fn attribute(path: &str, object: Option<&Element>) -> Attribute {
     let of_failure = |pair: &&Element| {
         let name = pair.get("name").unwrap_or("");
@@ -175,8 +164,7 @@ fn attribute(path: &str, object: Option<&Element>) -> Attribute {
     }
 }
 
-/// Finds the results below an element, whatever stands between: `node` is the node that the
-/// element belongs to, as far as its place says.
+/// Collects results at any depth below `element`. `node` is the id of the enclosing node, if known.
 fn read_history(element: &Element, node: &str, found: &mut Vec<Reaction>) {
     let node = match element.name() {
         "node_state" => element.id().unwrap_or(""),
@@ -195,7 +183,7 @@ fn read_history(element: &Element, node: &str, found: &mut Vec<Reaction>) {
     for child in element.children() {
         read_history(child, node, found);
     }
-    // Behind the results: they are what the lock was cleared by.
+    // Abort after the results, because they are what cleared the lock.
     if element.name() == "lrm_resource" && element.get("shutdown-lock") == Some("0") {
         found.push(Reaction::Abort { reason: "Shutdown lock cleared", last: false });
     }
@@ -210,7 +198,7 @@ fn id_in(path: &str, step: &str) -> Option<String> {
     Some(rest[..rest.find(quote)?].to_owned())
 }
 
-/// The node whose state a path leads through.
+/// The id of the `<node_state>` in a path.
 pub fn node_of(path: &str) -> Option<String> {
     id_in(path, "/node_state[")
 }

@@ -1,10 +1,9 @@
-//! The transition graph as the DC executes it: actions, what they wait for, and which may start
-//! now.
+//! The transition graph: actions, their dependencies, and which of them can start.
 //!
-//! Pure bookkeeping, which looks only at what a change concerns: [`Graph::fire`] tells what may
-//! start, [`Graph::finish`] is told what is done, and a transition of twice the actions takes
-//! twice the time. Initiating an action is the controller's business. Source:
-//! `spec/pacemaker-cluster.md` §6.2–6.4.
+//! [`Graph::fire`] returns the actions to start and [`Graph::finish`] records a result. Both visit
+//! only the affected synapses, so the total cost is linear. The caller initiates the actions.
+//!
+//! Source: `spec/pacemaker-cluster.md` §6.2–6.4.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -16,15 +15,14 @@ use super::action::{GraphAction, Kind, Removal, number, span};
 use super::cost::count_visit;
 use super::job_slots::{JobSlots, Queue};
 
-/// Priority of an abort that nothing outranks.
+/// The highest abort priority.
 pub const INFINITY: i32 = 1_000_000;
 
-/// How far a synapse is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Stage {
-    /// So many of its inputs are missing.
+    /// Waiting for this many inputs.
     Blocked(usize),
-    /// It may start when there is room.
+    /// Waiting for a job slot.
     Ready,
     /// Its actions were initiated.
     Running,
@@ -48,7 +46,7 @@ struct Synapse {
     stage: Stage,
 }
 
-/// What to do when the graph is done, in rising importance.
+/// What to do when the graph completes. Later variants take precedence.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Completion {
     /// Become idle.
@@ -57,12 +55,12 @@ pub enum Completion {
     Wait,
     /// Ask the scheduler again.
     Restart,
-    /// Leave.
+    /// Shut down this controller.
     Shutdown,
 }
 
 impl Completion {
-    /// The word in logs.
+    /// The name used in logs.
     pub const fn as_str(self) -> &'static str {
         match self {
             Completion::Done => "done",
@@ -73,20 +71,20 @@ impl Completion {
     }
 }
 
-/// What one pass found.
+/// The outcome of one pass over the graph.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Pass {
     /// Something started.
     Active,
-    /// Nothing may start before something ends.
+    /// Waiting for running actions.
     Pending,
-    /// All done that could be done.
+    /// No further action can run.
     Complete,
     /// Some actions could never start although nothing was aborted: the graph is inconsistent.
     Terminated,
 }
 
-/// How many synapses are in which situation.
+/// The number of synapses in each state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Counts {
     /// Initiated, without result.
@@ -97,14 +95,11 @@ pub struct Counts {
     pub skipped: usize,
     /// Not started.
     pub incomplete: usize,
-    /// Done.
     pub completed: usize,
 }
 
-/// A graph.
 #[derive(Clone, Debug)]
 pub struct Graph {
-    /// Its number.
     pub id: i32,
     /// File the scheduler saved its input to.
     pub source: String,
@@ -112,38 +107,36 @@ pub struct Graph {
     pub network_delay: Duration,
     /// How long fencing may take.
     pub stonith_timeout: Duration,
-    /// How many actions may run at a time; 0 is any number.
+    /// The maximum number of concurrent actions; 0 means unlimited.
     pub batch_limit: usize,
     /// How many migrations per node, if there is a limit.
     pub migration_limit: Option<usize>,
-    /// Fail count after a failed start, stop.
+    /// The fail count to add after a failed start.
     pub failed_start_offset: String,
-    /// See above.
+    /// The fail count to add after a failed stop.
     pub failed_stop_offset: String,
-    /// When time alone will make a difference.
+    /// When the scheduler must run again, in seconds since 1970.
     pub recheck_by: Option<u64>,
     /// Nothing is left to do.
     pub complete: bool,
-    /// What to do then.
     pub completion: Completion,
     /// Actions of a lower priority do not start any more.
     pub abort_priority: i32,
-    /// The same for probes: what one of them finds is no reason not to look at the rest.
+    /// The abort priority for probes, which continue after another probe's unexpected result.
     probes_abort_priority: i32,
-    /// Why it was aborted.
     pub abort_reason: String,
     synapses: Vec<Synapse>,
-    /// In which synapse an action is, and where there, by its number.
+    /// By action id: the index of its synapse and its index within that synapse.
     positions: BTreeMap<i32, (usize, usize)>,
-    /// The synapses that wait for an action, by its number.
+    /// By action id: the synapses that wait for it.
     dependents: BTreeMap<i32, Vec<usize>>,
     slots: JobSlots,
-    /// Actions without result, by number.
+    /// Ids of initiated actions without a result.
     running: BTreeSet<i32>,
     deadlines: BTreeMap<i32, Time>,
     /// Actions that take a node down.
     down_actions: Vec<i32>,
-    /// What the transition removes from the history, until that is seen to be gone.
+    /// History deletions by this transition that have not yet appeared in the CIB.
     removals: BTreeSet<Removal>,
     counts: Counts,
     n_failed: usize,
@@ -182,8 +175,8 @@ impl Default for Graph {
 }
 
 impl Graph {
-    /// Reads a `<transition_graph>`. `source` is where its input was saved; what `put_last` chooses
-    /// has its turn after everything else.
+    /// Parses a `<transition_graph>`. `source` is the saved scheduler input. Actions selected by
+    /// `put_last` start after all others that are ready.
     pub fn unpack(
         xml: &Element,
         source: &str,
@@ -212,8 +205,8 @@ impl Graph {
         }
         let mut synapses: Vec<Synapse> =
             xml.children_named("synapse").filter_map(Synapse::read).collect();
-        // What forgets a failure would take a new one with it: that of a monitor which has begun in
-        // the same moment, and fails at once.
+        // Clear failures first. Otherwise the clearing could also erase a new failure of a monitor
+        // that starts at the same time.
         synapses.sort_by_key(|synapse| {
             let clears = synapse.actions.iter().any(GraphAction::clears_failures);
             (synapse.actions.iter().any(&put_last), !clears)
@@ -226,7 +219,7 @@ impl Graph {
 
     fn add(&mut self, mut synapse: Synapse) {
         let at = self.synapses.len();
-        // Of two actions with one number, nobody could tell whose a result is.
+        // Drop duplicate action ids, because their results would be ambiguous.
         synapse.actions.retain(|action| !self.positions.contains_key(&action.id));
         if synapse.actions.is_empty() {
             return;
@@ -247,18 +240,16 @@ impl Graph {
         self.synapses.push(synapse);
     }
 
-    /// All actions.
     pub fn actions(&self) -> impl Iterator<Item = &GraphAction> {
         self.synapses.iter().flat_map(|synapse| synapse.actions.iter()).inspect(|_| count_visit())
     }
 
-    /// The action of that number.
     pub fn action(&self, id: i32) -> Option<&GraphAction> {
         let (at, within) = *self.positions.get(&id)?;
         Some(&self.synapses[at].actions[within])
     }
 
-    /// The action of that number, to mark it as failed before it is [finished](Self::finish).
+    /// Used to mark an action as failed before it is [finished](Self::finish).
     pub fn action_mut(&mut self, id: i32) -> Option<&mut GraphAction> {
         let (at, within) = *self.positions.get(&id)?;
         Some(&mut self.synapses[at].actions[within])
@@ -274,9 +265,9 @@ impl Graph {
         self.positions.get(&id).map_or(0, |(at, _)| self.synapses[*at].priority)
     }
 
-    /// One pass: marks what may start now as executed and returns the numbers of those actions,
-    /// in order. `job_limit` says how many resource actions a node may run. The caller initiates
-    /// each and reports at once those that are done (or failed) by that.
+    /// Marks all startable actions as executed and returns their ids in order. `job_limit` gives a
+    /// node's limit for resource actions. The caller must initiate each action and finish those
+    /// that complete immediately.
     pub fn fire(&mut self, batch_limit: usize, job_limit: impl Fn(&str) -> usize) -> Vec<i32> {
         let mut started = Vec::new();
         self.counts.fired = 0;
@@ -311,7 +302,7 @@ impl Graph {
         started
     }
 
-    /// What the last pass amounts to, with what has been confirmed since.
+    /// The outcome of the last pass, including actions confirmed since.
     pub fn outcome(&mut self) -> Pass {
         if self.counts.fired > 0 {
             return Pass::Active;
@@ -327,7 +318,6 @@ impl Graph {
         Pass::Complete
     }
 
-    /// How far everything is.
     pub fn counts(&self) -> Counts {
         let begun = self.counts.pending + self.counts.completed + self.n_failed;
         Counts {
@@ -337,7 +327,7 @@ impl Graph {
         }
     }
 
-    /// The result of an action is known (`failed` is set on it before).
+    /// Completes an action. Set `failed` on it first if it failed.
     pub fn finish(&mut self, id: i32) {
         let Some(&(at, within)) = self.positions.get(&id) else { return };
         if !self.running.remove(&id) {
@@ -355,7 +345,7 @@ impl Graph {
         self.release_dependents(id);
     }
 
-    /// Who waited for an action that has ended may have nothing to wait for any more.
+    /// Unblocks the synapses that were waiting for this action.
     fn release_dependents(&mut self, id: i32) {
         let Some(action) = self.action(id) else { return };
         let (failed, can_fail) = (action.failed, action.can_fail);
@@ -376,14 +366,14 @@ impl Graph {
         }
     }
 
-    /// Aborts: nothing below `priority` starts any more. Returns whether that is news.
+    /// Prevents actions below `priority` from starting. Returns whether anything changed.
     pub fn abort(&mut self, priority: i32, completion: Completion, reason: &str) -> bool {
         self.probes_abort_priority = self.probes_abort_priority.max(priority);
         self.abort_except_probes(priority, completion, reason)
     }
 
-    /// The same, but probes go on: a resource was found where nobody knew of it, and the next plan
-    /// should know of all of them. Without that, each would cost a plan of its own.
+    /// Like [`abort`](Self::abort), but probes continue. Otherwise each resource that is
+    /// unexpectedly found active would cost a separate transition.
     pub fn abort_except_probes(
         &mut self,
         priority: i32,
@@ -403,7 +393,7 @@ impl Graph {
         changed
     }
 
-    /// Actions that a lost node will never finish: they fail. Returns how many there were.
+    /// Fails the unfinished actions of a lost node and returns their number.
     pub fn fail_node(&mut self, uuid: &str, router_uuid: impl Fn(&str) -> Option<String>) -> usize {
         let mut lost = Vec::new();
         for (at, synapse) in self.synapses.iter_mut().enumerate() {
@@ -453,13 +443,13 @@ impl Graph {
         down_actions.into_iter().find(|action| action.executed && action.downs(uuid))
     }
 
-    /// Whether the transition itself has removed that from the history, so that it is no news. Asked
-    /// once for each removal: the next one is somebody else's.
+    /// Whether this transition caused the deletion. True only once per deletion, since a second one
+    /// must have another cause.
     pub fn take_expected_removal(&mut self, removal: &Removal) -> bool {
         self.removals.remove(removal)
     }
 
-    /// From now on a running action counts as lost at that time.
+    /// Sets the time at which a running action counts as lost.
     pub fn set_deadline(&mut self, id: i32, deadline: Time) {
         if self.running.contains(&id) {
             self.deadlines.insert(id, deadline);

@@ -1,17 +1,17 @@
-//! Room on the nodes: how many jobs each has, and which synapses wait only for room, in the order
-//! of the graph. A node that is full costs nothing to pass by, however much waits for it.
+//! Counts running jobs per node and queues the synapses that wait for a slot, in graph order.
+//! Skipping a full node takes constant time, however long its queue is.
 
 use std::collections::BTreeSet;
 
 use super::action::{GraphAction, Kind};
 use super::cost::count_visit;
 
-/// Where a synapse waits for its turn.
+/// The queue in which a ready synapse waits.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Queue {
-    /// Its actions are no jobs: there is always room.
+    /// It has no resource action and needs no slot.
     Free,
-    /// On the node of that number.
+    /// The queue of the node with index `at`.
     Node { at: usize, migrates: bool },
 }
 
@@ -21,11 +21,10 @@ struct Node {
     n_jobs: usize,
     n_migrations: usize,
     waiting: BTreeSet<usize>,
-    /// Those that move a resource while it runs have a limit of their own.
+    /// Live migrations, which have a separate limit.
     migrating: BTreeSet<usize>,
 }
 
-/// The nodes' jobs.
 #[derive(Clone, Debug, Default)]
 pub(super) struct JobSlots {
     nodes: Vec<Node>,
@@ -33,7 +32,8 @@ pub(super) struct JobSlots {
 }
 
 impl JobSlots {
-    /// The place of a synapse: that of its first job. (Schedulers put one action into each.)
+    /// The queue for a synapse's first resource action. (The scheduler emits one action per
+    /// synapse.)
     pub(super) fn queue_of(&mut self, actions: &[GraphAction]) -> Queue {
         let Some(job) = actions.iter().find(|action| action.kind == Kind::Resource) else {
             return Queue::Free;
@@ -54,17 +54,15 @@ impl JobSlots {
         }
     }
 
-    /// A synapse waits only for room from now on.
     pub(super) fn enqueue(&mut self, queue: Queue, synapse: usize) {
         self.queue(queue).insert(synapse);
     }
 
-    /// It waits no more.
     pub(super) fn dequeue(&mut self, queue: Queue, synapse: usize) {
         self.queue(queue).remove(&synapse);
     }
 
-    /// A job begins.
+    /// Occupies a slot.
     pub(super) fn begin(&mut self, queue: Queue) {
         if let Queue::Node { at, migrates } = queue {
             self.nodes[at].n_jobs += 1;
@@ -72,7 +70,7 @@ impl JobSlots {
         }
     }
 
-    /// A job has ended.
+    /// Frees a slot.
     pub(super) fn end(&mut self, queue: Queue) {
         if let Queue::Node { at, migrates } = queue {
             self.nodes[at].n_jobs -= 1;
@@ -80,12 +78,12 @@ impl JobSlots {
         }
     }
 
-    /// How many jobs each node takes, in the order of the nodes.
+    /// The job limit of each node, by node index.
     pub(super) fn limits(&self, limit: impl Fn(&str) -> usize) -> Vec<usize> {
         self.nodes.iter().map(|node| limit(&node.name)).collect()
     }
 
-    /// The first synapse in the order of the graph that there is room for.
+    /// The first synapse in graph order for which a slot is free.
     pub(super) fn next(&self, limits: &[usize], migrations_max: usize) -> Option<usize> {
         let all = self.nodes.iter().inspect(|_| count_visit());
         let on_nodes = all.zip(limits).filter(|(node, limit)| node.n_jobs < **limit);

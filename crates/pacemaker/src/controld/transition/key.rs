@@ -1,21 +1,19 @@
-//! Transition keys and magics: how an operation's record says which action of which graph it is
-//! the result of.
+//! Transition keys, which link an operation result to its graph action.
 //!
 //! Source: `spec/pacemaker-cluster.md` §6.6.
 
-/// The UUID in keys of operations that no graph asked for.
+/// The UUID for operations that are not part of a transition.
 pub const NO_UUID: &str = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 
-/// A decoded key.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Key {
     /// Number of the action in its graph.
     pub action: i32,
-    /// Number of the graph; −1 for an event nobody asked for.
+    /// Number of the graph; -1 for an event outside any transition.
     pub transition: i32,
     /// The result that was expected.
     pub target_rc: i32,
-    /// Which transition engine asked.
+    /// Identifies the transition engine that requested the operation.
     pub uuid: String,
 }
 

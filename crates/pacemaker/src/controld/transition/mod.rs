@@ -1,14 +1,11 @@
-//! The transition that the DC executes, as a part of its own: it knows neither the controller nor
-//! messages.
+//! The data structures behind the transition engine. They are independent of the controller and its
+//! messages; `engine` does the sending and logging.
 //!
-//! In go the scheduler's graph, results, aborts, lost nodes, and the time; out come the actions
-//! whose turn it is, what a result means, and what to do when all is done. [`graph`] keeps the
-//! books, [`result`] reads the history, [`diff`] the changes of the CIB, [`planning`] knows when to
-//! ask the scheduler, [`throttle`] how many jobs a node takes. The controller's side, which sends
-//! and logs, is `engine`.
+//! [`graph`] tracks actions, [`result`] classifies their results, [`diff`] reads CIB changes,
+//! [`planning`] decides when to call the scheduler, and [`throttle`] limits jobs per node.
 //!
-//! Work is bounded by what a change concerns, never by the size of the graph: a transition of twice
-//! the actions takes twice the time (`tests/growth.rs` counts).
+//! The cost of an event depends on the actions that it affects, not on the size of the graph.
+//! `tests/growth.rs` checks this.
 
 pub mod action;
 pub(super) mod cost;

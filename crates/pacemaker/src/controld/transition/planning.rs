@@ -1,12 +1,10 @@
-//! Planning the next transition, one step at a time: the document is fetched, then the scheduler is
-//! asked.
+//! Tracks the two steps of planning a transition: fetching the CIB and calling the scheduler.
 //!
-//! Whatever changes meanwhile makes the answer outdated, but is no reason to ask a second time
-//! before the first answer is there: the scheduler does one thing after the other, and would first
-//! finish every plan that nobody wants any more.
+//! A change during a scheduler run invalidates its result, but the next request waits for the
+//! reply. The scheduler works sequentially, so extra requests would only queue up obsolete runs.
 //!
-//! A document that is on its way holds every change that was heard of before it comes, since the
-//! CIB manager answers and tells in one order.
+//! A pending CIB query need not be repeated. The CIB manager sends replies and notifications in
+//! order, so the reply includes every change notified before it.
 
 use base::Time;
 
@@ -17,45 +15,39 @@ struct PendingRequest {
     is_outdated: bool,
 }
 
-/// How far the next plan is.
 #[derive(Debug, Default)]
 pub struct Planning {
-    /// The document is on its way.
+    /// A CIB query is pending.
     fetching: bool,
-    /// What the scheduler works on.
     request: Option<PendingRequest>,
-    /// A plan is wanted, and waits for one of these.
+    /// Set while a requested plan is blocked.
     blocked_by: Option<Blocker>,
 }
 
-/// What a plan waits for before the document is fetched.
+/// What must finish before the CIB is fetched.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Blocker {
-    /// A controller that may come back in a moment.
+    /// The restart of a peer's controller.
     Controller,
     /// Our own updates of the CIB.
     Updates,
-    /// The answer to an outdated question.
+    /// An obsolete scheduler run.
     Reply,
 }
 
-/// What to do with an answer.
+/// How to treat a scheduler reply.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Reply {
-    /// It is the plan.
+    /// Execute the graph.
     Plan,
-    /// Something changed since; `again`: a plan is still wanted.
-    Outdated {
-        /// A plan is still wanted.
-        again: bool,
-    },
-    /// Nobody asked for it.
+    /// The input has changed since. `again` means that a new plan was requested.
+    Outdated { again: bool },
+    /// It matches no pending request.
     Unexpected,
 }
 
 impl Planning {
-    /// A plan is wanted, of the document as it is now. `obstacle` is what stands in the way, if
-    /// anything does. Returns whether to fetch the document.
+    /// Requests a plan for the current CIB. Returns whether to fetch the CIB now.
     pub fn request_plan(&mut self, blocker: Option<Blocker>) -> bool {
         self.invalidate();
         self.blocked_by = blocker.or(self.request.as_ref().map(|_| Blocker::Reply));
@@ -64,7 +56,7 @@ impl Planning {
         fetch
     }
 
-    /// Something that plans wait for is over. Returns whether a plan is wanted that waited for it.
+    /// Clears a blocker. Returns whether a plan was waiting for it.
     pub fn unblock(&mut self, blocked_by: Blocker) -> bool {
         let waited = self.blocked_by == Some(blocked_by);
         if waited {
@@ -73,31 +65,29 @@ impl Planning {
         waited
     }
 
-    /// The document is here. Returns whether a plan of it is still wanted at once.
+    /// Call when the CIB arrives. Returns whether to send it to the scheduler.
     pub fn fetched(&mut self) -> bool {
         self.fetching = false;
         self.blocked_by.is_none()
     }
 
-    /// The CIB manager is gone, and with it the document that was on its way.
+    /// Call when the connection to the CIB manager is lost.
     pub fn cancel_fetch(&mut self) {
         self.fetching = false;
     }
 
-    /// The scheduler was asked.
     pub fn request_sent(&mut self, reference: &str, deadline: Time) {
         let reference = reference.to_owned();
         self.request = Some(PendingRequest { reference, deadline, is_outdated: false });
     }
 
-    /// What the scheduler works on is not true any more.
+    /// Marks the pending scheduler request as obsolete.
     pub fn invalidate(&mut self) {
         if let Some(request) = &mut self.request {
             request.is_outdated = true;
         }
     }
 
-    /// The scheduler has answered.
     pub fn handle_reply(&mut self, reference: Option<&str>) -> Reply {
         match self.request.take_if(|request| Some(request.reference.as_str()) == reference) {
             None => Reply::Unexpected,
@@ -108,13 +98,13 @@ impl Planning {
         }
     }
 
-    /// The scheduler will not answer. Returns whether somebody waited for that.
+    /// Abandons the pending scheduler request. Returns whether a plan is still needed.
     pub fn cancel_request(&mut self) -> bool {
         let asked = self.request.take().is_some_and(|request| !request.is_outdated);
         self.unblock(Blocker::Reply) || asked
     }
 
-    /// When an answer is overdue.
+    /// When the pending scheduler request times out.
     pub fn next_deadline(&self) -> Option<Time> {
         self.request.as_ref().map(|request| request.deadline)
     }

@@ -1,4 +1,4 @@
-//! What a result means to the transition: it ends an action, or it calls for a new plan.
+//! Classifies operation results: each either completes a graph action or requires a new transition.
 //!
 //! Source: `spec/pacemaker-cluster.md` §6.7.
 
@@ -9,35 +9,29 @@ use super::graph::Graph;
 use super::key::Key;
 use crate::controld::executor::history::status;
 
-/// A record of an operation in the history, as far as transitions are concerned.
+/// The fields of a history entry that the transition engine needs.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Record {
-    /// Which action of which graph it is the result of.
+    /// Identifies the graph action.
     pub key: Key,
-    /// The operation's key.
     pub op_key: String,
-    /// The result code.
     pub rc: i32,
-    /// How the execution went.
+    /// The execution status.
     pub status: i32,
     /// Interval of a recurring operation, or 0.
     pub interval_ms: u32,
 }
 
-/// Why there is nothing to read in a record.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum RecordError {
-    /// The operation still runs, or was no transition's.
+    /// The operation is still pending or has no transition key.
     NoResult,
-    /// This is no transition key.
+    /// The transition key is invalid.
     BadKey(String),
 }
 
 impl Record {
-    /// Reads an `<lrm_rsc_op>`.
-    ///
-    /// # Errors
-    /// There is no result in it, or nobody could say whose.
+    /// Parses an `<lrm_rsc_op>`.
     pub fn read(op: &Element) -> Result<Record, RecordError> {
         let key =
             op.get("transition-key").filter(|key| !key.is_empty()).ok_or(RecordError::NoResult)?;
@@ -60,32 +54,31 @@ impl Record {
         })
     }
 
-    /// Whether it is not what was expected.
+    /// Whether the result differs from the expected one.
     pub fn is_failure(&self) -> bool {
         self.rc != self.key.target_rc
     }
 }
 
-/// What a result means.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ResultKind {
-    /// It is known already.
+    /// The action is already confirmed.
     Known,
-    /// It ends the action of its key.
+    /// The result of a running action.
     CompletesAction {
-        /// A failure is to be ignored.
+        /// The action has `on-fail=ignore`.
         ignores_failure: bool,
     },
-    /// A recurring operation is cancelled; that may have been an action of the graph.
+    /// A recurring operation was cancelled, by the graph action with this id if there is one.
     Cancelled(Option<i32>),
-    /// Nothing in the graph explains it: plan anew, for this reason.
+    /// Not caused by this graph; abort with this reason.
     Unexpected(&'static str),
     /// The graph has no such action.
     Unknown,
 }
 
 impl Graph {
-    /// Reads a result of a node; `engine` is our name in transition keys.
+    /// Classifies a result from `node`. `engine` is our UUID in transition keys.
     pub fn classify(&self, engine: &str, node: &str, record: &Record) -> ResultKind {
         let key = &record.key;
         if key.transition == -1 {
@@ -113,7 +106,7 @@ impl Graph {
         }
     }
 
-    /// Whether a key is that of an action without result.
+    /// Whether the key belongs to a running action.
     pub fn awaits(&self, engine: &str, key: &Key) -> bool {
         !self.complete
             && key.uuid == engine

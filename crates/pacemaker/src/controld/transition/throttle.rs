@@ -1,26 +1,21 @@
-//! Throttling: how many jobs a node gets, by how loaded it is.
+//! Limits the number of concurrent jobs on each node according to its load.
 //!
 //! Source: `spec/pacemaker-cluster.md` §8.
 
 use std::collections::BTreeMap;
 
-/// Load classes, with upstream's numbers.
+/// Load levels, with their values on the wire.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Mode {
-    /// Nothing to speak of.
     None = 0,
-    /// Some.
     Low = 1,
-    /// More.
     Medium = 16,
-    /// Too much.
     High = 256,
-    /// Far too much.
     Extreme = 4096,
 }
 
 impl Mode {
-    /// The class of a number on the wire.
+    /// Decodes the value on the wire.
     pub fn of(number: u32) -> Mode {
         match number {
             0 => Mode::None,
@@ -32,13 +27,13 @@ impl Mode {
     }
 }
 
-/// What is known of the nodes' loads.
+/// The load level and job limit of each node.
 #[derive(Debug)]
 pub struct Throttle {
     n_cores: u32,
     limit_env: Option<u32>,
     limit_option: u32,
-    /// Fraction of the load that is aimed at.
+    /// `load-threshold` as a fraction.
     pub target: f64,
     nodes: BTreeMap<String, (Mode, u32)>,
     sent: Option<Mode>,
@@ -54,7 +49,6 @@ pub struct Sample {
 }
 
 impl Throttle {
-    /// Nothing known yet.
     pub fn new(n_cores: u32, limit_env: Option<u32>) -> Throttle {
         let n_cores = n_cores.max(1);
         Throttle {
@@ -72,7 +66,7 @@ impl Throttle {
         self.limit_option = limit;
     }
 
-    /// Jobs this node takes at most.
+    /// This node's job limit without load.
     pub fn job_max(&self) -> u32 {
         match self.limit_env.filter(|n| *n > 0).unwrap_or(self.limit_option) {
             0 => 2 * self.n_cores,
@@ -80,7 +74,7 @@ impl Throttle {
         }
     }
 
-    /// The class of a sample.
+    /// The load level for a sample.
     pub fn mode(&self, sample: Sample) -> Mode {
         let mut cib_max: f64 = if self.n_cores == 1 { 0.4 } else { 0.95 };
         if self.target > 0.0 && self.target < cib_max {
@@ -107,7 +101,7 @@ impl Throttle {
         cib.max(cpu)
     }
 
-    /// The mode to tell the others, if it is news.
+    /// Returns the load level to broadcast, if it has changed.
     pub fn update_mode(&mut self, sample: Sample) -> Option<Mode> {
         let mode = self.mode(sample);
         if self.sent == Some(mode) {
@@ -117,12 +111,12 @@ impl Throttle {
         Some(mode)
     }
 
-    /// A node told its load.
+    /// Records the load level and job limit that a node announced.
     pub fn set_node_load(&mut self, node: &str, mode: Mode, max: u32) {
         self.nodes.insert(node.to_ascii_lowercase(), (mode, max));
     }
 
-    /// Jobs a node gets.
+    /// A node's current job limit.
     pub fn limit(&self, node: &str) -> usize {
         let (mode, max) = self
             .nodes

@@ -1,4 +1,4 @@
-//! One connection, with the network and the time in the test's hand.
+//! Tests of one remote connection with a simulated network and clock.
 
 use super::*;
 
@@ -17,7 +17,7 @@ impl Fixture {
         Now { mono: self.now, epoch: self.now.as_millis().cast_signed() / 1000 }
     }
 
-    /// Asks for an operation (`monitor/10` repeats each 10 s) that may take a minute.
+    /// Requests an operation with a 60 s timeout. `monitor/10` recurs every 10 s.
     fn request(&mut self, task: &str) -> Vec<String> {
         self.request_with(task, 60, &[])
     }
@@ -38,7 +38,7 @@ impl Fixture {
         self.outputs()
     }
 
-    /// What the connection wants done, in short.
+    /// Drains the outputs as short strings.
     fn outputs(&mut self) -> Vec<String> {
         let mut outputs = Vec::new();
         while let Some(output) = self.connection.poll_output() {
@@ -92,7 +92,7 @@ impl Fixture {
         self.outputs()
     }
 
-    /// Started, and watched each 10 s.
+    /// A started connection with a 10 s monitor.
     fn up() -> Fixture {
         let mut fixture = fixture();
         assert_eq!(fixture.request("start"), ["open 1 rem1 10s"]);
@@ -114,7 +114,7 @@ fn an_expired_connection_failure_is_reported_again() {
     fixture.handle_disconnect();
     assert_eq!(report_loss_again(&mut fixture), [""; 0], "the loss was just reported");
     fixture.wait(30_000);
-    // As a failure of the monitor: once that expires, the monitor runs anew.
+    // Reported as a monitor failure, so the monitor is restarted when that expires.
     assert_eq!(report_loss_again(&mut fixture), ["again monitor #2 4/1"]);
     assert_eq!(report_loss_again(&mut fixture), [""; 0], "once");
     let mut unwatched = self::fixture();
@@ -193,7 +193,7 @@ fn a_monitor_reports_its_first_success_and_then_only_failures() {
         assert_eq!(fixture.wait(1), ["poke"]);
         assert_eq!(fixture.handle_poke_reply(), [""; 0]);
     }
-    // The scheduler asks for it once more: it goes on, and tells once more.
+    // When the monitor is requested again, it reports success again.
     assert_eq!(fixture.request("monitor/10"), ["poke"]);
     assert_eq!(fixture.handle_poke_reply(), ["again monitor #3 0/0"]);
     fixture.wait(10_000);
@@ -239,7 +239,7 @@ fn a_broken_connection_fails_its_monitors() {
         fixture.handle_disconnect(),
         ["close", "Broken", "again monitor #3 4/1", "again monitor #2 4/1"]
     );
-    // Nobody watches it: the cluster has to hear of it nevertheless.
+    // The loss is reported even without a monitor.
     let mut fixture = self::fixture();
     fixture.request("start");
     fixture.handle_connect_result(1, Ok(()));
@@ -262,7 +262,7 @@ fn a_fenced_node_is_not_waited_for() {
     assert_eq!(fixture.outputs(), ["close", "Broken", "again monitor #2 4/1"]);
 }
 
-/// The news comes late: the node is back, and was connected again.
+/// The notification arrives after the node has rebooted and reconnected.
 #[test]
 fn a_link_that_was_made_after_a_fencing_stays() {
     let mut fixture = Fixture::up();
@@ -296,7 +296,7 @@ fn a_stop_waits_for_the_takeover() {
     assert_eq!(fixture.request("stop"), [""; 0]);
     fixture.connection.taken_over(fixture.now());
     assert_eq!(fixture.outputs(), ["close", "HandedOver", "stop #4 0/0"]);
-    // It does not come.
+    // The takeover never happens.
     let mut fixture = Fixture::up();
     fixture.request("migrate_to");
     fixture.request("stop");
@@ -347,6 +347,6 @@ fn an_attempt_whose_answer_got_lost_ends_too() {
     fixture.now = due;
     fixture.connection.handle_timeout(fixture.now());
     assert_eq!(fixture.outputs(), ["close", "start #1 2/1"]);
-    // Whoever is due has something to do: the loop would turn for nothing.
+    // An expired deadline must be cleared, or the event loop would spin.
     assert_eq!(fixture.connection.next_deadline(), None);
 }

@@ -1,22 +1,23 @@
-//! Whose document the cluster takes when nodes join.
+//! Chooses the CIB that the cluster keeps when nodes join.
 //!
-//! The newest, by its version; but versions only count changes. When two parts of a cluster have lost
-//! each other, the one without quorum may have counted more of them, and what was acknowledged in the
-//! other would be lost. So every node says with its version how far it has had quorum; those that had
-//! it go first, and their document is given a version above all others. Debian's controllers do not
-//! say, and so never go first for that. Where several parts meet that all had lost it, the one that lost
-//! it last goes first: of two majorities the later has all that the earlier had. `admin_epoch` is the administrators' own word for which
-//! document is to win, and stays that.
+//! Normally the highest version wins. But a version only counts changes: a partition without quorum
+//! may have made more of them, and changes acknowledged in the quorate partition would be lost.
+//! Each node therefore sends its quorum history along with its version. Nodes that had quorum take
+//! precedence, and their CIB gets a version above all others. Pacemaker's controllers send no
+//! quorum history and never get this precedence.
+//!
+//! If all partitions had lost quorum, the one that lost it last wins, because a later majority has
+//! all changes of an earlier one. A higher `admin_epoch` overrides all of this.
 
 use cib::FeatureSet;
 use xml::Element;
 
-/// The attribute of a join request that tells it.
+/// Join request attribute with the sender's [`QuorumRank`].
 const HAD_QUORUM: &str = "had-quorum";
-/// In join requests and their acknowledgements: the last ring with quorum whose members had a document.
+/// Attribute of join requests and acknowledgements: the last quorate ring that had this CIB.
 const LAST_QUORUM: &str = "last-quorum";
 
-/// Versions of a CIB, in the order they compare.
+/// A CIB version, with the most significant field first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(super) struct Generation {
     admin_epoch: u64,
@@ -35,14 +36,14 @@ impl Generation {
     }
 }
 
-/// What a node's document has for certain.
+/// How certain it is that a node's CIB has all acknowledged changes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 enum QuorumRank {
-    /// The node comes from a part without quorum, or has only just started.
+    /// The node comes from a partition without quorum, or has just started.
     #[default]
     Unknown,
-    /// It was among a majority before it met those it is with now. The newest of these documents has
-    /// every acknowledged change, since two majorities have a node in common.
+    /// The node's previous ring was quorate. The newest such CIB has every acknowledged change,
+    /// because any two majorities share a node.
     Majority,
     /// It has had quorum since it joined last: it has every acknowledged change.
     Member,
@@ -61,7 +62,7 @@ impl QuorumRank {
     }
 }
 
-/// A node's document.
+/// The CIB of one joining node.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Candidate {
     node: String,
@@ -71,31 +72,30 @@ struct Candidate {
     feature_set: Option<FeatureSet>,
 }
 
-/// What those who want to join have.
+/// The CIBs offered in the current join round.
 #[derive(Debug, Default)]
 pub(super) struct CibCandidates {
     all: Vec<Candidate>,
 }
 
-/// The document that the cluster takes.
+/// The CIB that the cluster keeps.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Winner {
     pub(super) node: String,
-    /// The epoch it needs first, so that nobody with a higher version refuses it.
+    /// The epoch to set before distributing it, so that nodes with a higher version accept it.
     pub(super) epoch: Option<u64>,
-    /// The last ring with quorum whose members had it.
+    /// The last quorate ring that had this CIB.
     pub(super) last_quorum: Option<u64>,
-    /// The feature set that it names.
     pub(super) feature_set: Option<FeatureSet>,
 }
 
 impl Winner {
-    /// A node whose version nobody knows.
+    /// A winner whose CIB version is unknown.
     pub(super) fn unknown(node: String) -> Winner {
         Winner { node, epoch: None, last_quorum: None, feature_set: None }
     }
 
-    /// Tells a node that is taken in whose document it has now.
+    /// Adds the CIB's last quorate ring to a join acknowledgement.
     pub(super) fn write_to(&self, ack: &mut Element) {
         if let Some(ring) = self.last_quorum {
             ack.set(LAST_QUORUM, ring.to_string());
@@ -108,7 +108,7 @@ fn last_quorum(message: &Element) -> Option<u64> {
 }
 
 impl CibCandidates {
-    /// A node asks to join.
+    /// Records the CIB version from a join request.
     pub(super) fn add(&mut self, node: &str, request: &Element, version: &Element) {
         self.all.retain(|candidate| candidate.node != node);
         self.all.push(Candidate {
@@ -120,8 +120,8 @@ impl CibCandidates {
         });
     }
 
-    /// Whose document is to be distributed. `own` is the DC, which may have asked long before those who
-    /// join now: what it said then counts as far as it still holds. Of equal documents its own is taken.
+    /// Picks the CIB to distribute. `own` is the DC, which wins ties. Its request may be much older
+    /// than the others, so its rank is capped by its current quorum history.
     pub(super) fn winner(&self, own: &str, quorum_history: QuorumHistory) -> Option<Winner> {
         let rank = |candidate: &Candidate| {
             let is_own = candidate.node == own;
@@ -138,7 +138,7 @@ impl CibCandidates {
                 equals.partition(|c| c.last_quorum.is_some());
             let last =
                 last.into_iter().max_by_key(|candidate| (candidate.last_quorum, rank(candidate)));
-            // Who has just started may have been in any ring: its version decides.
+            // A node that just started may have been in any ring, so its version decides.
             best = unknown.into_iter().chain(last).max_by_key(|candidate| rank(candidate))?;
         }
         let highest = self.all.iter().map(|candidate| candidate.generation).max()?;
@@ -147,7 +147,7 @@ impl CibCandidates {
         Some(Winner { node, epoch, last_quorum, feature_set: best.feature_set })
     }
 
-    /// The winner's document has that epoch now.
+    /// Records the winner's raised epoch.
     pub(super) fn apply_epoch(&mut self, winner: &Winner) {
         for candidate in self.all.iter_mut().filter(|candidate| candidate.node == winner.node) {
             if let Some(epoch) = winner.epoch {
@@ -157,27 +157,27 @@ impl CibCandidates {
     }
 }
 
-/// How far this node has had quorum, as the quorum service told it.
+/// This node's quorum history, from the notifications of the quorum service.
 #[derive(Clone, Copy, Debug, Default)]
 pub(in crate::controld) struct QuorumHistory {
     ring: u64,
     is_quorate: bool,
-    /// Whether it was in the ring before this one.
+    /// Whether the previous ring was quorate.
     was_quorate: bool,
     is_member: bool,
-    /// The last ring with quorum whose members had the document that is here.
+    /// The last quorate ring that had the local CIB.
     last: Option<u64>,
 }
 
 impl QuorumHistory {
-    /// The DC has taken us in, with the cluster's document.
+    /// Call when the DC has accepted this node and synchronized its CIB.
     pub(in crate::controld) fn joined(&mut self, ack: &Element) {
         self.is_member = self.is_quorate;
         self.was_quorate &= self.is_quorate;
         self.last = if self.is_member { Some(self.ring) } else { last_quorum(ack) };
     }
 
-    /// What the quorum service says.
+    /// Records a quorum notification.
     pub(in crate::controld) fn update(&mut self, ring: u64, is_quorate: bool) {
         self.is_member &= is_quorate;
         if ring != self.ring {
@@ -255,14 +255,14 @@ mod tests {
             ),
             (MEMBER, &[("dc", "0.5.1", yes), ("b", "0.5.7", no)], "dc", Some(6)),
             (without, &[("dc", "0.9.1", no), ("b", "0.5.0", some)], "b", Some(10)),
-            // What it could say when it joined itself holds no more.
+            // The DC has lost quorum since its own request.
             (without, &[("dc", "0.9.1", yes), ("b", "0.5.0", some)], "b", Some(10)),
-            // It has met the others since, and they have said nothing new.
+            // The DC gained quorum after its request; that does not raise its rank.
             (MEMBER, &[("dc", "0.5.1", no), ("b", "0.6.0", no)], "b", None),
-            // Who does not say may have been without, or have started with an old document.
+            // A node without quorum history may have lacked quorum or started with an old CIB.
             (MEMBER, &[("dc", "0.5.1", yes), ("debian", "0.9.0", None)], "dc", Some(10)),
             (without, &[("dc", "0.5.1", no), ("debian", "0.0.0", None)], "dc", None),
-            // An administrator wants this one.
+            // A higher `admin_epoch` always wins.
             (MEMBER, &[("dc", "0.5.1", yes), ("b", "1.0.0", no)], "b", None),
         ] {
             let mut candidates = candidates(all);
@@ -273,14 +273,14 @@ mod tests {
         }
     }
 
-    /// The first part lost its quorum to the second, the second lost it, too, and both meet.
+    /// Quorum passes from one partition to another, which also loses it before the two merge.
     #[test]
     fn the_most_recently_quorate_partition_wins() {
         let last = |node: &str, ring: Option<u64>| (node.to_owned(), ring);
         for (all, winner) in [
             ([last("a", Some(8)), last("b", Some(12))], "b"),
             ([last("a", Some(12)), last("b", Some(12))], "a"),
-            // It may have been in a later one.
+            // Node a may have been in a later ring.
             ([last("a", None), last("b", Some(12))], "a"),
         ] {
             let mut candidates = CibCandidates::default();
@@ -315,7 +315,7 @@ mod tests {
         assert_eq!(announced(history), Some(8));
         history.update(12, false);
         assert_eq!(announced(history), Some(8));
-        // The others there have a later document.
+        // The node joins a partition with a more recent CIB.
         history.joined(&Element::new("ack").with(LAST_QUORUM, "10"));
         assert_eq!(announced(history), Some(10));
         history.update(16, true);
@@ -324,7 +324,7 @@ mod tests {
 
     #[test]
     fn a_node_that_lost_quorum_must_rejoin_to_rank_as_member() {
-        // What happens: a ring with quorum, one without, a join.
+        // Events: `q` is a quorate ring, `-` a ring without quorum, `j` a join.
         let quorum_rank = |events: &str| {
             let mut history = QuorumHistory::default();
             for (ring, event) in events.chars().enumerate() {
@@ -337,16 +337,17 @@ mod tests {
         };
         for (events, expected) in [
             ("", QuorumRank::Unknown),
-            // It has only just started, in a cluster that goes on.
+            // The node has just started in a running cluster.
             ("q", QuorumRank::Unknown),
             ("-q", QuorumRank::Unknown),
             ("-qj", QuorumRank::Member),
             ("-qjqq", QuorumRank::Member),
             ("-qj-q", QuorumRank::Unknown),
-            // It may still have what it had without quorum; but so do those who were with it since.
+            // It may still have its CIB from the time without quorum, but it has been in a majority
+            // since.
             ("-qj-qq", QuorumRank::Majority),
             ("-qj-qj", QuorumRank::Member),
-            // Nobody has led yet, and a part was away meanwhile.
+            // The membership changed before any DC was elected.
             ("-qqq", QuorumRank::Majority),
             ("-q-j", QuorumRank::Unknown),
             ("-q-jq", QuorumRank::Unknown),

@@ -8,14 +8,14 @@ use crate::controld::members::feature_set::FeatureSetNegotiation;
 impl Controller {
     // --- the joining node's side --------------------------------------------------------------
 
-    /// Broadcasts that we want in.
+    /// Broadcasts that this node is ready to join.
     pub(in crate::controld) fn join_announce(&mut self) {
         self.unset_dc();
         let announce = self.request("join_announce", None, "dc", "crmd", None);
         self.send_peer(None, &announce);
     }
 
-    /// A join offer came: may we accept its DC?
+    /// Accepts a join offer, or exits if the DC's feature set is unsupported.
     pub(in crate::controld) fn join_check_offer(&mut self, message: &Element) {
         if FeatureSet::of(message).is_none_or(FeatureSetNegotiation::can_follow) {
             self.queue_message_input(FsmInput::JoinOffer, message, "handle_request");
@@ -33,7 +33,7 @@ impl Controller {
         self.halt(100);
     }
 
-    /// Takes the sender of a message as DC, unless that contradicts what we know.
+    /// Accepts the sender as DC unless there already is a different one.
     pub(super) fn update_dc(&mut self, message: &Element) -> bool {
         let from = message.get("src").unwrap_or("").to_owned();
         let known = self.dc_name.clone();
@@ -79,7 +79,7 @@ impl Controller {
         self.cib(CibCall::JoinQuery { offer: offer.clone() }, CibRequest::root());
     }
 
-    /// Our CIB's version is known: ask for our place.
+    /// Sends the join request with the local CIB version.
     pub(in crate::controld) fn on_join_query_reply(
         &mut self,
         offer: &Element,
@@ -107,7 +107,7 @@ impl Controller {
         self.send_peer(Some(&from), &request);
     }
 
-    /// The DC's acknowledgement came.
+    /// Handles the DC's acknowledgement or rejection.
     pub(in crate::controld) fn join_result(&mut self, message: &Element) {
         if message.get("crm_task") != Some("join_ack_nack") {
             return;
@@ -132,7 +132,7 @@ impl Controller {
         self.join_confirm(message);
     }
 
-    /// Confirms, with all that our executor knows.
+    /// Sends the join confirmation with the full operation history.
     fn join_confirm(&mut self, ack: &Element) {
         let from = ack.get("src").unwrap_or("").to_owned();
         let join_id = ack.get("join_id").unwrap_or("").to_owned();
@@ -159,7 +159,7 @@ impl Controller {
         }
     }
 
-    /// `PCMK_node_start_state`: the node comes up in standby, or out of it.
+    /// Applies `PCMK_node_start_state`: standby or online.
     pub(super) fn apply_start_state(&mut self) {
         let standby = match self.setup.start_state.as_deref() {
             Some("standby") => "on",
@@ -170,7 +170,7 @@ impl Controller {
         self.write_standby(Element::new("node").with("id", uuid).with("uname", name), standby);
     }
 
-    /// Sets the permanent attribute `standby` of a node: its element, with `id`.
+    /// Sets the permanent `standby` attribute. `node` is a `<node>` element with an `id`.
     pub(in crate::controld) fn write_standby(&mut self, node: Element, value: &str) {
         let set = format!("nodes-{}", node.id().unwrap_or_default());
         let attribute = Element::new("nvpair")

@@ -1,4 +1,4 @@
-//! The graph, tried.
+//! Tests of graph execution: ordering, aborts and limits.
 
 use super::*;
 use crate::controld::transition::action::Removed;
