@@ -1,4 +1,4 @@
-//! The controller of a simulated host, wired as its shell wires it.
+//! Connects the controller core to a simulated host, mirroring the real daemon's shell.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -18,10 +18,10 @@ use super::engine::{Party, Post, Told};
 use super::host::{CONTROLD, Env, Host, Mail, Port};
 use super::remotes::Heard;
 
-/// How long an attribute manager that is not there is waited for.
+/// The retry delay while the attribute manager is down.
 const RETRY: Duration = Duration::from_millis(100);
 
-/// The controller, its connections, its updates of attributes that nobody has taken yet.
+/// The controller with its connections and unsent attribute updates.
 pub(super) struct ControldSide {
     pub(super) core: Controller,
     pid: u32,
@@ -31,7 +31,7 @@ pub(super) struct ControldSide {
     last_fencer_call: u32,
     updates: VecDeque<Element>,
     retry: Option<Time>,
-    /// It follows the quorum service.
+    /// Whether it has subscribed to quorum notifications.
     pub(super) tracks: bool,
 }
 
@@ -285,7 +285,7 @@ impl Host {
             return self.controld_input(env, Input::FencerNotification(event));
         }
         if event.name() != "st-reply" && !event.has("op-status") {
-            // How long it will take.
+            // A timeout update, not a result.
             return;
         }
         let call = event.get("st_callid").and_then(|text| text.parse().ok());
@@ -297,7 +297,7 @@ impl Host {
         }
     }
 
-    /// Something came over a link to a remote node.
+    /// Handles an event from the link to a remote node.
     pub(super) fn hears_remote(&mut self, env: &mut Env<'_>, node: &str, link: u64, event: &Heard) {
         self.controld_input(
             env,
@@ -323,7 +323,7 @@ impl Host {
         }
     }
 
-    /// As the shell does: what the quorum service said before a message is heard before it.
+    /// Handles a CPG event. As in the real shell, pending quorum events are processed first.
     pub(super) fn controld_hears(&mut self, env: &mut Env<'_>, event: Told) {
         while let Some(mail) = self.take(Port::Quorum) {
             if let Mail::Told(event) = mail {
