@@ -11,8 +11,8 @@ use xml::Element;
 use super::core::{CONNECT_TRIES_MAX, CibCall, Controller};
 use super::executor::CibRequestKind;
 use super::fsm::{Action, Actions, Cause, FsmInput, State};
-use super::members::join::Phase;
 use super::members::status::StateFields;
+use super::nodes::{Expected, Phase};
 use super::options::{Options, watchdog_nodes};
 use super::output::{CibRequest, Output, Service, cib_option};
 use super::transition::graph::{Completion, INFINITY};
@@ -387,7 +387,7 @@ impl Controller {
     fn take_over(&mut self) {
         self.log(Priority::Info, "Taking over DC status for this partition");
         self.flags.is_dc = true;
-        self.fencing.loss_log.note_ran_alone();
+        self.nodes.note_ran_alone();
         self.fencing_cleanup();
         self.query_pending_fencing();
         self.election.reset();
@@ -447,7 +447,7 @@ impl Controller {
     fn released(&mut self) {
         if self.flags.shutdown {
             let own = self.group.own_id();
-            self.join.expected.insert(own, "down");
+            self.nodes.set_expected(own, Expected::Down);
             let peer = self.group.peers().get(own).cloned();
             let fields = StateFields { expected: true, ..StateFields::default() };
             if let Some(state) =

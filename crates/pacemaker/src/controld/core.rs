@@ -3,7 +3,8 @@
 //! [`Controller::poll_output`].
 //!
 //! These parts own their state: [`executor`](super::executor) (operations of one node),
-//! [`transition`](super::transition) (the graph), [`backoff`](super::backoff) and
+//! [`transition`](super::transition) (the graph), [`backoff`](super::backoff),
+//! [`nodes`](super::nodes) (one record per node) and
 //! [`proxy`](super::proxy).
 //!
 //! These modules extend `Controller` and connect the parts: [`actions`](super::actions) (state
@@ -32,6 +33,7 @@ use super::fsm::{Action, Actions, Cause, Event, Fsm, FsmInput, State, Step};
 use super::members::feature_set::FeatureSetNegotiation;
 use super::members::join::Join;
 use super::members::timestamps::MembershipTimes;
+use super::nodes::Nodes;
 use super::options::Options;
 pub use super::output::{Attempt, Order, Service};
 use super::output::{CibRequest, Output, cib_option};
@@ -241,9 +243,7 @@ pub struct Controller {
     pub(super) ring_seq: u64,
     /// Nodes whose daemon left in the configuration change being handled.
     pub(super) leaving: Vec<NodeId>,
-    /// Members whose controller exited, with the deadline for its restart. After that the node
-    /// counts as failed.
-    pub(super) grace: BTreeMap<NodeId, Time>,
+    pub(super) nodes: Nodes,
     pub(super) join: Join,
     pub(super) graph: Graph,
     pub(super) backoff: RetryBackoff,
@@ -299,7 +299,7 @@ impl Controller {
             quorum_written: None,
             ring_seq: 0,
             leaving: Vec::new(),
-            grace: BTreeMap::new(),
+            nodes: Nodes::default(),
             join: Join::default(),
             graph: Graph::default(),
             backoff: RetryBackoff::default(),

@@ -14,6 +14,7 @@ use super::core::{CibCall, Controller};
 use super::executor::CibRequestKind;
 use super::executor::history::{OpRecord, is_recordable, status};
 use super::fsm::{Action, Actions, Cause, FsmInput, State};
+use super::nodes::Expected;
 use super::output::{CibRequest, Output, Service, cib_option};
 use super::transition::action::{GraphAction, Kind};
 use super::transition::graph::{Completion, Graph, INFINITY, Pass};
@@ -50,7 +51,7 @@ impl Controller {
             return;
         }
         self.backoff.plan_requested(self.now.mono);
-        let blocker = if !self.grace.is_empty() {
+        let blocker = if self.nodes.any_restarting() {
             Some(Blocker::Controller)
         } else {
             // Our pending CIB updates would invalidate the result at once. The reply to the last
@@ -149,7 +150,7 @@ impl Controller {
     pub(super) fn on_scheduler_message(&mut self, message: &Element) {
         if message.get("crm_task") == Some("pe_calc") && message.get("subt") == Some("response") {
             match self.planning.handle_reply(message.get("reference")) {
-                Reply::Plan if self.grace.is_empty() => {
+                Reply::Plan if !self.nodes.any_restarting() => {
                     self.queue_message_input(FsmInput::PeSuccess, message, "handle_response");
                 }
                 Reply::Plan => {

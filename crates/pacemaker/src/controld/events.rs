@@ -6,6 +6,7 @@ use xml::Element;
 
 use super::core::{CibCall, Controller};
 use super::fsm::{Action, Actions, Cause, FsmInput, State};
+use super::nodes::Expected;
 use super::output::Service;
 use super::transition::diff;
 use super::transition::graph::{Completion, INFINITY};
@@ -31,7 +32,7 @@ impl Controller {
     fn record_expected_down(&mut self, diff: &Element) {
         for id in diff::expected_down(diff).filter_map(|id| id.parse().ok()) {
             if self.group.peers().get(id).is_some_and(|peer| !peer.is_active()) {
-                self.join.expected.insert(id, "down");
+                self.nodes.set_expected(id, Expected::Down);
             }
         }
     }

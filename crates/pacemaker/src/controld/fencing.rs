@@ -2,8 +2,6 @@
 //!
 //! Source: `spec/pacemaker-cluster.md` §9, `spec/pacemaker-ipc.md` §9.
 
-mod loss_log;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -15,13 +13,12 @@ use xml::Element;
 
 use super::core::{CibCall, Controller};
 use super::executor::history::status;
-use super::members::join::Phase;
+use super::nodes::{Expected, FencingEffect, Nodes, Phase};
 use super::output::{Output, Service, cib_option};
 use super::transition::action::GraphAction;
 use super::transition::graph::{Completion, INFINITY};
 use crate::alerts;
 use crate::cluster::peers::{Change, PeerChange, State as PeerState};
-use loss_log::{FencingEffect, NodeLossLog};
 
 /// Call options of the fencer.
 const ALLOW_SELF: u32 = 0x2;
@@ -101,7 +98,6 @@ const RETRY_MAX: Duration = Duration::from_secs(900);
 
 #[derive(Debug, Default)]
 pub(super) struct Fencing {
-    pub(super) loss_log: NodeLossLog,
     calls: BTreeMap<u64, Call>,
     failures: BTreeMap<String, u32>,
     /// Nodes whose fencing was given up for now, with their retry delay.
@@ -133,7 +129,7 @@ impl Fencing {
         self.calls.values().any(matches_target)
     }
 
-    pub(super) fn peer_changed(&mut self, now: Time, change: &PeerChange) {
+    pub(super) fn peer_changed(&mut self, nodes: &mut Nodes, now: Time, change: &PeerChange) {
         let peer = &change.peer;
         let left = match change.what {
             Change::Name => false,
@@ -144,10 +140,10 @@ impl Fencing {
             if !left && change.what != Change::Name {
                 self.note_target_returned(peer.label());
             }
-            self.loss_log.rejoined(now, peer.id);
+            nodes.rejoined(now, peer.id);
             self.cancel_retry(peer.label());
         } else if left {
-            self.loss_log.lost(now, peer.id);
+            nodes.lost(now, peer.id);
         }
     }
 
@@ -313,7 +309,7 @@ impl Controller {
             .or_else(|| action.meta("priority-fencing-delay"))
             .and_then(|text| base::interval::parse(text).ok())
             .map_or(0, |span| span.as_secs());
-        let alone = self.join.count(Phase::Confirmed) == 1;
+        let alone = self.nodes.count(Phase::Confirmed) == 1;
         let options = TIMEOUT_UPDATES | if alone { ALLOW_SELF } else { 0 };
         let how = if alone { " (self-fencing allowed)" } else { "" };
         self.log(
@@ -492,7 +488,7 @@ impl Controller {
         }
         // A node that never joined has no resources to stop, whatever its fencer saw.
         let unseen = data.get("st_unseen") == Some("true") || !self.flags.join_ok;
-        if ok && self.is_own(&target) && self.fencing.loss_log.predates_start(unseen) {
+        if ok && self.is_own(&target) && self.nodes.predates_start(unseen) {
             let text = "Ignoring fencing of this node that happened before it started";
             self.log(Priority::Notice, text);
             return;
@@ -558,25 +554,24 @@ impl Controller {
         let (id, uuid) = (peer.id, peer.uuid());
         self.fencing.cancel_retry(&target);
         let now = self.now.mono;
-        let outlived = outlived(data)
-            .map(|outlived| outlived && self.fencing.loss_log.rejoined_recently(now, id));
+        let outlived =
+            outlived(data).map(|outlived| outlived && self.nodes.rejoined_recently(now, id));
         if self.flags.is_dc {
             if self.fenced(&target, &uuid, outlived) && !is_own {
                 self.abort_transition(INFINITY, Completion::Restart, "External Fencing Operation");
             }
-        } else if self.fencing.loss_log.fenced(now, id, outlived) == FencingEffect::AlreadyRejoined
-        {
+        } else if self.nodes.fenced(now, id, outlived) == FencingEffect::AlreadyRejoined {
             // Do not mark it down: this node may be the next DC.
         } else if self.dc_name.as_deref().is_none_or(|dc| dc.eq_ignore_ascii_case(&target)) {
             let own = self.own_name().to_owned();
             if executioner.eq_ignore_ascii_case(&own) {
                 self.mark_down(&target, &uuid);
             }
-            self.join.expected.insert(id, "down");
+            self.nodes.set_expected(id, Expected::Down);
             self.fencing.cleanup.insert(target);
         } else {
             // Remember that the loss is expected, in case this node becomes DC.
-            self.join.expected.insert(id, "down");
+            self.nodes.set_expected(id, Expected::Down);
         }
     }
 
@@ -592,7 +587,7 @@ impl Controller {
     /// Marks a fenced node down unless it has already rejoined. Returns whether it is down.
     fn fenced(&mut self, target: &str, uuid: &str, outlived: Option<bool>) -> bool {
         let verdict = match uuid.parse() {
-            Ok(id) => self.fencing.loss_log.fenced(self.now.mono, id, outlived),
+            Ok(id) => self.nodes.fenced(self.now.mono, id, outlived),
             Err(_) => FencingEffect::Down,
         };
         match verdict {
@@ -621,8 +616,8 @@ impl Controller {
             self.group.peers_mut().set_online(id, false);
             // Discard the change events: their handler would write the state below a second time.
             self.group.peers_mut().take_changes();
-            self.join.set_phase(id, Phase::None);
-            self.join.expected.insert(id, "down");
+            self.nodes.set_phase(id, Phase::None);
+            self.nodes.set_expected(id, Expected::Down);
             self.election.remove_voter(target);
             let member = self
                 .group

@@ -15,6 +15,7 @@ pub mod fsm;
 mod fsm_table;
 mod members;
 mod metadata_reader;
+mod nodes;
 mod operations;
 mod options;
 pub mod output;

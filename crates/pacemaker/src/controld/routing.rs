@@ -8,6 +8,7 @@ use xml::Element;
 
 use super::core::Controller;
 use super::fsm::{Action, Actions, Cause, FsmInput, State};
+use super::nodes::Expected;
 use super::output::{Output, cib_option};
 use super::transition::graph::{Completion, INFINITY};
 use super::transition::throttle::Mode;
@@ -238,7 +239,7 @@ impl Controller {
             "do_shutdown" => self.on_shutdown_order(&from),
             "req_shutdown" => {
                 if let Some(id) = self.group.peers().by_name(&from).map(|peer| peer.id) {
-                    self.join.expected.insert(id, "down");
+                    self.nodes.set_expected(id, Expected::Down);
                 }
             }
             // Our own broadcast was handled when it was sent.
@@ -259,7 +260,7 @@ impl Controller {
     fn shutdown_requested(&mut self, from: &str) {
         let Some(id) = self.group.peers().by_name(from).map(|peer| peer.id) else { return };
         self.log(Priority::Info, format!("Creating shutdown request for {from}"));
-        self.join.expected.insert(id, "down");
+        self.nodes.set_expected(id, Expected::Down);
         let now = self.now.epoch.to_string();
         self.set_attribute(from, "shutdown", Some(&now));
     }

@@ -80,8 +80,8 @@ impl Controller {
 
     pub(super) fn check_confirmed(&mut self) {
         let n_active = self.group.peers().n_active();
-        let n_confirmed = self.join.count(Phase::Confirmed);
-        let n_finalized = self.join.count(Phase::Finalized);
+        let n_confirmed = self.nodes.count(Phase::Confirmed);
+        let n_finalized = self.nodes.count(Phase::Finalized);
         if n_finalized > 0 {
             let text = format!("{n_finalized} cluster nodes failed to confirm their join");
             self.log(Priority::Error, text);
@@ -136,13 +136,13 @@ impl Controller {
             self.queue_input(FsmInput::DcTimeout, Cause::Timer, "crm_timer_popped");
         }
         if due(&mut self.timers.integrate, now) {
-            let input = if self.join.count(Phase::Welcomed) == 0 {
+            let input = if self.nodes.count(Phase::Welcomed) == 0 {
                 FsmInput::Election
             } else {
                 FsmInput::Integrated
             };
             // Nodes that sent no join request in time are left out of this round.
-            self.join_drop_welcomed();
+            self.nodes.reset_phases(|phase| phase == Phase::Welcomed);
             self.queue_input(input, Cause::Timer, "crm_timer_popped");
         }
         if due(&mut self.timers.finalize, now) && self.fsm.state() == State::FinalizeJoin {

@@ -56,7 +56,7 @@ impl Controller {
     fn on_start(&mut self) {
         self.log(Priority::Notice, "Starting Pacemaker cluster node agent (Quorate controller)");
         if self.setup.respawned {
-            self.fencing.loss_log.note_ran_alone();
+            self.nodes.note_ran_alone();
         }
         self.queue_input(FsmInput::Startup, Cause::Startup, "crmd_init");
     }
@@ -114,7 +114,7 @@ impl Controller {
             .chain(self.graph.next_deadline())
             .chain(self.planning.next_deadline())
             .chain(self.backoff.next_deadline())
-            .chain(self.grace.values().copied())
+            .chain(self.nodes.next_deadline())
             .chain(self.executors.next_deadline())
             .min()
     }

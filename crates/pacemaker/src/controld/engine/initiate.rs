@@ -70,7 +70,7 @@ impl Controller {
                 return true;
             }
             if let Some(id) = self.group.peers().by_name(&node).map(|peer| peer.id) {
-                self.join.expected.insert(id, "down");
+                self.nodes.set_expected(id, Expected::Down);
             }
         }
         let key = self.action_key(action);

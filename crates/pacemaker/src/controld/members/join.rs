@@ -9,8 +9,6 @@
 mod candidates;
 mod client;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use base::NodeId;
 use base::log::Priority;
 use cib::{FeatureSet, Rc};
@@ -20,34 +18,15 @@ use crate::cluster::envelope;
 use crate::cluster::peers::State as PeerState;
 use crate::controld::core::{CibCall, Controller};
 use crate::controld::fsm::{Action, Actions, Cause, FsmInput, State};
+use crate::controld::nodes::{Expected, Phase};
 use crate::controld::output::{CibRequest, cib_option};
 use crate::controld::transition::graph::{Completion, INFINITY};
 use candidates::{CibCandidates, QuorumHistory, Winner};
-
-/// A node's progress through the join protocol, as seen by the DC.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub(in crate::controld) enum Phase {
-    /// Request rejected.
-    Nack = -1,
-    #[default]
-    None = 0,
-    /// Offer sent.
-    Welcomed = 1,
-    /// Request accepted.
-    Integrated = 2,
-    /// Acknowledgement sent.
-    Finalized = 3,
-    /// Confirmation received.
-    Confirmed = 4,
-}
 
 /// The state of the join protocol.
 #[derive(Debug, Default)]
 pub(in crate::controld) struct Join {
     pub id: u32,
-    phases: BTreeMap<NodeId, Phase>,
-    /// Each node's `expected` value for the CIB: `member`, `down`, `pending` or `nack`.
-    pub expected: BTreeMap<NodeId, &'static str>,
     candidates: CibCandidates,
     /// The CIB that was distributed last.
     winner: Option<Winner>,
@@ -56,33 +35,8 @@ pub(in crate::controld) struct Join {
     offered_seq: u64,
     /// The ring id for which a new round has already been requested.
     rejoined_seq: u64,
-    /// Nodes whose CIB could not be fetched. They are rejected until they leave.
-    sync_failed: BTreeSet<NodeId>,
     /// `PCMK_node_start_state` is applied only on the first join.
     start_state_applied: bool,
-}
-
-impl Join {
-    pub(in crate::controld) fn phase(&self, id: NodeId) -> Phase {
-        self.phases.get(&id).copied().unwrap_or_default()
-    }
-
-    /// A phase can only advance by one step or be reset.
-    pub(in crate::controld) fn set_phase(&mut self, id: NodeId, phase: Phase) {
-        let now = self.phase(id);
-        if phase <= Phase::None || phase as i8 == now as i8 + 1 {
-            self.phases.insert(id, phase);
-        }
-    }
-
-    /// Clears the sync failure of a node that left, so that it can join again.
-    pub(in crate::controld) fn left(&mut self, id: NodeId) {
-        self.sync_failed.remove(&id);
-    }
-
-    pub(in crate::controld) fn count(&self, phase: Phase) -> usize {
-        self.phases.values().filter(|p| **p == phase).count()
-    }
 }
 
 impl Controller {
@@ -90,7 +44,7 @@ impl Controller {
 
     pub(in crate::controld) fn join_offer_all(&mut self) {
         self.join.id += 1;
-        self.join.phases.clear();
+        self.nodes.reset_phases(|_| true);
         self.join.candidates = CibCandidates::default();
         self.flags.have_cib = false;
         self.dc_name = None;
@@ -105,7 +59,7 @@ impl Controller {
                 Some(name) if active => self.join_offer(id, &name),
                 _ => {
                     if state == Some(PeerState::Lost) {
-                        self.join.expected.entry(id).or_insert("down");
+                        self.nodes.expect_down_if_unknown(id);
                     }
                 }
             }
@@ -113,7 +67,7 @@ impl Controller {
         self.join.offered_seq = self.ring_seq;
         let text = format!(
             "Waiting on join requests from {} outstanding nodes | join-{}",
-            self.join.count(Phase::Welcomed),
+            self.nodes.count(Phase::Welcomed),
             self.join.id
         );
         self.log(Priority::Info, text);
@@ -127,8 +81,8 @@ impl Controller {
         let text = format!("Sending join-{} offer to {name}", self.join.id);
         self.log(Priority::Info, text);
         self.send_peer(Some(name), &offer);
-        self.join.set_phase(id, Phase::None);
-        self.join.set_phase(id, Phase::Welcomed);
+        self.nodes.set_phase(id, Phase::None);
+        self.nodes.set_phase(id, Phase::Welcomed);
     }
 
     pub(in crate::controld) fn join_offer_one(&mut self, message: Option<&Element>) {
@@ -139,7 +93,7 @@ impl Controller {
                 .group
                 .peers()
                 .iter()
-                .filter(|peer| peer.is_active() && self.join.phase(peer.id) == Phase::None)
+                .filter(|peer| peer.is_active() && self.nodes.phase(peer.id) == Phase::None)
                 .filter_map(|peer| Some((peer.id, peer.name.clone()?)))
                 .collect();
             for (id, name) in new {
@@ -158,7 +112,7 @@ impl Controller {
             return;
         };
         let (id, active) = (peer.id, peer.is_active());
-        self.join.set_phase(id, Phase::None);
+        self.nodes.set_phase(id, Phase::None);
         if active {
             self.join_offer(id, &from);
         }
@@ -205,7 +159,7 @@ impl Controller {
         } else if !FeatureSet::of(message).is_some_and(|joiner| joiner.can_join(set)) {
             let theirs = message.get("crm_feature_set").unwrap_or("");
             Some(format!("its feature set {theirs:?} is not compatible with {set}"))
-        } else if self.join.sync_failed.contains(&id) {
+        } else if self.nodes.sync_failed(id) {
             Some("an earlier attempt to sync the CIB from it failed".to_owned())
         } else {
             None
@@ -215,14 +169,14 @@ impl Controller {
                 Priority::Error,
                 format!("Rejecting join-{join_id} request from {from}: {reason}"),
             );
-            self.join.set_phase(id, Phase::Nack);
-            self.join.expected.insert(id, "nack");
+            self.nodes.set_phase(id, Phase::Nack);
+            self.nodes.set_expected(id, Expected::Nack);
         } else {
             if let Some(version) = &data {
                 self.join.candidates.add(&from, message, version);
             }
-            self.join.set_phase(id, Phase::Integrated);
-            self.join.expected.insert(id, "member");
+            self.nodes.set_phase(id, Phase::Integrated);
+            self.nodes.set_expected(id, Expected::Member);
             self.log(Priority::Info, format!("Accepting join-{join_id} request from {from}"));
         }
         self.check_join_state("do_dc_join_filter_offer");
@@ -244,24 +198,24 @@ impl Controller {
             return;
         }
         if state == State::Integration {
-            if self.join.count(Phase::Welcomed) == 0 {
+            if self.nodes.count(Phase::Welcomed) == 0 {
                 self.queue_input(FsmInput::Integrated, Cause::Internal, origin);
             }
         } else if state == State::FinalizeJoin
             && self.flags.have_cib
             && [Phase::Welcomed, Phase::Integrated, Phase::Finalized]
                 .into_iter()
-                .all(|phase| self.join.count(phase) == 0)
+                .all(|phase| self.nodes.count(phase) == 0)
         {
             self.queue_input(FsmInput::Finalized, Cause::Internal, origin);
         }
     }
 
     pub(in crate::controld) fn join_finalize(&mut self) {
-        if self.fsm.state() != State::FinalizeJoin || self.join.count(Phase::Welcomed) > 0 {
+        if self.fsm.state() != State::FinalizeJoin || self.nodes.count(Phase::Welcomed) > 0 {
             return;
         }
-        if self.join.count(Phase::Integrated) == 0 {
+        if self.nodes.count(Phase::Integrated) == 0 {
             self.check_join_state("do_dc_join_finalize");
             return;
         }
@@ -277,7 +231,7 @@ impl Controller {
         let source = winner.node.clone();
         // A returning node's CIB lacks the members' recent history. Nodes send their history only
         // when they join, so all must rejoin. (In the specification only new nodes join.)
-        if !self.is_own(&source) && self.join.count(Phase::Confirmed) > 0 {
+        if !self.is_own(&source) && self.nodes.count(Phase::Confirmed) > 0 {
             self.log(
                 Priority::Notice,
                 format!("All nodes must rejoin: joining node {source} has the newest CIB"),
@@ -315,7 +269,7 @@ impl Controller {
         let text = format!(
             "Finalizing join-{} for {} nodes (sync'ing CIB from {source})",
             self.join.id,
-            self.join.count(Phase::Integrated)
+            self.nodes.count(Phase::Integrated)
         );
         self.log(Priority::Notice, text);
         let join_id = self.join.id;
@@ -343,7 +297,7 @@ impl Controller {
             let source = self.join.winner.as_ref().map(|winner| winner.node.clone());
             let source = source.filter(|node| rc != Rc::OLD_DATA.wire() && !self.is_own(node));
             if let Some(id) = source.and_then(|node| Some(self.group.peers().by_name(&node)?.id)) {
-                self.join.sync_failed.insert(id);
+                self.nodes.set_sync_failed(id, true);
             }
             self.queue_input_first(FsmInput::ElectionDc, Cause::Internal, "finalize_sync_callback");
             return;
@@ -356,7 +310,7 @@ impl Controller {
             .group
             .peers()
             .iter()
-            .filter(|peer| self.join.phase(peer.id) == Phase::Integrated)
+            .filter(|peer| self.nodes.phase(peer.id) == Phase::Integrated)
             .filter_map(|peer| Some((peer.id, peer.name.clone()?, peer.is_active())))
             .collect();
         for (id, name, active) in integrated {
@@ -364,7 +318,7 @@ impl Controller {
             let nodes = Element::new("nodes").with_child(node);
             self.cib_modify(CibCall::Plain("node entry"), "nodes", cib_option::CAN_CREATE, nodes);
             if !active {
-                self.join.expected.insert(id, "pending");
+                self.nodes.set_expected(id, Expected::Pending);
                 continue;
             }
             let mut ack = self.request("join_ack_nack", Some(&name), "crmd", "dc", None);
@@ -377,8 +331,8 @@ impl Controller {
             self.add_remote_hosts(&mut ack);
             self.log(Priority::Info, format!("Acknowledging join-{join_id} request from {name}"));
             self.send_peer(Some(&name), &ack);
-            self.join.set_phase(id, Phase::Finalized);
-            self.join.expected.insert(id, "member");
+            self.nodes.set_phase(id, Phase::Finalized);
+            self.nodes.set_expected(id, Expected::Member);
         }
         self.send_nacks(join_id);
         self.check_join_state("finalize_sync_callback");
@@ -390,7 +344,7 @@ impl Controller {
             .group
             .peers()
             .iter()
-            .filter(|peer| self.join.phase(peer.id) == Phase::Nack && peer.is_active())
+            .filter(|peer| self.nodes.phase(peer.id) == Phase::Nack && peer.is_active())
             .filter(|peer| self.feature_set.expects_nack(peer.id))
             .filter_map(|peer| peer.name.clone())
             .collect();
@@ -409,21 +363,21 @@ impl Controller {
         }
         let from = message.get("src").unwrap_or("").to_owned();
         let Some(id) = self.group.peers().by_name(&from).map(|peer| peer.id) else { return };
-        if self.join.phase(id) != Phase::Finalized {
+        if self.nodes.phase(id) != Phase::Finalized {
             let text = format!(
                 "Ignoring out-of-sequence join-{} confirmation from {from} (currently {:?})",
                 self.join.id,
-                self.join.phase(id)
+                self.nodes.phase(id)
             );
             self.log(Priority::Info, text);
             return;
         }
         let join_id = Self::message_join_id(message);
         if join_id != self.join.id {
-            self.join.set_phase(id, Phase::Nack);
+            self.nodes.set_phase(id, Phase::Nack);
             return;
         }
-        self.join.set_phase(id, Phase::Confirmed);
+        self.nodes.set_phase(id, Phase::Confirmed);
         self.log(
             Priority::Info,
             format!("Updating node state to member for {from} | join-{join_id}"),
@@ -457,35 +411,8 @@ impl Controller {
         self.ring_seq != self.join.offered_seq
     }
 
-    /// Stops waiting for join requests after the integration timeout.
-    pub(in crate::controld) fn join_drop_welcomed(&mut self) {
-        for phase in self.join.phases.values_mut() {
-            if *phase == Phase::Welcomed {
-                *phase = Phase::None;
-            }
-        }
-    }
-
     /// Completes the round by writing the DC's id and the quorum state to the CIB.
     pub(in crate::controld) fn join_final(&mut self) {
         self.write_quorum(true);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn phases_advance_one_by_one() {
-        let mut join = Join::default();
-        let node = NodeId(1);
-        join.set_phase(node, Phase::Integrated);
-        assert_eq!(join.phase(node), Phase::None);
-        join.set_phase(node, Phase::Welcomed);
-        join.set_phase(node, Phase::Integrated);
-        assert_eq!((join.phase(node), join.count(Phase::Integrated)), (Phase::Integrated, 1));
-        join.set_phase(node, Phase::None);
-        assert_eq!(join.phase(node), Phase::None);
     }
 }

@@ -7,11 +7,11 @@ use base::log::Priority;
 use cib::presence::Place;
 use xml::Element;
 
-use super::join::Phase;
 use crate::alerts;
 use crate::cluster::peers::{Change, Peer, PeerChange, State as PeerState};
 use crate::controld::core::{CibCall, Controller};
 use crate::controld::fsm::{Action, Actions, Cause, FsmInput, State};
+use crate::controld::nodes::{Expected, Phase};
 use crate::controld::output::{Output, Service, cib_option};
 use crate::controld::transition::graph::{Completion, INFINITY};
 use crate::controld::transition::planning::Blocker;
@@ -55,13 +55,13 @@ impl Controller {
             xml.set("crmd", Place::Controllers.value(self.feature_set.current(), since));
         }
         if fields.join {
-            let joined = self.join.phase(peer.id) > Phase::None;
+            let joined = self.nodes.phase(peer.id) > Phase::None;
             xml.set("join", if joined { "member" } else { "down" });
         }
         if fields.expected
-            && let Some(expected) = self.join.expected.get(&peer.id)
+            && let Some(expected) = self.nodes.expected(peer.id)
         {
-            xml.set("expected", *expected);
+            xml.set("expected", expected.as_str());
         }
         xml.set("crm-debug-origin", origin);
         Some(xml)
@@ -80,10 +80,10 @@ impl Controller {
         self.membership_times.changed(self.epoch(), change);
         if !peer.online {
             self.feature_set.left(peer.id);
-            self.join.left(peer.id);
+            self.nodes.set_sync_failed(peer.id, false);
         }
         let Some(name) = peer.name.clone() else { return };
-        self.fencing.peer_changed(self.now.mono, change);
+        self.fencing.peer_changed(&mut self.nodes, self.now.mono, change);
         let own = self.is_own(&name);
         if matches!(change.what, Change::Online(_)) && peer.online && !self.flags.is_dc && !own {
             let hello = self.request("hello", Some(&name), "crmd", "crmd", None);
@@ -129,7 +129,7 @@ impl Controller {
                 } else if !self.flags.is_dc {
                     // In case this node becomes DC: the peer is expected to be up until it
                     // announces a shutdown or is fenced.
-                    self.join.expected.insert(peer.id, "member");
+                    self.nodes.set_expected(peer.id, Expected::Member);
                 }
                 if !self.connected.contains(&Service::Cib) || self.fsm.state() == State::Stopping {
                     return;
@@ -144,7 +144,7 @@ impl Controller {
                 // including promotion scores, which moves roles.)
                 let node_left = peer.went_down
                     || peer.state != Some(PeerState::Member)
-                    || self.join.expected.get(&peer.id) == Some(&"down");
+                    || self.nodes.expected(peer.id) == Some(Expected::Down);
                 let was_dc = self.dc_name.as_deref() == Some(name.as_str());
                 if was_dc && !peer.is_active() {
                     self.log(Priority::Notice, format!("Our peer on the DC ({name}) is dead"));
@@ -170,8 +170,8 @@ impl Controller {
                 Priority::Warning,
                 format!("Controller of {name} exited; waiting {GRACE:?} for it to restart"),
             );
-            self.grace.insert(peer.id, self.now.mono + GRACE);
-            self.join.set_phase(peer.id, Phase::None);
+            self.nodes.start_grace(peer.id, self.now.mono + GRACE);
+            self.nodes.set_phase(peer.id, Phase::None);
             self.check_join_state("peer_update_callback");
             // The restarted controller will not report the results of pending actions.
             self.fail_incompletable(&peer.uuid(), &name);
@@ -190,13 +190,13 @@ impl Controller {
     fn may_restart(&self, peer: &Peer, what: Change) -> bool {
         matches!(what, Change::Online(true))
             && peer.state == Some(PeerState::Member)
-            && self.join.expected.get(&peer.id) != Some(&"down")
+            && self.nodes.expected(peer.id) != Some(Expected::Down)
             && self.graph.down_action(&peer.uuid()).is_none()
     }
 
     fn end_grace(&mut self, id: NodeId) {
-        if self.grace.remove(&id).is_some()
-            && self.grace.is_empty()
+        if self.nodes.end_grace(id)
+            && !self.nodes.any_restarting()
             && self.planning.unblock(Blocker::Controller)
         {
             self.plan_again();
@@ -206,9 +206,7 @@ impl Controller {
     /// Treats nodes as failed if their controller did not restart in time.
     pub(in crate::controld) fn expire_grace_periods(&mut self) {
         let now = self.now.mono;
-        let over: Vec<NodeId> =
-            self.grace.iter().filter(|(_, end)| **end <= now).map(|(id, _)| *id).collect();
-        for id in over {
+        for id in self.nodes.overdue(now) {
             self.end_grace(id);
             let Some(peer) = self.group.peers().get(id).filter(|peer| !peer.online).cloned() else {
                 continue;
@@ -257,8 +255,8 @@ impl Controller {
                 fields.join = true;
                 fields.expected = true;
                 if lost_process || alive < 0 {
-                    self.join.set_phase(peer.id, Phase::None);
-                    self.join.expected.insert(peer.id, "down");
+                    self.nodes.set_phase(peer.id, Phase::None);
+                    self.nodes.set_expected(peer.id, Expected::Down);
                     self.check_join_state("peer_update_callback");
                 }
                 if alive < 0 && !confirmed {
@@ -267,11 +265,11 @@ impl Controller {
                 }
             }
             Some(_) => {}
-            None if !appeared && self.fencing.loss_log.is_fenced(peer.id) => {
+            None if !appeared && self.nodes.is_fenced(peer.id) => {
                 self.log(Priority::Info, format!("{name} left because it was fenced"));
                 fields.join = true;
                 fields.expected = true;
-                self.join.set_phase(peer.id, Phase::None);
+                self.nodes.set_phase(peer.id, Phase::None);
                 self.check_join_state("peer_update_callback");
                 self.fail_incompletable(&uuid, name);
             }
@@ -279,7 +277,7 @@ impl Controller {
                 let text = format!("Stonith/shutdown of node {name} was not expected");
                 self.log(Priority::Warning, text);
                 fields.join = true;
-                self.join.set_phase(peer.id, Phase::None);
+                self.nodes.set_phase(peer.id, Phase::None);
                 self.check_join_state("peer_update_callback");
                 self.abort_transition(INFINITY, Completion::Restart, "Node failure");
                 self.fail_incompletable(&uuid, name);
@@ -357,7 +355,7 @@ impl Controller {
             .collect();
         let started = self.flags.started;
         for (id, name) in inactive {
-            self.join.set_phase(id, Phase::None);
+            self.nodes.set_phase(id, Phase::None);
             let Some(name) = name else { continue };
             if self.is_own(&name) {
                 if started {
@@ -460,7 +458,7 @@ impl Controller {
             let text =
                 format!("Node {name} is lost: it is a member in the CIB but not in Corosync");
             self.log(Priority::Warning, text);
-            self.fencing.loss_log.lost(self.now.mono, id);
+            self.nodes.lost(self.now.mono, id);
             let mut state =
                 Element::new("node_state").with("id", id.to_string()).with("uname", name.as_str());
             self.set_absent(&mut state);
@@ -485,7 +483,7 @@ impl Controller {
         origin: &'static str,
     ) {
         let mut status = Element::new("status");
-        for peer in self.group.peers().iter().filter(|peer| !self.grace.contains_key(&peer.id)) {
+        for peer in self.group.peers().iter().filter(|peer| !self.nodes.is_restarting(peer.id)) {
             if let Some(state) = self.node_state(peer, fields, origin) {
                 status.push(state);
             }

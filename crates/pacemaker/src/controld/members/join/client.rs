@@ -59,7 +59,7 @@ impl Controller {
         self.dc_name = Some(from.clone());
         if let Some(id) = self.group.peers().by_name(&from).map(|peer| peer.id) {
             let leaving = message.get("dc-leaving") == Some("true");
-            self.join.expected.insert(id, if leaving { "down" } else { "member" });
+            self.nodes.set_expected(id, if leaving { Expected::Down } else { Expected::Member });
         }
         true
     }
