@@ -110,7 +110,7 @@ pub fn erased_nodes(patch: &Element) -> Vec<String> {
         .filter_map(|change| change.get("path"))
         .filter(|path| path.ends_with(']') && !path.contains("/instance_attributes"))
         .filter(|path| path.contains("/transient_attributes["))
-        .filter_map(crate::controld::diff::node_of)
+        .filter_map(crate::controld::transition::diff::node_of)
         .collect()
 }
 
@@ -376,7 +376,7 @@ impl Shell {
                     self.handle_input(Input::Written { tag, rc: rc.wire() });
                 }
                 Ok(Some(cib::Event::Diff { rc, patch: Some(patch), .. })) if rc.is_ok() => {
-                    if crate::controld::diff::touches(&patch, "alerts") {
+                    if crate::controld::transition::diff::touches(&patch, "alerts") {
                         self.read_alerts();
                     }
                     for node in erased_nodes(&patch) {

@@ -1,39 +1,41 @@
-//! The transition engine: asks the scheduler, starts what the graph allows, and knows when to
-//! ask again.
+//! The transition engine: invokes the scheduler, executes the graph, and aborts it when the cluster
+//! changes.
 //!
 //! Source: `spec/pacemaker-cluster.md` §6.1–6.5, §6.8.
 
 mod initiate;
-mod pace;
 mod results;
+mod retry;
 
 use base::log::Priority;
 use xml::Element;
 
-use super::core::{CibCall, CibRequest, Controller, Output, Service, cib_option};
-use super::executor::Ask;
-use super::fsm::{Action, Actions, Cause, Input, State};
-use super::graph::{Completion, Graph, GraphAction, INFINITY, Kind, Pass};
-use super::history::{OpRecord, is_recordable, status};
-use super::key::Key;
-use super::transition::planning::{Answer, Awaited};
+use super::core::{CibCall, Controller};
+use super::executor::CibRequestKind;
+use super::executor::history::{OpRecord, is_recordable, status};
+use super::fsm::{Action, Actions, Cause, FsmInput, State};
+use super::nodes::Expected;
+use super::output::{CibRequest, Output, Service, cib_option};
+use super::transition::action::{GraphAction, Kind};
+use super::transition::graph::{Completion, Graph, INFINITY, Pass};
+use super::transition::key::Key;
+use super::transition::planning::{Blocker, Reply};
 use crate::cluster::envelope;
 
-/// How long the scheduler may think.
 const SCHEDULER_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(120);
 
 impl Controller {
     // --- the scheduler ------------------------------------------------------------------------
 
     pub(super) fn invoke_scheduler(&mut self) {
-        if !self.flags.the_dc {
-            self.note(Priority::Error, "Not invoking scheduler because not DC");
+        if !self.flags.is_dc {
+            self.log(Priority::Error, "Not invoking scheduler because not DC");
             return;
         }
         if !self.connected.contains(&Service::Scheduler) {
             if self.flags.shutdown {
-                self.note(Priority::Error, "Cannot shut down gracefully without the scheduler");
-                self.input_first(Input::Terminate, Cause::Internal, "do_pe_invoke");
+                self.log(Priority::Error, "Cannot shut down gracefully without the scheduler");
+                self.queue_input_first(FsmInput::Terminate, Cause::Internal, "do_pe_invoke");
             } else {
                 self.stall(Action::PeInvoke);
                 self.fsm.add(Actions::of(&[Action::PeStart]));
@@ -44,19 +46,19 @@ impl Controller {
             return;
         }
         if !self.flags.have_cib {
-            self.note(Priority::Error, "Attempted to invoke scheduler without consistent CIB");
-            self.input_first(Input::Election, Cause::Internal, "do_pe_invoke");
+            self.log(Priority::Error, "Attempted to invoke scheduler without consistent CIB");
+            self.queue_input_first(FsmInput::Election, Cause::Internal, "do_pe_invoke");
             return;
         }
-        self.brake.wanted(self.clock.now);
-        let obstacle = if !self.grace.is_empty() {
-            Some(Awaited::Controller)
+        self.backoff.plan_requested(self.now.mono);
+        let blocker = if self.nodes.any_restarting() {
+            Some(Blocker::Controller)
         } else {
-            // Updates of our own that are still under way would make the answer outdated at once:
-            // the last of them brings us back here.
-            (self.n_cib_writes() > 0).then_some(Awaited::Updates)
+            // Our pending CIB updates would invalidate the result at once. The reply to the last
+            // one calls this function again.
+            (self.n_cib_writes() > 0).then_some(Blocker::Updates)
         };
-        if !self.planning.want(obstacle) {
+        if !self.planning.request_plan(blocker) {
             return;
         }
         self.cib(
@@ -72,15 +74,15 @@ impl Controller {
         );
     }
 
-    /// Updates of the CIB by us that are not answered yet.
+    /// The number of pending CIB updates that scheduling and joins wait for.
     pub(super) fn n_cib_writes(&self) -> usize {
         self.cib_calls
             .values()
             .filter(|call| {
                 matches!(
                     call,
-                    CibCall::Quiet(_)
-                        | CibCall::Executor { ask: Ask::Quiet(_), .. }
+                    CibCall::Plain(_)
+                        | CibCall::Executor { kind: CibRequestKind::Plain(_), .. }
                         | CibCall::JoinConfirmed { .. }
                         | CibCall::Takeover
                         | CibCall::ClusterName
@@ -89,25 +91,25 @@ impl Controller {
             .count()
     }
 
-    /// The CIB for the scheduler is here.
-    pub(super) fn schedule(&mut self, rc: i32, cib: Option<&Element>) {
+    /// Sends the fetched CIB to the scheduler.
+    pub(super) fn on_scheduler_input(&mut self, rc: i32, cib: Option<&Element>) {
         let wanted = self.planning.fetched();
-        if !wanted || !self.flags.the_dc || self.fsm.state() != State::PolicyEngine {
+        if !wanted || !self.flags.is_dc || self.fsm.state() != State::PolicyEngine {
             return;
         }
         let Some(cib) = cib.filter(|_| rc == 0) else {
-            self.note(Priority::Error, format!("Could not retrieve the CIB: error {rc}"));
-            self.error(Input::Error, "do_pe_invoke_callback");
+            self.log(Priority::Error, format!("Could not retrieve the CIB: error {rc}"));
+            self.raise_error(FsmInput::Error, "do_pe_invoke_callback");
             return;
         };
         if self.n_cib_writes() > 0 {
             self.invoke_scheduler();
             return;
         }
-        if !self.brake_lets(cib) {
+        if !self.may_plan(cib) {
             return;
         }
-        self.learn_nodes(cib);
+        self.cache_node_names(cib);
         let mut cib = cib.clone();
         self.correct_members(&mut cib);
         cib.set("dc-uuid", self.own_uuid());
@@ -121,13 +123,13 @@ impl Controller {
             cib.set("no-quorum-panic", "1");
         }
         let request = self.request("pe_calc", None, "pengine", "dc", Some(cib));
-        let deadline = self.clock.now + SCHEDULER_TIMEOUT;
-        self.planning.asked(request.get("reference").unwrap_or(""), deadline);
+        let deadline = self.now.mono + SCHEDULER_TIMEOUT;
+        self.planning.request_sent(request.get("reference").unwrap_or(""), deadline);
         self.output(Output::Scheduler(request));
     }
 
-    /// Names of nodes that the CIB knows (remote ones too).
-    fn learn_nodes(&mut self, cib: &Element) {
+    /// Caches the names of all nodes in the CIB, including remote nodes.
+    fn cache_node_names(&mut self, cib: &Element) {
         self.node_cache.clear();
         if let Some(nodes) = cib.at(&["configuration", "nodes"]) {
             for node in nodes.children_named("node") {
@@ -145,44 +147,44 @@ impl Controller {
         }
     }
 
-    /// The scheduler sent something.
-    pub fn scheduler_message(&mut self, clock: super::core::Clock, message: &Element) {
-        self.clock = clock;
+    pub(super) fn on_scheduler_message(&mut self, message: &Element) {
         if message.get("crm_task") == Some("pe_calc") && message.get("subt") == Some("response") {
-            match self.planning.answered(message.get("reference")) {
-                Answer::Plan if self.grace.is_empty() => {
-                    self.input_message(Input::PeSuccess, message, "handle_response");
+            match self.planning.handle_reply(message.get("reference")) {
+                Reply::Plan if !self.nodes.any_restarting() => {
+                    self.queue_message_input(FsmInput::PeSuccess, message, "handle_response");
                 }
-                Answer::Plan => {
-                    // Its actions for that node would go to nobody.
-                    self.note(Priority::Info, "Plan ignored: a controller died meanwhile");
-                    self.planning.want(Some(Awaited::Controller));
+                Reply::Plan => {
+                    // Actions sent to the restarting controller would be lost.
+                    self.log(
+                        Priority::Info,
+                        "Ignoring scheduler reply: a peer's controller exited",
+                    );
+                    self.planning.request_plan(Some(Blocker::Controller));
                 }
-                Answer::Outdated { again } => {
-                    self.note(Priority::Info, "Superseded scheduler reply ignored");
+                Reply::Outdated { again } => {
+                    self.log(Priority::Info, "Superseded scheduler reply ignored");
                     if again {
                         self.plan_again();
                     }
                 }
-                Answer::Unasked => self.note(Priority::Info, "Unexpected scheduler reply ignored"),
+                Reply::Unexpected => self.log(Priority::Info, "Unexpected scheduler reply ignored"),
             }
         }
-        self.run();
     }
 
-    /// What a plan waited for is over.
+    /// Invokes the scheduler again after a blocker has cleared.
     pub(super) fn plan_again(&mut self) {
         self.queue_actions(Actions::of(&[Action::PeInvoke]), None);
     }
 
     pub(super) fn invoke_engine(&mut self, message: &Element) {
-        if !self.flags.the_dc || self.fsm.state() != State::TransitionEngine {
+        if !self.flags.is_dc || self.fsm.state() != State::TransitionEngine {
             return;
         }
         let source = message.get("crm-tgraph-in").unwrap_or("unknown").to_owned();
         let Some(xml) = envelope::data(message) else {
-            self.note(Priority::Error, "No graph in the scheduler's reply");
-            self.input(Input::PeCalc, Cause::Internal, "do_te_invoke");
+            self.log(Priority::Error, "No graph in the scheduler's reply");
+            self.queue_input(FsmInput::PeCalc, Cause::Internal, "do_te_invoke");
             return;
         };
         if !self.graph.complete {
@@ -190,15 +192,15 @@ impl Controller {
             return;
         }
         if self.timers.transition.is_some() {
-            self.note(Priority::Debug, "The transition timer wins over this new graph");
+            self.log(Priority::Debug, "Discarding new graph: transition-delay has not elapsed");
             return;
         }
-        // What failed before comes after everything else. Its next failure ends the transition, and
-        // where few actions may run at a time (under load), others would never have their turn.
-        let failed = |a: &GraphAction| self.brake.has_failed(a.full_key(), a.on_node());
+        // Run previously failed actions last. Another failure aborts the transition, which would
+        // starve the other actions when the job limit is low.
+        let failed = |a: &GraphAction| self.backoff.has_failed(a.full_key(), a.on_node());
         let Some(graph) = Graph::unpack(xml, &source, failed) else {
-            self.note(Priority::Error, "The scheduler's graph makes no sense");
-            self.error(Input::Error, "do_te_invoke");
+            self.log(Priority::Error, "The scheduler returned an invalid transition graph");
+            self.raise_error(FsmInput::Error, "do_te_invoke");
             return;
         };
         let text = format!(
@@ -206,18 +208,17 @@ impl Controller {
             graph.id,
             message.get("reference").unwrap_or("")
         );
-        self.note(Priority::Info, text);
+        self.log(Priority::Info, text);
         self.graph = graph;
         self.flags.in_transition = true;
-        self.pass_wanted = true;
+        self.pass_requested = true;
     }
 
-    /// A new DC has no graph yet.
-    pub(super) fn graph_blank(&mut self) {
+    pub(super) fn reset_graph(&mut self) {
         self.graph = Graph::default();
         self.flags.in_transition = false;
-        self.brake.release();
-        self.tell_of_brake();
+        self.backoff.reset();
+        self.report_backoff();
     }
 
     fn engine_is_off(&self) -> bool {
@@ -244,7 +245,7 @@ impl Controller {
             self.initiate(id);
         }
         match self.graph.outcome() {
-            // What was done by that has asked for another pass.
+            // Each action requests another pass when it completes.
             Pass::Active | Pass::Pending => {}
             pass @ (Pass::Complete | Pass::Terminated) => self.graph_done(pass),
         }
@@ -267,21 +268,21 @@ impl Controller {
             counts.incomplete,
             self.graph.source
         );
-        self.note(priority, text);
-        self.brake_hears_end();
+        self.log(priority, text);
+        self.count_transition();
         self.flags.in_transition = false;
         let completion = std::mem::replace(&mut self.graph.completion, Completion::Done);
         let state = self.fsm.state();
         match completion {
             Completion::Done | Completion::Wait => {
                 if state == State::TransitionEngine {
-                    self.input(Input::TeSuccess, Cause::Internal, "notify_crmd");
+                    self.queue_input(FsmInput::TeSuccess, Cause::Internal, "notify_crmd");
                 }
             }
             Completion::Restart => {
                 if state == State::TransitionEngine {
                     if self.options.transition_delay.is_zero() {
-                        self.input(Input::PeCalc, Cause::Internal, "notify_crmd");
+                        self.queue_input(FsmInput::PeCalc, Cause::Internal, "notify_crmd");
                     } else {
                         self.timers.transition = self.after(self.options.transition_delay);
                     }
@@ -290,50 +291,50 @@ impl Controller {
                 }
             }
             Completion::Shutdown => {
-                let input = if self.flags.shutdown { Input::Stop } else { Input::Terminate };
-                self.input(input, Cause::Internal, "notify_crmd");
+                let input = if self.flags.shutdown { FsmInput::Stop } else { FsmInput::Terminate };
+                self.queue_input(input, Cause::Internal, "notify_crmd");
             }
         }
     }
 
-    /// Whatever was planned is outdated.
+    /// Aborts the current transition and invalidates any pending scheduler request.
     pub(super) fn abort_transition(&mut self, priority: i32, completion: Completion, reason: &str) {
         if self.engine_is_off() {
             return;
         }
-        self.planning.outdate();
+        self.planning.invalidate();
         if self.graph.complete {
-            // One change may have hundreds of reasons.
-            if self.fsm.is_queued(Input::PeCalc) {
+            // One CIB change can cause hundreds of aborts.
+            if self.fsm.is_queued(FsmInput::PeCalc) {
                 return;
             }
             let text = format!("Transition {} aborted: {reason} | complete=true", self.graph.id);
-            self.note(Priority::Info, text);
+            self.log(Priority::Info, text);
             if self.options.transition_delay.is_zero() {
-                self.input(Input::PeCalc, Cause::Internal, "abort_transition_graph");
+                self.queue_input(FsmInput::PeCalc, Cause::Internal, "abort_transition_graph");
             } else {
                 self.timers.transition = self.after(self.options.transition_delay);
             }
             return;
         }
-        let is_news = self.graph.abort(priority, completion, reason);
-        self.graph_aborted(is_news, reason);
+        let changed = self.graph.abort(priority, completion, reason);
+        self.graph_aborted(changed, reason);
     }
 
-    pub(super) fn graph_aborted(&mut self, is_news: bool, reason: &str) {
-        if is_news {
+    pub(super) fn graph_aborted(&mut self, changed: bool, reason: &str) {
+        if changed {
             let text = format!(
                 "Transition {} aborted: {reason} | complete=false, action on completion: {}",
                 self.graph.id,
                 self.graph.completion.as_str()
             );
-            self.note(Priority::Notice, text);
+            self.log(Priority::Notice, text);
         }
-        self.pass_wanted = true;
+        self.pass_requested = true;
     }
 }
 
-/// Sets a cluster option in a copy of the CIB, wherever it stands.
+/// Sets a cluster option in a copy of the CIB, in the first property set that has it.
 fn force_option(cib: &mut Element, name: &str, value: &str) {
     let Some(config) = cib.at_mut(&["configuration", "crm_config"]) else { return };
     for set in config.children_mut() {

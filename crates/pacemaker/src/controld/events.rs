@@ -1,55 +1,51 @@
-//! What the CIB manager tells and answers, and what follows when a daemon is lost.
+//! Handles CIB notifications, CIB replies, and lost connections to other daemons.
 
 use ::cib::FeatureSet;
 use base::log::Priority;
 use xml::Element;
 
-use super::core::{CibCall, Clock, Controller};
-use super::diff;
-use super::fsm::State;
-use super::graph::{Completion, INFINITY};
-use super::transition::planning::Awaited;
+use super::core::{CibCall, Controller};
+use super::fsm::{Action, Actions, Cause, FsmInput, State};
+use super::nodes::Expected;
+use super::output::Service;
+use super::transition::diff;
+use super::transition::graph::{Completion, INFINITY};
+use super::transition::planning::Blocker;
 
 impl Controller {
-    /// The CIB changed: `diff` is the patch set.
-    pub fn cib_changed(&mut self, clock: Clock, diff: &Element) {
-        self.clock = clock;
+    pub(super) fn on_cib_changed(&mut self, diff: &Element) {
         if diff::touches(diff, "crm_config") || diff::touches(diff, "alerts") {
             self.read_config();
         }
-        if self.flags.the_dc {
-            self.engine_reads(diff);
+        if self.flags.is_dc {
+            self.process_patch(diff);
         } else {
-            self.lost_with_reason(diff);
+            self.record_expected_down(diff);
         }
         if diff::brings_history(diff, &self.own_uuid()) {
             self.release_history();
         }
-        self.run();
     }
 
-    /// Should we lead next: whom the DC had fenced is known from the fencer, too, unless ours was away
-    /// when it was told.
-    fn lost_with_reason(&mut self, diff: &Element) {
+    /// Remembers fenced nodes in case this node becomes DC. The local fencer reports them too, but
+    /// only if it was running at the time.
+    fn record_expected_down(&mut self, diff: &Element) {
         for id in diff::expected_down(diff).filter_map(|id| id.parse().ok()) {
             if self.group.peers().get(id).is_some_and(|peer| !peer.is_active()) {
-                self.join.expected.insert(id, "down");
+                self.nodes.set_expected(id, Expected::Down);
             }
         }
     }
 
-    /// The document was replaced as a whole. `sections`: 1 nodes, 2 alerts, 4 status. The status
-    /// that came with it may lack what the nodes know: everybody joins anew and tells.
-    pub fn cib_replaced(&mut self, clock: Clock, sections: u32) {
-        self.clock = clock;
+    /// The new status section may be incomplete, so all nodes rejoin and resend their history.
+    pub(super) fn on_cib_replaced(&mut self, sections: u32) {
         let settled =
             matches!(self.fsm.state(), State::Idle | State::PolicyEngine | State::TransitionEngine);
-        if self.flags.the_dc && settled && sections & 0x5 != 0 {
-            self.note(Priority::Notice, "The CIB was replaced: all nodes join anew");
+        if self.flags.is_dc && settled && sections & 0x5 != 0 {
+            self.log(Priority::Notice, "The CIB was replaced; all nodes must rejoin");
             self.populate_nodes();
-            self.input(super::fsm::Input::Election, super::fsm::Cause::Internal, "do_cib_replaced");
+            self.queue_input(FsmInput::Election, Cause::Internal, "do_cib_replaced");
         }
-        self.run();
     }
 
     pub(super) fn name_of_uuid(&self, uuid: &str) -> String {
@@ -61,121 +57,106 @@ impl Controller {
             .unwrap_or_else(|| uuid.to_owned())
     }
 
-    // --- answers of the CIB manager -----------------------------------------------------------
+    // --- CIB replies --------------------------------------------------------------------------
 
-    /// The CIB manager answered.
-    pub fn cib_reply(&mut self, clock: Clock, tag: u64, rc: i32, output: Option<&Element>) {
-        self.clock = clock;
-        let Some(call) = self.cib_calls.remove(&tag) else { return };
+    pub(super) fn on_cib_reply(&mut self, call: CibCall, rc: i32, output: Option<&Element>) {
         match call {
-            CibCall::Quiet(what) => {
-                // ENXIO: what was to be deleted is not there.
+            CibCall::Plain(what) => {
+                // ENXIO: there was nothing to delete.
                 if rc != 0 && rc != -6 {
                     let text = format!("Update of the CIB ({what}) failed: error {rc}");
-                    self.note(Priority::Warning, text);
+                    self.log(Priority::Warning, text);
                 }
             }
             CibCall::FeatureSet => {
                 if let Some(found) = output.and_then(FeatureSet::of) {
-                    self.spoken.found(found);
+                    self.feature_set.read_from_cib(found);
                 }
             }
-            CibCall::Config => self.configured(rc, output),
-            CibCall::JoinQuery { offer } => self.join_queried(&offer, rc, output),
-            CibCall::JoinSync { join_id } => self.join_synced(join_id, rc),
+            CibCall::Config => self.on_config(rc, output),
+            CibCall::JoinQuery { offer } => self.on_join_query_reply(&offer, rc, output),
+            CibCall::JoinSync { join_id } => self.on_join_sync_reply(join_id, rc),
             CibCall::JoinConfirmed { join_id } => {
                 if rc == 0 {
-                    self.note(
+                    self.log(
                         Priority::Debug,
                         format!("join-{join_id} node history update complete"),
                     );
                     self.check_join_state("join_update_complete_callback");
                 } else {
                     let text = format!("join-{join_id} node history update failed: error {rc}");
-                    self.note(Priority::Error, text);
-                    self.error(super::fsm::Input::Error, "join_update_complete_callback");
+                    self.log(Priority::Error, text);
+                    self.raise_error(FsmInput::Error, "join_update_complete_callback");
                 }
             }
-            CibCall::Schedule => self.schedule(rc, output),
+            CibCall::Schedule => self.on_scheduler_input(rc, output),
             CibCall::Takeover => {
                 if rc != 0 {
-                    self.note(Priority::Error, format!("Could not update feature set: error {rc}"));
-                    self.error(super::fsm::Input::Error, "feature_update_callback");
+                    self.log(Priority::Error, format!("Could not update feature set: error {rc}"));
+                    self.raise_error(FsmInput::Error, "feature_update_callback");
                 }
             }
-            CibCall::ClusterName => self.cluster_name_queried(rc),
+            CibCall::ClusterName => self.on_cluster_name_reply(rc),
             CibCall::Down { target } => {
                 if rc != 0 {
                     let text = format!("Could not record that {target} was fenced: error {rc}");
-                    self.note(Priority::Crit, text);
+                    self.log(Priority::Crit, text);
                     self.abort_transition(INFINITY, Completion::Shutdown, "CIB update failed");
                 }
             }
             CibCall::Adopted { node } => {
                 if let (Some(executor), Some(found)) = (self.executors.of(&node), output) {
-                    executor.adopt(clock, found);
+                    executor.adopt(self.now, found);
                 }
-                self.heed();
+                self.drain_executor_outputs();
             }
             CibCall::Rejoined { node } => {
                 let remote = self.executors.remote_mut(&node).filter(|r| r.connection.is_open());
                 if let (Some(remote), Some(lrm)) = (remote, output.filter(|_| rc == 0)) {
-                    remote.executor.catch_up(clock, lrm);
+                    remote.executor.catch_up(self.now, lrm);
                 }
-                self.heed();
+                self.drain_executor_outputs();
             }
-            CibCall::Executor { node, ask } => {
+            CibCall::Executor { node, kind } => {
                 if let Some(executor) = self.executors.of(&node) {
-                    executor.answered(clock, ask, rc);
+                    executor.handle_cib_reply(self.now, kind, rc);
                 }
-                self.heed();
+                self.drain_executor_outputs();
             }
         }
-        if self.n_cib_writes() == 0 && self.planning.over(Awaited::Updates) {
+        if self.n_cib_writes() == 0 && self.planning.unblock(Blocker::Updates) {
             self.invoke_scheduler();
         }
-        self.run();
     }
 
-    /// The connection to a daemon is gone.
-    pub fn disconnected(&mut self, clock: Clock, service: super::core::Service) {
-        use super::core::Service;
-        use super::fsm::{Cause, Input};
-        self.clock = clock;
-        if !self.connected.remove(&service) {
-            return;
-        }
+    pub(super) fn on_disconnected(&mut self, service: Service) {
         match service {
             Service::Cib => {
                 self.cib_calls.clear();
-                self.planning.not_fetched();
+                self.planning.cancel_fetch();
                 if !self.flags.shutdown {
-                    self.note(Priority::Crit, "Lost connection to the CIB manager, shutting down");
+                    self.log(Priority::Crit, "Lost connection to the CIB manager, shutting down");
                 }
-                self.input(Input::Error, Cause::Internal, "handle_cib_disconnect");
+                self.queue_input(FsmInput::Error, Cause::Internal, "handle_cib_disconnect");
             }
             Service::Executor => {
                 if !self.flags.shutdown {
-                    self.note(Priority::Crit, "Lost connection to local executor");
+                    self.log(Priority::Crit, "Lost connection to local executor");
                 }
-                self.input(Input::Error, Cause::Internal, "lrm_connection_destroy");
+                self.queue_input(FsmInput::Error, Cause::Internal, "lrm_connection_destroy");
             }
             Service::Scheduler => {
-                let waiting = self.planning.unanswered();
+                let waiting = self.planning.cancel_request();
                 if self.flags.pe_required {
-                    // Its answer, if one is due, will not come: ask the next one.
-                    self.note(Priority::Error, "Lost connection to the scheduler");
+                    // A pending reply is lost, so repeat the request after reconnecting.
+                    self.log(Priority::Error, "Lost connection to the scheduler");
                     if waiting || self.fsm.state() == State::PolicyEngine {
-                        self.queue_actions(
-                            super::fsm::Actions::of(&[super::fsm::Action::PeInvoke]),
-                            None,
-                        );
+                        self.queue_actions(Actions::of(&[Action::PeInvoke]), None);
                     }
                 }
             }
-            Service::Fencer => self.fencer_lost(),
+            Service::Fencer => self.on_fencer_lost(),
             Service::Attributes => {}
         }
-        self.run();
     }
 }

@@ -1,9 +1,6 @@
-//! Fencing, as far as the controller has to do with it: asking the fencer on behalf of the graph,
-//! and making sure that the CIB knows who is down.
+//! Requests fencing for graph actions and records fenced nodes in the CIB.
 //!
 //! Source: `spec/pacemaker-cluster.md` §9, `spec/pacemaker-ipc.md` §9.
-
-mod ledger;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,20 +11,21 @@ use cib::presence::Place;
 use pacemaker_client::fenced::Outcome;
 use xml::Element;
 
-use super::core::{CibCall, Clock, Controller, Output, Service, cib_option};
-use super::graph::{Completion, GraphAction, INFINITY};
-use super::history::status;
-use super::members::join::Phase;
+use super::core::{CibCall, Controller};
+use super::executor::history::status;
+use super::nodes::{Expected, FencingEffect, Nodes, Phase};
+use super::output::{Output, Service, cib_option};
+use super::transition::action::GraphAction;
+use super::transition::graph::{Completion, INFINITY};
 use crate::alerts;
 use crate::cluster::peers::{Change, PeerChange, State as PeerState};
-use ledger::{Fenced, Ledger};
 
 /// Call options of the fencer.
 const ALLOW_SELF: u32 = 0x2;
 const TIMEOUT_UPDATES: u32 = 0x2000;
 const SYNC_HISTORY: u32 = 0x0010_1000;
 
-/// What a request to the fencer was for.
+/// The purpose of a pending request to the fencer.
 #[derive(Debug)]
 enum Call {
     Action {
@@ -36,101 +34,102 @@ enum Call {
         target: String,
         uuid: String,
         kind: String,
-        /// The target has come back since. If it is lost again, this says nothing about that.
+        /// The target rejoined after the request, so the result may not cover a later loss.
         outlived: bool,
     },
     History,
-    /// Who is being fenced.
-    UnderWay,
+    /// Lists the fencing operations in progress.
+    PendingQuery,
 }
 
-/// How the fencer answered a command.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Answer {
+pub struct FencerReply {
     /// Execution status; 0 is done.
     pub status: i32,
     /// Exit status; 0 is success.
     pub rc: i32,
-    /// Why it failed.
     pub reason: String,
-    /// Whether the target may have come back from this fencing before its end was told. Debian's
-    /// fencer does not say.
+    /// Whether the target may have rejoined between the fencing and this reply. Pacemaker's fencer
+    /// does not report this.
     pub outlived: Option<bool>,
-    /// Those whose fencing has begun and not ended, where that was asked for.
-    pub under_way: Vec<String>,
+    /// For a history query: the targets of operations in progress.
+    pub pending_targets: Vec<String>,
 }
 
-impl Answer {
-    /// Reads a reply.
-    pub fn of(reply: &Element) -> Answer {
+impl FencerReply {
+    pub fn of(reply: &Element) -> FencerReply {
         let outcome = Outcome::of(reply);
-        Answer {
+        FencerReply {
             status: outcome.status,
             rc: outcome.rc,
             reason: outcome.reason.unwrap_or_default(),
             outlived: outlived(reply),
-            under_way: reply.descendants().filter_map(under_way).collect(),
+            pending_targets: reply.descendants().filter_map(pending_targets).collect(),
         }
     }
 
-    /// There will be no answer.
-    pub fn none(status: i32, reason: &str) -> Answer {
-        Answer { status, rc: 1, reason: reason.to_owned(), outlived: None, under_way: Vec::new() }
+    /// A locally generated failure, for when the fencer cannot reply.
+    pub fn failure(status: i32, reason: &str) -> FencerReply {
+        FencerReply {
+            status,
+            rc: 1,
+            reason: reason.to_owned(),
+            outlived: None,
+            pending_targets: Vec::new(),
+        }
     }
 }
 
-/// The target of an entry of the history, if its fencing goes on.
-fn under_way(entry: &Element) -> Option<String> {
-    let goes_on = matches!(entry.get("st_state"), Some("0" | "1"));
+/// The target of a history entry whose fencing is still in progress.
+fn pending_targets(entry: &Element) -> Option<String> {
+    let is_pending = matches!(entry.get("st_state"), Some("0" | "1"));
     let fences = entry.name() == "st_execute" && entry.get("st_device_action") != Some("on");
-    (goes_on && fences).then(|| entry.get("st_target").map(str::to_owned)).flatten()
+    (is_pending && fences).then(|| entry.get("st_target").map(str::to_owned)).flatten()
 }
 
-fn outlived(told: &Element) -> Option<bool> {
-    told.get("st_outlived").map(|value| value == "true")
+fn outlived(message: &Element) -> Option<bool> {
+    message.get("st_outlived").map(|value| value == "true")
 }
 
-/// How soon a node that could not be fenced is tried again, without anything having changed. It
-/// doubles each time; `cluster-recheck-interval` may be shorter.
-const AGAIN_MIN: Duration = Duration::from_secs(60);
-const AGAIN_MAX: Duration = Duration::from_secs(900);
+/// The first retry delay after giving up on fencing a node. It doubles each time;
+/// `cluster-recheck-interval` may trigger a retry sooner.
+const RETRY_MIN: Duration = Duration::from_secs(60);
+const RETRY_MAX: Duration = Duration::from_secs(900);
 
-/// Books about fencing.
 #[derive(Debug, Default)]
 pub(super) struct Fencing {
-    pub(super) ledger: Ledger,
     calls: BTreeMap<u64, Call>,
     failures: BTreeMap<String, u32>,
-    /// Nodes for which it was given up for now, and when to try again after that.
+    /// Nodes whose fencing was given up for now, with their retry delay.
     given_up: BTreeMap<String, Duration>,
     /// Fenced nodes that the next DC has to mark as down.
     cleanup: BTreeSet<String>,
-    /// Something is to be fenced once the fencer is back.
-    is_awaited: bool,
-    /// The fencing whose end the fencer told last.
-    heard: String,
+    /// Fencing is needed as soon as the fencer reconnects.
+    waiting_for_fencer: bool,
+    /// The operation id in the fencer's latest notification.
+    last_notified_op: String,
 }
 
 impl Fencing {
-    /// When to plan again although nothing has changed: a node that must be fenced cannot wait for
-    /// ever for somebody to touch the cluster.
-    pub(super) fn again_after(&self) -> Option<Duration> {
+    /// When to run the scheduler even if nothing changes, so that failed fencing is retried without
+    /// an administrator's help.
+    pub(super) fn retry_delay(&self) -> Option<Duration> {
         self.given_up.values().copied().min()
     }
 
-    /// A node is down, or it is back.
-    pub(super) fn settled(&mut self, name: &str) {
+    /// Call when the node has been fenced or has rejoined.
+    pub(super) fn cancel_retry(&mut self, name: &str) {
         self.given_up.remove(name);
     }
 
-    /// Whether a node's fencing was asked for and not answered.
+    /// Whether a request to fence the node is pending.
     fn awaits(&self, name: &str) -> bool {
-        let is_it = |call: &Call| matches!(call, Call::Action { target, .. } if target == name);
-        self.calls.values().any(is_it)
+        let matches_target =
+            |call: &Call| matches!(call, Call::Action { target, .. } if target == name);
+        self.calls.values().any(matches_target)
     }
 
-    /// Something about a peer changed.
-    pub(super) fn peer_changed(&mut self, now: Time, change: &PeerChange) {
+    pub(super) fn peer_changed(&mut self, nodes: &mut Nodes, now: Time, change: &PeerChange) {
         let peer = &change.peer;
         let left = match change.what {
             Change::Name => false,
@@ -139,17 +138,16 @@ impl Fencing {
         };
         if peer.is_active() {
             if !left && change.what != Change::Name {
-                self.outlive(peer.label());
+                self.note_target_returned(peer.label());
             }
-            self.ledger.back(now, peer.id);
-            self.settled(peer.label());
+            nodes.rejoined(now, peer.id);
+            self.cancel_retry(peer.label());
         } else if left {
-            self.ledger.lost(now, peer.id);
+            nodes.lost(now, peer.id);
         }
     }
 
-    /// A node has come back while its fencing was under way.
-    fn outlive(&mut self, name: &str) {
+    fn note_target_returned(&mut self, name: &str) {
         for call in self.calls.values_mut() {
             if let Call::Action { target, outlived, .. } = call {
                 *outlived |= target.eq_ignore_ascii_case(name);
@@ -160,11 +158,11 @@ impl Fencing {
     fn give_up(&mut self, name: &str) {
         self.given_up
             .entry(name.to_owned())
-            .and_modify(|after| *after = after.saturating_mul(2).min(AGAIN_MAX))
-            .or_insert(AGAIN_MIN);
+            .and_modify(|after| *after = after.saturating_mul(2).min(RETRY_MAX))
+            .or_insert(RETRY_MIN);
     }
 
-    pub(super) fn forget_cleanup(&mut self, name: &str) {
+    pub(super) fn cancel_cleanup(&mut self, name: &str) {
         self.cleanup.remove(name);
     }
 
@@ -172,7 +170,7 @@ impl Fencing {
         self.cleanup.clear();
     }
 
-    pub(super) fn forget_failures(&mut self, name: Option<&str>) {
+    pub(super) fn clear_failures(&mut self, name: Option<&str>) {
         match name {
             Some(name) => {
                 self.failures.remove(name);
@@ -224,27 +222,26 @@ impl Controller {
         }
     }
 
-    /// The fencer can be reached, for the first time or again.
-    pub(super) fn fencer_found(&mut self) {
+    pub(super) fn on_fencer_connected(&mut self) {
         self.timers.fence_history = self.after(Duration::from_secs(30));
-        if std::mem::take(&mut self.fencing.is_awaited) && self.flags.the_dc {
-            self.abort_transition(INFINITY, Completion::Restart, "Fencer is back");
+        if std::mem::take(&mut self.fencing.waiting_for_fencer) && self.flags.is_dc {
+            self.abort_transition(INFINITY, Completion::Restart, "Fencer reconnected");
         }
-        self.ask_who_is_being_fenced();
+        self.query_pending_fencing();
     }
 
-    /// The fencer may be at work for the last DC, or for an earlier life of this one whose CIB died
-    /// with it. A remote node that was connected before the end would then count as fenced although
-    /// it is back.
-    pub(super) fn ask_who_is_being_fenced(&mut self) {
-        if self.flags.the_dc && self.connected.contains(&Service::Fencer) {
+    /// The fencer may still be working for the previous DC, or for a previous instance of this
+    /// controller whose CIB was lost. A remote node that reconnected before that operation ended
+    /// would count as fenced although it is up.
+    pub(super) fn query_pending_fencing(&mut self) {
+        if self.flags.is_dc && self.connected.contains(&Service::Fencer) {
             let data = Element::new("st_fence_history").with("st_origin", "controld");
-            self.fencer_command("st_fence_history", 0, 5, Some(data), Call::UnderWay);
+            self.fencer_command("st_fence_history", 0, 5, Some(data), Call::PendingQuery);
         }
     }
 
-    fn being_fenced(&mut self, targets: &[String]) {
-        if !self.flags.the_dc {
+    fn on_pending_fencing(&mut self, targets: &[String]) {
+        if !self.flags.is_dc {
             return;
         }
         for name in targets {
@@ -252,35 +249,38 @@ impl Controller {
             let is_member = members.any(|member| member.eq_ignore_ascii_case(name))
                 || self.group.peers().by_name(name).is_some();
             if !is_member {
-                self.note(Priority::Notice, format!("{name} is being fenced: its end is awaited"));
+                self.log(
+                    Priority::Notice,
+                    format!("{name} is being fenced; waiting for the result"),
+                );
                 self.remote_fencing_begins(name);
             }
         }
     }
 
-    /// Has the target of a graph's action fenced.
+    /// Executes a fencing action of the graph.
     pub(super) fn fence(&mut self, action: &GraphAction) {
         let kind = action.meta("CRM_meta_stonith_action").unwrap_or("reboot").to_owned();
         let target = action.on_node().to_owned();
         let uuid = action.on_node_uuid().to_owned();
         if target.is_empty() || uuid.is_empty() {
-            self.note(Priority::Error, "Corrupt fencing action in the graph");
+            self.log(Priority::Error, "Corrupt fencing action in the graph");
             if let Some(action) = self.graph.action_mut(action.id) {
                 action.failed = true;
             }
             self.confirm_action(action.id);
             return;
         }
-        // Again, too, if it is under way: where parts of a cluster met, the word of the other may be kept.
+        // Write the mark even if fencing is already in progress: after a partition heals, the other
+        // side's status may have replaced it.
         if kind != "on" && self.is_remote_node(&target) {
             self.remote_fencing_begins(&target);
         }
-        // Two requests of one client are never merged by the fencer: an earlier transition's, if it
-        // is still under way, stands for this one, too. What it says of a target that was back
-        // meanwhile is seen then.
+        // The fencer never merges two requests from one client, so reuse a pending request of an
+        // earlier transition. Its reply handler checks whether the target rejoined meanwhile.
         let open = self.fencing.calls.values_mut().find_map(|call| match call {
-            Call::Action { transition, action, target: whom, kind: how, .. }
-                if *whom == target && *how == kind =>
+            Call::Action { transition, action, target: call_target, kind: how, .. }
+                if *call_target == target && *how == kind =>
             {
                 Some((transition, action))
             }
@@ -288,14 +288,19 @@ impl Controller {
         });
         if let Some((transition, number)) = open {
             (*transition, *number) = (self.graph.id, action.id);
-            let text = format!("Fencing ({kind}) of {target} is under way already: waiting for it");
-            self.note(Priority::Notice, text);
+            let text =
+                format!("Fencing ({kind}) of {target} is already in progress; waiting for it");
+            self.log(Priority::Notice, text);
             return;
         }
         if !self.connected.contains(&Service::Fencer) {
-            // No attempt: all would be used up before it is back.
-            self.note(Priority::Warning, format!("Fencing of {target} waits for the fencer"));
-            self.fencing.is_awaited = true;
+            // Do not count this as an attempt: all attempts would be used up before the fencer is
+            // back.
+            self.log(
+                Priority::Warning,
+                format!("Cannot fence {target} until the fencer is connected"),
+            );
+            self.fencing.waiting_for_fencer = true;
             return self.fail_fencing(action.id, Completion::Wait, "No connection to the fencer");
         }
         let timeout = self.graph.stonith_timeout.as_secs();
@@ -304,26 +309,26 @@ impl Controller {
             .or_else(|| action.meta("priority-fencing-delay"))
             .and_then(|text| base::interval::parse(text).ok())
             .map_or(0, |span| span.as_secs());
-        let alone = self.join.count(Phase::Confirmed) == 1;
+        let alone = self.nodes.count(Phase::Confirmed) == 1;
         let options = TIMEOUT_UPDATES | if alone { ALLOW_SELF } else { 0 };
         let how = if alone { " (self-fencing allowed)" } else { "" };
-        self.note(
+        self.log(
             Priority::Notice,
             format!(
                 "Requesting fencing ({kind}) targeting node {target}{how} | action={} timeout={timeout}s",
                 action.id
             ),
         );
-        // No `st_origin`: upstream's fencer would take it for the name of the asking node.
+        // No `st_origin`: Pacemaker's fencer would read it as the name of the requesting node.
         let data = Element::new("st_fence")
             .with("st_target", target.as_str())
             .with("st_device_action", kind.as_str())
             .with("st_timeout", timeout.to_string())
-            // Never a fencing of before: it may have ended in the very second in which the node was
-            // lost again, or by a clock that is ahead of ours.
+            // Never accept an earlier fencing: it may have ended in the same second in which the
+            // node was lost again, or been timed by a clock that is ahead of ours.
             .with("st_tolerance", "0")
             .with("st_delay", delay.to_string())
-            .with("st_heard", self.fencing.heard.as_str());
+            .with("st_heard", self.fencing.last_notified_op.as_str());
         let call = Call::Action {
             transition: self.graph.id,
             action: action.id,
@@ -332,35 +337,32 @@ impl Controller {
             kind,
             outlived: false,
         };
-        // The action has no deadline here. How long the devices take only the fencer knows; it tells
-        // its client, which answers in its place if the fencer never does.
+        // The action has no deadline here, because only the fencer has the device timeouts. It
+        // sends them to the client library, which fails the call if no reply arrives.
         self.fencer_command("st_fence", options, timeout, Some(data), call);
     }
 
-    /// The fencer answered a command.
-    pub fn fencer_reply(&mut self, clock: Clock, tag: u64, answer: &Answer) {
-        self.clock = clock;
-        self.finish_fencing(tag, answer);
-        self.run();
+    pub(super) fn on_fencer_reply(&mut self, tag: u64, reply: &FencerReply) {
+        self.finish_fencing(tag, reply);
     }
 
-    fn finish_fencing(&mut self, tag: u64, answer: &Answer) {
+    fn finish_fencing(&mut self, tag: u64, reply: &FencerReply) {
         let (transition, action, target, uuid, kind, outlived) =
             match self.fencing.calls.remove(&tag) {
                 Some(Call::Action { transition, action, target, uuid, kind, outlived }) => {
                     (transition, action, target, uuid, kind, outlived)
                 }
-                Some(Call::UnderWay) => return self.being_fenced(&answer.under_way),
+                Some(Call::PendingQuery) => return self.on_pending_fencing(&reply.pending_targets),
                 Some(Call::History) | None => return,
             };
-        let ok = answer.status == status::DONE && answer.rc == 0;
+        let ok = reply.status == status::DONE && reply.rc == 0;
         let current = transition == self.graph.id && !self.graph.complete;
         if ok {
-            self.note(Priority::Notice, format!("Fence operation {tag} for {target} passed"));
+            self.log(Priority::Notice, format!("Fence operation {tag} for {target} passed"));
             self.fencing.failures.remove(&target);
-            self.fencing.settled(&target);
-            let is_old = kind != "on" && outlived && answer.outlived != Some(false);
-            if kind != "on" && self.flags.the_dc {
+            self.fencing.cancel_retry(&target);
+            let is_old = kind != "on" && outlived && reply.outlived != Some(false);
+            if kind != "on" && self.flags.is_dc {
                 self.drop_connection(&target, None);
                 self.fenced(&target, &uuid, Some(is_old));
             }
@@ -369,16 +371,12 @@ impl Controller {
             }
             if is_old {
                 let text =
-                    format!("{target} may have come back from this fencing and been lost again");
-                self.note(Priority::Notice, text);
-                return self.fail_fencing(
-                    action,
-                    Completion::Restart,
-                    "Target of fencing was back",
-                );
+                    format!("{target} may have rejoined after this fencing and been lost again");
+                self.log(Priority::Notice, text);
+                return self.fail_fencing(action, Completion::Restart, "Fencing target rejoined");
             }
             if kind == "on" {
-                let now = self.clock.epoch.to_string();
+                let now = self.now.epoch.to_string();
                 self.set_attribute(&target, "#node-unfenced", Some(&now));
                 for (name, meta) in [
                     ("#digests-all", "CRM_meta_digests_all"),
@@ -400,16 +398,16 @@ impl Controller {
         let n = self.fencing.failures.entry(target.clone()).or_default();
         *n = n.saturating_add(1);
         let too_many = *n >= self.options.stonith_max_attempts;
-        let why = match answer.reason.as_str() {
-            "" => status::word(answer.status),
+        let reason = match reply.reason.as_str() {
+            "" => status::word(reply.status),
             reason => reason,
         };
-        let no_device = answer.status == status::NO_FENCE_DEVICE;
+        let no_device = reply.status == status::NO_FENCE_DEVICE;
         let completion = if no_device || too_many { Completion::Wait } else { Completion::Restart };
-        self.note(
+        self.log(
             Priority::Warning,
             format!(
-                "Fence operation {tag} for {target} failed: {why} (aborting transition{})",
+                "Fence operation {tag} for {target} failed: {reason} (aborting transition{})",
                 if completion == Completion::Wait { " and giving up for now" } else { "" }
             ),
         );
@@ -422,39 +420,35 @@ impl Controller {
         self.fail_fencing(action, completion, "Stonith failed");
     }
 
-    /// The target of a fencing in the graph is not known to be off.
-    fn fail_fencing(&mut self, action: i32, completion: Completion, why: &'static str) {
+    /// Fails a fencing action and aborts the transition.
+    fn fail_fencing(&mut self, action: i32, completion: Completion, reason: &'static str) {
         if let Some(action) = self.graph.action_mut(action) {
             action.failed = true;
         }
-        self.abort_transition(INFINITY, completion, why);
+        self.abort_transition(INFINITY, completion, reason);
         self.confirm_action(action);
     }
 
-    /// The connection to the fencer is gone.
-    pub(super) fn fencer_lost(&mut self) {
+    pub(super) fn on_fencer_lost(&mut self) {
         if self.flags.shutdown {
             return;
         }
-        self.note(Priority::Error, "Lost fencer connection (will attempt to reconnect)");
+        self.log(Priority::Error, "Lost fencer connection (will attempt to reconnect)");
         let open: Vec<u64> = self.fencing.calls.keys().copied().collect();
-        let answer = Answer::none(status::NOT_CONNECTED, "fencer connection was lost");
+        let reply = FencerReply::failure(status::NOT_CONNECTED, "fencer connection was lost");
         for tag in open {
-            self.finish_fencing(tag, &answer);
+            self.finish_fencing(tag, &reply);
         }
         self.fencing.calls.clear();
         self.timers.fencer = self.after(Duration::from_millis(500));
     }
 
-    /// The fencer tells that somebody was fenced (or could not be).
-    pub fn fencer_notification(&mut self, clock: Clock, notification: &Element) {
-        self.clock = clock;
+    pub(super) fn on_fencer_notification(&mut self, notification: &Element) {
         match notification.get("subt") {
             Some("st_notify_fence") => self.fence_notification(notification),
             Some("st_notify_history_synced") => self.timers.fence_history = None,
             _ => {}
         }
-        self.run();
     }
 
     fn fence_notification(&mut self, notification: &Element) {
@@ -470,20 +464,20 @@ impl Controller {
         let ok = number("op-status").unwrap_or(0) == status::DONE
             && number("rc-code").unwrap_or(0) == 0
             && number("st_rc").unwrap_or(0) == 0;
-        self.fencing.heard = text("st_remote_op");
+        self.fencing.last_notified_op = text("st_remote_op");
         let (target, action) = (text("st_target"), text("st_device_action"));
         let executioner = data.get("st_delegate").unwrap_or("the cluster").to_owned();
         let (origin, client) = (text("st_origin"), text("st_clientname"));
-        let story = format!(
+        let description = format!(
             "Operation {action} of {target} by {executioner} for {client}@{origin}: {} (ref={})",
             if ok { "OK" } else { "failed" },
             text("st_remote_op")
         );
         let rc = number("rc-code").or_else(|| number("st_rc")).unwrap_or(i32::from(!ok));
         let task = notification.get("subt").unwrap_or("st_notify_fence");
-        self.alert(&alerts::Event::Fencing { target: &target, task, text: &story, rc });
+        self.alert(&alerts::Event::Fencing { target: &target, task, text: &description, rc });
         if action == "on" {
-            self.note(
+            self.log(
                 Priority::Notice,
                 format!(
                     "{target} was {}unfenced by {executioner} at the request of {client}@{origin}",
@@ -492,26 +486,26 @@ impl Controller {
             );
             return;
         }
-        // Who has never joined has nothing to stop either, whatever its fencer has seen.
+        // A node that never joined has no resources to stop, whatever its fencer saw.
         let unseen = data.get("st_unseen") == Some("true") || !self.flags.join_ok;
-        if ok && self.is_own(&target) && self.fencing.ledger.is_of_earlier_life(unseen) {
-            let text = "This node was fenced before it started: that is done with";
-            self.note(Priority::Notice, text);
+        if ok && self.is_own(&target) && self.nodes.predates_start(unseen) {
+            let text = "Ignoring fencing of this node that happened before it started";
+            self.log(Priority::Notice, text);
             return;
         }
         if ok && self.is_own(&target) {
-            self.note(
+            self.log(
                 Priority::Crit,
                 format!("We were allegedly just fenced by {executioner} for {origin}!"),
             );
             if self.options.panic_when_fenced {
                 self.output(Output::Panic("we were fenced"));
             } else {
-                self.exit_code_for(100);
+                self.halt(100);
             }
             return;
         }
-        self.note(
+        self.log(
             Priority::Notice,
             format!(
                 "Peer {target} was {}terminated ({action}) by {executioner} on behalf of {client}@{origin}: {}",
@@ -520,10 +514,10 @@ impl Controller {
             ),
         );
         let is_own = client == format!("pacemaker-controld.{}", self.setup.pid);
-        // What was done when the answer came. The node may be back since.
-        let is_done = is_own && self.flags.the_dc && !self.fencing.awaits(&target);
+        // Our own request was handled when its reply arrived. The node may have reconnected since.
+        let is_done = is_own && self.flags.is_dc && !self.fencing.awaits(&target);
         if ok && is_done && self.is_remote_node(&target) {
-            // Now it may be connected again, which its failure kept from being planned.
+            // The scheduler can now plan a reconnect, which the failure had blocked.
             self.abort_transition(INFINITY, Completion::Restart, "Remote node was fenced");
             return;
         }
@@ -531,7 +525,7 @@ impl Controller {
             let ended = data.get("st_ended").and_then(|text| text.parse().ok());
             self.drop_connection(&target, ended.map(Time::from_millis));
         }
-        if !self.flags.the_dc {
+        if !self.flags.is_dc {
             if ok {
                 self.fencing.failures.remove(&target);
             } else {
@@ -539,7 +533,7 @@ impl Controller {
                 *n = n.saturating_add(1);
             }
         }
-        if ok && self.flags.the_dc && self.is_remote_node(&target) {
+        if ok && self.flags.is_dc && self.is_remote_node(&target) {
             self.mark_down(&target, &target);
             if !is_own {
                 self.abort_transition(INFINITY, Completion::Restart, "External Fencing Operation");
@@ -550,63 +544,63 @@ impl Controller {
             return;
         }
         let Some(peer) = self.group.peers().by_name(&target) else {
-            // Lost and fenced before this controller could see it, which may have been restarted: should
-            // it lead, it would have the node fenced as one that it never saw.
-            if !self.flags.the_dc && self.dc_name.is_none() {
+            // The node was fenced before this controller (perhaps just restarted) saw it. Remember
+            // that, or as DC we would fence it again as an unseen node.
+            if !self.flags.is_dc && self.dc_name.is_none() {
                 self.fencing.cleanup.insert(target);
             }
             return;
         };
         let (id, uuid) = (peer.id, peer.uuid());
-        self.fencing.settled(&target);
-        let now = self.clock.now;
-        let outlived = outlived(data).map(|said| said && self.fencing.ledger.was_back(now, id));
-        if self.flags.the_dc {
+        self.fencing.cancel_retry(&target);
+        let now = self.now.mono;
+        let outlived =
+            outlived(data).map(|outlived| outlived && self.nodes.rejoined_recently(now, id));
+        if self.flags.is_dc {
             if self.fenced(&target, &uuid, outlived) && !is_own {
                 self.abort_transition(INFINITY, Completion::Restart, "External Fencing Operation");
             }
-        } else if self.fencing.ledger.fenced(now, id, outlived) == Fenced::BackAlready {
-            // The next DC must not take it for down.
+        } else if self.nodes.fenced(now, id, outlived) == FencingEffect::AlreadyRejoined {
+            // Do not mark it down: this node may be the next DC.
         } else if self.dc_name.as_deref().is_none_or(|dc| dc.eq_ignore_ascii_case(&target)) {
             let own = self.own_name().to_owned();
             if executioner.eq_ignore_ascii_case(&own) {
                 self.mark_down(&target, &uuid);
             }
-            self.join.expected.insert(id, "down");
+            self.nodes.set_expected(id, Expected::Down);
             self.fencing.cleanup.insert(target);
         } else {
-            // Should we lead next, it has not left without reason.
-            self.join.expected.insert(id, "down");
+            // Remember that the loss is expected, in case this node becomes DC.
+            self.nodes.set_expected(id, Expected::Down);
         }
     }
 
-    /// A remote node was fenced, at that time by this host's clock: a link of before is dead.
+    /// Closes the link to a fenced remote node unless it was opened after `ended` (local clock).
     fn drop_connection(&mut self, target: &str, ended: Option<Time>) {
-        let clock = self.clock;
+        let now = self.now;
         if let Some(remote) = self.executors.remote_mut(target) {
-            remote.connection.fenced(clock, ended);
-            self.heed();
+            remote.connection.fenced(now, ended);
+            self.drain_executor_outputs();
         }
     }
 
-    /// A node was switched off or reset. Unless it has come back since, it is down. Returns whether
-    /// it is.
+    /// Marks a fenced node down unless it has already rejoined. Returns whether it is down.
     fn fenced(&mut self, target: &str, uuid: &str, outlived: Option<bool>) -> bool {
-        let means = match uuid.parse() {
-            Ok(id) => self.fencing.ledger.fenced(self.clock.now, id, outlived),
-            Err(_) => Fenced::Down,
+        let verdict = match uuid.parse() {
+            Ok(id) => self.nodes.fenced(self.now.mono, id, outlived),
+            Err(_) => FencingEffect::Down,
         };
-        match means {
-            Fenced::Down => self.mark_down(target, uuid),
-            Fenced::BackAlready => {
+        match verdict {
+            FencingEffect::Down => self.mark_down(target, uuid),
+            FencingEffect::AlreadyRejoined => {
                 let text = format!("{target} was fenced and has already come back");
-                self.note(Priority::Notice, text);
+                self.log(Priority::Notice, text);
             }
         }
-        means == Fenced::Down
+        verdict == FencingEffect::Down
     }
 
-    /// A node is down for certain: the peer cache and the CIB have to know.
+    /// Records in the peer cache and the CIB that a node is confirmed down.
     pub(super) fn mark_down(&mut self, target: &str, uuid: &str) {
         if self.is_remote_node(target) {
             self.remote_node_fenced(target);
@@ -620,27 +614,27 @@ impl Controller {
                 self.group.peers_mut().set_state(id, PeerState::Lost);
             }
             self.group.peers_mut().set_online(id, false);
-            // What is known about it now is written here; the usual reaction would do it again.
+            // Discard the change events: their handler would write the state below a second time.
             self.group.peers_mut().take_changes();
-            self.join.set_phase(id, Phase::None);
-            self.join.expected.insert(id, "down");
+            self.nodes.set_phase(id, Phase::None);
+            self.nodes.set_expected(id, Expected::Down);
             self.election.remove_voter(target);
             let member = self
                 .group
                 .peers()
                 .get(id)
                 .is_some_and(|peer| peer.state == Some(PeerState::Member));
-            let since = member.then(|| self.since.in_ring(id));
-            state.set("in_ccm", Place::Ring.value(self.spoken.set(), since));
+            let since = member.then(|| self.membership_times.in_ring(id));
+            state.set("in_ccm", Place::Ring.value(self.feature_set.current(), since));
         }
-        state.set("crmd", Place::Controllers.value(self.spoken.set(), None));
+        state.set("crmd", Place::Controllers.value(self.feature_set.current(), None));
         state.set("join", "down");
         state.set("expected", "down");
         state.set("crm-debug-origin", "send_stonith_update");
         let status = Element::new("status").with_child(state);
-        // The DC writes it on all nodes: the next DC would have the node fenced once more. Without a
-        // DC each node writes it for itself.
-        let scope = if self.flags.the_dc { 0 } else { cib_option::SCOPE_LOCAL };
+        // The DC updates all nodes, so that the next DC does not fence the target again. Without a
+        // DC, each node updates its own copy.
+        let scope = if self.flags.is_dc { 0 } else { cib_option::SCOPE_LOCAL };
         self.cib_modify(
             CibCall::Down { target: target.to_owned() },
             "status",
@@ -651,11 +645,11 @@ impl Controller {
         self.cib_delete_xpath("fenced node's state", xpath, scope);
     }
 
-    /// A new DC marks those as down whom nobody may have marked.
+    /// On takeover, marks down the nodes that were fenced while no DC could record it.
     pub(super) fn fencing_cleanup(&mut self) {
         for target in std::mem::take(&mut self.fencing.cleanup) {
             let Some(uuid) = self.group.id_of(&target).map(|id| id.to_string()) else { continue };
-            self.note(
+            self.log(
                 Priority::Notice,
                 format!("Marking {target}, target of a previous fencing action, as clean"),
             );

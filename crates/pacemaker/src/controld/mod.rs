@@ -1,28 +1,27 @@
-//! pacemaker-controld: elects the DC, lets nodes join, and on the DC executes what the scheduler
-//! decides.
+//! pacemaker-controld: elects the DC, runs the join protocol and, on the DC, executes transitions.
 //!
-//! [`fsm`] is the frame in which everything happens. Source: `spec/pacemaker-cluster.md` §4–10.
+//! Start reading at [`core`]. [`fsm`] is the state machine, and [`shell`] does the I/O.
+//!
+//! Source: `spec/pacemaker-cluster.md` §4–10.
 
 mod actions;
-mod agents;
-mod brake;
-mod calls;
+mod backoff;
 pub mod core;
 mod engine;
 mod events;
 pub mod executor;
-mod executors;
 pub mod fencing;
 pub mod fsm;
 mod fsm_table;
 mod members;
+mod metadata_reader;
+mod nodes;
+mod operations;
 mod options;
+pub mod output;
 pub mod proxy;
 mod routing;
 pub mod shell;
 #[cfg(test)]
 mod tests;
 pub mod transition;
-
-pub use executor::{history, metadata};
-pub use transition::{diff, graph, key, throttle};

@@ -1,8 +1,9 @@
-//! Tools on a remote node are connected to this node's daemons, each through a session of its own.
-//! What they ask is asked in the remote node's name, whoever they are there.
+//! Proxies IPC between tools on a remote node and this node's daemons, with one session per
+//! connection. Requests run with the remote node's permissions, whichever user sent them.
 //!
-//! A pure codec and a table; the sockets are the shell's. Source: `spec/pacemaker-ipc.md` §10,
-//! `spec/remote-and-fencing.md` §5.
+//! This module only translates messages and tracks sessions; the shell owns the sockets.
+//!
+//! Source: `spec/pacemaker-ipc.md` §10, `spec/remote-and-fencing.md` §5.
 
 use std::collections::BTreeMap;
 
@@ -12,47 +13,29 @@ use xml::Element;
 
 /// The daemons that tools on remote nodes may talk to.
 const SERVICES: [&str; 4] = ["cib_rw", "cib_ro", "attrd", "stonith-ng"];
-/// The one that is this process.
+/// The service that this process provides itself.
 const OWN_SERVICE: &str = "crmd";
 
-/// What is to be done for a tool.
 #[derive(Clone, PartialEq, Debug)]
-pub enum Step {
-    /// Connect to that daemon in the session's name.
-    Connect {
-        /// The session.
-        session: String,
-        /// The daemon's service.
-        service: String,
-    },
-    /// End that connection, if there is one.
+pub enum Output {
+    /// Connect to a daemon for this session.
+    Connect { session: String, service: String },
+    /// Close the session's connection, if any.
     Disconnect(String),
-    /// Send a request over it.
-    Forward {
-        /// The session.
-        session: String,
-        /// The request.
-        message: Element,
-        /// The flags it is sent with.
-        flags: u32,
-    },
-    /// It is for this controller.
-    Own {
-        /// The session, which stands for a client.
-        session: String,
-        /// The request.
-        message: Element,
-    },
-    /// Tell the remote node.
-    Tell(ToRemote),
-    /// The node wants to shut down.
+    /// Send a request over the session's connection.
+    Forward { session: String, message: Element, flags: u32 },
+    /// Pass a request to this controller, with the session as the client id.
+    ToController { session: String, message: Element },
+    /// Send a message to the remote node.
+    Send(ToRemote),
+    /// The node requests shutdown.
     Shutdown,
 }
 
 #[derive(Debug)]
 struct Session {
     is_own: bool,
-    /// The request that an answer belongs to: tools ask one thing at a time.
+    /// The id for the next response. Tools send one request at a time.
     last_request: i32,
 }
 
@@ -61,46 +44,50 @@ struct Session {
 pub struct Sessions(BTreeMap<String, Session>);
 
 impl Sessions {
-    /// The remote node said something.
-    pub fn hear(&mut self, node: &str, said: ToCluster) -> Vec<Step> {
-        match said {
+    /// Handles a proxy message from the remote node.
+    pub fn handle_message(&mut self, node: &str, incoming: ToCluster) -> Vec<Output> {
+        match incoming {
             ToCluster::New { session, service } => {
                 let is_own = service == OWN_SERVICE;
                 if !is_own && !SERVICES.contains(&service.as_str()) {
-                    return vec![Step::Tell(ToRemote::Destroy { session })];
+                    return vec![Output::Send(ToRemote::Destroy { session })];
                 }
                 self.0.insert(session.clone(), Session { is_own, last_request: 0 });
-                if is_own { Vec::new() } else { vec![Step::Connect { session, service }] }
+                if is_own { Vec::new() } else { vec![Output::Connect { session, service }] }
             }
             ToCluster::Destroy { session } => {
                 self.0.remove(&session);
-                vec![Step::Disconnect(session)]
+                vec![Output::Disconnect(session)]
             }
-            ToCluster::ShutdownRequest => vec![Step::Shutdown],
+            ToCluster::ShutdownRequest => vec![Output::Shutdown],
             ToCluster::Request { session, id, flags, mut message, .. } => {
                 let Some(known) = self.0.get_mut(&session) else {
-                    return vec![Step::Tell(ToRemote::Destroy { session })];
+                    return vec![Output::Send(ToRemote::Destroy { session })];
                 };
                 known.last_request = id;
                 act_for(node, &mut message);
                 if !known.is_own {
-                    return vec![Step::Forward { session, message, flags: flags | flags::PROXIED }];
+                    return vec![Output::Forward {
+                        session,
+                        message,
+                        flags: flags | flags::PROXIED,
+                    }];
                 }
-                let mut steps = Vec::new();
+                let mut outputs = Vec::new();
                 if flags & flags::CLIENT_RESPONSE != 0 {
                     let ack = Element::new("ack")
                         .with("function", "crmd_remote_proxy_cb")
                         .with("line", line!().to_string());
                     let session = session.clone();
-                    steps.push(Step::Tell(ToRemote::Response { session, id, message: ack }));
+                    outputs.push(Output::Send(ToRemote::Response { session, id, message: ack }));
                 }
-                steps.push(Step::Own { session, message });
-                steps
+                outputs.push(Output::ToController { session, message });
+                outputs
             }
         }
     }
 
-    /// A daemon said something to a session's connection.
+    /// Wraps a daemon's response or event for the remote node.
     pub fn relay(&self, session: &str, flags: u32, message: Element) -> Option<ToRemote> {
         let known = self.0.get(session)?;
         let session = session.to_owned();
@@ -111,7 +98,7 @@ impl Sessions {
         })
     }
 
-    /// A request could not be sent.
+    /// The error response for a request that could not be forwarded.
     pub fn failed(&self, session: &str, rc: i32) -> Option<ToRemote> {
         let nack = Element::new("nack")
             .with("function", "remote_proxy_cb")
@@ -120,7 +107,7 @@ impl Sessions {
         self.relay(session, flags::PROXIED_RELAY_RESPONSE, nack)
     }
 
-    /// A daemon is gone, or was never there.
+    /// Ends a session whose daemon is unreachable.
     pub fn end(&mut self, session: &str) -> Option<ToRemote> {
         self.0.remove(session)?;
         Some(ToRemote::Destroy { session: session.to_owned() })
@@ -131,13 +118,13 @@ impl Sessions {
         self.0.get(session).is_some_and(|session| session.is_own)
     }
 
-    /// Those that talk to this controller.
+    /// The sessions that are connected to this controller.
     pub fn own(&self) -> impl Iterator<Item = &str> {
         self.0.iter().filter(|(_, session)| session.is_own).map(|(id, _)| id.as_str())
     }
 }
 
-/// Puts the remote node in the place of whoever asks: a name that has no rights but its own.
+/// Replaces the sender's identity with the remote node's name, so that only its ACLs apply.
 fn act_for(node: &str, message: &mut Element) {
     for name in ["cib_user", "attr_user", "crm_user", "st_user"] {
         message.unset(name);
@@ -177,16 +164,18 @@ mod tests {
     fn connected(service: &str) -> Sessions {
         let mut sessions = Sessions::default();
         let new = ToCluster::New { session: "s".into(), service: service.into() };
-        let steps = sessions.hear("rem1", new);
-        assert_eq!(steps.len(), usize::from(service != "crmd"), "{steps:?}");
+        let outputs = sessions.handle_message("rem1", new);
+        assert_eq!(outputs.len(), usize::from(service != "crmd"), "{outputs:?}");
         sessions
     }
 
     #[test]
-    fn requests_are_the_remote_nodes_whoever_asks() {
+    fn requests_run_as_the_remote_node() {
         let mut sessions = connected("cib_rw");
-        let said = request("s", 0, "<cib_command cib_user='root' acl_target='hacluster'/>");
-        let [Step::Forward { message, flags, .. }] = &sessions.hear("rem1", said)[..] else {
+        let incoming = request("s", 0, "<cib_command cib_user='root' acl_target='hacluster'/>");
+        let [Output::Forward { message, flags, .. }] =
+            &sessions.handle_message("rem1", incoming)[..]
+        else {
             panic!("not forwarded")
         };
         assert_eq!((message.get("acl_target"), message.get("cib_user")), (Some("rem1"), None));
@@ -209,20 +198,20 @@ mod tests {
     }
 
     #[test]
-    fn who_asks_the_controller_who_it_is_gets_its_own_name() {
+    fn node_info_defaults_to_the_remote_node() {
         let mut sessions = connected("crmd");
-        let said = request("s", flags::CLIENT_RESPONSE, "<a t='crmd' crm_task='node-info'/>");
-        let steps = sessions.hear("rem1", said);
-        assert!(matches!(&steps[0], Step::Tell(ToRemote::Response { id: 7, message, .. })
+        let incoming = request("s", flags::CLIENT_RESPONSE, "<a t='crmd' crm_task='node-info'/>");
+        let outputs = sessions.handle_message("rem1", incoming);
+        assert!(matches!(&outputs[0], Output::Send(ToRemote::Response { id: 7, message, .. })
             if message.name() == "ack" && !message.has("status")));
-        assert!(matches!(&steps[1], Step::Own { message, .. }
+        assert!(matches!(&outputs[1], Output::ToController { message, .. }
             if message.get("uname") == Some("rem1")));
     }
 
     #[test]
-    fn answers_are_told_from_events() {
+    fn responses_are_distinguished_from_events() {
         let mut sessions = connected("cib_ro");
-        sessions.hear("rem1", request("s", 0, "<a/>"));
+        sessions.handle_message("rem1", request("s", 0, "<a/>"));
         let marked = sessions.relay("s", flags::PROXIED_RELAY_RESPONSE, Element::new("b"));
         assert!(matches!(marked, Some(ToRemote::Response { id: 7, .. })));
         let other = sessions.relay("s", 0, Element::new("b"));
@@ -233,9 +222,9 @@ mod tests {
     #[test]
     fn unknown_sessions_and_services_are_ended() {
         let mut sessions = Sessions::default();
-        let destroy = |session: &str| [Step::Tell(ToRemote::Destroy { session: session.into() })];
-        assert_eq!(sessions.hear("rem1", request("x", 0, "<a/>")), destroy("x"));
+        let destroy = |session: &str| [Output::Send(ToRemote::Destroy { session: session.into() })];
+        assert_eq!(sessions.handle_message("rem1", request("x", 0, "<a/>")), destroy("x"));
         let new = ToCluster::New { session: "y".into(), service: "lrmd".into() };
-        assert_eq!(sessions.hear("rem1", new), destroy("y"));
+        assert_eq!(sessions.handle_message("rem1", new), destroy("y"));
     }
 }

@@ -4,9 +4,9 @@
 //! connections to the CIB manager, the executor, the fencer and the scheduler, the helper thread
 //! for agents' meta-data, and signals.
 
-mod asking;
-mod hearing;
-mod links;
+mod connections;
+mod incoming;
+mod outgoing;
 mod remote;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -17,7 +17,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use ::cib::settings::Daemon;
 use agents::AgentName;
 use base::log::Priority;
-use base::{CrmExit, Time};
+use base::{CrmExit, Now, Time};
 use corosync_client::quorum::{self, Quorum};
 use corosync_client::{CsError, TRACK_CHANGES, TRACK_CURRENT};
 use pacemaker_client::cib::{self, Live, Op};
@@ -26,9 +26,10 @@ use pacemaker_client::fenced::Fenced;
 use qb::mainloop::{Interest, Loop, Signals, Token};
 use xml::Element;
 
-use super::agents::MetadataReader;
-use super::core::{CibRequest, Clock, Controller, Output, Service, Setup};
-use super::throttle::Sample;
+use super::core::{Controller, Input, Setup};
+use super::metadata_reader::MetadataReader;
+use super::output::{CibRequest, Output, Service};
+use super::transition::throttle::Sample;
 use crate::alerts;
 use crate::cluster::group::{self, Event as GroupEvent};
 use crate::cluster::wire::{NodeList, Wire, cpu_time, epoch};
@@ -45,9 +46,9 @@ const SCHEDULER: Token = Token(7);
 const METADATA: Token = Token(8);
 const SIGNALS: Token = Token(9);
 
-/// Whole documents go to the scheduler.
+/// Scheduler requests contain the whole CIB.
 const SCHEDULER_BUFFER: usize = 5 * 1024 * 1024;
-/// How long to wait before the attribute manager is looked for again.
+/// The delay before reconnecting to the attribute manager.
 const ATTRD_RETRY: Duration = Duration::from_millis(200);
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -68,7 +69,7 @@ struct Shell {
     attrd_queue: VecDeque<Element>,
     attrd_retry: Option<Time>,
     metadata: MetadataReader,
-    lines: remote::Lines,
+    remotes: remote::RemoteChannels,
     exit: Option<i32>,
 }
 
@@ -88,7 +89,7 @@ pub fn main(args: &[String]) -> i32 {
     match run() {
         Ok(exit) => exit,
         Err(error) => {
-            base::error!("Cannot go on: {error}");
+            base::error!("Exiting after a fatal error: {error}");
             CrmExit::Error.code()
         }
     }
@@ -137,10 +138,10 @@ fn run() -> io::Result<i32> {
         attrd_queue: VecDeque::new(),
         attrd_retry: None,
         metadata,
-        lines: remote::Lines::default(),
+        remotes: remote::RemoteChannels::default(),
         exit: None,
     };
-    shell.core.start(clock());
+    shell.input(Input::Start);
     shell.drain();
     let mut events = Vec::new();
     loop {
@@ -153,7 +154,7 @@ fn run() -> io::Result<i32> {
             .into_iter()
             .chain(shell.core.group.next_deadline())
             .chain(shell.attrd_retry)
-            .chain(shell.lines.next_deadline())
+            .chain(shell.remotes.next_deadline())
             .chain(shell.fencer.as_ref().and_then(Fenced::next_deadline))
             .min();
         shell.lp.wait(deadline, &mut events)?;
@@ -170,31 +171,29 @@ fn run() -> io::Result<i32> {
                 SIGNALS => {
                     while let Some((signal, _)) = signals.read() {
                         if matches!(signal, libc::SIGTERM | libc::SIGINT) {
-                            shell.core.shutdown(clock());
+                            shell.input(Input::Shutdown);
                             shell.drain();
                         }
                     }
                 }
-                Token(line) => shell.on_line(line),
+                Token(channel) => shell.on_channel(channel),
             }
         }
         if shell.wire.is_lost() && shell.exit.is_none() {
             base::crit!("Lost connection to cluster layer, shutting down");
             return Ok(CrmExit::Disconnect.code());
         }
-        shell.fencer_gives_up();
-        shell.links_timed_out();
-        shell.core.timed_out(clock());
-        if shell.core.wants_load() {
-            shell.core.loaded(clock(), load());
-        }
+        shell.expire_fencer_calls();
+        shell.on_link_timeouts();
+        shell.core.handle_input(now(), Input::CpuTime(cpu_time()));
+        shell.core.handle_timeout(now());
         shell.drain();
         shell.send_attributes();
     }
 }
 
-fn clock() -> Clock {
-    Clock { now: qb::mainloop::now(), epoch: epoch(), age: cpu_time() }
+fn now() -> Now {
+    Now { mono: qb::mainloop::now(), epoch: epoch().cast_signed() }
 }
 
 /// This host's load average.
@@ -207,6 +206,12 @@ fn load() -> Sample {
 }
 
 impl Shell {
+    fn input(&mut self, input: Input<'_>) {
+        let now = now();
+        self.core.handle_input(now, Input::CpuTime(cpu_time()));
+        self.core.handle_input(now, input);
+    }
+
     fn drain(&mut self) {
         while let Some(output) = self.core.poll_output() {
             self.perform(output);
@@ -216,10 +221,10 @@ impl Shell {
 
     fn perform(&mut self, output: Output) {
         match output {
-            Output::Note(priority, text) => base::log!(priority, "{text}"),
+            Output::Log(priority, text) => base::log!(priority, "{text}"),
             Output::Connect(service) => {
                 let ok = self.connect(service);
-                self.core.connected(clock(), service, ok);
+                self.input(Input::ConnectResult { service, ok });
             }
             Output::Disconnect(service) => self.disconnect(service),
             Output::JoinGroup => self.join(),
@@ -227,25 +232,26 @@ impl Shell {
                 self.wire.flush(&mut self.core.group);
                 self.wire.leave();
             }
-            Output::Cib(tag, request) => self.ask_cib(tag, &request),
+            Output::Cib(tag, request) => self.send_to_cib(tag, &request),
             Output::Attrd(update) => {
                 self.attrd_queue.push_back(update);
                 self.send_attributes();
             }
-            Output::Executor(tag, command) => self.ask_executor(tag, command),
-            Output::Remote(node, order) => self.order(node, order),
+            Output::Executor(tag, command) => self.send_to_executor(tag, command),
+            Output::Remote(node, order) => self.perform_remote(node, order),
             Output::Alert(call) => self.run_alert(&call),
-            Output::Scheduler(request) => self.ask_scheduler(&request),
-            Output::Fencer(tag, command) => self.ask_fencer(tag, &command),
+            Output::Scheduler(request) => self.send_to_scheduler(&request),
+            Output::Fencer(tag, command) => self.send_to_fencer(tag, &command),
             Output::Metadata { key, class, provider, agent } => {
                 match agents::Class::parse(&class) {
                     Some(class) => {
                         let agent = AgentName::new(class, provider.as_deref(), &agent);
-                        self.metadata.ask(key, agent);
+                        self.metadata.request(key, agent);
                     }
-                    None => self.core.metadata(clock(), &key, None),
+                    None => self.input(Input::Metadata { key: &key, text: None }),
                 }
             }
+            Output::ReadLoad => self.input(Input::Load(load())),
             Output::OpenIpc => self.open_ipc(),
             Output::CloseIpc => {
                 if let Some(endpoint) = self.endpoint.take() {
@@ -258,20 +264,20 @@ impl Shell {
                         endpoint.clients().find(|(_, known)| known.uuid == uuid).map(|(id, _)| id);
                     match client {
                         Some(client) => endpoint.event(client, &message),
-                        None => self.tell_session(&uuid, &message),
+                        None => self.send_to_session(&uuid, &message),
                     }
                 }
             }
             Output::CheckWatchdog(timeout) => {
                 let sbd = watchdog::SbdTimeout::of_environment();
                 let runs = watchdog::sbd_pid().is_some();
-                if let Some(why) = watchdog::refusal(&timeout, &sbd, runs) {
-                    base::log!(Priority::Emerg, "{why}");
+                if let Some(reason) = watchdog::refusal(&timeout, &sbd, runs) {
+                    base::log!(Priority::Emerg, "{reason}");
                     self.exit = Some(CrmExit::Fatal.code());
                 }
             }
-            Output::Panic(why) => {
-                base::log!(Priority::Emerg, "Signaling parent to panic: {why}");
+            Output::Panic(reason) => {
+                base::log!(Priority::Emerg, "Signaling parent to panic: {reason}");
                 self.exit = Some(CrmExit::Panic.code());
             }
             Output::Exit(code) => {

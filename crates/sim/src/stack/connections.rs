@@ -264,7 +264,10 @@ fn a_remote_node_that_shuts_down_is_emptied_first() {
         let mut cluster = with_remote(seed);
         let host = cluster.holders("rem")[0];
         cluster.with_host(host, |host, env| {
-            host.with_controld(env, |core, clock| core.remote_wants_shutdown(clock, "rem"));
+            host.controld_input(
+                env,
+                pacemaker::controld::core::Input::RemoteShutdownRequest("rem"),
+            );
         });
         while !cluster.holders("rem").is_empty() {
             assert!(cluster.step(cluster.now + SETTLED), "it is not disconnected");

@@ -1,13 +1,14 @@
-//! The controller of a simulated host, wired as its shell wires it.
+//! Connects the controller core to a simulated host, mirroring the real daemon's shell.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use base::Time;
+use base::{Now, Time};
 use pacemaker::cluster::group::{self, Event as GroupEvent, Group};
-use pacemaker::controld::core::{Clock, Controller, Output, Service, Setup};
-use pacemaker::controld::fencing::Answer;
-use pacemaker::controld::throttle::Sample;
+use pacemaker::controld::core::{Controller, Input, Setup};
+use pacemaker::controld::fencing::FencerReply;
+use pacemaker::controld::output::{Output, Service};
+use pacemaker::controld::transition::throttle::Sample;
 use pacemaker_client::cib::calls::{Calls, Event, read_event};
 use pacemaker_client::cib::{Op, Request, call};
 use pacemaker_client::fenced::options;
@@ -17,10 +18,10 @@ use super::engine::{Party, Post, Told};
 use super::host::{CONTROLD, Env, Host, Mail, Port};
 use super::remotes::Heard;
 
-/// How long an attribute manager that is not there is waited for.
+/// The retry delay while the attribute manager is down.
 const RETRY: Duration = Duration::from_millis(100);
 
-/// The controller, its connections, its updates of attributes that nobody has taken yet.
+/// The controller with its connections and unsent attribute updates.
 pub(super) struct ControldSide {
     pub(super) core: Controller,
     pid: u32,
@@ -30,7 +31,7 @@ pub(super) struct ControldSide {
     last_fencer_call: u32,
     updates: VecDeque<Element>,
     retry: Option<Time>,
-    /// It follows the quorum service.
+    /// Whether it has subscribed to quorum notifications.
     pub(super) tracks: bool,
 }
 
@@ -43,6 +44,10 @@ impl ControldSide {
             .chain(self.retry)
             .min()
     }
+}
+
+fn now(env: &Env<'_>) -> Now {
+    Now { mono: env.now, epoch: env.epoch().cast_signed() }
 }
 
 impl Host {
@@ -82,22 +87,24 @@ impl Host {
                 tracks: false,
             });
         }
-        self.with_controld(env, Controller::start);
+        self.controld_input(env, Input::Start);
     }
 
-    fn clock(&self, env: &Env<'_>) -> Clock {
-        Clock { now: env.now, epoch: env.epoch(), age: self.age() }
+    fn update_cpu_time(&mut self, env: &Env<'_>) {
+        self.feed_controld(env, Input::CpuTime(self.age()));
     }
 
-    pub(super) fn with_controld(
-        &mut self,
-        env: &mut Env<'_>,
-        call: impl FnOnce(&mut Controller, Clock),
-    ) {
-        let clock = self.clock(env);
+    /// Passes one input to the controller, leaving its outputs queued.
+    fn feed_controld(&mut self, env: &Env<'_>, input: Input<'_>) {
         if let Some(side) = self.controld() {
-            call(&mut side.core, clock);
+            side.core.handle_input(now(env), input);
         }
+    }
+
+    /// Passes one input to the controller and performs its outputs.
+    pub(super) fn controld_input(&mut self, env: &mut Env<'_>, input: Input<'_>) {
+        self.update_cpu_time(env);
+        self.feed_controld(env, input);
         self.drain_controld(env);
     }
 
@@ -118,14 +125,15 @@ impl Host {
     }
 
     fn perform(&mut self, env: &mut Env<'_>, output: Output) {
-        let clock = self.clock(env);
+        self.update_cpu_time(env);
         match output {
-            Output::Note(_, text) => self.say(env, format!("controld: {text}")),
+            Output::ReadLoad => {
+                self.feed_controld(env, Input::Load(Sample { cib: 0.0, load: 0.1 }))
+            }
+            Output::Log(_, text) => self.say(env, format!("controld: {text}")),
             Output::Connect(service) => {
                 let ok = self.connect(env, service);
-                if let Some(side) = self.controld() {
-                    side.core.connected(clock, service, ok);
-                }
+                self.feed_controld(env, Input::ConnectResult { service, ok });
             }
             Output::Disconnect(Service::Cib) => {
                 if let Some(side) = self.controld() {
@@ -149,7 +157,7 @@ impl Host {
             }
             Output::Cib(tag, request) => {
                 let Some(op) = Op::parse(request.op) else { return };
-                let asked = Request {
+                let fields = Request {
                     section: request.section.as_deref(),
                     data: request.data.clone(),
                     options: request.options,
@@ -158,10 +166,12 @@ impl Host {
                 };
                 let Some(side) = self.controld() else { return };
                 match side.cib.as_mut() {
-                    None => side.core.cib_reply(clock, tag, -107, None),
+                    None => {
+                        self.feed_controld(env, Input::CibReply { tag, rc: -107, output: None })
+                    }
                     Some(cib) => {
                         let (number, command) =
-                            cib.command(op, &asked, asked.options & !call::SYNC);
+                            cib.command(op, &fields, fields.options & !call::SYNC);
                         side.cib_calls.insert(number, tag);
                         self.put(env, Port::ToCib(CONTROLD), Mail::Xml(command));
                     }
@@ -178,20 +188,18 @@ impl Host {
                     .ask_executor(env, &command)
                     .and_then(|reply| reply.get("lrmd_rc")?.parse().ok())
                     .unwrap_or(-71);
-                if let Some(side) = self.controld() {
-                    side.core.executor_reply(clock, tag, rc);
-                }
+                self.feed_controld(env, Input::ExecutorReply { tag, rc });
             }
             Output::Remote(node, order) => self.orders.push((node, order)),
             Output::Scheduler(request) => self.put(env, Port::ToScheduler, Mail::Xml(request)),
-            Output::Fencer(tag, command) => self.ask_fencer(env, tag, command),
+            Output::Fencer(tag, command) => self.send_controld_to_fencer(env, tag, command),
             Output::Metadata { key, .. } => self.put(env, Port::Metadata, Mail::Key(key)),
-            Output::Panic(why) => {
-                self.say(env, format!("controld: panic: {why}"));
+            Output::Panic(reason) => {
+                self.say(env, format!("controld: panic: {reason}"));
                 self.panicked = true;
             }
             Output::Exit(code) => {
-                self.say(env, format!("the controller ends with {code}"));
+                self.say(env, format!("the controller exits with status {code}"));
                 if code == 100 {
                     self.troubles.push(format!("{}: the controller gave up", self.name));
                 }
@@ -238,7 +246,7 @@ impl Host {
             side.cib = None;
             side.cib_calls.clear();
         }
-        self.with_controld(env, |core, clock| core.disconnected(clock, Service::Cib));
+        self.controld_input(env, Input::Disconnected(Service::Cib));
     }
 
     // --- the fencer -----------------------------------------------------------------------------
@@ -257,12 +265,11 @@ impl Host {
     }
 
     /// Sends a command as the client library does.
-    fn ask_fencer(&mut self, env: &mut Env<'_>, tag: u64, mut command: Element) {
-        let clock = self.clock(env);
+    fn send_controld_to_fencer(&mut self, env: &mut Env<'_>, tag: u64, mut command: Element) {
         let Some(side) = self.controld() else { return };
         let Some(calls) = &mut side.fencer_calls else {
-            let answer = Answer::none(8, "the fencer is not connected");
-            return side.core.fencer_reply(clock, tag, &answer);
+            let answer = FencerReply::failure(8, "the fencer is not connected");
+            return self.feed_controld(env, Input::FencerReply { tag, reply: &answer });
         };
         side.last_fencer_call += 1;
         let call = side.last_fencer_call;
@@ -275,29 +282,32 @@ impl Host {
 
     pub(super) fn controld_hears_fencer(&mut self, env: &mut Env<'_>, event: &Element) {
         if event.get("t") == Some("st_notify") {
-            return self.with_controld(env, |core, clock| core.fencer_notification(clock, event));
+            return self.controld_input(env, Input::FencerNotification(event));
         }
         if event.name() != "st-reply" && !event.has("op-status") {
-            // How long it will take.
+            // A timeout update, not a result.
             return;
         }
         let call = event.get("st_callid").and_then(|text| text.parse().ok());
         let calls = self.controld().and_then(|side| side.fencer_calls.as_mut());
         let tag = call.zip(calls).and_then(|(call, calls): (u32, _)| calls.remove(&call));
         if let Some(tag) = tag {
-            let answer = Answer::of(event);
-            self.with_controld(env, |core, clock| core.fencer_reply(clock, tag, &answer));
+            let answer = FencerReply::of(event);
+            self.controld_input(env, Input::FencerReply { tag, reply: &answer });
         }
     }
 
-    /// Something came over a link to a remote node.
-    pub(super) fn hears_remote(&mut self, env: &mut Env<'_>, node: &str, link: u64, heard: &Heard) {
-        self.with_controld(env, |core, clock| match heard {
-            Heard::Opened(result) => core.remote_opened(clock, node, link, result.clone()),
-            Heard::Reply(tag, reply) => core.remote_reply(clock, node, link, *tag, reply),
-            Heard::Event(event) => core.remote_event(clock, node, link, event),
-            Heard::Lost => core.remote_lost(clock, node, link),
-        });
+    /// Handles an event from the link to a remote node.
+    pub(super) fn hears_remote(&mut self, env: &mut Env<'_>, node: &str, link: u64, event: &Heard) {
+        self.controld_input(
+            env,
+            match event {
+                Heard::Opened(result) => Input::RemoteOpened { node, link, result: result.clone() },
+                Heard::Reply(tag, reply) => Input::RemoteReply { node, link, tag: *tag, reply },
+                Heard::Event(event) => Input::RemoteEvent { node, link, event },
+                Heard::Lost => Input::RemoteLost { node, link },
+            },
+        );
     }
 
     fn send_updates(&mut self, env: &mut Env<'_>) {
@@ -313,33 +323,31 @@ impl Host {
         }
     }
 
-    /// As the shell does: what the quorum service said before a message is heard before it.
-    pub(super) fn controld_hears(&mut self, env: &mut Env<'_>, told: Told) {
+    /// Handles a CPG event. As in the real shell, pending quorum events are processed first.
+    pub(super) fn controld_hears(&mut self, env: &mut Env<'_>, event: Told) {
         while let Some(mail) = self.take(Port::Quorum) {
-            if let Mail::Told(told) = mail {
-                self.controld_counts(env, told);
+            if let Mail::Told(event) = mail {
+                self.controld_counts(env, event);
             }
         }
         let now = env.now;
         let Some(side) = self.controld() else { return };
-        let events = super::taken_in(&mut side.core.group, now, told);
+        let events = super::taken_in(&mut side.core.group, now, event);
         for (at, event) in events.iter().enumerate() {
             if matches!(event, GroupEvent::Peer(_)) {
                 let left = group::leaving(&events[at..]);
-                if let Some(side) = self.controld() {
-                    side.core.group_leaving(&left);
-                }
+                self.feed_controld(env, Input::GroupLeaving(&left));
             }
-            if let GroupEvent::Refused { why, .. } = event {
-                self.troubles.push(format!("{}: controld refuses a message: {why}", self.name));
+            if let GroupEvent::Refused { why: reason, .. } = event {
+                self.troubles.push(format!("{}: controld refuses a message: {reason}", self.name));
             }
-            self.with_controld(env, |core, clock| core.group_event(clock, event));
+            self.controld_input(env, Input::Group(event));
         }
     }
 
-    pub(super) fn controld_counts(&mut self, env: &mut Env<'_>, told: Told) {
-        if let Told::Quorum { quorate, ring, members } = told {
-            self.with_controld(env, |core, clock| core.quorum(clock, quorate, ring, &members));
+    pub(super) fn controld_counts(&mut self, env: &mut Env<'_>, event: Told) {
+        if let Told::Quorum { quorate, ring, members } = event {
+            self.controld_input(env, Input::Quorum { quorate, ring, members: &members });
         }
     }
 
@@ -348,28 +356,28 @@ impl Host {
             Event::Reply { call, rc, output } => {
                 let tag = self.controld().and_then(|side| side.cib_calls.remove(&call));
                 if let Some(tag) = tag {
-                    self.with_controld(env, |core, clock| {
-                        core.cib_reply(clock, tag, rc.wire(), output.as_ref());
-                    });
+                    self.controld_input(
+                        env,
+                        Input::CibReply { tag, rc: rc.wire(), output: output.as_ref() },
+                    );
                 }
             }
             Event::Diff { rc, patch: Some(patch), .. } if rc.is_ok() => {
-                self.with_controld(env, |core, clock| core.cib_changed(clock, &patch));
+                self.controld_input(env, Input::CibChanged(&patch));
             }
             Event::Refresh { sections } => {
-                self.with_controld(env, |core, clock| core.cib_replaced(clock, sections));
+                self.controld_input(env, Input::CibReplaced(sections));
             }
             Event::Diff { .. } | Event::Other(_) => {}
         }
     }
 
     pub(super) fn controld_time_passes(&mut self, env: &mut Env<'_>) {
-        self.with_controld(env, |core, clock| {
-            core.timed_out(clock);
-            if core.wants_load() {
-                core.loaded(clock, Sample { cib: 0.0, load: 0.1 });
-            }
-        });
+        self.update_cpu_time(env);
+        if let Some(side) = self.controld() {
+            side.core.handle_timeout(now(env));
+        }
+        self.drain_controld(env);
         self.send_updates(env);
     }
 }

@@ -13,7 +13,8 @@ use agents::Call;
 use base::{Now, Time};
 use pacemaker::based::core::{Based, Input as BasedInput, NewClient, Output as BasedOutput};
 use pacemaker::cluster::group::{Address, Event as GroupEvent, Group};
-use pacemaker::controld::core::{Order, Service};
+use pacemaker::controld::core::Input as ControldInput;
+use pacemaker::controld::output::{Order, Service};
 use pacemaker::execd::command::JobId;
 use pacemaker::execd::core::Core as Executor;
 use pacemaker::execd::fencer::Requests;
@@ -374,7 +375,7 @@ impl Host {
             self.fenced_lost_cib(env);
         }
         if party == Party::Fenced {
-            self.with_controld(env, |core, clock| core.disconnected(clock, Service::Fencer));
+            self.controld_input(env, ControldInput::Disconnected(Service::Fencer));
             self.executor_lost_fencer(env);
         }
     }
@@ -407,14 +408,17 @@ impl Host {
             (Port::FromFencer(CONTROLD), Mail::Xml(xml)) => self.controld_hears_fencer(env, &xml),
             (Port::FromFencer(EXECD), Mail::Xml(xml)) => self.executor_on_fencer_reply(env, &xml),
             (Port::FromExecutor, Mail::Xml(xml)) => {
-                self.with_controld(env, |core, clock| core.executor_notification(clock, &xml));
+                self.controld_input(env, ControldInput::ExecutorNotification(&xml));
             }
             (Port::ToScheduler, Mail::Xml(xml)) => self.schedule(env, &xml),
             (Port::FromScheduler, Mail::Xml(xml)) => {
-                self.with_controld(env, |core, clock| core.scheduler_message(clock, &xml));
+                self.controld_input(env, ControldInput::SchedulerMessage(&xml));
             }
             (Port::Metadata, Mail::Key(key)) => {
-                self.with_controld(env, |core, clock| core.metadata(clock, &key, Some(METADATA)));
+                self.controld_input(
+                    env,
+                    ControldInput::Metadata { key: &key, text: Some(METADATA) },
+                );
             }
             (Port::Disk, Mail::Document(document)) => self.disk = (*document).clone(),
             (Port::Job(job), Mail::Ended(call)) => self.job_ended(env, JobId(job), &call),

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use agents::Call;
 use base::{Now, Time};
-use pacemaker::controld::core::{Attempt, Order};
 use pacemaker::controld::executor::connection::Failure;
+use pacemaker::controld::output::{Attempt, Order};
 use pacemaker::execd::command::JobId;
 use pacemaker::execd::core::{Core as Executor, Input, Output};
 use pacemaker_client::remote::executor::Report;

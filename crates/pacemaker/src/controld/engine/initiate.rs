@@ -1,14 +1,14 @@
-//! Actions whose turn has come are handed to who does them.
+//! Dispatches graph actions to the nodes that execute them, and handles action timeouts.
 
 use super::*;
-use crate::controld::executor::Place;
+use crate::controld::executor::NodeRef;
 
 impl Controller {
     pub(super) fn initiate(&mut self, id: i32) {
         let Some(action) = self.graph.action(id).cloned() else { return };
         let done = match action.kind {
             Kind::Pseudo => {
-                self.note(
+                self.log(
                     Priority::Debug,
                     format!("Pseudo-action {id} ({}) fired and confirmed", action.key()),
                 );
@@ -47,7 +47,7 @@ impl Controller {
         .to_string()
     }
 
-    /// Returns true if the action is done by this.
+    /// Returns true if there is no result to wait for.
     pub(super) fn initiate_cluster(&mut self, action: &GraphAction) -> bool {
         let task = action.task().to_owned();
         let from_cib = action.xml.get("mode") == Some("cib");
@@ -55,7 +55,7 @@ impl Controller {
         let router = if from_cib { self.own_name().to_owned() } else { action.router().to_owned() };
         let own = self.is_own(&router);
         let locally = if own { " locally" } else { "" };
-        self.note(
+        self.log(
             Priority::Notice,
             format!(
                 "Requesting controller on {router} perform '{task}' on {node}{locally} | action {}",
@@ -64,13 +64,13 @@ impl Controller {
         );
         if task == "do_shutdown" {
             if own {
-                self.note(Priority::Info, "crm-event: do_shutdown is a local shutdown");
+                self.log(Priority::Info, "crm-event: do_shutdown is a local shutdown");
                 self.graph.completion = Completion::Shutdown;
                 self.graph.abort_reason = "local shutdown".to_owned();
                 return true;
             }
             if let Some(id) = self.group.peers().by_name(&node).map(|peer| peer.id) {
-                self.join.expected.insert(id, "down");
+                self.nodes.set_expected(id, Expected::Down);
             }
         }
         let key = self.action_key(action);
@@ -90,19 +90,19 @@ impl Controller {
         }
         let timeout =
             if action.timeout.is_zero() { self.graph.network_delay } else { action.timeout };
-        let deadline = self.clock.now + timeout + self.graph.network_delay;
+        let deadline = self.now.mono + timeout + self.graph.network_delay;
         self.graph.set_deadline(action.id, deadline);
         false
     }
 
-    /// Returns true if the action is done by this.
+    /// Returns true if there is no result to wait for.
     pub(super) fn initiate_resource(&mut self, action: &GraphAction) -> bool {
         let router = action.router().to_owned();
         let own = self.is_own(&router);
         let key = self.action_key(action);
         let no_wait = action.meta("CRM_meta_op_no_wait") == Some("true");
         let name = action.full_key();
-        self.note(
+        self.log(
             Priority::Notice,
             format!(
                 "Initiating {} operation {name}{} on {}{} | action {}",
@@ -116,9 +116,9 @@ impl Controller {
         let mut xml = action.xml.clone();
         xml.set("transition-key", key);
         let mut request = self.request("lrm_invoke", Some(&router), "lrmd", "tengine", Some(xml));
-        // The timer first: a local operation may be answered before this returns.
+        // Set the deadline first: a local operation may complete before this function returns.
         if !no_wait {
-            let deadline = self.clock.now + action.timeout + self.graph.network_delay;
+            let deadline = self.now.mono + action.timeout + self.graph.network_delay;
             self.graph.set_deadline(action.id, deadline);
         }
         if own {
@@ -131,18 +131,17 @@ impl Controller {
         no_wait
     }
 
-    /// An action's result is known and good, or marked bad before.
+    /// Completes an action. A failed action must be marked as failed first.
     pub(in crate::controld) fn confirm_action(&mut self, id: i32) {
         self.graph.finish(id);
-        self.pass_wanted = true;
+        self.pass_requested = true;
     }
 
-    /// Actions whose result did not come in time.
-    pub(in crate::controld) fn actions_lost(&mut self) {
+    pub(in crate::controld) fn fail_overdue_actions(&mut self) {
         if self.graph.complete {
             return;
         }
-        for id in self.graph.overdue(self.clock.now) {
+        for id in self.graph.overdue(self.now.mono) {
             let Some(action) = self.graph.action_mut(id) else { continue };
             action.failed = true;
             let action = action.clone();
@@ -155,7 +154,7 @@ impl Controller {
                 if own { "executor" } else { "controller" },
                 (action.timeout + self.graph.network_delay).as_millis()
             );
-            self.note(Priority::Error, text);
+            self.log(Priority::Error, text);
             self.graph.finish(id);
             self.abort_transition(INFINITY, Completion::Restart, "Action lost");
             if action.kind == Kind::Resource && is_recordable(action.task()) {
@@ -183,9 +182,9 @@ impl Controller {
             rc: 1,
             status: status::TIMEOUT,
             key: Some(self.action_key(action)),
-            run_time: self.clock.epoch,
-            rc_change: self.clock.epoch,
-            params: [("crm_feature_set".to_owned(), self.spoken.set().to_string())].into(),
+            run_time: self.now.epoch,
+            rc_change: self.now.epoch,
+            params: [("crm_feature_set".to_owned(), self.feature_set.current().to_string())].into(),
             ..OpRecord::default()
         };
         op.exit_reason = if own {
@@ -203,10 +202,10 @@ impl Controller {
             resource.push(entry);
         }
         let uuid = action.on_node_uuid().to_owned();
-        let place = Place { uuid, name: node.to_owned(), host: router.to_owned() };
+        let node_ref = NodeRef { uuid, name: node.to_owned(), host: router.to_owned() };
         let resources = Element::new("lrm_resources").with_child(resource);
-        let state = place.state("controld_record_action_timeout", resources);
+        let state = node_ref.state("controld_record_action_timeout", resources);
         let status = Element::new("status").with_child(state);
-        self.cib_modify(CibCall::Quiet("lost action"), "status", cib_option::CAN_CREATE, status);
+        self.cib_modify(CibCall::Plain("lost action"), "status", cib_option::CAN_CREATE, status);
     }
 }

@@ -1,25 +1,23 @@
-//! Results: what a change of the CIB or a direct message says about the actions of the graph.
+//! Matches CIB changes and direct acknowledgements to graph actions, and updates fail counts.
 //!
 //! Source: `spec/pacemaker-cluster.md` §6.7.
 
 use super::*;
-use crate::controld::diff::{self, Attribute, Reaction};
-use crate::controld::graph::{Removal, Removed};
-use crate::controld::history::rc_word;
-use crate::controld::transition::result::{Meaning, Record, Unread};
+use crate::controld::transition::action::{Removal, Removed};
+use crate::controld::transition::diff::{self, Attribute, Reaction};
+use crate::controld::transition::result::{Record, RecordError, ResultKind};
 
 impl Controller {
-    /// The CIB changed.
-    pub(in crate::controld) fn engine_reads(&mut self, diff: &Element) {
+    pub(in crate::controld) fn process_patch(&mut self, diff: &Element) {
         let state = self.fsm.state();
         if self.graph.complete
             && !matches!(state, State::Idle | State::TransitionEngine | State::PolicyEngine)
         {
             return;
         }
-        // A failed operation stands in the history twice, as the last one and as the last failure.
+        // A failed operation is recorded twice: as the last operation and as the last failure.
         let mut seen = std::collections::BTreeSet::new();
-        // Everything is planned anew: only what the graph waits for is still of interest.
+        // After an abort that supersedes the patch, only results of running actions matter.
         let mut only_awaited = false;
         for reaction in diff::reactions(diff) {
             match reaction {
@@ -36,9 +34,9 @@ impl Controller {
                     if only_awaited => {}
                 Reaction::HistoryRemoved { node, rsc } => {
                     let removal = Removal { node, rsc, what: Removed::History };
-                    let is_known = self.graph.has_removed(&removal);
+                    let is_known = self.graph.take_expected_removal(&removal);
                     if !is_known && self.graph.down_action(&removal.node).is_none() {
-                        self.brake_hears(&removal.rsc, &removal.node, true);
+                        self.count_event(&removal.rsc, &removal.node, true);
                         self.abort_transition(
                             INFINITY,
                             Completion::Restart,
@@ -48,7 +46,7 @@ impl Controller {
                 }
                 Reaction::Abort { reason, last } => {
                     if last {
-                        self.brake.release();
+                        self.backoff.reset();
                     }
                     self.abort_transition(INFINITY, Completion::Restart, reason);
                     only_awaited = last;
@@ -56,9 +54,9 @@ impl Controller {
                 Reaction::AbortUnlessDown { reason, node, what, removed, last } => {
                     if !removed || self.graph.down_action(&node).is_none() {
                         match &what {
-                            Attribute::None => self.brake_hears(reason, &node, removed),
-                            Attribute::Other(id) => self.brake_hears(id, &node, removed),
-                            Attribute::OfFailure => {}
+                            Attribute::None => self.count_event(reason, &node, removed),
+                            Attribute::Other(id) => self.count_event(id, &node, removed),
+                            Attribute::FailureRecord => {}
                         }
                         self.abort_transition(INFINITY, Completion::Restart, reason);
                     }
@@ -85,7 +83,7 @@ impl Controller {
         }
     }
 
-    /// Whether a record is the result of an action of the graph that has none yet.
+    /// Whether a history entry is the result of a running graph action.
     fn awaits(&self, op: &Element) -> bool {
         let key = op.get("transition-key").and_then(Key::parse);
         key.is_some_and(|key| self.graph.awaits(&self.setup.te_uuid, &key))
@@ -97,19 +95,19 @@ impl Controller {
                 "Cancellation of {op} on {} confirmed | action {id}",
                 self.name_of_uuid(&node)
             );
-            self.note(Priority::Info, text);
+            self.log(Priority::Info, text);
             self.confirm_action(id);
             return;
         }
         let is_failure = op.strip_prefix(rsc.as_str()) == Some("_last_failure_0");
         let removal = Removal { node, rsc, what: Removed::Failure };
-        if !is_failure || !self.graph.has_removed(&removal) {
-            self.brake_hears(op, &removal.node, true);
+        if !is_failure || !self.graph.take_expected_removal(&removal) {
+            self.count_event(op, &removal.node, true);
             self.abort_transition(INFINITY, Completion::Restart, "Resource operation removal");
         }
     }
 
-    /// Results that a peer's executor part sent directly.
+    /// Processes results that were sent directly instead of through the CIB.
     pub(in crate::controld) fn direct_results(&mut self, data: &Element) {
         for state in std::iter::once(data)
             .chain(data.descendants().skip(1))
@@ -127,35 +125,35 @@ impl Controller {
     fn process_event(&mut self, node: &str, op: &Element) {
         let record = match Record::read(op) {
             Ok(record) => record,
-            Err(Unread::NoResult) => return,
-            Err(Unread::BadKey(key)) => {
+            Err(RecordError::NoResult) => return,
+            Err(RecordError::BadKey(key)) => {
                 let text = format!("Ignoring malformed transition key {key:?}");
-                self.note(Priority::Warning, text);
+                self.log(Priority::Warning, text);
                 self.abort_transition(INFINITY, Completion::Restart, "Bad event");
                 return;
             }
         };
-        let meaning = self.graph.meaning(&self.setup.te_uuid, node, &record);
-        if matches!(meaning, Meaning::Unforeseen(_) | Meaning::Cancelled(_)) {
-            self.brake_hears(&record.op_key, node, false);
+        let classify = self.graph.classify(&self.setup.te_uuid, node, &record);
+        if matches!(classify, ResultKind::Unexpected(_) | ResultKind::Cancelled(_)) {
+            self.count_event(&record.op_key, node, false);
         }
         let mut ignores = false;
-        match meaning {
-            Meaning::Known => return,
-            Meaning::Cancelled(wanted_by) => {
+        match classify {
+            ResultKind::Known => return,
+            ResultKind::Cancelled(wanted_by) => {
                 if let Some(id) = wanted_by {
                     self.confirm_action(id);
                 }
                 return;
             }
-            Meaning::Unknown => {
+            ResultKind::Unknown => {
                 self.abort_transition(INFINITY, Completion::Restart, "Unknown event");
                 return;
             }
-            Meaning::Unforeseen(reason) => {
+            ResultKind::Unexpected(reason) => {
                 self.abort_transition(INFINITY, Completion::Restart, reason);
             }
-            Meaning::Ends { ignores_failure } => {
+            ResultKind::CompletesAction { ignores_failure } => {
                 ignores = ignores_failure;
                 self.action_ended(&record, ignores);
             }
@@ -176,24 +174,24 @@ impl Controller {
             "Transition {} action {id} ({} on {node}): expected '{}' and got '{}'",
             self.graph.id,
             record.op_key,
-            rc_word(record.key.target_rc),
-            rc_word(record.rc)
+            base::agent_word(record.key.target_rc),
+            base::agent_word(record.rc)
         );
-        self.note(Priority::Info, text);
+        self.log(Priority::Info, text);
         if failed {
             let priority = self.graph.priority_of(id).saturating_add(1);
             if finds_it_active && !self.graph.complete {
                 let reason = "Event failed";
-                self.planning.outdate();
-                let is_news = self.graph.abort_but_probes(priority, Completion::Restart, reason);
-                self.graph_aborted(is_news, reason);
+                self.planning.invalidate();
+                let changed = self.graph.abort_except_probes(priority, Completion::Restart, reason);
+                self.graph_aborted(changed, reason);
             } else {
                 self.abort_transition(priority, Completion::Restart, "Event failed");
             }
         }
     }
 
-    /// A result that nobody wanted raises the resource's fail count.
+    /// Updates the fail count and the last-failure time after a failed operation.
     fn count_failure(&mut self, node: &str, op: &Element, record: &Record, ignore: bool) {
         if op.get("crm-debug-origin") == Some("build_active_RAs") {
             return;
@@ -214,9 +212,9 @@ impl Controller {
         let host = self.name_of_uuid(node);
         let text = format!(
             "Updating failcount for {rsc} on {host} after failed {task}: rc={rc} (update={value}, time={})",
-            self.clock.epoch
+            self.now.epoch
         );
-        self.note(if ignore { Priority::Info } else { Priority::Notice }, text);
+        self.log(if ignore { Priority::Info } else { Priority::Notice }, text);
         let mut list = Element::new("create_attrd_op")
             .with("t", "attrd")
             .with("src", "crmd")
@@ -232,7 +230,7 @@ impl Controller {
         if !ignore {
             list.push(op(format!("fail-count-{rsc}#{task}_{interval}"), value));
         }
-        let now = self.clock.epoch.to_string();
+        let now = self.now.epoch.to_string();
         list.push(op(format!("last-failure-{rsc}#{task}_{interval}"), &now));
         self.output(Output::Attrd(list));
     }
@@ -252,7 +250,7 @@ fn split_key(key: &str) -> Option<(&str, &str)> {
     rest.rsplit_once('_')
 }
 
-/// The literal that attrd understands for a configured offset.
+/// Converts a fail count offset to the value to send to the attribute manager.
 fn offset(text: &str) -> &'static str {
     match text {
         "1" => "value++",
@@ -266,15 +264,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn operation_keys_are_split_from_behind() {
-        for (key, want) in [
+    fn operation_keys_are_split_from_the_right() {
+        for (key, expected) in [
             ("a_start_0", Some(("a", "start"))),
             ("web_1_monitor_10000", Some(("web_1", "monitor"))),
             ("x_migrate_to_0", Some(("x", "migrate_to"))),
             ("x_start_", None),
             ("x", None),
         ] {
-            assert_eq!(split_key(key), want, "{key}");
+            assert_eq!(split_key(key), expected, "{key}");
         }
     }
 }

@@ -1,34 +1,34 @@
-//! What was done on a remote node while its controller was apart from the cluster.
+//! Repairs a remote node's history after the host of its connection was partitioned.
 //!
-//! A controller that joins tells what its own executor knows. What was done meanwhile behind the
-//! connections that it holds stands in a copy of the CIB that has been given up: a resource that was
-//! stopped there would count as running for ever, since nobody monitors it any more.
+//! A joining controller sends only its own node's history. Results from its remote nodes were
+//! written to a CIB that has since been discarded. Without this repair, a resource stopped there
+//! would count as running indefinitely, because no monitor checks it any more.
 
 use std::collections::BTreeMap;
 
+use base::Now;
 use xml::Element;
 
+use super::Executor;
 use super::history::OpRecord;
-use super::{Clock, Executor};
 
 impl Executor {
-    /// `lrm` is the node's history as the cluster has it. What was done here and is not in it is
-    /// recorded again; monitors that have ended are taken out. What this controller never heard of is
-    /// from before it connected, when it had the history deleted: that is done again, and the DC asks
-    /// anew.
-    pub fn catch_up(&mut self, clock: Clock, lrm: &Element) {
-        self.clock = clock;
+    /// Reconciles `lrm`, the node's history in the cluster's CIB, with the local state: records
+    /// missing results and removes ended monitors. Unknown resources predate this connection; their
+    /// history is deleted again so that the DC probes them.
+    pub fn catch_up(&mut self, now: Now, lrm: &Element) {
+        self.now = now;
         let resources = lrm.descendants().filter(|element| element.name() == "lrm_resource");
         let known: BTreeMap<&str, &Element> =
             resources.filter_map(|resource| Some((resource.id()?, resource))).collect();
-        let (mut missing, mut over) = (Vec::new(), Vec::new());
-        for (rsc, memory) in &self.resources {
-            // What another controller has done is known from the CIB alone.
-            let Some(last) = memory.last.as_ref().filter(|op| is_ours(op)) else { continue };
+        let (mut missing, mut stale) = (Vec::new(), Vec::new());
+        for (rsc, state) in &self.resources {
+            // Skip operations of another controller: they are only known from the CIB.
+            let Some(last) = state.last.as_ref().filter(|op| is_ours(op)) else { continue };
             let entries: Vec<&Element> =
                 known.get(rsc.as_str()).into_iter().flat_map(|r| r.children()).collect();
-            let mut resource = memory.info.to_xml();
-            for entry in self.entries(memory.done().filter(|op| is_ours(op))) {
+            let mut resource = state.info.to_xml();
+            for entry in self.entries(state.completed_ops().filter(|op| is_ours(op))) {
                 let is_same = |known: &&Element| {
                     known.id() == entry.id() && known.get("call-id") == entry.get("call-id")
                 };
@@ -39,11 +39,12 @@ impl Executor {
             if !resource.is_leaf() {
                 missing.push(resource);
             }
-            let ended = entries.iter().map(|entry| OpRecord::of_history(rsc, entry)).filter(|op| {
-                let is_wanted = memory.recurring.contains_key(&op.op_key());
-                op.interval_ms > 0 && !op.did_fail() && op.call_id < last.call_id && !is_wanted
-            });
-            over.extend(ended.map(|op| (rsc.clone(), op.op_key())));
+            let ended =
+                entries.iter().map(|entry| OpRecord::from_history(rsc, entry)).filter(|op| {
+                    let is_wanted = state.recurring.contains_key(&op.op_key());
+                    op.interval_ms > 0 && !op.did_fail() && op.call_id < last.call_id && !is_wanted
+                });
+            stale.extend(ended.map(|op| (rsc.clone(), op.op_key())));
         }
         let unknown: Vec<String> = (known.keys())
             .filter(|rsc| !self.resources.contains_key(**rsc))
@@ -51,7 +52,7 @@ impl Executor {
             .collect();
         missing.into_iter().for_each(|resource| self.records.add(resource));
         self.flush();
-        for (rsc, key) in over {
+        for (rsc, key) in stale {
             self.erase_entry(&rsc, &key, None);
         }
         for resource in unknown {
@@ -60,7 +61,7 @@ impl Executor {
     }
 }
 
-/// Whether this controller has had it done: then it knows what the operation was given.
+/// Whether this controller ran the operation. Only then are its parameters known.
 fn is_ours(op: &OpRecord) -> bool {
     !op.params.is_empty()
 }

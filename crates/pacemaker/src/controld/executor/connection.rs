@@ -1,72 +1,68 @@
-//! The connection to a node that runs Pacemaker Remote, as the resource that it is in the
-//! configuration: started, stopped, watched, and moved from one controller to another.
+//! The `ocf:pacemaker:remote` resource: starts, stops, monitors and migrates the connection to a
+//! remote node.
 //!
-//! Operations, what the network brings, and the time go in; results and what to do on the network
-//! come out of [`Connection::poll`]. Operations run one at a time, in the order in which they came.
+//! This module does no I/O. Results and network requests come out of [`Connection::poll_output`].
+//! Operations run one at a time, in order of arrival.
 //!
 //! Source: `spec/remote-and-fencing.md` §2, §6.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use base::Time;
 use base::log::Priority;
+use base::{Now, Time};
 use pacemaker_client::remote::executor::Report;
 
-use super::super::calls::{Attempt, Clock};
+use super::super::output::Attempt;
 use super::history::{OpRecord, status};
 
-/// One attempt to connect may take so long.
+/// The timeout of one connection attempt.
 const ATTEMPT_MAX: Duration = Duration::from_secs(10);
-/// How long to wait before the next one.
-const PAUSE: Duration = Duration::from_secs(1);
-/// With less time left there is no next one.
-const LAST_ATTEMPT: Duration = Duration::from_secs(3);
+/// The delay between attempts.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// A retry needs more than this much of the operation's timeout.
+const RETRY_TIME_MIN: Duration = Duration::from_secs(3);
 
 /// Why an attempt to connect failed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Failure {
-    /// No key, or the wrong one: the next attempt would fail, too.
+    /// The key is missing or wrong; a retry would fail too.
     Refused(String),
-    /// There is no such host.
     UnknownHost(String),
-    /// Nobody answered (in time): that may pass.
+    /// The host did not respond; a retry may succeed.
     Unreachable(String),
 }
 
-/// What happened to the node behind the connection.
+/// A change in the state of the remote node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum News {
-    /// It was connected: whatever was known of it belongs to an earlier life.
+pub enum RemoteNodeEvent {
+    /// Newly connected; any earlier state is stale.
     Up,
-    /// It was up all the time; its connection has moved here.
+    /// The connection migrated here; the node stayed up.
     Adopted,
-    /// It was disconnected on purpose.
+    /// The connection was stopped.
     Down,
-    /// Its connection has moved elsewhere.
-    Handed,
-    /// The connection broke: what the node was doing for us it will not tell.
+    /// The connection migrated to another controller.
+    HandedOver,
+    /// The connection broke; results of pending operations are lost.
     Broken,
 }
 
-/// What a connection wants done.
 #[derive(Clone, PartialEq, Debug)]
-pub enum Want {
-    /// A line in the log.
-    Note(Priority, String),
-    /// Connect. The answer goes to [`Connection::opened`] with the number.
+pub enum Output {
+    Log(Priority, String),
+    /// Connect, and pass the result to [`Connection::handle_connect_result`].
     Open(Attempt),
-    /// End the link, or the attempt to make it.
+    /// Close the link or abort the connection attempt.
     Close,
-    /// Ask for a sign of life ([`Connection::heard`]).
+    /// Send a liveness check; its reply goes to [`Connection::handle_poke_reply`].
     Poke,
     /// An operation of the resource ended, or its result changed.
     Result(OpRecord),
-    /// The cluster has to know.
-    Tell(News),
-    /// The node wants to shut down: whether it has to wait until its resources are stopped.
+    NodeEvent(RemoteNodeEvent),
+    /// Answer a shutdown request. If `granted`, the node waits until the cluster has stopped its
+    /// resources; otherwise the cluster takes no action.
     Shutdown {
-        /// If not, the cluster does nothing for it.
         granted: bool,
     },
 }
@@ -78,48 +74,53 @@ enum Link {
     Open(u64),
 }
 
-/// Whether another controller connects instead of this one.
+/// The progress of a migration to another controller.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Takeover {
     None,
-    /// `migrate_to` was done.
+    /// `migrate_to` has run.
     Expected,
-    /// The other one is connected.
+    /// The other controller has connected.
     Done,
 }
 
-/// How far the operation in progress is.
+/// What the current operation is waiting for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Step {
-    /// It begins later.
+    /// The end of its start delay.
     Delayed(Time),
-    /// An attempt to connect is under way.
+    /// The result of a connection attempt.
     Connecting,
-    /// The next attempt follows.
-    Pausing(Time),
-    /// A sign of life is waited for.
+    /// The next attempt.
+    RetryAt(Time),
+    /// The reply to a liveness check.
     Poked,
-    /// The other controller is waited for.
-    Handing(Time),
+    /// The other controller's takeover.
+    HandingOver(Time),
 }
 
 #[derive(Clone, Debug)]
 struct Current {
     op: OpRecord,
     step: Step,
-    /// When its time is up.
     deadline: Time,
 }
 
-/// A result as it is told. `told` is when the success before it was: two results of one second could
-/// not be told apart.
-fn result(op: OpRecord, epoch: u64, told: Option<u64>, outcome: (i32, i32), why: &str) -> OpRecord {
+/// Builds a result. Its change time is later than `reported_at`, the time of the preceding success,
+/// because two results in the same second cannot be ordered.
+fn result(
+    op: OpRecord,
+    epoch: i64,
+    reported_at: Option<i64>,
+    outcome: (i32, i32),
+    reason: &str,
+) -> OpRecord {
     OpRecord {
         status: outcome.0,
         rc: outcome.1,
         run_time: epoch,
-        rc_change: told.map_or(epoch, |told| epoch.max(told + 1)),
-        exit_reason: why.to_owned(),
+        rc_change: reported_at.map_or(epoch, |reported_at| epoch.max(reported_at + 1)),
+        exit_reason: reason.to_owned(),
         ..op
     }
 }
@@ -128,26 +129,25 @@ fn result(op: OpRecord, epoch: u64, told: Option<u64>, outcome: (i32, i32), why:
 #[derive(Clone, Debug)]
 struct Monitor {
     op: OpRecord,
-    /// When its success was told, in seconds since 1970.
-    told: Option<u64>,
-    /// When it runs next; `None` while it waits for its turn or runs.
+    /// When its success was reported, in seconds since 1970.
+    reported_at: Option<i64>,
+    /// When it runs next; `None` while it is queued or running.
     next: Option<Time>,
 }
 
 #[derive(Clone, Debug)]
 enum Job {
     Once(OpRecord),
-    Again(String),
+    Recurring(String),
 }
 
-/// How long a loss takes to be known to the DC, and what it has asked before that to come in.
-const KNOWN_AFTER: Duration = Duration::from_secs(5);
+/// Time for a loss to reach the DC and for the DC's earlier requests to arrive here.
+const LOSS_REPORT_INTERVAL: Duration = Duration::from_secs(5);
 
-/// A connection.
 #[derive(Debug)]
 pub struct Connection {
     node: String,
-    clock: Clock,
+    now: Now,
     link: Link,
     /// When the last link was made.
     opened: Time,
@@ -157,24 +157,22 @@ pub struct Connection {
     queue: VecDeque<Job>,
     current: Option<Current>,
     monitors: BTreeMap<String, Monitor>,
-    /// One that was there when the link broke.
+    /// A monitor that was active when the link broke.
     last_monitor: Option<OpRecord>,
     takeover: Takeover,
     /// It was started here and not stopped since.
     is_active: bool,
     is_in_maintenance: bool,
     is_guest: bool,
-    /// When it was told last that the link broke.
-    told_lost: Time,
-    wants: VecDeque<Want>,
+    loss_reported_at: Time,
+    outputs: VecDeque<Output>,
 }
 
 impl Connection {
-    /// One that nobody has started.
     pub fn new(node: &str) -> Connection {
         Connection {
             node: node.to_owned(),
-            clock: Clock::default(),
+            now: Now::default(),
             link: Link::Closed,
             opened: Time::ZERO,
             report: Report::default(),
@@ -187,14 +185,13 @@ impl Connection {
             is_active: false,
             is_in_maintenance: false,
             is_guest: false,
-            told_lost: Time::ZERO,
-            wants: VecDeque::new(),
+            loss_reported_at: Time::ZERO,
+            outputs: VecDeque::new(),
         }
     }
 
-    /// The next thing that it wants done.
-    pub fn poll(&mut self) -> Option<Want> {
-        self.wants.pop_front()
+    pub fn poll_output(&mut self) -> Option<Output> {
+        self.outputs.pop_front()
     }
 
     /// Whether operations reach the node.
@@ -202,7 +199,7 @@ impl Connection {
         matches!(self.link, Link::Open(_))
     }
 
-    /// What the node reported of itself when it was connected last.
+    /// What the node reported when it last connected.
     pub fn report(&self) -> &Report {
         &self.report
     }
@@ -212,84 +209,84 @@ impl Connection {
         self.is_active
     }
 
-    /// Whether the node is one inside of a virtual machine or a container.
+    /// Whether the node runs in a virtual machine or container managed by the cluster.
     pub fn is_guest(&self) -> bool {
         self.is_guest
     }
 
-    /// Whether that link is the one in use. Others are heard no more.
+    /// Whether `link` is the current link. Events from older links are ignored.
     pub fn is_link(&self, link: u64) -> bool {
         matches!(self.link, Link::Open(known) | Link::Opening(known) if known == link)
     }
 
-    /// Whether another controller has taken the node over: what still comes from it is not for us.
-    pub fn is_handed(&self) -> bool {
+    /// Whether another controller has taken over, so that results from the node must be ignored.
+    pub fn is_handed_over(&self) -> bool {
         self.takeover == Takeover::Done
     }
 
-    /// When time alone makes a difference.
     pub fn next_deadline(&self) -> Option<Time> {
         let current = self.current.as_ref().map(|current| match current.step {
-            Step::Delayed(at) | Step::Pausing(at) | Step::Handing(at) => at,
-            Step::Connecting => current.deadline + PAUSE,
+            Step::Delayed(at) | Step::RetryAt(at) | Step::HandingOver(at) => at,
+            Step::Connecting => current.deadline + RETRY_DELAY,
             Step::Poked => current.deadline,
         });
         self.monitors.values().filter_map(|monitor| monitor.next).chain(current).min()
     }
 
-    fn want(&mut self, want: Want) {
-        self.wants.push_back(want);
+    fn output(&mut self, output: Output) {
+        self.outputs.push_back(output);
     }
 
     // --- operations ---------------------------------------------------------------------------
 
-    /// An operation of the resource is wanted; its `call_id` is what it is known by.
-    pub fn request(&mut self, clock: Clock, op: OpRecord) {
-        self.clock = clock;
+    /// Queues an operation. Its `call_id` must already be set.
+    pub fn handle_request(&mut self, now: Now, op: OpRecord) {
+        self.now = now;
         if op.task != "monitor" || op.interval_ms == 0 {
             self.queue.push_back(Job::Once(op));
-            return self.go_on();
+            return self.run_queue();
         }
         let key = op.op_key();
-        // A monitor that is there already goes on, and its next success is told once more.
+        // An existing monitor keeps running, and its next success is reported again.
         let is_waiting = self.monitors.get(&key).is_none_or(|monitor| monitor.next.is_some());
         if let Some(current) = self.current.as_mut().filter(|current| current.op.op_key() == key) {
             current.op = op.clone();
         }
-        self.monitors.insert(key.clone(), Monitor { op, told: None, next: None });
+        self.monitors.insert(key.clone(), Monitor { op, reported_at: None, next: None });
         if is_waiting {
-            self.queue.push_back(Job::Again(key));
+            self.queue.push_back(Job::Recurring(key));
         }
-        self.go_on();
+        self.run_queue();
     }
 
-    /// A recurring monitor is wanted no more.
-    pub fn cancel(&mut self, clock: Clock, key: &str) {
-        self.clock = clock;
+    /// Cancels a recurring monitor.
+    pub fn cancel(&mut self, now: Now, key: &str) {
+        self.now = now;
         self.monitors.remove(key);
         let is_current =
             |current: &mut Current| current.op.interval_ms > 0 && current.op.op_key() == key;
         self.current.take_if(is_current);
-        self.go_on();
+        self.run_queue();
     }
 
-    /// The next operation has its turn, unless one is in progress.
-    fn go_on(&mut self) {
+    /// Starts queued operations until one has to wait.
+    fn run_queue(&mut self) {
         while self.current.is_none() {
             let op = match self.queue.pop_front() {
                 None => return,
                 Some(Job::Once(op)) => op,
-                Some(Job::Again(key)) => match self.monitors.get(&key) {
+                Some(Job::Recurring(key)) => match self.monitors.get(&key) {
                     Some(monitor) => monitor.op.clone(),
                     None => continue,
                 },
             };
-            let is_repeated = self.monitors.get(&op.op_key()).is_some_and(|m| m.told.is_some());
+            let is_repeated =
+                self.monitors.get(&op.op_key()).is_some_and(|m| m.reported_at.is_some());
             let delay = Duration::from_millis(op.start_delay_ms.into());
             if delay.is_zero() || is_repeated {
                 self.begin(op);
             } else {
-                let begin = self.clock.now + delay;
+                let begin = self.now.mono + delay;
                 self.current = Some(Current { op, step: Step::Delayed(begin), deadline: begin });
             }
         }
@@ -297,7 +294,7 @@ impl Connection {
 
     fn begin(&mut self, op: OpRecord) {
         let timeout = Duration::from_millis(op.timeout_ms.into());
-        let deadline = self.clock.now + timeout;
+        let deadline = self.now.mono + timeout;
         let step = match op.task.as_str() {
             "start" | "migrate_from" => {
                 self.takeover = Takeover::None;
@@ -308,7 +305,7 @@ impl Connection {
                 Step::Connecting
             }
             "stop" if self.takeover == Takeover::Expected && self.is_open() => {
-                Step::Handing(self.clock.now + timeout / 2)
+                Step::HandingOver(self.now.mono + timeout / 2)
             }
             "stop" => return self.stop(op),
             "monitor" if !self.is_open() => {
@@ -318,7 +315,7 @@ impl Connection {
                 return;
             }
             "monitor" => {
-                self.want(Want::Poke);
+                self.output(Output::Poke);
                 Step::Poked
             }
             "migrate_to" => {
@@ -326,7 +323,7 @@ impl Connection {
                 return self.end(op, status::DONE, 0, "");
             }
             "reload" | "reload-agent" => return self.end(op, status::DONE, 0, ""),
-            _ => return self.end(op, status::NOT_SUPPORTED, 3, "Connections cannot do this"),
+            _ => return self.end(op, status::NOT_SUPPORTED, 3, "Unsupported operation"),
         };
         self.current = Some(Current { op, step, deadline });
         if step == Step::Connecting {
@@ -334,10 +331,10 @@ impl Connection {
         }
     }
 
-    /// An operation is over.
-    fn end(&mut self, op: OpRecord, status: i32, rc: i32, why: &str) {
-        let told = self.monitors.get(&op.op_key()).and_then(|monitor| monitor.told);
-        self.want(Want::Result(result(op, self.clock.epoch, told, (status, rc), why)));
+    /// Reports the result of an operation.
+    fn end(&mut self, op: OpRecord, status: i32, rc: i32, reason: &str) {
+        let reported_at = self.monitors.get(&op.op_key()).and_then(|monitor| monitor.reported_at);
+        self.output(Output::Result(result(op, self.now.epoch, reported_at, (status, rc), reason)));
     }
 
     // --- connecting ---------------------------------------------------------------------------
@@ -348,15 +345,14 @@ impl Connection {
         let param = |name: &str| current.op.params.get(name).filter(|value| !value.is_empty());
         let host = param("addr").or_else(|| param("server")).unwrap_or(&self.node).clone();
         let port = param("port").and_then(|port| port.trim().parse().ok());
-        let patience = current.deadline.since(self.clock.now).min(ATTEMPT_MAX);
+        let timeout = current.deadline.since(self.now.mono).min(ATTEMPT_MAX);
         self.n_links += 1;
         self.link = Link::Opening(self.n_links);
-        self.want(Want::Open(Attempt { link: self.n_links, host, port, patience }));
+        self.output(Output::Open(Attempt { link: self.n_links, host, port, timeout }));
     }
 
-    /// An attempt to connect has ended.
-    pub fn opened(&mut self, clock: Clock, link: u64, result: Result<Report, Failure>) {
-        self.clock = clock;
+    pub fn handle_connect_result(&mut self, now: Now, link: u64, result: Result<Report, Failure>) {
+        self.now = now;
         if self.link != Link::Opening(link) {
             return;
         }
@@ -364,44 +360,48 @@ impl Connection {
         let failure = match result {
             Ok(report) => {
                 self.link = Link::Open(link);
-                self.opened = clock.now;
+                self.opened = now.mono;
                 self.report = report;
                 self.is_active = true;
                 let moved = op.task == "migrate_from";
-                self.want(Want::Tell(if moved { News::Adopted } else { News::Up }));
+                self.output(Output::NodeEvent(if moved {
+                    RemoteNodeEvent::Adopted
+                } else {
+                    RemoteNodeEvent::Up
+                }));
                 return self.finish(status::DONE, 0, "");
             }
             Err(failure) => failure,
         };
         self.link = Link::Closed;
-        let left = deadline.since(clock.now);
+        let left = deadline.since(now.mono);
         match failure {
-            Failure::Refused(why) => self.finish(status::ERROR, 2, &why),
-            Failure::UnknownHost(why) => {
-                let why =
-                    format!("Could not connect to Pacemaker Remote node {}: {why}", self.node);
-                self.finish(status::ERROR, 1, &why);
+            Failure::Refused(reason) => self.finish(status::ERROR, 2, &reason),
+            Failure::UnknownHost(reason) => {
+                let reason =
+                    format!("Could not connect to Pacemaker Remote node {}: {reason}", self.node);
+                self.finish(status::ERROR, 1, &reason);
             }
-            Failure::Unreachable(why) if left > LAST_ATTEMPT => {
-                let text = format!("Could not connect to {} yet: {why}", self.node);
-                self.want(Want::Note(Priority::Info, text));
+            Failure::Unreachable(reason) if left > RETRY_TIME_MIN => {
+                let text = format!("Could not connect to {} yet: {reason}", self.node);
+                self.output(Output::Log(Priority::Info, text));
                 if let Some(current) = &mut self.current {
-                    current.step = Step::Pausing(clock.now + PAUSE);
+                    current.step = Step::RetryAt(now.mono + RETRY_DELAY);
                 }
             }
-            Failure::Unreachable(why) => {
-                let why = format!("{why} without enough time to retry");
-                self.finish(status::TIMEOUT, 1, &why);
+            Failure::Unreachable(reason) => {
+                let reason = format!("{reason} without enough time to retry");
+                self.finish(status::TIMEOUT, 1, &reason);
             }
         }
     }
 
-    /// The operation in progress has ended.
+    /// Completes the current operation and starts the next.
     fn finish(&mut self, status: i32, rc: i32, reason: &str) {
         if let Some(current) = self.current.take() {
             self.end(current.op, status, rc, reason);
         }
-        self.go_on();
+        self.run_queue();
     }
 
     // --- stopping -----------------------------------------------------------------------------
@@ -412,7 +412,11 @@ impl Connection {
         self.close();
         if std::mem::take(&mut self.is_active) {
             let handed = self.takeover == Takeover::Done;
-            self.want(Want::Tell(if handed { News::Handed } else { News::Down }));
+            self.output(Output::NodeEvent(if handed {
+                RemoteNodeEvent::HandedOver
+            } else {
+                RemoteNodeEvent::Down
+            }));
         }
         self.takeover = Takeover::None;
         self.end(op, status::DONE, 0, "");
@@ -421,199 +425,207 @@ impl Connection {
     fn close(&mut self) {
         if self.link != Link::Closed {
             self.link = Link::Closed;
-            self.want(Want::Close);
+            self.output(Output::Close);
         }
     }
 
     /// Another controller has connected to the node.
-    pub fn rivalled(&mut self, clock: Clock) {
-        self.clock = clock;
+    pub fn taken_over(&mut self, now: Now) {
+        self.now = now;
         match self.takeover {
             Takeover::Done => {}
             Takeover::Expected => {
                 self.takeover = Takeover::Done;
                 if let Some(current) = &mut self.current
-                    && matches!(current.step, Step::Handing(_))
+                    && matches!(current.step, Step::HandingOver(_))
                 {
                     let op = current.op.clone();
                     self.current = None;
                     self.stop(op);
-                    self.go_on();
+                    self.run_queue();
                 }
             }
             Takeover::None => {
                 let text =
                     format!("Another controller has connected to {} unexpectedly", self.node);
-                self.want(Want::Note(Priority::Error, text));
+                self.output(Output::Log(Priority::Error, text));
                 self.close();
-                let why = "Another controller has taken over the connection";
-                self.broken(why, (status::ERROR, why));
+                let reason = "Another controller has taken over the connection";
+                self.broken(reason, (status::ERROR, reason));
             }
         }
     }
 
-    // --- watching -----------------------------------------------------------------------------
+    // --- monitoring ---------------------------------------------------------------------------
 
-    /// The node gave the sign of life that it was asked for.
-    pub fn heard(&mut self, clock: Clock) {
-        self.clock = clock;
+    /// Completes the current monitor successfully.
+    pub fn handle_poke_reply(&mut self, now: Now) {
+        self.now = now;
         let Some(current) = self.current.take_if(|current| current.step == Step::Poked) else {
             return;
         };
         let interval = Duration::from_millis(current.op.interval_ms.into());
-        let mut is_news = true;
+        let mut changed = true;
         if let Some(monitor) = self.monitors.get_mut(&current.op.op_key()) {
-            is_news = monitor.told.is_none();
-            monitor.told.get_or_insert(clock.epoch);
-            monitor.next = Some(clock.now + interval);
+            changed = monitor.reported_at.is_none();
+            monitor.reported_at.get_or_insert(now.epoch);
+            monitor.next = Some(now.mono + interval);
         }
-        if is_news {
-            self.want(Want::Result(OpRecord {
-                run_time: clock.epoch,
-                rc_change: clock.epoch,
+        if changed {
+            self.output(Output::Result(OpRecord {
+                run_time: now.epoch,
+                rc_change: now.epoch,
                 ..current.op
             }));
         }
-        self.go_on();
+        self.run_queue();
     }
 
-    /// Time passes.
-    pub fn timed_out(&mut self, clock: Clock) {
-        self.clock = clock;
-        let now = clock.now;
+    pub fn handle_timeout(&mut self, now: Now) {
+        self.now = now;
         for (key, monitor) in &mut self.monitors {
-            if monitor.next.take_if(|at| *at <= now).is_some() {
-                self.queue.push_back(Job::Again(key.clone()));
+            if monitor.next.take_if(|at| *at <= now.mono).is_some() {
+                self.queue.push_back(Job::Recurring(key.clone()));
             }
         }
         if let Some(current) = self.current.clone() {
             match current.step {
-                Step::Delayed(at) if at <= now => {
+                Step::Delayed(at) if at <= now.mono => {
                     self.current = None;
                     self.begin(current.op);
                 }
-                Step::Pausing(at) if at <= now => self.open(),
-                Step::Handing(at) if at <= now => {
+                Step::RetryAt(at) if at <= now.mono => self.open(),
+                Step::HandingOver(at) if at <= now.mono => {
                     self.current = None;
                     self.stop(current.op);
                 }
-                // The attempt has a limit of its own; it is late only if the answer got lost.
-                Step::Connecting if current.deadline + PAUSE <= now => {
+                // The attempt has its own timeout; this only covers a lost result.
+                Step::Connecting if current.deadline + RETRY_DELAY <= now.mono => {
                     self.close();
                     self.finish(status::TIMEOUT, 1, "Pacemaker Remote did not answer in time");
                 }
-                Step::Poked if current.deadline <= now => {
+                Step::Poked if current.deadline <= now.mono => {
                     self.close();
-                    let why = "Remote executor did not respond";
-                    self.broken(why, (status::TIMEOUT, why));
+                    let reason = "Remote executor did not respond";
+                    self.broken(reason, (status::TIMEOUT, reason));
                 }
                 _ => {}
             }
         }
-        self.go_on();
+        self.run_queue();
     }
 
     // --- loss ---------------------------------------------------------------------------------
 
-    /// The link broke by itself.
-    pub fn lost(&mut self, clock: Clock) {
-        self.clock = clock;
+    /// Handles an unexpected loss of the link.
+    pub fn handle_disconnect(&mut self, now: Now) {
+        self.now = now;
         if !self.is_open() {
             return;
         }
         self.link = Link::Closed;
-        self.want(Want::Close);
-        let of_poked = "Remote connection unexpectedly dropped during monitor";
-        self.broken("Lost connection to remote executor", (status::ERROR, of_poked));
+        self.output(Output::Close);
+        let monitor_result = "Remote connection unexpectedly dropped during monitor";
+        self.broken("Lost connection to remote executor", (status::ERROR, monitor_result));
     }
 
-    /// The node was fenced: that the link is dead would be seen only when time is up. `ended`: when,
-    /// if that is known. A link that is younger is alive.
-    pub fn fenced(&mut self, clock: Clock, ended: Option<Time>) {
-        self.clock = clock;
+    /// Closes the link to a fenced node without waiting for a timeout. A link opened after the
+    /// fencing `ended` is kept.
+    pub fn fenced(&mut self, now: Now, ended: Option<Time>) {
+        self.now = now;
         if self.is_open() && ended.is_none_or(|ended| self.opened <= ended) {
             self.close();
-            let why = "Remote node was fenced";
-            self.broken(why, (status::ERROR, why));
+            let reason = "Remote node was fenced";
+            self.broken(reason, (status::ERROR, reason));
         }
     }
 
-    /// The link is gone, and nobody wanted that. `of_poked` is how a monitor ends that is in progress.
-    fn broken(&mut self, why: &str, of_poked: (i32, &str)) {
-        self.want(Want::Tell(News::Broken));
+    /// Reports a broken link. `monitor_result` is the status and reason for a monitor in progress.
+    fn broken(&mut self, reason: &str, monitor_result: (i32, &str)) {
+        self.output(Output::NodeEvent(RemoteNodeEvent::Broken));
         let monitors = std::mem::take(&mut self.monitors);
         self.last_monitor = monitors.values().next().map(|monitor| monitor.op.clone());
-        let told = |key: &str| monitors.get(key).and_then(|monitor| monitor.told);
-        let epoch = self.clock.epoch;
-        let mut is_told = false;
+        let reported_at = |key: &str| monitors.get(key).and_then(|monitor| monitor.reported_at);
+        let epoch = self.now.epoch;
+        let mut is_reported = false;
         let mut poked = String::new();
         match self.current.take() {
-            // It is about to be stopped, since it has moved.
-            Some(Current { op, step: Step::Handing(_), .. }) => {
+            // A stop was only waiting for the migration to finish.
+            Some(Current { op, step: Step::HandingOver(_), .. }) => {
                 self.stop(op);
-                return self.go_on();
+                return self.run_queue();
             }
             Some(Current { op, step: Step::Poked, .. }) => {
                 poked = op.op_key();
-                let outcome = (of_poked.0, 1);
-                self.want(Want::Result(result(op, epoch, told(&poked), outcome, of_poked.1)));
-                is_told = true;
+                let outcome = (monitor_result.0, 1);
+                self.output(Output::Result(result(
+                    op,
+                    epoch,
+                    reported_at(&poked),
+                    outcome,
+                    monitor_result.1,
+                )));
+                is_reported = true;
             }
             other => self.current = other,
         }
-        if !self.is_active || self.is_handed() {
-            return self.go_on();
+        if !self.is_active || self.is_handed_over() {
+            return self.run_queue();
         }
         let text = format!("Lost connection to Pacemaker Remote node {}", self.node);
-        self.want(Want::Note(Priority::Error, text));
-        self.told_lost = self.clock.now;
+        self.output(Output::Log(Priority::Error, text));
+        self.loss_reported_at = self.now.mono;
         if self.is_in_maintenance {
-            self.stop(self.of_own("stop"));
-            return self.go_on();
+            self.stop(self.synthetic_op("stop"));
+            return self.run_queue();
         }
         for (key, monitor) in &monitors {
             if *key != poked {
                 let op = monitor.op.clone();
                 let outcome = (status::ERROR, 1);
-                self.want(Want::Result(result(op, epoch, monitor.told, outcome, why)));
-                is_told = true;
+                self.output(Output::Result(result(
+                    op,
+                    epoch,
+                    monitor.reported_at,
+                    outcome,
+                    reason,
+                )));
+                is_reported = true;
             }
         }
-        if !is_told {
-            // Without a monitor nobody else would tell.
-            let probe = self.of_own("monitor");
-            self.want(Want::Result(result(probe, epoch, None, (status::ERROR, 1), why)));
+        if !is_reported {
+            // There is no monitor to fail, so report a failed probe.
+            let probe = self.synthetic_op("monitor");
+            self.output(Output::Result(result(probe, epoch, None, (status::ERROR, 1), reason)));
         }
-        self.go_on();
+        self.run_queue();
     }
 
-    /// An operation that nobody asked for.
-    fn of_own(&self, task: &str) -> OpRecord {
+    /// An operation that the DC did not request.
+    fn synthetic_op(&self, task: &str) -> OpRecord {
         OpRecord { rsc: self.node.clone(), task: task.to_owned(), ..OpRecord::default() }
     }
 
-    /// Something was asked of the node although the link broke. That it did may have been forgotten since,
-    /// as failures expire: then it has to be told again, or the DC would ask for ever.
-    pub fn missed(&mut self, clock: Clock) {
-        self.clock = clock;
-        let is_known = clock.now < self.told_lost + KNOWN_AFTER;
+    /// Call when a request arrives for a broken link. The failure may have expired since; unless it
+    /// is reported again, the DC repeats the request indefinitely.
+    pub fn report_loss_again(&mut self, now: Now) {
+        self.now = now;
+        let is_known = now.mono < self.loss_reported_at + LOSS_REPORT_INTERVAL;
         if is_known || !self.is_active || self.link != Link::Closed || self.current.is_some() {
             return;
         }
-        self.told_lost = clock.now;
-        let monitor = self.last_monitor.clone().unwrap_or_else(|| self.of_own("monitor"));
-        let why = "No connection to the remote executor";
-        self.want(Want::Result(result(monitor, clock.epoch, None, (status::ERROR, 1), why)));
+        self.loss_reported_at = now.mono;
+        let monitor = self.last_monitor.clone().unwrap_or_else(|| self.synthetic_op("monitor"));
+        let reason = "No connection to the remote executor";
+        self.output(Output::Result(result(monitor, now.epoch, None, (status::ERROR, 1), reason)));
     }
 
-    /// The node was put into maintenance, or out of it.
     pub fn set_maintenance(&mut self, on: bool) {
         self.is_in_maintenance = on;
     }
 
-    /// The node wants to shut down.
-    pub fn asked_to_shut_down(&mut self) {
-        self.want(Want::Shutdown { granted: !self.is_in_maintenance });
+    pub fn handle_shutdown_request(&mut self) {
+        self.output(Output::Shutdown { granted: !self.is_in_maintenance });
     }
 }
 

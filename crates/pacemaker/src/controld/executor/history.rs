@@ -1,4 +1,4 @@
-//! One operation's record, as it stands in the CIB's status section and travels in direct
+//! Operation history entries, as stored in the CIB's status section and sent in direct
 //! acknowledgements.
 //!
 //! Source: `spec/pacemaker-cluster.md` §7.3–7.4.
@@ -8,33 +8,26 @@ use std::collections::BTreeMap;
 use cib::digest::{Escaping, ParameterDigest};
 use xml::Element;
 
-use super::super::key::Key;
+use super::super::transition::key::Key;
 use super::metadata::Metadata;
 
 /// Execution status numbers.
 pub mod status {
-    /// Still running.
     pub const PENDING: i32 = -1;
-    /// Ran to its end.
     pub const DONE: i32 = 0;
-    /// Stopped before its end because somebody asked.
     pub const CANCELLED: i32 = 1;
-    /// Took too long.
     pub const TIMEOUT: i32 = 2;
-    /// The agent cannot do it.
     pub const NOT_SUPPORTED: i32 = 3;
-    /// Failed.
     pub const ERROR: i32 = 4;
-    /// The agent is not there.
     pub const NOT_INSTALLED: i32 = 7;
     /// The executor is not reachable.
     pub const NOT_CONNECTED: i32 = 8;
-    /// Was never tried.
+    /// The operation was not attempted.
     pub const INVALID: i32 = 9;
     /// No device can fence the target.
     pub const NO_FENCE_DEVICE: i32 = 10;
 
-    /// The word in logs.
+    /// The name used in logs.
     pub fn word(status: i32) -> &'static str {
         match status {
             PENDING => "pending",
@@ -55,20 +48,17 @@ pub mod status {
     }
 }
 
-pub use base::agent_word as rc_word;
-
-/// A resource as the executor knows it.
+/// A resource as registered with the executor.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct RscInfo {
-    /// Its id (clone instances without number, where anonymous).
+    /// Without the instance number for anonymous clones.
     pub id: String,
-    /// Standard of its agent.
+    /// The agent standard, such as `ocf`.
     pub class: String,
     /// Provider, for OCF.
     pub provider: Option<String>,
-    /// The agent.
     pub agent: String,
-    /// What a connection leads into, if it belongs to a guest node or a bundle.
+    /// For the connection of a guest node or bundle: the resource that hosts the node.
     pub container: Option<String>,
 }
 
@@ -85,17 +75,13 @@ impl RscInfo {
 /// One operation and its result.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct OpRecord {
-    /// Resource id.
     pub rsc: String,
-    /// The task.
     pub task: String,
-    /// Milliseconds; 0 for one-shot operations.
+    /// 0 for one-shot operations.
     pub interval_ms: u32,
-    /// Milliseconds.
     pub timeout_ms: u32,
-    /// Milliseconds.
     pub start_delay_ms: u32,
-    /// The executor's number of it.
+    /// Assigned by the executor.
     pub call_id: i32,
     /// The agent's result.
     pub rc: i32,
@@ -104,14 +90,14 @@ pub struct OpRecord {
     /// The transition key.
     pub key: Option<String>,
     /// When the process started (epoch seconds).
-    pub run_time: u64,
+    pub run_time: i64,
     /// When its result last changed.
-    pub rc_change: u64,
-    /// Milliseconds it ran.
+    pub rc_change: i64,
+    /// Execution time in milliseconds.
     pub exec_time: u32,
-    /// Milliseconds it waited.
+    /// Time in the queue in milliseconds.
     pub queue_time: u32,
-    /// Why it failed, in the agent's words.
+    /// The failure reason given by the agent.
     pub exit_reason: String,
     /// What the agent printed.
     pub output: String,
@@ -120,8 +106,8 @@ pub struct OpRecord {
 }
 
 impl OpRecord {
-    /// Reads an `<lrm_rsc_op>`; what the operation was given is not in it.
-    pub fn of_history(rsc: &str, entry: &Element) -> OpRecord {
+    /// Parses an `<lrm_rsc_op>`. History entries do not contain parameters.
+    pub fn from_history(rsc: &str, entry: &Element) -> OpRecord {
         let number = |name: &str| entry.get(name).and_then(|text| text.parse::<i64>().ok());
         let small = |name: &str| number(name).and_then(|n| i32::try_from(n).ok());
         OpRecord {
@@ -132,7 +118,7 @@ impl OpRecord {
             rc: small("rc-code").unwrap_or(1),
             status: small("op-status").unwrap_or(status::ERROR),
             key: entry.get("transition-key").map(str::to_owned),
-            run_time: number("last-rc-change").and_then(|n| u64::try_from(n).ok()).unwrap_or(0),
+            run_time: number("last-rc-change").unwrap_or(0).max(0),
             exit_reason: entry.get("exit-reason").unwrap_or("").to_owned(),
             ..OpRecord::default()
         }
@@ -143,7 +129,7 @@ impl OpRecord {
         format!("{}_{}_{}", self.rsc, self.task, self.interval_ms)
     }
 
-    /// How logs call it.
+    /// The operation's name in logs.
     pub fn describe(&self) -> &str {
         if self.task == "monitor" && self.interval_ms == 0 { "probe" } else { &self.task }
     }
@@ -153,7 +139,6 @@ impl OpRecord {
         self.key.as_deref().and_then(Key::parse).map_or(0, |key| key.target_rc)
     }
 
-    /// Whether it counts as a failure.
     pub fn did_fail(&self) -> bool {
         match self.status {
             status::NOT_SUPPORTED
@@ -168,7 +153,7 @@ impl OpRecord {
         }
     }
 
-    /// The task as it is recorded: a reload counts as what it reached.
+    /// A completed reload is recorded as a start, any other reload as a monitor.
     fn recorded_task(&self) -> &str {
         match self.task.as_str() {
             "reload" | "reload-agent" if self.status == status::DONE => "start",
@@ -181,7 +166,7 @@ impl OpRecord {
         format!("{}:{};{key}", self.status, self.rc)
     }
 
-    /// Ids under which it stands in the history.
+    /// The ids of its history entries.
     fn ids(&self) -> Vec<String> {
         let rsc = &self.rsc;
         if self.did_fail() {
@@ -216,7 +201,7 @@ impl OpRecord {
                 action: self.call_id,
                 transition: -1,
                 target_rc: 0,
-                uuid: super::super::key::NO_UUID.to_owned(),
+                uuid: super::super::transition::key::NO_UUID.to_owned(),
             }
             .to_string(),
         };
@@ -263,9 +248,9 @@ impl OpRecord {
     }
 
     fn add_digests(&self, op: &mut Element, metadata: Option<&Metadata>) {
-        // What was not given parameters has no digest to compare later.
         let all = self.digest_params();
-        // The entry names the DC's feature set: the DC compares the digests with its own.
+        // Escape as the DC's feature set requires, because the DC compares these digests with its
+        // own.
         let escaping = Escaping::of_writer(op);
         op.set("op-digest", digest(&all, escaping));
         let Some(metadata) = metadata else { return };
@@ -277,7 +262,7 @@ impl OpRecord {
                 .filter(|(name, _)| names.contains(*name))
                 .map(|(n, v)| (*n, *v))
                 .collect();
-            op.set("op-force-restart", framed(names.iter().copied()));
+            op.set("op-force-restart", padded_list(names.iter().copied()));
             op.set("op-restart-digest", digest(&restart, escaping));
         }
         let private: Vec<&str> = metadata.private_parameters();
@@ -287,7 +272,7 @@ impl OpRecord {
                 .filter(|(name, _)| !private.contains(name))
                 .map(|(n, v)| (*n, *v))
                 .collect();
-            op.set("op-secure-params", framed(private.iter().copied()));
+            op.set("op-secure-params", padded_list(private.iter().copied()));
             op.set("op-secure-digest", digest(&secure, escaping));
         }
     }
@@ -314,13 +299,13 @@ impl OpRecord {
     }
 }
 
-/// Whether an operation leaves a trace in the CIB.
+/// Whether an operation is recorded in the CIB.
 pub fn is_recordable(task: &str) -> bool {
     !matches!(task, "cancel" | "delete" | "notify" | "meta-data")
 }
 
 /// `"  a b  "`, the list format of 2.1.5.
-fn framed<'a>(names: impl Iterator<Item = &'a str>) -> String {
+fn padded_list<'a>(names: impl Iterator<Item = &'a str>) -> String {
     let mut list = String::from(" ");
     for name in names {
         list.push(' ');
@@ -330,7 +315,6 @@ fn framed<'a>(names: impl Iterator<Item = &'a str>) -> String {
     list
 }
 
-/// The digest of parameters.
 fn digest(params: &BTreeMap<&str, &str>, escaping: Escaping) -> String {
     let digest = ParameterDigest::of(params.iter().map(|(name, value)| (*name, *value)));
     digest.escaped(escaping).to_owned()
@@ -360,7 +344,7 @@ mod tests {
 
     #[test]
     fn digests_are_upstreams() {
-        for (pairs, interval, want) in [
+        for (pairs, interval, expected) in [
             (&[][..], 0, "f2317cad3d54cec5d7d7aa7d0bf35cf8"),
             (&[("fake", "x y"), ("passwd", "secret")], 0, "89d6c0465e9ea30362ccbe2b3b2e7a3f"),
             (&[("CRM_meta_timeout", "20000")], 10, "4811cef7f7f94e3a35a70be7916cb2fd"),
@@ -377,20 +361,20 @@ mod tests {
         ] {
             let mut op = op("monitor", interval, 0);
             op.params = params(pairs);
-            assert_eq!(digest(&op.digest_params(), Escaping::Old), want, "{pairs:?}");
+            assert_eq!(digest(&op.digest_params(), Escaping::Old), expected, "{pairs:?}");
         }
     }
 
     /// The DC compares them with its own.
     #[test]
     fn digests_are_written_as_the_dc_does_it() {
-        for (dc, want) in [
+        for (dc, expected) in [
             ("3.16.1", "4e9bbf1c872f78a4ddd6a0f9c00a7766"),
             ("3.20.0", "c1b4c5023554bec42ca6ffd39399bcef"),
         ] {
             let mut op = op("start", 0, 0);
             op.params = params(&[("fake", "it's"), ("crm_feature_set", dc)]);
-            assert_eq!(op.to_xml("n1", "t", None)[0].get("op-digest"), Some(want), "{dc}");
+            assert_eq!(op.to_xml("n1", "t", None)[0].get("op-digest"), Some(expected), "{dc}");
         }
     }
 
@@ -411,7 +395,7 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_says_everything_in_upstreams_order() {
+    fn attributes_are_in_upstreams_order() {
         let entry = &op("start", 0, 0).to_xml("n1", "do_update_resource", None)[0];
         let names: Vec<&str> = entry.attrs().map(|(name, _)| name).collect();
         assert_eq!(

@@ -1,73 +1,72 @@
-//! What one node runs: its operations, their history, and what is known of the agents.
+//! Tracks the resource operations of one node: pending operations, history, and agent metadata.
 //!
-//! A controller has one [`Executor`] for its own node and one for each node that runs Pacemaker
-//! Remote and whose connection it holds. Each is a value that owns its state: a request, an answer
-//! of the daemon that runs the agents, or the time goes in; what it wants done comes out of
-//! [`Executor::poll`]. It knows neither messages nor the state machine of the controller.
+//! A controller has one [`Executor`] for its own node and one for each remote node that it is
+//! connected to. Each is the controller's view of an executor daemon (`pacemaker-execd` or
+//! `pacemaker-remoted`). It does no I/O and is independent of the controller's state machine.
 //!
-//! [`request`] reads what is asked for, [`results`] what the daemon says, [`forget`] cancels and
-//! deletes, [`catch_up`] tells what the CIB has missed, [`connection`] holds the connection to a
-//! remote node.
+//! [`request`] parses requests, [`results`] handles the daemon's replies, [`cleanup`] cancels and
+//! deletes, [`catch_up`] repairs the CIB after a partition, and [`connection`] manages the
+//! connection to a remote node.
 //!
 //! Source: `spec/pacemaker-cluster.md` §7, `spec/pacemaker-ipc.md` §8.
 
+mod batch;
 mod catch_up;
+mod cleanup;
 mod cleared;
 pub mod connection;
-mod forget;
 pub mod history;
 pub mod metadata;
-pub mod nodes;
 mod pending;
-mod records;
 pub mod request;
 mod results;
-mod started;
+pub mod set;
+mod start_params;
 #[cfg(test)]
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use base::Time;
 use base::log::Priority;
+use base::{Now, Time};
 use cib::connections;
+use pacemaker_client::execd::attributes;
 use xml::Element;
 
-use super::calls::{CibRequest, Clock, Requester, cib_option};
-use cleared::Cleared;
-use history::{OpRecord, RscInfo, rc_word, status};
+use super::output::{CibRequest, Requester, cib_option};
+use batch::HistoryBatch;
+use cleared::ClearedFailures;
+use history::{OpRecord, RscInfo, status};
 use metadata::{Cache, Metadata};
 use pending::InProgress;
-use records::Records;
-use request::{Request, Task, attributes, meta_ms, parameters};
-use started::Started;
+use request::{Request, Task, meta_ms, parameters};
+use start_params::StartParams;
 
-/// A start reads the agent's meta-data anew, since the agent may have been replaced; not if they are
-/// younger than this. Hundreds of resources may share an agent, and each reading is a program.
+/// A start re-reads the metadata in case the agent was replaced, unless the cached copy is newer
+/// than this. Hundreds of resources may share an agent, and each read spawns a process.
 const METADATA_FRESH: Duration = Duration::from_secs(30);
 
 /// Call options of the daemon.
 const DROP_RECURRING: u32 = 0x3;
 const NOTIFY_CHANGES_ONLY: u32 = 0x4;
-/// Upstream's answers.
+/// The daemon's reply when a resource to be unregistered still has a running operation.
 const EINPROGRESS: i32 = -115;
 
-/// The number of an operation that has none.
+/// The placeholder call id for results that did not come from the daemon.
 const NO_CALL: i32 = 999_999_999;
 
-/// Whose operations these are.
+/// Identifies the node on which operations run.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Place {
-    /// The node's id in the CIB; that of a remote node is its name.
+pub struct NodeRef {
+    /// The node's id in the CIB. For a remote node this is its name.
     pub uuid: String,
-    /// Its name.
     pub name: String,
-    /// The cluster node whose controller has them done.
+    /// The cluster node whose controller requests the operations.
     pub host: String,
 }
 
-impl Place {
+impl NodeRef {
     /// Whether the node runs Pacemaker Remote.
     pub fn is_remote(&self) -> bool {
         self.name != self.host
@@ -91,88 +90,72 @@ impl Place {
     }
 }
 
-/// What an executor wants done.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Want {
-    /// A line in the log.
-    Note(Priority, String),
-    /// Send a command to the daemon; its answer goes to [`Executor::replied`].
+pub enum Output {
+    Log(Priority, String),
+    /// Send a command to the daemon; its answer goes to [`Executor::handle_reply`].
     Command(u64, Element),
-    /// An operation on a connection to Pacemaker Remote. Whoever holds those tells how it ends with
-    /// [`Executor::connection_result`]. The string is the `shutdown-lock` of the action.
+    /// Run an operation of a remote connection resource and pass the result to
+    /// [`Executor::connection_result`]. The string is the action's `shutdown-lock`.
     Connection(OpRecord, Option<String>),
-    /// The recurring operation of that key on a connection is wanted no more.
+    /// Cancel a connection's recurring operation: node name and operation key.
     CancelConnection(String, String),
-    /// A connection is configured no more.
-    ForgetConnection(String),
-    /// Ask the CIB manager.
-    Cib(Ask, CibRequest),
-    /// Tell a result past the CIB to who asked.
+    /// The connection resource was deleted.
+    RemoveConnection(String),
+    Cib(CibRequestKind, CibRequest),
+    /// Send a result directly to the requester, bypassing the CIB.
     Acknowledge(Requester, OpRecord),
-    /// An operation has ended: alerts want to know.
+    /// An operation finished; run the alerts.
     Ended(OpRecord),
     /// Set an attribute of the node; `None` deletes it.
     Attribute(&'static str, Option<&'static str>),
-    /// Find out an agent's meta-data; they go to [`Executor::metadata`].
+    /// Read an agent's metadata and pass it to [`Executor::handle_metadata`].
     Metadata(String, RscInfo),
-    /// An administrator had a history deleted: everybody shall look again.
+    /// An administrator deleted resource history; update `last-lrm-refresh` to trigger probes.
     Refreshed,
 }
 
-/// What a question to the CIB manager is for. The answers go to [`Executor::answered`].
+/// The purpose of a CIB request. Replies go to [`Executor::handle_cib_reply`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Ask {
-    /// Nothing depends on it; the text names it in the log.
-    Quiet(&'static str),
-    /// Operations' records.
+pub enum CibRequestKind {
+    /// An update without follow-up. The text names it in the log if it fails.
+    Plain(&'static str),
+    /// Writes operation results.
     History,
-    /// Whether a user may delete a resource's history was tried out.
-    DeleteAllowed {
-        /// The resource.
-        rsc: String,
-        /// Who wants to.
-        requester: Requester,
-    },
-    /// A cancelled operation's record was removed.
-    Erased {
-        /// The operation.
-        key: String,
-        /// The resource.
-        rsc: String,
-        /// Who wanted it.
-        requester: Requester,
-    },
+    /// A dry run that checks whether a user may delete a resource's history.
+    DeleteAllowed { rsc: String, requester: Requester },
+    /// Removes the entry of a cancelled operation.
+    Erased { key: String, rsc: String, requester: Requester },
 }
 
-/// What is remembered of one resource.
 #[derive(Debug, Default)]
-struct Memory {
+struct ResourceState {
     info: RscInfo,
     registered: bool,
     last: Option<OpRecord>,
     failed: Option<OpRecord>,
     recurring: BTreeMap<String, OpRecord>,
-    started: Started,
+    start_params: StartParams,
     last_call: i32,
 }
 
-impl Memory {
-    /// What was done, the last first.
-    fn done(&self) -> impl Iterator<Item = &OpRecord> {
+impl ResourceState {
+    /// The last operation, the last failure, and the recurring operations, in that order.
+    fn completed_ops(&self) -> impl Iterator<Item = &OpRecord> {
         self.last.iter().chain(&self.failed).chain(self.recurring.values())
     }
 }
 
-/// An operation that is worked on.
+/// An operation that the daemon has accepted.
 #[derive(Debug, Clone)]
 struct Pending {
     op: OpRecord,
-    /// Its history entry goes when it is cancelled, and this wants to hear of it.
+    /// Set if the history entry must be removed on cancellation; holds the requester.
     remove: Option<Requester>,
     lock: Option<String>,
-    /// The executor has told a result; a recurring operation goes on after that.
+    /// A recurring operation stays pending after its first result.
     has_result: bool,
-    /// That result was a failure.
+    /// The latest result was a failure.
     fails: bool,
 }
 
@@ -182,14 +165,13 @@ impl Pending {
     }
 }
 
-/// Whether somebody wants an operation to stand in the history while it runs. The scheduler does so
-/// for one that moves a resource.
+/// The operation's `record-pending` setting, if any. The scheduler sets it for migrations.
 fn records_pending(op: &OpRecord) -> Option<bool> {
     op.params.get("CRM_meta_record_pending").map(|text| text != "false")
 }
 
-/// How an operation stands in the history while it runs; `None` if it does not.
-fn begun(op: &OpRecord, epoch: u64) -> Option<OpRecord> {
+/// The history entry for a running operation; `None` if it is not recorded.
+fn pending_record(op: &OpRecord, epoch: i64) -> Option<OpRecord> {
     let wanted = records_pending(op) != Some(false);
     (wanted && history::is_recordable(&op.task)).then(|| OpRecord {
         call_id: -1,
@@ -204,7 +186,7 @@ fn begun(op: &OpRecord, epoch: u64) -> Option<OpRecord> {
 /// A command that the daemon has not answered.
 #[derive(Debug)]
 enum Call {
-    Quiet,
+    Plain,
     Exec {
         op: OpRecord,
         lock: Option<String>,
@@ -218,102 +200,97 @@ enum Call {
         rsc: String,
         requester: Option<Requester>,
     },
-    /// The same, but its history is gone already.
-    Forget {
+    /// Like `Unregister`, but the history has already been deleted.
+    Reprobe {
         rsc: String,
     },
-    /// Of what resource this is the result. Another controller had the operation begun.
+    /// Looks up the resource for a result of an operation that another controller started.
     Describe {
         op: OpRecord,
     },
 }
 
-/// What one node runs.
+/// The resources and operations of one node.
 #[derive(Debug)]
 pub struct Executor {
-    place: Place,
-    clock: Clock,
-    resources: BTreeMap<String, Memory>,
+    node_ref: NodeRef,
+    now: Now,
+    resources: BTreeMap<String, ResourceState>,
     pending: InProgress,
     calls: BTreeMap<u64, Call>,
     next_call: u64,
-    records: Records,
+    records: HistoryBatch,
     metadata: Cache,
     metadata_pending: BTreeSet<String>,
-    /// When an agent told its meta-data last.
+    /// When each agent's metadata was last read.
     metadata_read: BTreeMap<String, Time>,
     /// Results that wait for their agent's meta-data.
     waiting: Vec<(OpRecord, Option<Pending>)>,
-    /// The DC is about to put our confirmed history into the CIB; waited for until then.
-    confirming: Option<Time>,
-    /// Records that wait for that.
+    /// Set while waiting for the DC to write the history from our join confirmation.
+    hold_until: Option<Time>,
+    /// Results held back during that wait.
     held: Vec<(OpRecord, Option<String>)>,
-    cleared: Cleared,
-    /// Resources to be forgotten when their last operation ended.
+    cleared: ClearedFailures,
+    /// Resources to delete once their last operation ends.
     deletions: BTreeMap<String, Vec<Requester>>,
-    wants: VecDeque<Want>,
+    outputs: VecDeque<Output>,
 }
 
 impl Executor {
-    /// That of a node of which nothing is known yet.
-    pub fn new(place: Place) -> Executor {
+    pub fn new(node_ref: NodeRef) -> Executor {
         Executor {
-            place,
-            clock: Clock::default(),
+            node_ref,
+            now: Now::default(),
             resources: BTreeMap::new(),
             pending: InProgress::default(),
             calls: BTreeMap::new(),
             next_call: 1,
-            records: Records::default(),
+            records: HistoryBatch::default(),
             metadata: Cache::new(),
             metadata_pending: BTreeSet::new(),
             metadata_read: BTreeMap::new(),
             waiting: Vec::new(),
-            confirming: None,
+            hold_until: None,
             held: Vec::new(),
-            cleared: Cleared::default(),
+            cleared: ClearedFailures::default(),
             deletions: BTreeMap::new(),
-            wants: VecDeque::new(),
+            outputs: VecDeque::new(),
         }
     }
 
-    /// Whose operations these are.
-    pub fn place(&self) -> &Place {
-        &self.place
+    pub fn node_ref(&self) -> &NodeRef {
+        &self.node_ref
     }
 
-    /// The next thing that it wants done.
-    pub fn poll(&mut self) -> Option<Want> {
-        self.wants.pop_front()
+    pub fn poll_output(&mut self) -> Option<Output> {
+        self.outputs.pop_front()
     }
 
-    /// When time alone makes a difference.
     pub fn next_deadline(&self) -> Option<Time> {
         let of_records = self.records.next_deadline();
         let of_cleared = self.cleared.next_deadline();
-        self.confirming.into_iter().chain(of_records).chain(of_cleared).min()
+        self.hold_until.into_iter().chain(of_records).chain(of_cleared).min()
     }
 
-    fn want(&mut self, want: Want) {
-        self.wants.push_back(want);
+    fn output(&mut self, output: Output) {
+        self.outputs.push_back(output);
     }
 
-    fn note(&mut self, priority: Priority, text: impl Into<String>) {
-        self.want(Want::Note(priority, text.into()));
+    fn log(&mut self, priority: Priority, text: impl Into<String>) {
+        self.output(Output::Log(priority, text.into()));
     }
 
-    /// Everything is forgotten: the node was started anew. What is known of agents stays if
-    /// `keep_agents`.
-    pub fn reset(&mut self, keep_agents: bool) {
+    /// Drops all resource state after the node connected or disconnected.
+    pub fn reset(&mut self, keep_metadata: bool) {
         self.flush();
         self.resources.clear();
         self.pending = InProgress::default();
         self.calls.clear();
-        self.records = Records::default();
+        self.records = HistoryBatch::default();
         self.waiting.clear();
-        self.cleared = Cleared::default();
+        self.cleared = ClearedFailures::default();
         self.deletions.clear();
-        if !keep_agents {
+        if !keep_metadata {
             self.metadata.clear();
             self.metadata_pending.clear();
             self.metadata_read.clear();
@@ -322,29 +299,29 @@ impl Executor {
 
     // --- requests -----------------------------------------------------------------------------
 
-    /// Somebody wants something done. `refusal` is why no operation is begun now.
-    pub fn request(&mut self, clock: Clock, request: Request, refusal: Option<&'static str>) {
-        self.clock = clock;
+    /// If `refusal` is set, new operations are rejected with that reason.
+    pub fn handle_request(&mut self, now: Now, request: Request, refusal: Option<&'static str>) {
+        self.now = now;
         let Request { task, data, info, requester, user } = request;
         let Some(info) = info else {
             let text = match &task {
                 Task::Complete => {
-                    return self.want(Want::Attribute("probe_complete", Some("true")));
+                    return self.output(Output::Attribute("probe_complete", Some("true")));
                 }
-                Task::Forget => return self.forget_everything(),
+                Task::Reprobe => return self.reprobe_all(),
                 Task::Nothing => "Cannot perform a request without an operation".to_owned(),
                 task => format!("Invalid resource definition in a request for {task}"),
             };
-            return self.note(Priority::Error, text);
+            return self.log(Priority::Error, text);
         };
         match task {
             Task::Fail if user.is_some() => self.deny(&data, &info, "fail", &requester),
             Task::Fail => self.simulate_failure(&data, info, &requester),
-            Task::Complete => self.want(Want::Attribute("probe_complete", Some("true"))),
-            Task::Forget => self.forget_everything(),
+            Task::Complete => self.output(Output::Attribute("probe_complete", Some("true"))),
+            Task::Reprobe => self.reprobe_all(),
             Task::Delete => match user {
                 None => self.delete_resource(&info, Some(requester)),
-                Some(user) => self.try_delete(&info, user, requester),
+                Some(user) => self.check_delete_permission(&info, user, requester),
             },
             Task::Cancel => self.cancel(&data, &info, requester),
             Task::Run(operation) => match refusal {
@@ -355,14 +332,14 @@ impl Executor {
                 None => self.execute(&data, info, &operation),
             },
             Task::Nothing => {
-                self.note(Priority::Error, "Cannot perform a request without an operation");
+                self.log(Priority::Error, "Cannot perform a request without an operation");
             }
         }
     }
 
-    /// Nobody can reach the node: says so to who asked.
-    pub fn request_unreachable(&mut self, clock: Clock, request: &Request, reason: &'static str) {
-        self.clock = clock;
+    /// Fails a request because the node is unreachable.
+    pub fn request_unreachable(&mut self, now: Now, request: &Request, reason: &'static str) {
+        self.now = now;
         let Some(info) = &request.info else { return };
         let operation = request.task.to_string();
         let refused = (status::NOT_CONNECTED, reason);
@@ -410,18 +387,18 @@ impl Executor {
         op.status = op_status;
         op.rc = 1;
         op.call_id = self.fake_call_id(&info.id);
-        op.run_time = self.clock.epoch;
-        op.rc_change = self.clock.epoch;
+        op.run_time = self.now.epoch;
+        op.rc_change = self.now.epoch;
         op.exit_reason = reason.to_owned();
-        self.note(Priority::Notice, format!("Not executing {operation} of {}: {reason}", info.id));
-        self.want(Want::Acknowledge(requester.clone(), op));
+        self.log(Priority::Notice, format!("Not executing {operation} of {}: {reason}", info.id));
+        self.output(Output::Acknowledge(requester.clone(), op));
     }
 
     fn fake_call_id(&mut self, rsc: &str) -> i32 {
         match self.resources.get_mut(rsc) {
-            Some(memory) => {
-                memory.last_call = memory.last_call.saturating_add(1);
-                memory.last_call
+            Some(state) => {
+                state.last_call = state.last_call.saturating_add(1);
+                state.last_call
             }
             None => NO_CALL,
         }
@@ -440,28 +417,28 @@ impl Executor {
                 .is_some_and(|metadata| metadata.reload_legacy && !metadata.reload_agent);
             op.task = if legacy { "reload" } else { "reload-agent" }.to_owned();
         }
-        self.learn_metadata(&info, operation, &agent_key);
+        self.request_metadata(&info, operation, &agent_key);
         let is_connection = info.is_connection();
-        let memory = self.resources.entry(rsc.clone()).or_default();
-        memory.info = info.clone();
-        let registered = std::mem::replace(&mut memory.registered, true);
-        memory.started.prepare(&mut op);
+        let state = self.resources.entry(rsc.clone()).or_default();
+        state.info = info.clone();
+        let registered = std::mem::replace(&mut state.registered, true);
+        state.start_params.prepare(&mut op);
         if !registered && !is_connection {
             self.register(&info);
         }
-        // A break of a connection that moves away is to be seen, until it has moved.
-        let goes_on =
+        // Keep monitoring a connection while it migrates, so that a failure is noticed.
+        let keeps_running =
             matches!(operation, "monitor" | "notify") || is_connection && operation == "migrate_to";
-        if op.interval_ms == 0 && !goes_on {
+        if op.interval_ms == 0 && !keeps_running {
             self.cancel_recurring(&rsc);
         }
-        self.note(
+        self.log(
             Priority::Notice,
             format!(
                 "Requesting {} execution of {} operation for {rsc} on {} | transition_key={} op_key={}",
-                if self.place.is_remote() { "remote" } else { "local" },
+                if self.node_ref.is_remote() { "remote" } else { "local" },
                 op.describe(),
-                self.place.name,
+                self.node_ref.name,
                 op.key.as_deref().unwrap_or(""),
                 op.op_key()
             ),
@@ -470,7 +447,7 @@ impl Executor {
             self.record_pending(&op);
         }
         if is_connection {
-            self.want(Want::Connection(op, lock));
+            self.output(Output::Connection(op, lock));
             return;
         }
         let exec = Element::new("lrmd_rsc")
@@ -494,12 +471,12 @@ impl Executor {
             register.set("lrmd_provider", provider.as_str());
         }
         register.set("lrmd_type", info.agent.as_str());
-        self.command("lrmd_rsc_register", DROP_RECURRING, register, Call::Quiet);
+        self.command("lrmd_rsc_register", DROP_RECURRING, register, Call::Plain);
     }
 
-    /// An operation that has begun stands in the history, so that a new DC waits for it.
+    /// Records a running operation in the history, so that a new DC waits for it.
     fn record_pending(&mut self, op: &OpRecord) {
-        if let Some(op) = begun(op, self.clock.epoch) {
+        if let Some(op) = pending_record(op, self.now.epoch) {
             self.write_history(&op, None);
         }
     }
@@ -515,12 +492,12 @@ impl Executor {
             .with("lrmd_timeout", "0")
             .with("lrmd_callopt", options.to_string())
             .with_child(Element::new("lrmd_calldata").with_child(rsc));
-        self.want(Want::Command(tag, command));
+        self.output(Output::Command(tag, command));
     }
 
     // --- agents' meta-data --------------------------------------------------------------------
 
-    fn learn_metadata(&mut self, info: &RscInfo, operation: &str, key: &str) {
+    fn request_metadata(&mut self, info: &RscInfo, operation: &str, key: &str) {
         let wanted = matches!(
             operation,
             "start"
@@ -535,24 +512,24 @@ impl Executor {
         );
         let read = self.metadata_read.get(key);
         if !wanted
-            || read.is_some_and(|at| self.clock.now.since(*at) < METADATA_FRESH)
+            || read.is_some_and(|at| self.now.mono.since(*at) < METADATA_FRESH)
             || !matches!(info.class.as_str(), "ocf" | "stonith")
             || (operation != "start" && self.metadata.contains_key(key))
             || !self.metadata_pending.insert(key.to_owned())
         {
             return;
         }
-        self.want(Want::Metadata(key.to_owned(), info.clone()));
+        self.output(Output::Metadata(key.to_owned(), info.clone()));
     }
 
-    /// An agent's meta-data is known (or will not be).
-    pub fn metadata(&mut self, clock: Clock, key: &str, found: Option<&Metadata>) {
-        self.clock = clock;
+    /// Caches an agent's metadata (`None` if unavailable) and processes results that waited for it.
+    pub fn handle_metadata(&mut self, now: Now, key: &str, found: Option<&Metadata>) {
+        self.now = now;
         if !self.metadata_pending.remove(key) {
             return;
         }
         if found.is_some() {
-            self.metadata_read.insert(key.to_owned(), clock.now);
+            self.metadata_read.insert(key.to_owned(), now.mono);
         }
         let known = self.metadata.get(key).is_some_and(Option::is_some);
         if found.is_some() || !known {
@@ -569,8 +546,8 @@ impl Executor {
     }
 
     fn waits_for_metadata(&self, op: &OpRecord) -> bool {
-        self.resources.get(&op.rsc).is_some_and(|memory| {
-            let key = memory.info.agent_key();
+        self.resources.get(&op.rsc).is_some_and(|state| {
+            let key = state.info.agent_key();
             self.metadata_pending.contains(&key)
                 && self.metadata.get(&key).is_none_or(Option::is_none)
         })
@@ -578,14 +555,13 @@ impl Executor {
 }
 
 impl RscInfo {
-    /// Whether it is a connection to Pacemaker Remote: its agent is a name only, which stands for
-    /// the controller's own work.
+    /// Whether this is a remote connection resource, which the controller implements itself.
     pub fn is_connection(&self) -> bool {
         connections::is_agent(&self.class, self.provider.as_deref(), &self.agent)
     }
 
     /// Reads an `<lrm_resource>`.
-    fn of_history(element: &Element) -> Option<RscInfo> {
+    fn from_history(element: &Element) -> Option<RscInfo> {
         let text = |name: &str| element.get(name).map(str::to_owned);
         Some(RscInfo {
             id: element.id()?.to_owned(),

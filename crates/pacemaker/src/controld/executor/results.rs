@@ -1,51 +1,52 @@
-//! What the daemon answers and tells, and who gets to hear of it: the CIB, or whoever asked.
+//! Handles replies and results from the executor daemon, and writes them to the CIB or sends them
+//! to the requester.
 //!
 //! Source: `spec/pacemaker-cluster.md` §7.3–7.4.
 
 use super::history::is_recordable;
 use super::*;
 
-/// How long the DC's update for a confirmed join is waited for.
-const CONFIRMING: Duration = Duration::from_secs(10);
+/// How long to wait for the DC's history update after confirming a join.
+const JOIN_UPDATE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Who says so in the history.
+/// The `crm-debug-origin` of history updates.
 const ORIGIN: &str = "do_update_resource";
 
-/// A recurring operation that begins later than this is confirmed when the executor has taken it:
-/// the transition would stand still for so long.
+/// A recurring operation with a longer start delay is confirmed as soon as the executor accepts it,
+/// so that it does not block the transition.
 const START_DELAY_MAX_MS: u32 = 5 * 60 * 1000;
 
 impl Executor {
-    // --- the daemon answers -------------------------------------------------------------------
+    // --- replies and results ------------------------------------------------------------------
 
     /// The daemon of a remote node answered a command.
-    pub fn replied_in_full(&mut self, clock: Clock, tag: u64, reply: &Element) {
+    pub fn handle_remote_reply(&mut self, now: Now, tag: u64, reply: &Element) {
         let rc = reply.get("lrmd_rc").and_then(|text| text.parse().ok()).unwrap_or(-71);
         let text = |name: &str| reply.get(name).map(str::to_owned);
         if let Some(Call::Describe { op }) = self.calls.get(&tag)
             && let (Some(class), Some(agent)) = (text("lrmd_class"), text("lrmd_type"))
         {
-            let memory = self.resources.entry(op.rsc.clone()).or_default();
+            let state = self.resources.entry(op.rsc.clone()).or_default();
             let (id, provider) = (op.rsc.clone(), text("lrmd_provider"));
-            memory.info = RscInfo { id, class, provider, agent, container: None };
-            memory.registered = true;
+            state.info = RscInfo { id, class, provider, agent, container: None };
+            state.registered = true;
         }
-        self.replied(clock, tag, rc);
+        self.handle_reply(now, tag, rc);
     }
 
     /// The daemon answered a command: with a call id, 0, or an error.
-    pub fn replied(&mut self, clock: Clock, tag: u64, rc: i32) {
-        self.clock = clock;
+    pub fn handle_reply(&mut self, now: Now, tag: u64, rc: i32) {
+        self.now = now;
         match self.calls.remove(&tag) {
-            None | Some(Call::Quiet) => {}
+            None | Some(Call::Plain) => {}
             Some(Call::Describe { op }) => self.result(op, None),
-            Some(Call::Exec { op, lock }) if rc > 0 => self.taken(op, lock, rc),
+            Some(Call::Exec { op, lock }) if rc > 0 => self.accepted(op, lock, rc),
             Some(Call::Exec { mut op, .. }) => {
                 op.status = status::NOT_CONNECTED;
                 op.rc = 1;
                 op.call_id = self.fake_call_id(&op.rsc);
-                op.run_time = self.clock.epoch;
-                op.rc_change = self.clock.epoch;
+                op.run_time = self.now.epoch;
+                op.rc_change = self.now.epoch;
                 op.exit_reason = format!("Executor could not accept the operation: error {rc}");
                 self.result(op, None);
             }
@@ -57,12 +58,12 @@ impl Executor {
                     }
                 }
             }
-            Some(Call::Forget { rsc }) => {
+            Some(Call::Reprobe { rsc }) => {
                 if rc == EINPROGRESS {
-                    // What still runs will leave a record, which goes when it has ended.
+                    // The running operation will write an entry; delete it when the operation ends.
                     self.deletions.entry(rsc).or_default();
                 } else {
-                    self.forgotten(&rsc);
+                    self.remove_resource(&rsc);
                 }
             }
             Some(Call::Unregister { rsc, requester }) => {
@@ -76,36 +77,36 @@ impl Executor {
         }
     }
 
-    /// An operation is worked on under that number.
-    fn taken(&mut self, mut op: OpRecord, lock: Option<String>, call: i32) {
+    /// Tracks an operation that was accepted with call id `call`.
+    fn accepted(&mut self, mut op: OpRecord, lock: Option<String>, call: i32) {
         op.call_id = call;
         if op.interval_ms > 0 {
             // The executor replaces an operation of the same key.
             self.pending.remove_key(&op.rsc, &op.op_key());
         }
         let late = op.interval_ms > 0 && op.start_delay_ms > START_DELAY_MAX_MS;
-        let taken = late.then(|| OpRecord { rc: op.target_rc(), ..op.clone() });
+        let accepted = late.then(|| OpRecord { rc: op.target_rc(), ..op.clone() });
         if records_pending(&op).is_none() {
-            self.records.began(self.clock.now, call);
+            self.records.began(self.now.mono, call);
         }
         self.pending.insert(call, Pending::new(op, lock));
-        if let Some(op) = taken {
-            self.want(Want::Acknowledge(Requester::default(), op));
+        if let Some(op) = accepted {
+            self.output(Output::Acknowledge(Requester::default(), op));
         }
     }
 
-    /// An operation on a connection is worked on under the number that it carries.
-    pub fn connection_taken(&mut self, clock: Clock, op: OpRecord, lock: Option<String>) {
-        self.clock = clock;
+    /// Tracks an operation of a connection resource. Its `call_id` must already be set.
+    pub fn connection_op_accepted(&mut self, now: Now, op: OpRecord, lock: Option<String>) {
+        self.now = now;
         let call = op.call_id;
-        self.taken(op, lock, call);
+        self.accepted(op, lock, call);
     }
 
     /// An operation on a connection ended, or its result changed.
-    pub fn connection_result(&mut self, clock: Clock, op: OpRecord) {
-        self.clock = clock;
+    pub fn connection_result(&mut self, now: Now, op: OpRecord) {
+        self.now = now;
         let known = self.pending.get(op.call_id).cloned();
-        // A connection that broke is watched no more.
+        // A failure ends a connection's monitor.
         let broke = op.did_fail().then_some(op.call_id);
         self.ended(op, known);
         if let Some(call) = broke {
@@ -113,16 +114,16 @@ impl Executor {
         }
     }
 
-    /// The daemon tells that an operation ended (or changed its result).
-    pub fn notified(&mut self, clock: Clock, event: &Element) {
-        self.clock = clock;
+    /// Handles a finished operation or a changed result of a recurring one.
+    pub fn handle_notification(&mut self, now: Now, event: &Element) {
+        self.now = now;
         if event.get("lrmd_op") != Some("lrmd_rsc_exec") {
             return;
         }
         let text = |name: &str| event.get(name).unwrap_or("");
         let number = |name: &str| text(name).parse::<i64>().unwrap_or(0);
         let small = |name: &str| u32::try_from(number(name).max(0)).unwrap_or(u32::MAX);
-        let big = |name: &str| u64::try_from(number(name).max(0)).unwrap_or(0);
+        let big = |name: &str| number(name).max(0);
         let call_id = i32::try_from(number("lrmd_callid")).unwrap_or(-1);
         let known = self.pending.get(call_id).cloned();
         let op = OpRecord {
@@ -168,8 +169,8 @@ impl Executor {
             pending.has_result = true;
             pending.fails = op.did_fail();
         }
-        self.cleared.drop(op.call_id);
-        if !self.resources.contains_key(&op.rsc) && self.place.is_remote() && known.is_none() {
+        self.cleared.remove(op.call_id);
+        if !self.resources.contains_key(&op.rsc) && self.node_ref.is_remote() && known.is_none() {
             let rsc = Element::new("lrmd_rsc")
                 .with("lrmd_origin", "lrmd_api_get_rsc_info")
                 .with("lrmd_rsc_id", op.rsc.as_str());
@@ -189,22 +190,22 @@ impl Executor {
         let removing = pending.as_ref().and_then(|pending| pending.remove.clone());
         let lock = pending.and_then(|pending| pending.lock);
         self.log_result(&op);
-        self.want(Want::Ended(op.clone()));
+        self.output(Output::Ended(op.clone()));
         if op.status == status::CANCELLED {
             if op.interval_ms == 0 {
-                self.want(Want::Acknowledge(Requester::default(), op));
+                self.output(Output::Acknowledge(Requester::default(), op));
             } else if removing.is_some() {
                 let key = op.op_key();
                 self.erase_entry(&op.rsc.clone(), &key, removing);
-            } else if let Some(memory) = self.resources.get_mut(&op.rsc) {
-                memory.recurring.remove(&op.op_key());
+            } else if let Some(state) = self.resources.get_mut(&op.rsc) {
+                state.recurring.remove(&op.op_key());
             }
             return;
         }
         if is_recordable(&op.task) {
             self.write_history(&op, lock.as_deref());
         } else {
-            self.want(Want::Acknowledge(Requester::default(), op.clone()));
+            self.output(Output::Acknowledge(Requester::default(), op.clone()));
         }
         self.remember(op);
     }
@@ -217,7 +218,7 @@ impl Executor {
                 } else {
                     Priority::Notice
                 };
-                (rc_word(op.rc).to_owned(), priority)
+                (base::agent_word(op.rc).to_owned(), priority)
             }
             status::CANCELLED => (status::word(op.status).to_owned(), Priority::Info),
             status::TIMEOUT => {
@@ -229,13 +230,13 @@ impl Executor {
             "" => String::new(),
             reason => format!(" ({reason})"),
         };
-        self.note(
+        self.log(
             priority,
             format!(
                 "Result of {} operation for {} on {}: {outcome}{reason} | graph action {}; call={} key={} rc={}",
                 op.describe(),
                 op.rsc,
-                self.place.name,
+                self.node_ref.name,
                 if op.interval_ms == 0 { "confirmed" } else { "unconfirmed" },
                 op.call_id,
                 op.op_key(),
@@ -245,50 +246,50 @@ impl Executor {
         if !op.output.is_empty() && (op.rc != op.target_rc() || op.status != status::DONE) {
             for line in op.output.lines().take(20) {
                 let text = format!("{}_{} output [ {line} ]", op.rsc, op.task);
-                self.note(Priority::Notice, text);
+                self.log(Priority::Notice, text);
             }
         }
     }
 
     fn remember(&mut self, op: OpRecord) {
-        let Some(memory) = self.resources.get_mut(&op.rsc) else { return };
-        memory.last_call = memory.last_call.max(op.call_id);
-        memory.started.learn(&op);
+        let Some(state) = self.resources.get_mut(&op.rsc) else { return };
+        state.last_call = state.last_call.max(op.call_id);
+        state.start_params.record_result(&op);
         if op.task == "notify" {
             return;
         }
         if op.did_fail() {
             if op.interval_ms == 0 {
-                memory.last = Some(op.clone());
+                state.last = Some(op.clone());
             }
-            memory.failed = Some(op);
+            state.failed = Some(op);
             return;
         }
         if op.interval_ms > 0 {
-            memory.recurring.insert(op.op_key(), op);
+            state.recurring.insert(op.op_key(), op);
             return;
         }
         if op.task != "monitor" {
-            memory.recurring.clear();
+            state.recurring.clear();
         }
-        memory.last = Some(op);
+        state.last = Some(op);
     }
 
     // --- the history --------------------------------------------------------------------------
 
-    /// Puts a record into the CIB's history of the node.
+    /// Writes a result to the node's history in the CIB.
     ///
-    /// Not between confirming a join and the DC's update for it: that update puts in place of the
-    /// whole history the one that was confirmed, and a result written in between would be lost.
-    /// The DC would start elsewhere what has just been started here. (Found by `quorate sim
-    /// --stack`; the spec's joins have the gap.)
+    /// Results are held back between a join confirmation and the DC's update for it. That update
+    /// replaces the whole history, so a result written in between would be lost, and the DC could
+    /// start the resource a second time elsewhere. (The join protocol in the specification has this
+    /// race; `quorate sim --stack` found it.)
     pub(super) fn write_history(&mut self, op: &OpRecord, lock: Option<&str>) {
-        if self.confirming.is_some() {
+        if self.hold_until.is_some() {
             self.held.push((op.clone(), lock.map(str::to_owned)));
             return;
         }
-        let Some(memory) = self.resources.get(&op.rsc) else { return };
-        let mut resource = memory.info.to_xml();
+        let Some(state) = self.resources.get(&op.rsc) else { return };
+        let mut resource = state.info.to_xml();
         let gone = op.status == status::DONE
             && ((op.task == "stop" && op.rc == 0)
                 || (op.task == "monitor" && op.interval_ms == 0 && op.rc == 7));
@@ -297,85 +298,85 @@ impl Executor {
             Some(_) if op.status != status::PENDING => resource.set("shutdown-lock", "0"),
             _ => {}
         }
-        for entry in op.to_xml(&self.place.host, ORIGIN, self.metadata_of(&op.rsc)) {
+        for entry in op.to_xml(&self.node_ref.host, ORIGIN, self.metadata_of(&op.rsc)) {
             resource.push(entry);
         }
         self.records.add(resource);
         self.send_history();
     }
 
-    /// Sends what is recorded, unless an update is under way.
+    /// Sends queued results unless an update is pending.
     fn send_history(&mut self) {
-        if self.records.may_send(self.clock.now) {
+        if self.records.may_send(self.now.mono) {
             self.flush();
         }
     }
 
-    /// Sends what is recorded. Whoever removes something from the history does this before, so that
-    /// nothing comes back.
+    /// Sends all queued results. Call this before deleting history, or a queued result could
+    /// recreate a deleted entry.
     pub fn flush(&mut self) {
-        for resources in self.records.take(self.clock.now) {
-            let status = Element::new("status").with_child(self.place.state(ORIGIN, resources));
+        for resources in self.records.take(self.now.mono) {
+            let status = Element::new("status").with_child(self.node_ref.state(ORIGIN, resources));
             let request = CibRequest::modify("status", cib_option::CAN_CREATE, status);
-            self.want(Want::Cib(Ask::History, request));
+            self.output(Output::Cib(CibRequestKind::History, request));
         }
     }
 
-    /// The CIB manager answered.
-    pub fn answered(&mut self, clock: Clock, ask: Ask, rc: i32) {
-        self.clock = clock;
-        match ask {
-            // ENXIO: what was to be deleted is not there.
-            Ask::Quiet(what) if rc != 0 && rc != -6 => {
+    pub fn handle_cib_reply(&mut self, now: Now, kind: CibRequestKind, rc: i32) {
+        self.now = now;
+        match kind {
+            // ENXIO: there was nothing to delete.
+            CibRequestKind::Plain(what) if rc != 0 && rc != -6 => {
                 let text = format!("Update of the CIB ({what}) failed: error {rc}");
-                self.note(Priority::Warning, text);
+                self.log(Priority::Warning, text);
             }
-            Ask::Quiet(_) => {}
-            Ask::History => {
+            CibRequestKind::Plain(_) => {}
+            CibRequestKind::History => {
                 if rc != 0 {
                     let text = format!("Resource history update failed: error {rc}");
-                    self.note(Priority::Error, text);
+                    self.log(Priority::Error, text);
                 }
-                self.records.answered();
+                self.records.handle_cib_reply();
                 self.send_history();
             }
-            Ask::DeleteAllowed { rsc, requester } => self.delete_tried(&rsc, rc, requester),
-            Ask::Erased { key, rsc, requester } => {
+            CibRequestKind::DeleteAllowed { rsc, requester } => {
+                self.on_delete_checked(&rsc, rc, requester)
+            }
+            CibRequestKind::Erased { key, rsc, requester } => {
                 if rc != 0 && rc != -6 {
                     let text = format!("Could not erase history of {key}: error {rc}");
-                    self.note(Priority::Error, text);
+                    self.log(Priority::Error, text);
                 }
                 self.erased(&rsc, rc, &requester);
             }
         }
     }
 
-    /// Time passes: what has run for more than a moment stands in the history from now on.
-    pub fn timed_out(&mut self, clock: Clock) {
-        self.clock = clock;
-        let now = clock.now;
-        if self.confirming.is_some_and(|end| end <= now) {
-            self.release(clock);
+    /// Releases held results, repeats cleared failures, and records long operations as pending.
+    pub fn handle_timeout(&mut self, now: Now) {
+        self.now = now;
+        if self.hold_until.is_some_and(|end| end <= now.mono) {
+            self.release_history(now);
         }
-        while let Some(mut failure) = self.cleared.next(now) {
+        while let Some(mut failure) = self.cleared.next(now.mono) {
             if self.pending.get(failure.call_id).is_none() {
                 continue;
             }
-            self.note(
+            self.log(
                 Priority::Notice,
                 format!(
-                    "{} on {} still fails after that was cleared",
+                    "{} on {} is still failing after its failure was cleared",
                     failure.op_key(),
-                    self.place.name
+                    self.node_ref.name
                 ),
             );
-            (failure.run_time, failure.rc_change) = (clock.epoch, clock.epoch);
+            (failure.run_time, failure.rc_change) = (now.epoch, now.epoch);
             self.write_history(&failure, None);
             self.remember(failure);
         }
-        while let Some(call) = self.records.lasting(now) {
-            let lasting = self.pending.get(call).filter(|pending| !pending.has_result);
-            if let Some(op) = lasting.map(|pending| pending.op.clone()) {
+        while let Some(call) = self.records.long_running(now.mono) {
+            let long_running = self.pending.get(call).filter(|pending| !pending.has_result);
+            if let Some(op) = long_running.map(|pending| pending.op.clone()) {
                 self.record_pending(&op);
             }
         }
@@ -384,16 +385,16 @@ impl Executor {
 
     // --- the node joins, or leaves ------------------------------------------------------------
 
-    /// Our history was confirmed to the DC: what is recorded from now on waits until the DC has
-    /// put it into the CIB, but not for long, in case that DC is gone.
-    pub fn confirmed(&mut self, clock: Clock) {
-        self.confirming = Some(clock.now + CONFIRMING);
+    /// Holds back results until the DC has written the history from our join confirmation. The
+    /// timeout covers the loss of that DC.
+    pub fn hold_history(&mut self, now: Now) {
+        self.hold_until = Some(now.mono + JOIN_UPDATE_TIMEOUT);
     }
 
-    /// The DC's update is there, or is waited for no more.
-    pub fn release(&mut self, clock: Clock) {
-        self.clock = clock;
-        if self.confirming.take().is_none() {
+    /// Writes the results that were held back.
+    pub fn release_history(&mut self, now: Now) {
+        self.now = now;
+        if self.hold_until.take().is_none() {
             return;
         }
         for (op, lock) in std::mem::take(&mut self.held) {
@@ -401,39 +402,40 @@ impl Executor {
         }
     }
 
-    /// `<lrm>` with all that is known, for a join.
-    pub fn whole_history(&self) -> Element {
+    /// The complete `<lrm>` element for a join confirmation.
+    pub fn full_history(&self) -> Element {
         let mut resources = Element::new("lrm_resources");
-        // What runs at this moment stands in the history too, so that the DC waits for it.
-        let epoch = self.clock.epoch;
+        // Include running operations so that the DC waits for them.
+        let epoch = self.now.epoch;
         let pending = self.pending.all().map(|pending| &pending.op);
         let running: Vec<OpRecord> = pending
             .chain(self.waiting.iter().map(|(op, _)| op))
             .filter(|op| op.interval_ms == 0)
-            .filter_map(|op| begun(op, epoch))
+            .filter_map(|op| pending_record(op, epoch))
             .collect();
-        for (rsc, memory) in &self.resources {
-            let mut resource = memory.info.to_xml();
+        for (rsc, state) in &self.resources {
+            let mut resource = state.info.to_xml();
             let running = running.iter().filter(|op| op.rsc == *rsc);
-            for entry in self.entries(running.chain(memory.done())) {
+            for entry in self.entries(running.chain(state.completed_ops())) {
                 resource.push(entry);
             }
             if !resource.is_leaf() {
                 resources.push(resource);
             }
         }
-        self.place.lrm(resources)
+        self.node_ref.lrm(resources)
     }
 
-    /// The records of a resource's operations, as they are told to who has none.
+    /// Builds the history entries of one resource, one per id.
     pub(super) fn entries<'a>(&self, ops: impl Iterator<Item = &'a OpRecord>) -> Vec<Element> {
-        // A failure stands in two slots. One, that of what ran last, belongs to what runs now or ran
-        // later; the other to the latest failure, which need not be what ran last.
+        // A failure yields two entries. `_last_0` belongs to the running or most recent operation.
+        // `_last_failure_0` belongs to the latest failure, which may be a different operation.
         let mut entries: Vec<Element> = Vec::new();
         for op in ops {
             let is_latest =
                 self.resources.get(&op.rsc).is_some_and(|m| m.failed.as_ref() == Some(op));
-            for entry in op.to_xml(&self.place.host, "build_active_RAs", self.metadata_of(&op.rsc))
+            for entry in
+                op.to_xml(&self.node_ref.host, "build_active_RAs", self.metadata_of(&op.rsc))
             {
                 let is_failure = entry.id().is_some_and(|id| id.ends_with("_last_failure_0"));
                 match entries.iter_mut().find(|known| known.id() == entry.id()) {
@@ -446,35 +448,35 @@ impl Executor {
         entries
     }
 
-    /// The node's connection has moved here, and what runs there was begun by another controller.
-    /// `lrm` is its history in the CIB.
-    pub fn adopt(&mut self, clock: Clock, lrm: &Element) {
-        self.clock = clock;
+    /// Takes over resources and monitors from another controller after the node's connection
+    /// migrated here. `lrm` is the node's history in the CIB.
+    pub fn adopt(&mut self, now: Now, lrm: &Element) {
+        self.now = now;
         let resources = lrm.descendants().filter(|element| element.name() == "lrm_resource");
         for resource in resources {
-            let Some(info) = RscInfo::of_history(resource) else { continue };
+            let Some(info) = RscInfo::from_history(resource) else { continue };
             let rsc = info.id.clone();
-            let memory = self.resources.entry(rsc.clone()).or_default();
-            if memory.registered {
+            let state = self.resources.entry(rsc.clone()).or_default();
+            if state.registered {
                 continue;
             }
-            (memory.info, memory.registered) = (info, true);
+            (state.info, state.registered) = (info, true);
             for entry in resource.children_named("lrm_rsc_op") {
-                let op = OpRecord::of_history(&rsc, entry);
-                memory.last_call = memory.last_call.max(op.call_id);
+                let op = OpRecord::from_history(&rsc, entry);
+                state.last_call = state.last_call.max(op.call_id);
                 if op.interval_ms > 0 && op.status == status::DONE && !op.did_fail() {
-                    memory.recurring.insert(op.op_key(), op.clone());
+                    state.recurring.insert(op.op_key(), op.clone());
                     let call = op.call_id;
-                    let goes_on = Pending { has_result: true, ..Pending::new(op, None) };
-                    self.pending.insert(call, goes_on);
+                    let keeps_running = Pending { has_result: true, ..Pending::new(op, None) };
+                    self.pending.insert(call, keeps_running);
                 }
             }
         }
     }
 
-    /// No recurring operation is wanted any more: the controller ends.
-    pub fn stop_monitors(&mut self, clock: Clock) {
-        self.clock = clock;
+    /// Cancels all recurring operations at shutdown.
+    pub fn stop_monitors(&mut self, now: Now) {
+        self.now = now;
         let recurring = self.pending.all().filter(|pending| pending.op.interval_ms > 0);
         let all: Vec<(String, String)> =
             recurring.map(|pending| (pending.op.rsc.clone(), pending.op.op_key())).collect();
@@ -483,25 +485,25 @@ impl Executor {
         }
     }
 
-    /// Whether an operation runs that will end by itself.
+    /// Whether a non-recurring operation is pending.
     pub fn is_busy(&self) -> bool {
         self.pending.all().any(|pending| pending.op.interval_ms == 0)
     }
 
-    /// The connection to the daemon broke by itself: what it worked on has no result.
-    pub fn lost(&mut self, clock: Clock) {
-        self.clock = clock;
-        let taken = std::mem::take(&mut self.pending).into_all();
+    /// Fails all pending operations after the connection to the daemon broke.
+    pub fn handle_disconnect(&mut self, now: Now) {
+        self.now = now;
+        let accepted = std::mem::take(&mut self.pending).into_all();
         let asked = std::mem::take(&mut self.calls).into_values().filter_map(|call| match call {
             Call::Exec { op, lock } => Some(Pending::new(op, lock)),
             _ => None,
         });
-        for pending in taken.into_iter().chain(asked.collect::<Vec<_>>()) {
+        for pending in accepted.into_iter().chain(asked.collect::<Vec<_>>()) {
             let op = OpRecord {
                 rc: 1,
                 status: status::NOT_CONNECTED,
-                run_time: clock.epoch,
-                rc_change: clock.epoch,
+                run_time: now.epoch,
+                rc_change: now.epoch,
                 exit_reason: "Action was pending when executor connection was dropped".to_owned(),
                 ..pending.op.clone()
             };

@@ -1,14 +1,13 @@
-//! Joining: how the DC gives every active node its place, and how a node takes it.
+//! The DC's side of the join protocol; [`client`] is the joining node's side.
 //!
-//! The DC offers; a node requests with the version of its CIB; when all have answered, the best
-//! CIB is distributed; the DC acknowledges; the node confirms with its executor's state.
+//! The DC sends offers. Each node replies with a request that carries its CIB version. When all
+//! have replied, the DC distributes the best CIB and acknowledges the requests. Each node then
+//! confirms with its operation history.
 //!
 //! Source: `spec/pacemaker-cluster.md` §5.
 
-mod claims;
+mod candidates;
 mod client;
-
-use std::collections::{BTreeMap, BTreeSet};
 
 use base::NodeId;
 use base::log::Priority;
@@ -17,71 +16,27 @@ use xml::Element;
 
 use crate::cluster::envelope;
 use crate::cluster::peers::State as PeerState;
-use crate::controld::core::{CibCall, CibRequest, Controller, cib_option};
-use crate::controld::fsm::{Action, Actions, Cause, Input, State};
-use crate::controld::graph::{Completion, INFINITY};
-use claims::{Claims, HadQuorum, Winner};
+use crate::controld::core::{CibCall, Controller};
+use crate::controld::fsm::{Action, Actions, Cause, FsmInput, State};
+use crate::controld::nodes::{Expected, Phase};
+use crate::controld::output::{CibRequest, cib_option};
+use crate::controld::transition::graph::{Completion, INFINITY};
+use candidates::{CibCandidates, QuorumHistory, Winner};
 
-/// How far a node has come, as the DC sees it.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub(in crate::controld) enum Phase {
-    /// Refused.
-    Nack = -1,
-    /// Nothing yet.
-    #[default]
-    None = 0,
-    /// Has an offer.
-    Welcomed = 1,
-    /// Has asked.
-    Integrated = 2,
-    /// Has our acknowledgement.
-    Finalized = 3,
-    /// Is in.
-    Confirmed = 4,
-}
-
-/// The DC's books about joining.
+/// The state of the join protocol.
 #[derive(Debug, Default)]
 pub(in crate::controld) struct Join {
     pub id: u32,
-    phases: BTreeMap<NodeId, Phase>,
-    /// What the CIB shall expect of a node (`member`, `down`, `pending`, `nack`).
-    pub expected: BTreeMap<NodeId, &'static str>,
-    claims: Claims,
-    /// Whose document was distributed last.
+    candidates: CibCandidates,
+    /// The CIB that was distributed last.
     winner: Option<Winner>,
-    pub had_quorum: HadQuorum,
-    /// Membership when offers were made last.
+    pub quorum_history: QuorumHistory,
+    /// The ring id at the time of the last offers.
     offered_seq: u64,
-    /// Membership for which a new round was asked for already.
+    /// The ring id for which a new round has already been requested.
     rejoined_seq: u64,
-    /// Nodes whose document was wanted and could not be fetched, until they leave.
-    silent: BTreeSet<NodeId>,
-    /// The node state of our own join was used already (`PCMK_node_start_state` is applied once).
-    started_once: bool,
-}
-
-impl Join {
-    pub(in crate::controld) fn phase(&self, id: NodeId) -> Phase {
-        self.phases.get(&id).copied().unwrap_or_default()
-    }
-
-    /// A phase only advances by one step, or falls back.
-    pub(in crate::controld) fn set_phase(&mut self, id: NodeId, phase: Phase) {
-        let now = self.phase(id);
-        if phase <= Phase::None || phase as i8 == now as i8 + 1 {
-            self.phases.insert(id, phase);
-        }
-    }
-
-    /// A node is gone; when it comes back, it gets another chance.
-    pub(in crate::controld) fn left(&mut self, id: NodeId) {
-        self.silent.remove(&id);
-    }
-
-    pub(in crate::controld) fn count(&self, phase: Phase) -> usize {
-        self.phases.values().filter(|p| **p == phase).count()
-    }
+    /// `PCMK_node_start_state` is applied only on the first join.
+    start_state_applied: bool,
 }
 
 impl Controller {
@@ -89,8 +44,8 @@ impl Controller {
 
     pub(in crate::controld) fn join_offer_all(&mut self) {
         self.join.id += 1;
-        self.join.phases.clear();
-        self.join.claims = Claims::default();
+        self.nodes.reset_phases(|_| true);
+        self.join.candidates = CibCandidates::default();
         self.flags.have_cib = false;
         self.dc_name = None;
         let peers: Vec<(NodeId, Option<String>, bool, Option<PeerState>)> = self
@@ -104,7 +59,7 @@ impl Controller {
                 Some(name) if active => self.join_offer(id, &name),
                 _ => {
                     if state == Some(PeerState::Lost) {
-                        self.join.expected.entry(id).or_insert("down");
+                        self.nodes.expect_down_if_unknown(id);
                     }
                 }
             }
@@ -112,22 +67,22 @@ impl Controller {
         self.join.offered_seq = self.ring_seq;
         let text = format!(
             "Waiting on join requests from {} outstanding nodes | join-{}",
-            self.join.count(Phase::Welcomed),
+            self.nodes.count(Phase::Welcomed),
             self.join.id
         );
-        self.note(Priority::Info, text);
+        self.log(Priority::Info, text);
     }
 
     fn join_offer(&mut self, id: NodeId, name: &str) {
         let mut offer = self.request("join_offer", Some(name), "crmd", "dc", None);
         offer.set("join_id", self.join.id.to_string());
         offer.set("dc-leaving", if self.flags.shutdown { "true" } else { "false" });
-        offer.set("crm_feature_set", self.spoken.set().to_string());
+        offer.set("crm_feature_set", self.feature_set.current().to_string());
         let text = format!("Sending join-{} offer to {name}", self.join.id);
-        self.note(Priority::Info, text);
+        self.log(Priority::Info, text);
         self.send_peer(Some(name), &offer);
-        self.join.set_phase(id, Phase::None);
-        self.join.set_phase(id, Phase::Welcomed);
+        self.nodes.set_phase(id, Phase::None);
+        self.nodes.set_phase(id, Phase::Welcomed);
     }
 
     pub(in crate::controld) fn join_offer_one(&mut self, message: Option<&Element>) {
@@ -138,7 +93,7 @@ impl Controller {
                 .group
                 .peers()
                 .iter()
-                .filter(|peer| peer.is_active() && self.join.phase(peer.id) == Phase::None)
+                .filter(|peer| peer.is_active() && self.nodes.phase(peer.id) == Phase::None)
                 .filter_map(|peer| Some((peer.id, peer.name.clone()?)))
                 .collect();
             for (id, name) in new {
@@ -150,11 +105,14 @@ impl Controller {
         };
         let from = message.get("src").unwrap_or("").to_owned();
         let Some(peer) = self.group.peers().by_name(&from) else {
-            self.note(Priority::Warning, format!("Can't offer a place to unknown node {from:?}"));
+            self.log(
+                Priority::Warning,
+                format!("Cannot send a join offer to unknown node {from:?}"),
+            );
             return;
         };
         let (id, active) = (peer.id, peer.is_active());
-        self.join.set_phase(id, Phase::None);
+        self.nodes.set_phase(id, Phase::None);
         if active {
             self.join_offer(id, &from);
         }
@@ -179,54 +137,54 @@ impl Controller {
                 "Ignoring join-{join_id} request from {from}: current is join-{}",
                 self.join.id
             );
-            self.note(Priority::Info, text);
+            self.log(Priority::Info, text);
             self.check_join_state("do_dc_join_filter_offer");
             return;
         }
-        if self.spoken.locks_out(id) {
+        if self.feature_set.locks_out(id) {
             let text = format!(
-                "All nodes join anew: {from} understands an older feature set than {}",
-                self.spoken.set()
+                "All nodes must rejoin: {from} only supports a feature set older than {}",
+                self.feature_set.current()
             );
-            self.note(Priority::Notice, text);
-            self.input_first(Input::Election, Cause::Internal, "do_dc_join_filter_offer");
+            self.log(Priority::Notice, text);
+            self.queue_input_first(FsmInput::Election, Cause::Internal, "do_dc_join_filter_offer");
             return;
         }
         let data = envelope::data(message).cloned();
-        let set = self.spoken.set();
+        let set = self.feature_set.current();
         let refusal = if !active {
             Some("it is not active".to_owned())
         } else if data.is_none() {
             Some("its request has no CIB version".to_owned())
         } else if !FeatureSet::of(message).is_some_and(|joiner| joiner.can_join(set)) {
-            let its = message.get("crm_feature_set").unwrap_or("");
-            Some(format!("its feature set {its:?} is not compatible with {set}"))
-        } else if self.join.silent.contains(&id) {
-            Some("its CIB could not be fetched when it was the newest".to_owned())
+            let theirs = message.get("crm_feature_set").unwrap_or("");
+            Some(format!("its feature set {theirs:?} is not compatible with {set}"))
+        } else if self.nodes.sync_failed(id) {
+            Some("an earlier attempt to sync the CIB from it failed".to_owned())
         } else {
             None
         };
-        if let Some(why) = refusal {
-            self.note(
+        if let Some(reason) = refusal {
+            self.log(
                 Priority::Error,
-                format!("Rejecting join-{join_id} request from {from}: {why}"),
+                format!("Rejecting join-{join_id} request from {from}: {reason}"),
             );
-            self.join.set_phase(id, Phase::Nack);
-            self.join.expected.insert(id, "nack");
+            self.nodes.set_phase(id, Phase::Nack);
+            self.nodes.set_expected(id, Expected::Nack);
         } else {
             if let Some(version) = &data {
-                self.join.claims.add(&from, message, version);
+                self.join.candidates.add(&from, message, version);
             }
-            self.join.set_phase(id, Phase::Integrated);
-            self.join.expected.insert(id, "member");
-            self.note(Priority::Info, format!("Accepting join-{join_id} request from {from}"));
+            self.nodes.set_phase(id, Phase::Integrated);
+            self.nodes.set_expected(id, Expected::Member);
+            self.log(Priority::Info, format!("Accepting join-{join_id} request from {from}"));
         }
         self.check_join_state("do_dc_join_filter_offer");
     }
 
-    /// Looks whether the current step of joining is complete.
+    /// Advances the state machine if the current join step is complete.
     pub(in crate::controld) fn check_join_state(&mut self, origin: &'static str) {
-        if !self.flags.the_dc {
+        if !self.flags.is_dc {
             return;
         }
         let state = self.fsm.state();
@@ -235,71 +193,71 @@ impl Controller {
                 && matches!(state, State::Integration | State::FinalizeJoin)
             {
                 self.join.rejoined_seq = self.ring_seq;
-                self.input_first(Input::NodeJoin, Cause::Internal, origin);
+                self.queue_input_first(FsmInput::NodeJoin, Cause::Internal, origin);
             }
             return;
         }
         if state == State::Integration {
-            if self.join.count(Phase::Welcomed) == 0 {
-                self.input(Input::Integrated, Cause::Internal, origin);
+            if self.nodes.count(Phase::Welcomed) == 0 {
+                self.queue_input(FsmInput::Integrated, Cause::Internal, origin);
             }
         } else if state == State::FinalizeJoin
             && self.flags.have_cib
             && [Phase::Welcomed, Phase::Integrated, Phase::Finalized]
                 .into_iter()
-                .all(|phase| self.join.count(phase) == 0)
+                .all(|phase| self.nodes.count(phase) == 0)
         {
-            self.input(Input::Finalized, Cause::Internal, origin);
+            self.queue_input(FsmInput::Finalized, Cause::Internal, origin);
         }
     }
 
     pub(in crate::controld) fn join_finalize(&mut self) {
-        if self.fsm.state() != State::FinalizeJoin || self.join.count(Phase::Welcomed) > 0 {
+        if self.fsm.state() != State::FinalizeJoin || self.nodes.count(Phase::Welcomed) > 0 {
             return;
         }
-        if self.join.count(Phase::Integrated) == 0 {
+        if self.nodes.count(Phase::Integrated) == 0 {
             self.check_join_state("do_dc_join_finalize");
             return;
         }
-        // An update of ours that is still under way would overtake the copy that is distributed,
-        // and everybody would refuse that as outdated.
+        // A pending update would overtake the distributed CIB, which all nodes would then reject as
+        // outdated.
         if self.flags.in_transition || self.n_cib_writes() > 0 {
             self.stall(Action::DcJoinFinalize);
             return;
         }
         let own = self.own_name().to_owned();
-        let winner = self.join.claims.winner(&own, self.join.had_quorum);
+        let winner = self.join.candidates.winner(&own, self.join.quorum_history);
         let winner = winner.unwrap_or_else(|| Winner::unknown(own));
         let source = winner.node.clone();
-        // A copy from a node that was away lacks what the members did meanwhile. They have to tell
-        // it once more, and only who joins tells. (By the spec only the newcomers join.)
-        if !self.is_own(&source) && self.join.count(Phase::Confirmed) > 0 {
-            self.note(
+        // A returning node's CIB lacks the members' recent history. Nodes send their history only
+        // when they join, so all must rejoin. (In the specification only new nodes join.)
+        if !self.is_own(&source) && self.nodes.count(Phase::Confirmed) > 0 {
+            self.log(
                 Priority::Notice,
-                format!("All nodes join anew: the newest CIB is that of {source}, which was away"),
+                format!("All nodes must rejoin: joining node {source} has the newest CIB"),
             );
-            self.input_first(Input::Election, Cause::Internal, "do_dc_join_finalize");
+            self.queue_input_first(FsmInput::Election, Cause::Internal, "do_dc_join_finalize");
             return;
         }
         let mut changes = Element::new("cib");
         if let Some(epoch) = winner.epoch {
             changes.set("epoch", epoch.to_string());
-            self.join.claims.raised(&winner);
+            self.join.candidates.apply_epoch(&winner);
             let text = format!(
-                "The configuration of {source} is taken: it had quorum while others, which counted \
-                 more changes, had not"
+                "Keeping the configuration of {source}: it had quorum, and the nodes with a \
+                 higher CIB version did not"
             );
-            self.note(Priority::Notice, text);
+            self.log(Priority::Notice, text);
         }
         // A member may discard a document whose set is above its own.
-        let set = self.spoken.set();
-        if winner.feature_set.is_some_and(|its| its != set) {
+        let set = self.feature_set.current();
+        if winner.feature_set.is_some_and(|theirs| theirs != set) {
             changes.set("crm_feature_set", set.to_string());
         }
         if changes.attrs().next().is_some() {
-            // Nobody answers a change of one host's copy. The copy is asked for after it, on the
-            // same way.
-            self.cib_tell(CibRequest {
+            // An update of a single host's CIB gets no reply. The sync request below takes the same
+            // path and so arrives after it.
+            self.cib_without_reply(CibRequest {
                 op: "cib_modify",
                 section: Some("cib".to_owned()),
                 options: cib_option::QUORUM_OVERRIDE,
@@ -311,9 +269,9 @@ impl Controller {
         let text = format!(
             "Finalizing join-{} for {} nodes (sync'ing CIB from {source})",
             self.join.id,
-            self.join.count(Phase::Integrated)
+            self.nodes.count(Phase::Integrated)
         );
-        self.note(Priority::Notice, text);
+        self.log(Priority::Notice, text);
         let join_id = self.join.id;
         self.join.winner = Some(winner);
         self.cib(
@@ -329,25 +287,22 @@ impl Controller {
         );
     }
 
-    pub(in crate::controld) fn join_synced(&mut self, join_id: u32, rc: i32) {
+    pub(in crate::controld) fn on_join_sync_reply(&mut self, join_id: u32, rc: i32) {
         if join_id != self.join.id {
             return;
         }
         if rc != 0 {
-            self.note(
-                Priority::Error,
-                format!("Could not sync CIB for join-{join_id}: error {rc}"),
-            );
-            // One that is only outdated comes in the next round.
+            self.log(Priority::Error, format!("Could not sync CIB for join-{join_id}: error {rc}"));
+            // A CIB that was merely outdated is retried in the next round.
             let source = self.join.winner.as_ref().map(|winner| winner.node.clone());
             let source = source.filter(|node| rc != Rc::OLD_DATA.wire() && !self.is_own(node));
             if let Some(id) = source.and_then(|node| Some(self.group.peers().by_name(&node)?.id)) {
-                self.join.silent.insert(id);
+                self.nodes.set_sync_failed(id, true);
             }
-            self.input_first(Input::ElectionDc, Cause::Internal, "finalize_sync_callback");
+            self.queue_input_first(FsmInput::ElectionDc, Cause::Internal, "finalize_sync_callback");
             return;
         }
-        if !self.flags.the_dc || self.fsm.state() != State::FinalizeJoin {
+        if !self.flags.is_dc || self.fsm.state() != State::FinalizeJoin {
             return;
         }
         self.flags.have_cib = true;
@@ -355,15 +310,15 @@ impl Controller {
             .group
             .peers()
             .iter()
-            .filter(|peer| self.join.phase(peer.id) == Phase::Integrated)
+            .filter(|peer| self.nodes.phase(peer.id) == Phase::Integrated)
             .filter_map(|peer| Some((peer.id, peer.name.clone()?, peer.is_active())))
             .collect();
         for (id, name, active) in integrated {
             let node = Element::new("node").with("id", id.to_string()).with("uname", name.as_str());
             let nodes = Element::new("nodes").with_child(node);
-            self.cib_modify(CibCall::Quiet("node entry"), "nodes", cib_option::CAN_CREATE, nodes);
+            self.cib_modify(CibCall::Plain("node entry"), "nodes", cib_option::CAN_CREATE, nodes);
             if !active {
-                self.join.expected.insert(id, "pending");
+                self.nodes.set_expected(id, Expected::Pending);
                 continue;
             }
             let mut ack = self.request("join_ack_nack", Some(&name), "crmd", "dc", None);
@@ -371,26 +326,26 @@ impl Controller {
             ack.set("dc-leaving", if self.flags.shutdown { "true" } else { "false" });
             ack.set("join_ack_nack", "true");
             if let Some(winner) = &self.join.winner {
-                winner.tell(&mut ack);
+                winner.write_to(&mut ack);
             }
-            self.tell_remote_hosts(&mut ack);
-            self.note(Priority::Info, format!("Acknowledging join-{join_id} request from {name}"));
+            self.add_remote_hosts(&mut ack);
+            self.log(Priority::Info, format!("Acknowledging join-{join_id} request from {name}"));
             self.send_peer(Some(&name), &ack);
-            self.join.set_phase(id, Phase::Finalized);
-            self.join.expected.insert(id, "member");
+            self.nodes.set_phase(id, Phase::Finalized);
+            self.nodes.set_expected(id, Expected::Member);
         }
-        self.tell_refused(join_id);
+        self.send_nacks(join_id);
         self.check_join_state("finalize_sync_callback");
     }
 
-    /// Who is refused and knows what that means stays down instead of asking again and again.
-    fn tell_refused(&mut self, join_id: u32) {
+    /// Notifies rejected nodes that support it, so that they stay down instead of retrying.
+    fn send_nacks(&mut self, join_id: u32) {
         let refused: Vec<String> = self
             .group
             .peers()
             .iter()
-            .filter(|peer| self.join.phase(peer.id) == Phase::Nack && peer.is_active())
-            .filter(|peer| self.spoken.expects_refusal(peer.id))
+            .filter(|peer| self.nodes.phase(peer.id) == Phase::Nack && peer.is_active())
+            .filter(|peer| self.feature_set.expects_nack(peer.id))
             .filter_map(|peer| peer.name.clone())
             .collect();
         for name in refused {
@@ -408,22 +363,22 @@ impl Controller {
         }
         let from = message.get("src").unwrap_or("").to_owned();
         let Some(id) = self.group.peers().by_name(&from).map(|peer| peer.id) else { return };
-        if self.join.phase(id) != Phase::Finalized {
+        if self.nodes.phase(id) != Phase::Finalized {
             let text = format!(
                 "Ignoring out-of-sequence join-{} confirmation from {from} (currently {:?})",
                 self.join.id,
-                self.join.phase(id)
+                self.nodes.phase(id)
             );
-            self.note(Priority::Info, text);
+            self.log(Priority::Info, text);
             return;
         }
         let join_id = Self::message_join_id(message);
         if join_id != self.join.id {
-            self.join.set_phase(id, Phase::Nack);
+            self.nodes.set_phase(id, Phase::Nack);
             return;
         }
-        self.join.set_phase(id, Phase::Confirmed);
-        self.note(
+        self.nodes.set_phase(id, Phase::Confirmed);
+        self.log(
             Priority::Info,
             format!("Updating node state to member for {from} | join-{join_id}"),
         );
@@ -456,35 +411,8 @@ impl Controller {
         self.ring_seq != self.join.offered_seq
     }
 
-    /// Integration took too long: who has not asked yet is not waited for.
-    pub(in crate::controld) fn join_drop_welcomed(&mut self) {
-        for phase in self.join.phases.values_mut() {
-            if *phase == Phase::Welcomed {
-                *phase = Phase::None;
-            }
-        }
-    }
-
-    /// The last step: who we are and whether we have quorum goes to the CIB.
+    /// Completes the round by writing the DC's id and the quorum state to the CIB.
     pub(in crate::controld) fn join_final(&mut self) {
         self.write_quorum(true);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn phases_advance_one_by_one() {
-        let mut join = Join::default();
-        let node = NodeId(1);
-        join.set_phase(node, Phase::Integrated);
-        assert_eq!(join.phase(node), Phase::None);
-        join.set_phase(node, Phase::Welcomed);
-        join.set_phase(node, Phase::Integrated);
-        assert_eq!((join.phase(node), join.count(Phase::Integrated)), (Phase::Integrated, 1));
-        join.set_phase(node, Phase::None);
-        assert_eq!(join.phase(node), Phase::None);
     }
 }

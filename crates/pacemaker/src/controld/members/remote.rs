@@ -1,6 +1,5 @@
-//! Nodes that run Pacemaker Remote, as the cluster sees them: they are no members, neither join nor
-//! vote, and have neither `crmd` nor `join` in their state. The controller that holds the connection
-//! tells the others when one appears or is lost.
+//! Tracks the state of remote nodes. They are not Corosync members, do not join or vote, and have
+//! no `crmd` or `join` attribute. The controller that holds the connection announces their state.
 //!
 //! Source: `spec/remote-and-fencing.md` §3.3, §6.
 
@@ -10,17 +9,18 @@ use pacemaker_client::remote::proxy::ToRemote;
 use xml::Element;
 
 use crate::alerts;
-use crate::controld::calls::{Clock, Order};
-use crate::controld::core::{CibCall, CibRequest, Controller, Output, cib_option};
-use crate::controld::executor::connection::News;
-use crate::controld::graph::{Completion, GraphAction, INFINITY};
+use crate::controld::core::{CibCall, Controller};
+use crate::controld::executor::connection::RemoteNodeEvent;
+use crate::controld::output::Order;
+use crate::controld::output::{CibRequest, Output, cib_option};
+use crate::controld::transition::action::GraphAction;
+use crate::controld::transition::graph::{Completion, INFINITY};
 
-/// In a remote node's state: whether its fencing has begun and not ended.
+/// `<node_state>` attribute: fencing of this remote node is in progress.
 const FENCING: &str = "node_fencing";
 
 impl Controller {
-    /// Whether that is the name of a node that is no member of the cluster. (Members have numbers
-    /// for ids, remote nodes their names.)
+    /// Cluster nodes have numeric ids; a remote node's id is its name.
     pub(in crate::controld) fn is_remote_node(&self, name: &str) -> bool {
         self.executors.remote(name).is_some()
             || self.node_cache.contains_key(name) && self.group.peers().by_name(name).is_none()
@@ -28,36 +28,37 @@ impl Controller {
 
     // --- the host of a connection -------------------------------------------------------------
 
-    /// Something happened to a node whose connection is ours.
-    pub(in crate::controld) fn remote_node_news(&mut self, node: &str, news: News) {
-        let (clock, is_leaving) = (self.clock, self.flags.shutdown);
+    /// Handles a state change of a node whose connection this controller holds.
+    pub(in crate::controld) fn on_remote_node_event(&mut self, node: &str, event: RemoteNodeEvent) {
+        let (now, is_leaving) = (self.now, self.flags.shutdown);
         let Some(remote) = self.executors.remote_mut(node) else { return };
-        match news {
-            News::Up => {
+        match event {
+            RemoteNodeEvent::Up => {
                 remote.executor.reset(false);
-                self.heed();
+                self.drain_executor_outputs();
                 self.remote_node_up(node);
             }
-            News::Adopted => {
+            RemoteNodeEvent::Adopted => {
                 remote.executor.reset(false);
-                // Our own copy may be behind, and tell what was there before the node was restarted.
+                // Query the DC: the local CIB may still have the history from before the node
+                // restarted.
                 let dc = self.dc_name.clone().unwrap_or_default();
                 let request = self.history_query(node, &dc);
                 self.cib(CibCall::Adopted { node: node.to_owned() }, request);
             }
-            News::Down => {
+            RemoteNodeEvent::Down => {
                 remote.executor.reset(true);
-                self.heed();
+                self.drain_executor_outputs();
                 self.remote_node_down(node, "/transient_attributes");
             }
-            News::Handed => remote.executor.reset(true),
-            News::Broken if is_leaving => {}
-            News::Broken => remote.executor.lost(clock),
+            RemoteNodeEvent::HandedOver => remote.executor.reset(true),
+            RemoteNodeEvent::Broken if is_leaving => {}
+            RemoteNodeEvent::Broken => remote.executor.handle_disconnect(now),
         }
     }
 
-    /// We have joined. What we did meanwhile on nodes whose connections are ours may stand in a copy
-    /// of the CIB that was given up; the DC has the one that counts.
+    /// After a join, fetches the history of our remote nodes from the DC. Recent results may have
+    /// been written to a CIB that was discarded.
     pub(in crate::controld) fn catch_up_remote_nodes(&mut self, dc: &str) {
         let held: Vec<String> = self.executors.held().map(str::to_owned).collect();
         for node in held {
@@ -66,7 +67,7 @@ impl Controller {
         }
     }
 
-    /// What the DC's CIB manager knows of a remote node's operations.
+    /// A query for a remote node's history in the DC's CIB.
     fn history_query(&self, node: &str, dc: &str) -> CibRequest {
         let is_own = dc.is_empty() || self.is_own(dc);
         CibRequest {
@@ -80,8 +81,8 @@ impl Controller {
     }
 
     fn remote_node_up(&mut self, node: &str) {
-        self.note(Priority::Info, format!("Announcing Pacemaker Remote node {node}"));
-        self.forget_attributes(node);
+        self.log(Priority::Info, format!("Announcing Pacemaker Remote node {node}"));
+        self.purge_attributes(node);
         self.apply_remote_start_state(node);
         let state = format!("//node_state[@uname='{node}']");
         let old = if self.options.shutdown_lock {
@@ -93,15 +94,15 @@ impl Controller {
             format!("{state}/*")
         };
         self.cib_delete_xpath("earlier state of a remote node", old, 0);
-        // By this the attribute managers learn that the name is that of a remote node.
+        // This update marks the node as remote in the attribute managers.
         self.set_attribute(node, "probe_complete", None);
-        self.tell_remote_state(node, true);
-        let here = Place::Ring.value(self.spoken.set(), Some(self.clock.epoch));
+        self.announce_remote_state(node, true);
+        let here = Place::Ring.value(self.feature_set.current(), Some(self.epoch()));
         let state = remote_state(node, "remote_node_up").with("in_ccm", here);
         self.write_remote_state(node, state.with("node_fenced", "0").with(FENCING, "0"));
     }
 
-    /// `PCMK_node_start_state` of a remote node that was started: it comes up in standby, or out of it.
+    /// Applies the remote node's `PCMK_node_start_state`: standby or online.
     fn apply_remote_start_state(&mut self, node: &str) {
         let report = self.executors.remote(node).map(|remote| remote.connection.report());
         let standby = match report.and_then(|report| report.start_state.as_deref()) {
@@ -113,18 +114,18 @@ impl Controller {
         self.write_standby(element.with("id", node).with("uname", node), standby);
     }
 
-    /// A node is gone, and of what is known of it that too which is below its state there.
+    /// Marks a remote node down and deletes `below`, an XPath relative to its `<node_state>`.
     fn remote_node_down(&mut self, node: &str, below: &str) {
-        self.forget_attributes(node);
+        self.purge_attributes(node);
         let xpath = format!("//node_state[@uname='{node}']{below}");
         self.cib_delete_xpath("state of a remote node", xpath, 0);
-        self.tell_remote_state(node, false);
-        let gone = Place::Ring.value(self.spoken.set(), None);
+        self.announce_remote_state(node, false);
+        let gone = Place::Ring.value(self.feature_set.current(), None);
         let state = remote_state(node, "remote_node_down").with("in_ccm", gone);
         self.write_remote_state(node, state);
     }
 
-    fn forget_attributes(&mut self, node: &str) {
+    fn purge_attributes(&mut self, node: &str) {
         self.output(Output::Attrd(
             Element::new("create_attrd_op")
                 .with("t", "attrd")
@@ -134,12 +135,12 @@ impl Controller {
         ));
     }
 
-    /// Tells the DC, or all where all want to know.
-    fn tell_remote_state(&mut self, node: &str, up: bool) {
+    /// Sends the state to the DC, or to all controllers if the feature set requires it.
+    fn announce_remote_state(&mut self, node: &str, up: bool) {
         let state = if up { "member" } else { "lost" };
         self.alert(&alerts::Event::Node { name: node, id: 0, state });
         let own = self.own_name().to_owned();
-        let is_shared = self.spoken.set().has_shared_remote_hosts();
+        let is_shared = self.feature_set.current().has_shared_remote_hosts();
         let to = self.dc_name.clone().filter(|_| !is_shared);
         let mut message = self.request("remote_state", to.as_deref(), "crmd", "crmd", None);
         message.set("id", node);
@@ -147,42 +148,38 @@ impl Controller {
         if is_shared && up {
             message.set("connection_host", own.as_str());
         }
-        if is_shared || !self.flags.the_dc {
+        if is_shared || !self.flags.is_dc {
             self.send_peer(to.as_deref(), &message);
         }
         message.set("src", own);
         self.remote_node_changed(&message);
     }
 
-    /// The node itself wants to shut down.
+    /// Answers a remote node's shutdown request.
     pub(in crate::controld) fn remote_shutdown(&mut self, node: &str, granted: bool) {
         let answer = if granted {
-            self.note(Priority::Notice, format!("Remote node {node} wants to shut down"));
-            let now = self.clock.epoch.to_string();
+            self.log(Priority::Notice, format!("Remote node {node} requested shutdown"));
+            let now = self.now.epoch.to_string();
             self.set_attribute(node, "shutdown", Some(&now));
             ToRemote::ShutdownAck
         } else {
-            let text = format!("Remote node {node} in maintenance mode shuts down by itself");
-            self.note(Priority::Notice, text);
+            let text = format!("Remote node {node} is shutting down in maintenance mode");
+            self.log(Priority::Notice, text);
             ToRemote::ShutdownNack
         };
         self.output(Output::Remote(node.to_owned(), Order::Tell(answer)));
     }
 
-    /// A remote node asks for leave to shut down.
-    pub fn remote_wants_shutdown(&mut self, clock: Clock, node: &str) {
-        self.clock = clock;
+    pub(in crate::controld) fn on_remote_shutdown_request(&mut self, node: &str) {
         if let Some(remote) = self.executors.remote_mut(node) {
-            remote.connection.asked_to_shut_down();
+            remote.connection.handle_shutdown_request();
         }
-        self.heed();
-        self.run();
+        self.drain_executor_outputs();
     }
 
-    /// A tool on a remote node connected. Its host is told how this cluster uses watchdogs, and ends
-    /// its daemon if its own does not fit. (Guests have none.)
-    pub fn remote_session(&mut self, clock: Clock, node: &str) {
-        self.clock = clock;
+    /// Sends the watchdog timeout when a tool on a remote node connects. The remote daemon exits if
+    /// its own watchdog does not match. Guest nodes have no watchdog.
+    pub(in crate::controld) fn on_remote_session(&mut self, node: &str) {
         let is_guest = self.executors.remote(node).is_none_or(|r| r.connection.is_guest());
         let Some(timeout) = self.options.watchdog_timeout.clone().filter(|_| !is_guest) else {
             return;
@@ -200,7 +197,7 @@ impl Controller {
         self.output(Output::Remote(node.to_owned(), Order::Command(0, check)));
     }
 
-    /// Nodes are put into maintenance, or out of it.
+    /// Applies a `maintenance_nodes` action to the connections held here.
     pub(in crate::controld) fn maintain_remote_nodes(&mut self, action: &Element) {
         let nodes = action.children_named("maintenance").flat_map(|m| m.children_named("node"));
         for node in nodes {
@@ -220,8 +217,7 @@ impl Controller {
 
     // --- the DC -------------------------------------------------------------------------------
 
-    /// The controller that holds a connection tells that its node is there, or lost. It also writes
-    /// the node's state.
+    /// Handles a `remote_state` message. The sender writes the node's state to the CIB.
     pub(in crate::controld) fn remote_node_changed(&mut self, message: &Element) {
         let Some(name) = message.get("id").filter(|name| !name.is_empty()) else { return };
         let up = message.get("in_ccm") == Some("true");
@@ -232,14 +228,14 @@ impl Controller {
         } else {
             self.remote_hosts.remove(name);
         }
-        if !self.flags.the_dc {
+        if !self.flags.is_dc {
             return;
         }
         let state = if up { "member" } else { "lost" };
         if !self.is_own(&host) {
             self.alert(&alerts::Event::Node { name, id: 0, state });
         }
-        self.note(
+        self.log(
             Priority::Notice,
             format!("Remote node {name} state is now {state} | connected by {host}"),
         );
@@ -255,9 +251,9 @@ impl Controller {
         }
     }
 
-    /// Tells a node that joins who is connected to which remote node.
-    pub(super) fn tell_remote_hosts(&self, ack: &mut Element) {
-        if self.remote_hosts.is_empty() || !self.spoken.set().has_shared_remote_hosts() {
+    /// Adds the host of each remote connection to a join acknowledgement.
+    pub(super) fn add_remote_hosts(&self, ack: &mut Element) {
+        if self.remote_hosts.is_empty() || !self.feature_set.current().has_shared_remote_hosts() {
             return;
         }
         let mut nodes = Element::new("nodes");
@@ -272,8 +268,8 @@ impl Controller {
         ack.push(nodes);
     }
 
-    /// The DC told us, when we joined.
-    pub(super) fn learn_remote_hosts(&mut self, ack: &Element) {
+    /// Reads the host of each remote connection from a join acknowledgement.
+    pub(super) fn read_remote_hosts(&mut self, ack: &Element) {
         let nodes = ack.children_named("nodes").flat_map(|nodes| nodes.children_named("node"));
         for node in nodes {
             if let (Some(name), Some(host)) = (node.id(), node.get("connection_host")) {
@@ -282,29 +278,29 @@ impl Controller {
         }
     }
 
-    /// The fencing of a remote node begins. Should we not see its end, the next DC has to know: the
-    /// connection is stopped at the same time, and then looks as if nothing had been wrong.
+    /// Records that fencing is in progress, in case the DC changes. The connection is stopped at
+    /// the same time, so the next DC would otherwise see a clean stop.
     pub(in crate::controld) fn remote_fencing_begins(&mut self, name: &str) {
         let state = remote_state(name, "remote_fencing_begins").with(FENCING, "1");
         self.write_remote_state(name, state);
     }
 
-    /// A remote node was fenced: nothing runs there any more.
+    /// Records that a remote node was fenced and deletes its history and attributes.
     pub(in crate::controld) fn remote_node_fenced(&mut self, name: &str) {
-        let now = self.clock.epoch.to_string();
+        let now = self.now.epoch.to_string();
         let state = remote_state(name, "send_stonith_update").with("node_fenced", now);
         self.write_remote_state(name, state.with(FENCING, "0"));
         let xpath = format!("//node_state[@uname='{name}']/*");
         self.cib_delete_xpath("remote node's state", xpath, 0);
     }
 
-    /// The graph says that guest nodes went down with what they run in.
+    /// Marks guest nodes down after their virtual machine or container has stopped.
     pub(in crate::controld) fn guest_nodes_down(&mut self, action: &GraphAction) {
         let downed = action.xml.child("downed");
         let nodes = downed.into_iter().flat_map(|downed| downed.children_named("node"));
         let names: Vec<String> = nodes.filter_map(Element::id).map(str::to_owned).collect();
         for name in names {
-            self.note(Priority::Notice, format!("Guest node {name} went down with its host"));
+            self.log(Priority::Notice, format!("Guest node {name} went down with its host"));
             self.remote_node_down(&name, "/*");
         }
     }

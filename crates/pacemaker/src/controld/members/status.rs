@@ -1,4 +1,4 @@
-//! Nodes: what happens when one appears or leaves, what stands about it in the CIB, and quorum.
+//! Handles membership and quorum changes and writes node state to the CIB.
 //!
 //! Source: `spec/pacemaker-cluster.md` §4.7.
 
@@ -7,95 +7,96 @@ use base::log::Priority;
 use cib::presence::Place;
 use xml::Element;
 
-use super::join::Phase;
 use crate::alerts;
 use crate::cluster::peers::{Change, Peer, PeerChange, State as PeerState};
-use crate::controld::core::{CibCall, Controller, cib_option};
-use crate::controld::fsm::{Action, Actions, Cause, Input, State};
-use crate::controld::graph::{Completion, INFINITY};
-use crate::controld::transition::planning::Awaited;
+use crate::controld::core::{CibCall, Controller};
+use crate::controld::fsm::{Action, Actions, Cause, FsmInput, State};
+use crate::controld::nodes::{Expected, Phase};
+use crate::controld::output::{Output, Service, cib_option};
+use crate::controld::transition::graph::{Completion, INFINITY};
+use crate::controld::transition::planning::Blocker;
 
-/// Which facts of a node go to the CIB.
+/// Selects the `<node_state>` attributes to write: `in_ccm`, `crmd`, `join` and `expected`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(in crate::controld) struct Facts {
+pub(in crate::controld) struct StateFields {
     pub cluster: bool,
     pub peer: bool,
     pub join: bool,
     pub expected: bool,
 }
 
-impl Facts {
-    pub(in crate::controld) const ALL: Facts =
-        Facts { cluster: true, peer: true, join: true, expected: true };
+impl StateFields {
+    pub(in crate::controld) const ALL: StateFields =
+        StateFields { cluster: true, peer: true, join: true, expected: true };
 }
 
-/// How long a living node has to start its controller again. Upstream's takes a second to
-/// announce itself, ours a tenth of that.
+/// How long a member has to restart its controller. Pacemaker's controller announces itself after
+/// about 1 s, Quorate's after 0.1 s.
 const GRACE: std::time::Duration = std::time::Duration::from_millis(2000);
 
 impl Controller {
-    /// `<node_state>` of a peer with some facts; `None` while nothing is known of it.
+    /// Builds a peer's `<node_state>`; `None` if its name or state is unknown.
     pub(in crate::controld) fn node_state(
         &self,
         peer: &Peer,
-        facts: Facts,
+        fields: StateFields,
         origin: &str,
     ) -> Option<Element> {
         let state = peer.state?;
         let name = peer.name.as_deref()?;
         let mut xml = Element::new("node_state").with("id", peer.uuid()).with("uname", name);
-        if facts.cluster {
-            let since = (state == PeerState::Member).then(|| self.since.in_ring(peer.id));
-            xml.set("in_ccm", Place::Ring.value(self.spoken.set(), since));
+        if fields.cluster {
+            let since =
+                (state == PeerState::Member).then(|| self.membership_times.in_ring(peer.id));
+            xml.set("in_ccm", Place::Ring.value(self.feature_set.current(), since));
         }
-        if facts.peer {
-            let since = peer.online.then(|| self.since.in_group(peer.id));
-            xml.set("crmd", Place::Controllers.value(self.spoken.set(), since));
+        if fields.peer {
+            let since = peer.online.then(|| self.membership_times.in_group(peer.id));
+            xml.set("crmd", Place::Controllers.value(self.feature_set.current(), since));
         }
-        if facts.join {
-            let joined = self.join.phase(peer.id) > Phase::None;
+        if fields.join {
+            let joined = self.nodes.phase(peer.id) > Phase::None;
             xml.set("join", if joined { "member" } else { "down" });
         }
-        if facts.expected
-            && let Some(expected) = self.join.expected.get(&peer.id)
+        if fields.expected
+            && let Some(expected) = self.nodes.expected(peer.id)
         {
-            xml.set("expected", *expected);
+            xml.set("expected", expected.as_str());
         }
         xml.set("crm-debug-origin", origin);
         Some(xml)
     }
 
-    fn write_node_state(&mut self, peer: &Peer, facts: Facts, origin: &'static str) {
-        let Some(state) = self.node_state(peer, facts, origin) else { return };
+    fn write_node_state(&mut self, peer: &Peer, fields: StateFields, origin: &'static str) {
+        let Some(state) = self.node_state(peer, fields, origin) else { return };
         let status = Element::new("status").with_child(state);
         let options = cib_option::CAN_CREATE;
-        self.cib_modify(CibCall::Quiet("node state"), "status", options, status);
+        self.cib_modify(CibCall::Plain("node state"), "status", options, status);
     }
 
-    /// Something about a peer changed.
     pub(in crate::controld) fn peer_changed(&mut self, change: &PeerChange) {
         let peer = &change.peer;
         self.flags.peer_data = true;
-        self.since.changed(self.clock.epoch, change);
+        self.membership_times.changed(self.epoch(), change);
         if !peer.online {
-            self.spoken.left(peer.id);
-            self.join.left(peer.id);
+            self.feature_set.left(peer.id);
+            self.nodes.set_sync_failed(peer.id, false);
         }
         let Some(name) = peer.name.clone() else { return };
-        self.fencing.peer_changed(self.clock.now, change);
+        self.fencing.peer_changed(&mut self.nodes, self.now.mono, change);
         let own = self.is_own(&name);
-        if matches!(change.what, Change::Online(_)) && peer.online && !self.flags.the_dc && !own {
+        if matches!(change.what, Change::Online(_)) && peer.online && !self.flags.is_dc && !own {
             let hello = self.request("hello", Some(&name), "crmd", "crmd", None);
             self.send_peer(Some(&name), &hello);
         }
-        let mut facts = Facts { peer: true, ..Facts::default() };
+        let mut fields = StateFields { peer: true, ..StateFields::default() };
         let appeared;
         match change.what {
             Change::Name => return,
             Change::State(was) => {
                 let now = peer.state.map_or("unset", PeerState::as_str);
                 let was_word = was.map_or("unset", PeerState::as_str);
-                self.note(
+                self.log(
                     Priority::Notice,
                     format!(
                         "Node {name} state is now {now} | nodeid={} previous={was_word}",
@@ -105,7 +106,7 @@ impl Controller {
                 self.alert(&alerts::Event::Node { name: &name, id: peer.id.0, state: now });
                 if peer.state == Some(PeerState::Member) {
                     appeared = true;
-                    self.fencing.forget_cleanup(&name);
+                    self.fencing.cancel_cleanup(&name);
                 } else {
                     appeared = false;
                     self.election.remove_voter(&name);
@@ -113,49 +114,47 @@ impl Controller {
                         self.election.clear_dampening();
                     }
                     let dc = self.dc_name.as_deref();
-                    if self.connected.contains(&crate::controld::core::Service::Cib)
-                        && (self.flags.the_dc || dc.is_none_or(|dc| dc == name))
+                    if self.connected.contains(&Service::Cib)
+                        && (self.flags.is_dc || dc.is_none_or(|dc| dc == name))
                     {
                         self.delete_transient_attributes(&name, cib_option::SCOPE_LOCAL);
                     }
                 }
-                facts.cluster = true;
+                fields.cluster = true;
             }
             Change::Online(_) => {
                 appeared = peer.online;
                 if !appeared {
                     self.election.remove_voter(&name);
-                } else if !self.flags.the_dc {
-                    // Should we lead when it is lost: until it says that it leaves, or was fenced, it
-                    // has no reason to be gone.
-                    self.join.expected.insert(peer.id, "member");
+                } else if !self.flags.is_dc {
+                    // In case this node becomes DC: the peer is expected to be up until it
+                    // announces a shutdown or is fenced.
+                    self.nodes.set_expected(peer.id, Expected::Member);
                 }
-                if !self.connected.contains(&crate::controld::core::Service::Cib)
-                    || self.fsm.state() == State::Stopping
-                {
+                if !self.connected.contains(&Service::Cib) || self.fsm.state() == State::Stopping {
                     return;
                 }
                 if own && !appeared {
-                    self.note(Priority::Error, "We are no longer part of the cluster");
-                    self.input(Input::Error, Cause::Callback, "peer_update_callback");
+                    self.log(Priority::Error, "We are no longer part of the cluster");
+                    self.queue_input(FsmInput::Error, Cause::Callback, "peer_update_callback");
                     return;
                 }
-                // When only the controller of a living node died, the node's attributes are as true
-                // as before, and its attribute manager would not write them again. (Upstream
-                // deletes them even then, and with them promotion scores: roles would move.)
+                // If only the controller exited, the node's attributes are still valid and its
+                // attribute manager would not rewrite them. (Pacemaker deletes them anyway,
+                // including promotion scores, which moves roles.)
                 let node_left = peer.went_down
                     || peer.state != Some(PeerState::Member)
-                    || self.join.expected.get(&peer.id) == Some(&"down");
+                    || self.nodes.expected(peer.id) == Some(Expected::Down);
                 let was_dc = self.dc_name.as_deref() == Some(name.as_str());
                 if was_dc && !peer.is_active() {
-                    self.note(Priority::Notice, format!("Our peer on the DC ({name}) is dead"));
-                    // Having lost against a dead node says nothing about the next election.
+                    self.log(Priority::Notice, format!("Our peer on the DC ({name}) is dead"));
+                    // An election lost to a dead node must not affect the next one.
                     self.election.clear_dampening();
-                    self.input(Input::Election, Cause::Callback, "peer_update_callback");
+                    self.queue_input(FsmInput::Election, Cause::Callback, "peer_update_callback");
                     if node_left {
                         self.delete_transient_attributes(&name, cib_option::SCOPE_LOCAL);
                     }
-                } else if self.flags.the_dc || self.dc_name.is_none() || self.dc_is_leaving() {
+                } else if self.flags.is_dc || self.dc_name.is_none() || self.dc_is_leaving() {
                     if appeared {
                         self.start_fence_history_timer();
                     } else if node_left {
@@ -166,58 +165,56 @@ impl Controller {
         }
         if peer.online || peer.state != Some(PeerState::Member) {
             self.end_grace(peer.id);
-        } else if self.deserves_grace(peer, change.what) {
-            self.note(
+        } else if self.may_restart(peer, change.what) {
+            self.log(
                 Priority::Warning,
-                format!("Controller of {name} is gone; its node gets a moment to bring it back"),
+                format!("Controller of {name} exited; waiting {GRACE:?} for it to restart"),
             );
-            self.grace.insert(peer.id, self.clock.now + GRACE);
-            self.join.set_phase(peer.id, Phase::None);
+            self.nodes.start_grace(peer.id, self.now.mono + GRACE);
+            self.nodes.set_phase(peer.id, Phase::None);
             self.check_join_state("peer_update_callback");
-            // What it was doing for us it will not report: its successor knows nothing of it.
+            // The restarted controller will not report the results of pending actions.
             self.fail_incompletable(&peer.uuid(), &name);
-            self.pass_wanted = true;
+            self.pass_requested = true;
             return;
         }
-        if self.flags.the_dc {
-            self.peer_changed_for_dc(peer, &name, appeared, facts, change.what);
+        if self.flags.is_dc {
+            self.peer_changed_for_dc(peer, &name, appeared, fields, change.what);
         }
-        self.pass_wanted = true;
+        self.pass_requested = true;
     }
 
-    /// A controller died, but corosync says that its node lives, and nobody asked it to leave:
-    /// pacemakerd is about to start it again. Its resources run on undisturbed meanwhile, so
-    /// recovering (or fencing) them at once would do the only harm.
-    fn deserves_grace(&self, peer: &Peer, what: Change) -> bool {
+    /// Whether a controller exited unexpectedly on a node that is still a Corosync member.
+    /// pacemakerd will restart it and the resources keep running, so immediate recovery or fencing
+    /// would only do harm.
+    fn may_restart(&self, peer: &Peer, what: Change) -> bool {
         matches!(what, Change::Online(true))
             && peer.state == Some(PeerState::Member)
-            && self.join.expected.get(&peer.id) != Some(&"down")
+            && self.nodes.expected(peer.id) != Some(Expected::Down)
             && self.graph.down_action(&peer.uuid()).is_none()
     }
 
     fn end_grace(&mut self, id: NodeId) {
-        if self.grace.remove(&id).is_some()
-            && self.grace.is_empty()
-            && self.planning.over(Awaited::Controller)
+        if self.nodes.end_grace(id)
+            && !self.nodes.any_restarting()
+            && self.planning.unblock(Blocker::Controller)
         {
             self.plan_again();
         }
     }
 
-    /// Controllers that did not come back in time: their nodes failed.
-    pub(in crate::controld) fn grace_ends(&mut self) {
-        let now = self.clock.now;
-        let over: Vec<NodeId> =
-            self.grace.iter().filter(|(_, end)| **end <= now).map(|(id, _)| *id).collect();
-        for id in over {
+    /// Treats nodes as failed if their controller did not restart in time.
+    pub(in crate::controld) fn expire_grace_periods(&mut self) {
+        let now = self.now.mono;
+        for id in self.nodes.overdue(now) {
             self.end_grace(id);
             let Some(peer) = self.group.peers().get(id).filter(|peer| !peer.online).cloned() else {
                 continue;
             };
-            if self.flags.the_dc {
+            if self.flags.is_dc {
                 let name = peer.label().to_owned();
-                let facts = Facts { peer: true, ..Facts::default() };
-                self.peer_changed_for_dc(&peer, &name, false, facts, Change::Online(true));
+                let fields = StateFields { peer: true, ..StateFields::default() };
+                self.peer_changed_for_dc(&peer, &name, false, fields, Change::Online(true));
             }
         }
     }
@@ -234,7 +231,7 @@ impl Controller {
         peer: &Peer,
         name: &str,
         appeared: bool,
-        mut facts: Facts,
+        mut fields: StateFields,
         what: Change,
     ) {
         let member = peer.state == Some(PeerState::Member);
@@ -244,7 +241,7 @@ impl Controller {
             _ => 0,
         };
         if appeared && alive > 0 {
-            self.input_first(Input::NodeJoin, Cause::Internal, "peer_update_callback");
+            self.queue_input_first(FsmInput::NodeJoin, Cause::Internal, "peer_update_callback");
         }
         let uuid = peer.uuid();
         let down = self
@@ -255,42 +252,42 @@ impl Controller {
         match down {
             Some((_, task, _)) if task == "stonith" => {}
             Some((id, _, confirmed)) if !appeared => {
-                facts.join = true;
-                facts.expected = true;
+                fields.join = true;
+                fields.expected = true;
                 if lost_process || alive < 0 {
-                    self.join.set_phase(peer.id, Phase::None);
-                    self.join.expected.insert(peer.id, "down");
+                    self.nodes.set_phase(peer.id, Phase::None);
+                    self.nodes.set_expected(peer.id, Expected::Down);
                     self.check_join_state("peer_update_callback");
                 }
                 if alive < 0 && !confirmed {
-                    self.note(Priority::Notice, format!("Shutdown of {name} is complete"));
+                    self.log(Priority::Notice, format!("Shutdown of {name} is complete"));
                     self.confirm_action(id);
                 }
             }
             Some(_) => {}
-            None if !appeared && self.fencing.ledger.is_fenced(peer.id) => {
-                self.note(Priority::Info, format!("{name} left because it was fenced"));
-                facts.join = true;
-                facts.expected = true;
-                self.join.set_phase(peer.id, Phase::None);
+            None if !appeared && self.nodes.is_fenced(peer.id) => {
+                self.log(Priority::Info, format!("{name} left because it was fenced"));
+                fields.join = true;
+                fields.expected = true;
+                self.nodes.set_phase(peer.id, Phase::None);
                 self.check_join_state("peer_update_callback");
                 self.fail_incompletable(&uuid, name);
             }
             None if !appeared => {
                 let text = format!("Stonith/shutdown of node {name} was not expected");
-                self.note(Priority::Warning, text);
-                facts.join = true;
-                self.join.set_phase(peer.id, Phase::None);
+                self.log(Priority::Warning, text);
+                fields.join = true;
+                self.nodes.set_phase(peer.id, Phase::None);
                 self.check_join_state("peer_update_callback");
                 self.abort_transition(INFINITY, Completion::Restart, "Node failure");
                 self.fail_incompletable(&uuid, name);
             }
             None => {}
         }
-        self.write_node_state(peer, facts, "peer_update_callback");
+        self.write_node_state(peer, fields, "peer_update_callback");
     }
 
-    /// Actions that a lost node will never finish fail.
+    /// Fails the actions that a lost node can no longer complete.
     pub(in crate::controld) fn fail_incompletable(&mut self, uuid: &str, name: &str) {
         if self.graph.complete {
             return;
@@ -305,9 +302,9 @@ impl Controller {
             self.graph.fail_node(uuid, |router| by_name.get(&router.to_ascii_lowercase()).cloned());
         if n > 0 {
             let text = format!("{n} actions on lost node {name} will never complete");
-            self.note(Priority::Notice, text);
+            self.log(Priority::Notice, text);
             self.abort_transition(INFINITY, Completion::Restart, "Node failure");
-            self.pass_wanted = true;
+            self.pass_requested = true;
         }
     }
 
@@ -318,22 +315,20 @@ impl Controller {
 
     // --- quorum -------------------------------------------------------------------------------
 
-    /// Corosync's quorum service tells who is a member and whether we have quorum.
-    pub fn quorum(
+    pub(in crate::controld) fn on_quorum(
         &mut self,
-        clock: crate::controld::core::Clock,
+
         quorate: bool,
         ring_id: u64,
         members: &[NodeId],
     ) {
-        self.clock = clock;
         let was = self.quorate;
         self.quorate = quorate;
-        self.join.had_quorum.hears(ring_id, quorate);
+        self.join.quorum_history.update(ring_id, quorate);
         if quorate != was {
             let text = if quorate { "Quorum acquired" } else { "Quorum lost" };
             let priority = if quorate { Priority::Notice } else { Priority::Warning };
-            self.note(priority, format!("{text} | membership={ring_id} members={}", members.len()));
+            self.log(priority, format!("{text} | membership={ring_id} members={}", members.len()));
         }
         let names = self.group.names().clone();
         for id in members {
@@ -342,7 +337,6 @@ impl Controller {
         }
         if !self.group.peers_mut().set_members(ring_id, members) {
             self.update_quorum();
-            self.run();
             return;
         }
         for event in self.group.take_peer_events() {
@@ -361,18 +355,18 @@ impl Controller {
             .collect();
         let started = self.flags.started;
         for (id, name) in inactive {
-            self.join.set_phase(id, Phase::None);
+            self.nodes.set_phase(id, Phase::None);
             let Some(name) = name else { continue };
             if self.is_own(&name) {
                 if started {
-                    self.note(Priority::Error, "We're not part of the cluster anymore");
-                    self.input(Input::Error, Cause::Internal, "check_dead_member");
+                    self.log(Priority::Error, "We're not part of the cluster anymore");
+                    self.queue_input(FsmInput::Error, Cause::Internal, "check_dead_member");
                 }
-            } else if !self.flags.the_dc && self.dc_name.as_deref() == Some(name.as_str()) {
-                self.note(Priority::Warning, format!("Our DC node ({name}) left the cluster"));
-                self.input(Input::Election, Cause::Internal, "check_dead_member");
+            } else if !self.flags.is_dc && self.dc_name.as_deref() == Some(name.as_str()) {
+                self.log(Priority::Warning, format!("Our DC node ({name}) left the cluster"));
+                self.queue_input(FsmInput::Election, Cause::Internal, "check_dead_member");
             }
-            if self.flags.the_dc {
+            if self.flags.is_dc {
                 self.fail_incompletable(&id.to_string(), &name);
             }
         }
@@ -380,15 +374,14 @@ impl Controller {
             self.check_join_state("post_cache_update");
         }
         self.flags.membership = true;
-        if self.flags.the_dc {
-            let facts = Facts { join: false, ..Facts::ALL };
-            self.populate_status(facts, "post_cache_update");
+        if self.flags.is_dc {
+            let fields = StateFields { join: false, ..StateFields::ALL };
+            self.populate_status(fields, "post_cache_update");
         }
         self.queue_actions(Actions::of(&[Action::ElectionCheck]), None);
-        let from = if self.flags.the_dc { "dc" } else { "crmd" };
+        let from = if self.flags.is_dc { "dc" } else { "crmd" };
         let noop = self.request("noop", None, "crmd", from, None);
         self.send_peer(None, &noop);
-        self.run();
     }
 
     fn update_quorum(&mut self) {
@@ -398,16 +391,14 @@ impl Controller {
             && self.options.suicide_without_quorum
             && self.setup.have_watchdog
         {
-            self.output(crate::controld::core::Output::Panic(
-                "quorum lost, no-quorum-policy=suicide",
-            ));
+            self.output(Output::Panic("quorum lost, no-quorum-policy=suicide"));
         }
         self.write_quorum(false);
     }
 
-    /// Tells the CIB about quorum, if we are the DC and it is news (or `force`).
+    /// On the DC, writes the quorum state to the CIB if it changed or `force` is set.
     pub(in crate::controld) fn write_quorum(&mut self, force: bool) {
-        if !self.flags.the_dc {
+        if !self.flags.is_dc {
             self.quorum_written = None;
             return;
         }
@@ -419,18 +410,18 @@ impl Controller {
         let cib = Element::new("cib")
             .with("have-quorum", if self.quorate { "1" } else { "0" })
             .with("dc-uuid", self.own_uuid());
-        self.cib_modify(CibCall::Quiet("quorum"), "cib", 0, cib);
+        self.cib_modify(CibCall::Plain("quorum"), "cib", 0, cib);
         if changed && self.quorate {
-            // A node that comes back with quorum is usually not the only one: give them a moment.
+            // More nodes usually follow the one that restores quorum, so wait for them.
             self.timers.quorum_gained = self.after(std::time::Duration::from_millis(5000));
         } else if changed {
             self.abort_transition(INFINITY, Completion::Restart, "Quorum lost");
         }
     }
 
-    // --- what the CIB knows of nodes ----------------------------------------------------------
+    // --- nodes in the CIB ---------------------------------------------------------------------
 
-    /// The node list of the CIB: from corosync's configuration and from the peers.
+    /// Writes the CIB's node list from Corosync's configuration and the peer cache.
     pub(in crate::controld) fn populate_nodes(&mut self) {
         let mut nodes = Element::new("nodes");
         let mut all: std::collections::BTreeMap<NodeId, String> = self.group.names().clone();
@@ -444,18 +435,17 @@ impl Controller {
         }
         if !nodes.is_leaf() {
             let options = cib_option::SCOPE_LOCAL;
-            self.cib_modify(CibCall::Quiet("node list"), "nodes", options, nodes);
+            self.cib_modify(CibCall::Plain("node list"), "nodes", options, nodes);
         }
     }
 
-    /// Whom the ring does not have is lost, whatever the CIB says. It speaks of a member that is none
-    /// when nobody saw it go: the DC died with its host, and the controllers of all others were
-    /// started again before one of them had taken over. Corrects the copy that is planned from, and
-    /// the CIB.
+    /// Marks nodes as lost that are members in the CIB but not in the ring. This happens when no
+    /// controller saw the loss: the DC's host died, and all other controllers restarted before one
+    /// took over. Corrects both the scheduler's input and the CIB.
     pub(in crate::controld) fn correct_members(&mut self, cib: &mut Element) {
         let states = cib.child_mut("status").into_iter().flat_map(Element::children_mut);
         let mut lost = Vec::new();
-        for state in states.filter(|state| claims_member(state)) {
+        for state in states.filter(|state| is_listed_as_member(state)) {
             let id = state.id().and_then(|id| id.parse::<NodeId>().ok());
             let peer = id.and_then(|id| self.group.peers().get(id));
             let is_here = peer.is_some_and(|p| p.online || p.state == Some(PeerState::Member));
@@ -465,37 +455,42 @@ impl Controller {
             lost.push((id, state.get("uname").unwrap_or("").to_owned()));
         }
         for (id, name) in lost {
-            let text = format!("Node {name} is lost: the CIB has it as a member, the ring has not");
-            self.note(Priority::Warning, text);
-            self.fencing.ledger.lost(self.clock.now, id);
+            let text =
+                format!("Node {name} is lost: it is a member in the CIB but not in Corosync");
+            self.log(Priority::Warning, text);
+            self.nodes.lost(self.now.mono, id);
             let mut state =
                 Element::new("node_state").with("id", id.to_string()).with("uname", name.as_str());
             self.set_absent(&mut state);
             state.set("join", "down");
             state.set("crm-debug-origin", "correct_members");
             let status = Element::new("status").with_child(state);
-            self.cib_modify(CibCall::Quiet("lost node"), "status", 0, status);
+            self.cib_modify(CibCall::Plain("lost node"), "status", 0, status);
             self.delete_transient_attributes(&name, 0);
         }
     }
 
     fn set_absent(&self, state: &mut Element) {
         for place in [Place::Ring, Place::Controllers] {
-            state.set(place.attribute(), place.value(self.spoken.set(), None));
+            state.set(place.attribute(), place.value(self.feature_set.current(), None));
         }
     }
 
-    /// All nodes' state (DC).
-    pub(in crate::controld) fn populate_status(&mut self, facts: Facts, origin: &'static str) {
+    /// Writes the state of all nodes, except those whose controller is restarting.
+    pub(in crate::controld) fn populate_status(
+        &mut self,
+        fields: StateFields,
+        origin: &'static str,
+    ) {
         let mut status = Element::new("status");
-        for peer in self.group.peers().iter().filter(|peer| !self.grace.contains_key(&peer.id)) {
-            if let Some(state) = self.node_state(peer, facts, origin) {
+        for peer in self.group.peers().iter().filter(|peer| !self.nodes.is_restarting(peer.id)) {
+            if let Some(state) = self.node_state(peer, fields, origin) {
                 status.push(state);
             }
         }
         if !status.is_leaf() {
             self.cib_modify(
-                CibCall::Quiet("node states"),
+                CibCall::Plain("node states"),
                 "status",
                 cib_option::CAN_CREATE,
                 status,
@@ -504,8 +499,8 @@ impl Controller {
     }
 }
 
-/// Whether a `<node_state>` is that of a node that takes part in the ring.
-fn claims_member(state: &Element) -> bool {
+/// Whether a `<node_state>` describes a cluster node that is in the ring.
+fn is_listed_as_member(state: &Element) -> bool {
     state.name() == "node_state"
         && state.get("remote_node") != Some("true")
         && Place::Ring.has(state)

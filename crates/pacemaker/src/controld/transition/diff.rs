@@ -1,49 +1,42 @@
-//! What a change of the CIB means to the transition engine: nothing, results of operations, or a
-//! reason to ask the scheduler again.
+//! Extracts operation results and reasons to abort the transition from a CIB patch set.
 //!
 //! Source: `spec/pacemaker-cluster.md` §6.7 (the table of changes), `spec/cib.md` §9.1.
 
 use xml::Element;
 
-/// One thing that the transition engine has to react to, in order of the patch.
+/// A change that the transition engine must handle. Reactions are in patch order.
 ///
-/// After an abort that replaces everything (the configuration, a ticket, an attribute) the rest of
-/// the patch is no news any more, with one exception: a result that somebody waits for. Whoever
-/// reads the reactions sees to that, so that no patch, however odd, makes an action time out.
+/// An abort for a configuration, ticket or attribute change supersedes the rest of the patch. The
+/// caller must still process results of running actions, or those actions would time out.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Reaction {
-    /// Abort, whatever is going on. `last`: what follows is outdated by this.
+    /// Abort unconditionally.
     Abort {
-        /// Why.
         reason: &'static str,
-        /// Only awaited results still count behind this.
+        /// In the rest of the patch, only results of running actions matter.
         last: bool,
     },
     /// Abort unless the named node (by id) is being taken down.
     AbortUnlessDown {
-        /// Why.
         reason: &'static str,
         /// The node's id.
         node: String,
-        /// The attribute that it is about, if it is about one.
         what: Attribute,
-        /// The patch element removes something (only then being down excuses it).
+        /// The change is a deletion. Only deletions are expected for a node that is going down.
         removed: bool,
         /// As in [`Reaction::Abort`].
         last: bool,
     },
-    /// All that is known of a resource on a node was removed.
+    /// A resource's whole history on a node was removed.
     HistoryRemoved {
         /// The node's id.
         node: String,
-        /// The resource.
         rsc: String,
     },
     /// An operation's record was removed.
     OpRemoved {
         /// The node's id.
         node: String,
-        /// The resource.
         rsc: String,
         /// The record's id, which is its operation key unless it is a "last" record.
         op: String,
@@ -52,21 +45,19 @@ pub enum Reaction {
     Event {
         /// The node's id.
         node: String,
-        /// The record.
         op: Element,
     },
-    /// Many resources' history came at once: only a reason to abort while nothing runs.
+    /// The history of several resources arrived at once. Aborts only if no action is running.
     HistoryRefresh,
 }
 
-/// What an abort may be about.
+/// The attribute that caused an abort.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Attribute {
-    /// No attribute.
     None,
-    /// A fail count or the time of a failure: the trace of a result that is known already.
-    OfFailure,
-    /// The one of this id.
+    /// A fail count or last-failure time, which follows from a result that was already handled.
+    FailureRecord,
+    /// Any other attribute, by id.
     Other(String),
 }
 
@@ -85,8 +76,7 @@ pub fn reactions(diff: &Element) -> Vec<Reaction> {
     found
 }
 
-/// Whether a patch puts a whole history in place for the node of that id, as the DC does when a
-/// node has joined.
+/// Whether a patch creates the whole history of the node with this id, as the DC does after a join.
 pub fn brings_history(diff: &Element, node: &str) -> bool {
     diff.children_named("change").filter(|change| change.get("operation") == Some("create")).any(
         |change| {
@@ -100,7 +90,7 @@ pub fn brings_history(diff: &Element, node: &str) -> bool {
     )
 }
 
-/// Ids of the nodes that the DC wrote down as gone for a reason: shut down or fenced.
+/// Ids of the nodes that the patch marks as expected down, after a shutdown or fencing.
 pub fn expected_down(diff: &Element) -> impl Iterator<Item = &str> {
     diff.children_named("change")
         .filter_map(|change| object(change, change.get("operation")?))
@@ -108,7 +98,7 @@ pub fn expected_down(diff: &Element) -> impl Iterator<Item = &str> {
         .filter_map(Element::id)
 }
 
-/// The new state of what a change is about, without children for a modification.
+/// The created or modified element. A modified element comes without its children.
 fn object<'a>(change: &'a Element, operation: &str) -> Option<&'a Element> {
     match operation {
         "create" => change.children().next(),
@@ -159,8 +149,7 @@ fn read_change(change: &Element, operation: &str, path: &str, found: &mut Vec<Re
     read_history(object, &node_of(path).unwrap_or_default(), found);
 }
 
-/// The attribute that a change of transient attributes is about: the first that is no trace of a
-/// failure, if there is one.
+/// The changed transient attribute, preferring the first one that is not a failure record.
 fn attribute(path: &str, object: Option<&Element>) -> Attribute {
     let of_failure = |pair: &&Element| {
         let name = pair.get("name").unwrap_or("");
@@ -170,13 +159,12 @@ fn attribute(path: &str, object: Option<&Element>) -> Attribute {
         || object.into_iter().flat_map(Element::descendants).filter(|e| e.name() == "nvpair");
     match pairs().find(|pair| !of_failure(pair)).and_then(Element::id) {
         Some(id) => Attribute::Other(id.to_owned()),
-        None if pairs().next().is_some() => Attribute::OfFailure,
+        None if pairs().next().is_some() => Attribute::FailureRecord,
         None => id_in(path, "/nvpair[").map_or(Attribute::None, Attribute::Other),
     }
 }
 
-/// Finds the results below an element, whatever stands between: `node` is the node that the
-/// element belongs to, as far as its place says.
+/// Collects results at any depth below `element`. `node` is the id of the enclosing node, if known.
 fn read_history(element: &Element, node: &str, found: &mut Vec<Reaction>) {
     let node = match element.name() {
         "node_state" => element.id().unwrap_or(""),
@@ -195,7 +183,7 @@ fn read_history(element: &Element, node: &str, found: &mut Vec<Reaction>) {
     for child in element.children() {
         read_history(child, node, found);
     }
-    // Behind the results: they are what the lock was cleared by.
+    // Abort after the results, because they are what cleared the lock.
     if element.name() == "lrm_resource" && element.get("shutdown-lock") == Some("0") {
         found.push(Reaction::Abort { reason: "Shutdown lock cleared", last: false });
     }
@@ -210,7 +198,7 @@ fn id_in(path: &str, step: &str) -> Option<String> {
     Some(rest[..rest.find(quote)?].to_owned())
 }
 
-/// The node whose state a path leads through.
+/// The id of the `<node_state>` in a path.
 pub fn node_of(path: &str) -> Option<String> {
     id_in(path, "/node_state[")
 }
@@ -231,11 +219,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_whole_history_is_told_from_a_record() {
+    fn a_full_history_is_distinguished_from_one_record() {
         let patch = |inner: &str| {
             xml::parse(&format!("<diff format='2'><version/>{inner}</diff>")).unwrap()
         };
-        for (inner, want) in [
+        for (inner, expected) in [
             (
                 "<change operation='create' path=\"/cib/status/node_state[@id='2']\">\
                  <lrm id='2'><lrm_resources/></lrm></change>",
@@ -258,7 +246,7 @@ mod tests {
             ),
             ("<change operation='delete' path=\"/cib/status/node_state[@id='2']/lrm\"/>", false),
         ] {
-            assert_eq!(brings_history(&patch(inner), "2"), want, "{inner}");
+            assert_eq!(brings_history(&patch(inner), "2"), expected, "{inner}");
         }
     }
 
@@ -269,7 +257,7 @@ mod tests {
     const STATE: &str = "/cib/status/node_state[@id='2']";
 
     #[test]
-    fn behind_a_change_of_the_configuration_results_are_still_found() {
+    fn results_after_a_configuration_change_are_found() {
         let got = read(
             "<change operation='modify' path='/cib'><change-list/><change-result><cib/>\
              </change-result></change><change operation='create' path='/cib/configuration/resources'>\
@@ -313,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn results_are_found_wherever_they_stand() {
+    fn results_are_found_at_any_depth() {
         let op = "<lrm_rsc_op id='D_last_0'/>";
         for (path, text) in [
             (format!("{STATE}/lrm[@id='2']/lrm_resources/lrm_resource[@id='D']"), op.to_owned()),
@@ -337,8 +325,8 @@ mod tests {
         ] {
             let path = path.replace('\'', "&apos;");
             let got = read(&format!("<change operation='create' path='{path}'>{text}</change>"));
-            let want = Reaction::Event { node: "2".into(), op: xml::parse(op).unwrap() };
-            assert_eq!(got, [want], "{path}");
+            let expected = Reaction::Event { node: "2".into(), op: xml::parse(op).unwrap() };
+            assert_eq!(got, [expected], "{path}");
         }
     }
 
@@ -368,18 +356,18 @@ mod tests {
     }
 
     #[test]
-    fn traces_of_failures_are_told_from_other_attributes() {
+    fn failure_attributes_are_distinguished_from_others() {
         let path = format!("{STATE}/transient_attributes[@id='2']").replace('\'', "&apos;");
         let pair = |name: &str| format!("<nvpair id='s-{name}' name='{name}' value='3'/>");
         let (count, time, ping) = (pair("fail-count-D#start_0"), pair("last-failure-D"), pair("p"));
-        for (text, want) in [
-            (format!("operation='create' path='{path}'>{count}"), Attribute::OfFailure),
+        for (text, expected) in [
+            (format!("operation='create' path='{path}'>{count}"), Attribute::FailureRecord),
             (
                 format!(
                     "operation='create' path='{path}'><instance_attributes>{count}{time}\
                          </instance_attributes>"
                 ),
-                Attribute::OfFailure,
+                Attribute::FailureRecord,
             ),
             (
                 format!(
@@ -404,12 +392,12 @@ mod tests {
             let Some(Reaction::AbortUnlessDown { what, .. }) = got.first() else {
                 panic!("{text}: {got:?}")
             };
-            assert_eq!(what, &want, "{text}");
+            assert_eq!(what, &expected, "{text}");
         }
     }
 
     #[test]
-    fn odd_patches_are_survived() {
+    fn malformed_patches_do_not_panic() {
         for text in [
             "<change/>",
             "<change operation='create' path=''/>",

@@ -1,10 +1,9 @@
-//! The transition graph as the DC executes it: actions, what they wait for, and which may start
-//! now.
+//! The transition graph: actions, their dependencies, and which of them can start.
 //!
-//! Pure bookkeeping, which looks only at what a change concerns: [`Graph::fire`] tells what may
-//! start, [`Graph::finish`] is told what is done, and a transition of twice the actions takes
-//! twice the time. Initiating an action is the controller's business. Source:
-//! `spec/pacemaker-cluster.md` §6.2–6.4.
+//! [`Graph::fire`] returns the actions to start and [`Graph::finish`] records a result. Both visit
+//! only the affected synapses, so the total cost is linear. The caller initiates the actions.
+//!
+//! Source: `spec/pacemaker-cluster.md` §6.2–6.4.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -12,20 +11,18 @@ use std::time::Duration;
 use base::Time;
 use xml::Element;
 
-pub use super::action::{GraphAction, Kind, Removal, Removed};
-use super::action::{number, span};
-use super::cost::look;
-use super::room::{Place, Room};
+use super::action::{GraphAction, Kind, Removal, number, span};
+use super::cost::count_visit;
+use super::job_slots::{JobSlots, Queue};
 
-/// Priority of an abort that nothing outranks.
+/// The highest abort priority.
 pub const INFINITY: i32 = 1_000_000;
 
-/// How far a synapse is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Stage {
-    /// So many of its inputs are missing.
+    /// Waiting for this many inputs.
     Blocked(usize),
-    /// It may start when there is room.
+    /// Waiting for a job slot.
     Ready,
     /// Its actions were initiated.
     Running,
@@ -45,11 +42,11 @@ struct Synapse {
     /// Its actions (schedulers put one into each).
     actions: Vec<GraphAction>,
     inputs: Vec<i32>,
-    place: Place,
+    queue: Queue,
     stage: Stage,
 }
 
-/// What to do when the graph is done, in rising importance.
+/// What to do when the graph completes. Later variants take precedence.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Completion {
     /// Become idle.
@@ -58,12 +55,12 @@ pub enum Completion {
     Wait,
     /// Ask the scheduler again.
     Restart,
-    /// Leave.
+    /// Shut down this controller.
     Shutdown,
 }
 
 impl Completion {
-    /// The word in logs.
+    /// The name used in logs.
     pub const fn as_str(self) -> &'static str {
         match self {
             Completion::Done => "done",
@@ -74,20 +71,20 @@ impl Completion {
     }
 }
 
-/// What one pass found.
+/// The outcome of one pass over the graph.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Pass {
     /// Something started.
     Active,
-    /// Nothing may start before something ends.
+    /// Waiting for running actions.
     Pending,
-    /// All done that could be done.
+    /// No further action can run.
     Complete,
     /// Some actions could never start although nothing was aborted: the graph is inconsistent.
     Terminated,
 }
 
-/// How many synapses are in which situation.
+/// The number of synapses in each state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Counts {
     /// Initiated, without result.
@@ -98,14 +95,11 @@ pub struct Counts {
     pub skipped: usize,
     /// Not started.
     pub incomplete: usize,
-    /// Done.
     pub completed: usize,
 }
 
-/// A graph.
 #[derive(Clone, Debug)]
 pub struct Graph {
-    /// Its number.
     pub id: i32,
     /// File the scheduler saved its input to.
     pub source: String,
@@ -113,38 +107,36 @@ pub struct Graph {
     pub network_delay: Duration,
     /// How long fencing may take.
     pub stonith_timeout: Duration,
-    /// How many actions may run at a time; 0 is any number.
+    /// The maximum number of concurrent actions; 0 means unlimited.
     pub batch_limit: usize,
     /// How many migrations per node, if there is a limit.
     pub migration_limit: Option<usize>,
-    /// Fail count after a failed start, stop.
+    /// The fail count to add after a failed start.
     pub failed_start_offset: String,
-    /// See above.
+    /// The fail count to add after a failed stop.
     pub failed_stop_offset: String,
-    /// When time alone will make a difference.
+    /// When the scheduler must run again, in seconds since 1970.
     pub recheck_by: Option<u64>,
     /// Nothing is left to do.
     pub complete: bool,
-    /// What to do then.
     pub completion: Completion,
     /// Actions of a lower priority do not start any more.
     pub abort_priority: i32,
-    /// The same for probes: what one of them finds is no reason not to look at the rest.
+    /// The abort priority for probes, which continue after another probe's unexpected result.
     probes_abort_priority: i32,
-    /// Why it was aborted.
     pub abort_reason: String,
     synapses: Vec<Synapse>,
-    /// In which synapse an action is, and where there, by its number.
-    places: BTreeMap<i32, (usize, usize)>,
-    /// The synapses that wait for an action, by its number.
-    followers: BTreeMap<i32, Vec<usize>>,
-    room: Room,
-    /// Actions without result, by number.
+    /// By action id: the index of its synapse and its index within that synapse.
+    positions: BTreeMap<i32, (usize, usize)>,
+    /// By action id: the synapses that wait for it.
+    dependents: BTreeMap<i32, Vec<usize>>,
+    slots: JobSlots,
+    /// Ids of initiated actions without a result.
     running: BTreeSet<i32>,
     deadlines: BTreeMap<i32, Time>,
     /// Actions that take a node down.
-    downing: Vec<i32>,
-    /// What the transition removes from the history, until that is seen to be gone.
+    down_actions: Vec<i32>,
+    /// History deletions by this transition that have not yet appeared in the CIB.
     removals: BTreeSet<Removal>,
     counts: Counts,
     n_failed: usize,
@@ -168,12 +160,12 @@ impl Default for Graph {
             abort_priority: 0,
             abort_reason: String::new(),
             synapses: Vec::new(),
-            places: BTreeMap::new(),
-            followers: BTreeMap::new(),
-            room: Room::default(),
+            positions: BTreeMap::new(),
+            dependents: BTreeMap::new(),
+            slots: JobSlots::default(),
             running: BTreeSet::new(),
             deadlines: BTreeMap::new(),
-            downing: Vec::new(),
+            down_actions: Vec::new(),
             removals: BTreeSet::new(),
             probes_abort_priority: 0,
             counts: Counts::default(),
@@ -183,8 +175,8 @@ impl Default for Graph {
 }
 
 impl Graph {
-    /// Reads a `<transition_graph>`. `source` is where its input was saved; what `put_last` chooses
-    /// has its turn after everything else.
+    /// Parses a `<transition_graph>`. `source` is the saved scheduler input. Actions selected by
+    /// `put_last` start after all others that are ready.
     pub fn unpack(
         xml: &Element,
         source: &str,
@@ -213,11 +205,11 @@ impl Graph {
         }
         let mut synapses: Vec<Synapse> =
             xml.children_named("synapse").filter_map(Synapse::read).collect();
-        // What forgets a failure would take a new one with it: that of a monitor which has begun in
-        // the same moment, and fails at once.
+        // Clear failures first. Otherwise the clearing could also erase a new failure of a monitor
+        // that starts at the same time.
         synapses.sort_by_key(|synapse| {
-            let forgets = synapse.actions.iter().any(GraphAction::forgets_failures);
-            (synapse.actions.iter().any(&put_last), !forgets)
+            let clears = synapse.actions.iter().any(GraphAction::clears_failures);
+            (synapse.actions.iter().any(&put_last), !clears)
         });
         for synapse in synapses {
             graph.add(synapse);
@@ -227,66 +219,64 @@ impl Graph {
 
     fn add(&mut self, mut synapse: Synapse) {
         let at = self.synapses.len();
-        // Of two actions with one number, nobody could tell whose a result is.
-        synapse.actions.retain(|action| !self.places.contains_key(&action.id));
+        // Drop duplicate action ids, because their results would be ambiguous.
+        synapse.actions.retain(|action| !self.positions.contains_key(&action.id));
         if synapse.actions.is_empty() {
             return;
         }
         for (within, action) in synapse.actions.iter().enumerate() {
-            self.places.insert(action.id, (at, within));
+            self.positions.insert(action.id, (at, within));
             if action.xml.child("downed").is_some() {
-                self.downing.push(action.id);
+                self.down_actions.push(action.id);
             }
         }
         for input in &synapse.inputs {
-            self.followers.entry(*input).or_default().push(at);
+            self.dependents.entry(*input).or_default().push(at);
         }
-        synapse.place = self.room.place_of(&synapse.actions);
+        synapse.queue = self.slots.queue_of(&synapse.actions);
         if synapse.stage == Stage::Ready {
-            self.room.wait(synapse.place, at);
+            self.slots.enqueue(synapse.queue, at);
         }
         self.synapses.push(synapse);
     }
 
-    /// All actions.
     pub fn actions(&self) -> impl Iterator<Item = &GraphAction> {
-        self.synapses.iter().flat_map(|synapse| synapse.actions.iter()).inspect(|_| look())
+        self.synapses.iter().flat_map(|synapse| synapse.actions.iter()).inspect(|_| count_visit())
     }
 
-    /// The action of that number.
     pub fn action(&self, id: i32) -> Option<&GraphAction> {
-        let (at, within) = *self.places.get(&id)?;
+        let (at, within) = *self.positions.get(&id)?;
         Some(&self.synapses[at].actions[within])
     }
 
-    /// The action of that number, to mark it as failed before it is [finished](Self::finish).
+    /// Used to mark an action as failed before it is [finished](Self::finish).
     pub fn action_mut(&mut self, id: i32) -> Option<&mut GraphAction> {
-        let (at, within) = *self.places.get(&id)?;
+        let (at, within) = *self.positions.get(&id)?;
         Some(&mut self.synapses[at].actions[within])
     }
 
     /// Actions that were initiated and have no result.
     pub fn running(&self) -> impl Iterator<Item = &GraphAction> {
-        self.running.iter().filter_map(|id| self.action(*id)).inspect(|_| look())
+        self.running.iter().filter_map(|id| self.action(*id)).inspect(|_| count_visit())
     }
 
     /// The priority of the synapse that holds an action.
     pub fn priority_of(&self, id: i32) -> i32 {
-        self.places.get(&id).map_or(0, |(at, _)| self.synapses[*at].priority)
+        self.positions.get(&id).map_or(0, |(at, _)| self.synapses[*at].priority)
     }
 
-    /// One pass: marks what may start now as executed and returns the numbers of those actions,
-    /// in order. `job_limit` says how many resource actions a node may run. The caller initiates
-    /// each and reports at once those that are done (or failed) by that.
+    /// Marks all startable actions as executed and returns their ids in order. `job_limit` gives a
+    /// node's limit for resource actions. The caller must initiate each action and finish those
+    /// that complete immediately.
     pub fn fire(&mut self, batch_limit: usize, job_limit: impl Fn(&str) -> usize) -> Vec<i32> {
         let mut started = Vec::new();
         self.counts.fired = 0;
-        let limits = self.room.limits(job_limit);
+        let limits = self.slots.limits(job_limit);
         let migrations_max = self.migration_limit.unwrap_or(usize::MAX);
         while batch_limit == 0 || self.counts.pending < batch_limit {
-            let Some(at) = self.room.next(&limits, migrations_max) else { break };
+            let Some(at) = self.slots.next(&limits, migrations_max) else { break };
             let synapse = &mut self.synapses[at];
-            self.room.leave(synapse.place, at);
+            self.slots.dequeue(synapse.queue, at);
             let is_work = synapse.actions.iter().any(|action| action.kind != Kind::Pseudo);
             let abort_priority = if synapse.actions.iter().all(GraphAction::is_probe) {
                 self.probes_abort_priority
@@ -299,7 +289,7 @@ impl Graph {
                 continue;
             }
             synapse.stage = Stage::Running;
-            self.room.begin(synapse.place);
+            self.slots.begin(synapse.queue);
             self.counts.fired += 1;
             self.counts.pending += 1;
             for action in &mut synapse.actions {
@@ -312,7 +302,7 @@ impl Graph {
         started
     }
 
-    /// What the last pass amounts to, with what has been confirmed since.
+    /// The outcome of the last pass, including actions confirmed since.
     pub fn outcome(&mut self) -> Pass {
         if self.counts.fired > 0 {
             return Pass::Active;
@@ -328,7 +318,6 @@ impl Graph {
         Pass::Complete
     }
 
-    /// How far everything is.
     pub fn counts(&self) -> Counts {
         let begun = self.counts.pending + self.counts.completed + self.n_failed;
         Counts {
@@ -338,9 +327,9 @@ impl Graph {
         }
     }
 
-    /// The result of an action is known (`failed` is set on it before).
+    /// Completes an action. Set `failed` on it first if it failed.
     pub fn finish(&mut self, id: i32) {
-        let Some(&(at, within)) = self.places.get(&id) else { return };
+        let Some(&(at, within)) = self.positions.get(&id) else { return };
         if !self.running.remove(&id) {
             return;
         }
@@ -349,19 +338,19 @@ impl Graph {
         synapse.actions[within].confirmed = true;
         if synapse.stage == Stage::Running && synapse.actions.iter().all(|a| a.confirmed) {
             synapse.stage = Stage::Done;
-            self.room.end(synapse.place);
+            self.slots.end(synapse.queue);
             self.counts.pending -= 1;
             self.counts.completed += 1;
         }
-        self.release_followers(id);
+        self.release_dependents(id);
     }
 
-    /// Who waited for an action that has ended may have nothing to wait for any more.
-    fn release_followers(&mut self, id: i32) {
+    /// Unblocks the synapses that were waiting for this action.
+    fn release_dependents(&mut self, id: i32) {
         let Some(action) = self.action(id) else { return };
         let (failed, can_fail) = (action.failed, action.can_fail);
-        for at in self.followers.remove(&id).unwrap_or_default() {
-            look();
+        for at in self.dependents.remove(&id).unwrap_or_default() {
+            count_visit();
             let synapse = &mut self.synapses[at];
             let Stage::Blocked(missing) = synapse.stage else { continue };
             if failed && !(can_fail && synapse.priority == INFINITY) {
@@ -372,43 +361,43 @@ impl Graph {
                 more => Stage::Blocked(more - 1),
             };
             if synapse.stage == Stage::Ready {
-                self.room.wait(synapse.place, at);
+                self.slots.enqueue(synapse.queue, at);
             }
         }
     }
 
-    /// Aborts: nothing below `priority` starts any more. Returns whether that is news.
+    /// Prevents actions below `priority` from starting. Returns whether anything changed.
     pub fn abort(&mut self, priority: i32, completion: Completion, reason: &str) -> bool {
         self.probes_abort_priority = self.probes_abort_priority.max(priority);
-        self.abort_but_probes(priority, completion, reason)
+        self.abort_except_probes(priority, completion, reason)
     }
 
-    /// The same, but probes go on: a resource was found where nobody knew of it, and the next plan
-    /// should know of all of them. Without that, each would cost a plan of its own.
-    pub fn abort_but_probes(
+    /// Like [`abort`](Self::abort), but probes continue. Otherwise each resource that is
+    /// unexpectedly found active would cost a separate transition.
+    pub fn abort_except_probes(
         &mut self,
         priority: i32,
         completion: Completion,
         reason: &str,
     ) -> bool {
-        let mut news = false;
+        let mut changed = false;
         if self.abort_priority < priority {
             self.abort_priority = priority;
             self.abort_reason = reason.to_owned();
-            news = true;
+            changed = true;
         }
         if self.completion < completion {
             self.completion = completion;
-            news = true;
+            changed = true;
         }
-        news
+        changed
     }
 
-    /// Actions that a lost node will never finish: they fail. Returns how many there were.
+    /// Fails the unfinished actions of a lost node and returns their number.
     pub fn fail_node(&mut self, uuid: &str, router_uuid: impl Fn(&str) -> Option<String>) -> usize {
         let mut lost = Vec::new();
         for (at, synapse) in self.synapses.iter_mut().enumerate() {
-            look();
+            count_visit();
             if matches!(synapse.stage, Stage::Done | Stage::Failed) {
                 continue;
             }
@@ -429,10 +418,10 @@ impl Graph {
             }
             match synapse.stage {
                 Stage::Running => {
-                    self.room.end(synapse.place);
+                    self.slots.end(synapse.queue);
                     self.counts.pending -= 1;
                 }
-                Stage::Ready => self.room.leave(synapse.place, at),
+                Stage::Ready => self.slots.dequeue(synapse.queue, at),
                 Stage::Skipped => self.counts.skipped -= 1,
                 Stage::Blocked(_) | Stage::Done | Stage::Failed => {}
             }
@@ -442,24 +431,25 @@ impl Graph {
         for id in &lost {
             self.running.remove(id);
             self.deadlines.remove(id);
-            self.release_followers(*id);
+            self.release_dependents(*id);
         }
         lost.len()
     }
 
     /// The executed action that takes a node down, if there is one.
     pub fn down_action(&self, uuid: &str) -> Option<&GraphAction> {
-        let downing = self.downing.iter().filter_map(|id| self.action(*id)).inspect(|_| look());
-        downing.into_iter().find(|action| action.executed && action.downs(uuid))
+        let down_actions =
+            self.down_actions.iter().filter_map(|id| self.action(*id)).inspect(|_| count_visit());
+        down_actions.into_iter().find(|action| action.executed && action.downs(uuid))
     }
 
-    /// Whether the transition itself has removed that from the history, so that it is no news. Asked
-    /// once for each removal: the next one is somebody else's.
-    pub fn has_removed(&mut self, removal: &Removal) -> bool {
+    /// Whether this transition caused the deletion. True only once per deletion, since a second one
+    /// must have another cause.
+    pub fn take_expected_removal(&mut self, removal: &Removal) -> bool {
         self.removals.remove(removal)
     }
 
-    /// From now on a running action counts as lost at that time.
+    /// Sets the time at which a running action counts as lost.
     pub fn set_deadline(&mut self, id: i32, deadline: Time) {
         if self.running.contains(&id) {
             self.deadlines.insert(id, deadline);
@@ -468,13 +458,13 @@ impl Graph {
 
     /// Actions whose time is up.
     pub fn overdue(&self, now: Time) -> Vec<i32> {
-        let all = self.deadlines.iter().inspect(|_| look());
+        let all = self.deadlines.iter().inspect(|_| count_visit());
         all.filter(|(_, at)| **at <= now).map(|(id, _)| *id).collect()
     }
 
     /// The next deadline of a running action.
     pub fn next_deadline(&self) -> Option<Time> {
-        self.deadlines.values().inspect(|_| look()).min().copied().filter(|_| !self.complete)
+        self.deadlines.values().inspect(|_| count_visit()).min().copied().filter(|_| !self.complete)
     }
 }
 
@@ -494,7 +484,7 @@ impl Synapse {
             actions,
             stage: if inputs.is_empty() { Stage::Ready } else { Stage::Blocked(inputs.len()) },
             inputs,
-            place: Place::Free,
+            queue: Queue::Free,
         })
     }
 }

@@ -1,21 +1,19 @@
-//! Transition keys and magics: how an operation's record says which action of which graph it is
-//! the result of.
+//! Transition keys, which link an operation result to its graph action.
 //!
 //! Source: `spec/pacemaker-cluster.md` §6.6.
 
-/// The UUID in keys of operations that no graph asked for.
+/// The UUID for operations that are not part of a transition.
 pub const NO_UUID: &str = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 
-/// A decoded key.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Key {
     /// Number of the action in its graph.
     pub action: i32,
-    /// Number of the graph; −1 for an event nobody asked for.
+    /// Number of the graph; -1 for an event outside any transition.
     pub transition: i32,
     /// The result that was expected.
     pub target_rc: i32,
-    /// Which transition engine asked.
+    /// Identifies the transition engine that requested the operation.
     pub uuid: String,
 }
 
@@ -37,31 +35,22 @@ impl std::fmt::Display for Key {
     }
 }
 
-/// Splits a magic `STATUS:RC;KEY`.
-pub fn parse_magic(text: &str) -> Option<(i32, i32, Key)> {
-    let (result, key) = text.split_once(';')?;
-    let (status, rc) = result.split_once(':')?;
-    Some((status.trim().parse().ok()?, rc.trim().parse().ok()?, Key::parse(key)?))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn the_captured_magic_is_read() {
-        let text = "0:7;3:2:7:6786b6a2-3f80-428f-b0a3-a1a9af40dbae";
-        let (status, rc, key) = parse_magic(text).unwrap();
-        assert_eq!((status, rc), (0, 7));
-        assert_eq!(format!("{status}:{rc};{key}"), text);
+    fn a_captured_key_round_trips() {
+        let text = "3:2:7:6786b6a2-3f80-428f-b0a3-a1a9af40dbae";
+        let key = Key::parse(text).unwrap();
+        assert_eq!(key.to_string(), text);
         assert_eq!((key.action, key.transition, key.target_rc), (3, 2, 7));
     }
 
     #[test]
-    fn nonsense_is_no_key() {
+    fn invalid_keys_are_rejected() {
         for text in ["", "1:2:3", "1:2:3:", "a:2:3:u", ":::", "1:2:3: u"] {
             assert_eq!(Key::parse(text), None, "{text:?}");
         }
-        assert_eq!(parse_magic("0:7"), None);
     }
 }

@@ -1,122 +1,112 @@
-//! Planning the next transition, one step at a time: the document is fetched, then the scheduler is
-//! asked.
+//! Tracks the two steps of planning a transition: fetching the CIB and calling the scheduler.
 //!
-//! Whatever changes meanwhile makes the answer outdated, but is no reason to ask a second time
-//! before the first answer is there: the scheduler does one thing after the other, and would first
-//! finish every plan that nobody wants any more.
+//! A change during a scheduler run invalidates its result, but the next request waits for the
+//! reply. The scheduler works sequentially, so extra requests would only queue up obsolete runs.
 //!
-//! A document that is on its way holds every change that was heard of before it comes, since the
-//! CIB manager answers and tells in one order.
+//! A pending CIB query need not be repeated. The CIB manager sends replies and notifications in
+//! order, so the reply includes every change notified before it.
 
 use base::Time;
 
 #[derive(Debug)]
-struct Question {
+struct PendingRequest {
     reference: String,
     deadline: Time,
     is_outdated: bool,
 }
 
-/// How far the next plan is.
 #[derive(Debug, Default)]
 pub struct Planning {
-    /// The document is on its way.
+    /// A CIB query is pending.
     fetching: bool,
-    /// What the scheduler works on.
-    question: Option<Question>,
-    /// A plan is wanted, and waits for one of these.
-    awaited: Option<Awaited>,
+    request: Option<PendingRequest>,
+    /// Set while a requested plan is blocked.
+    blocked_by: Option<Blocker>,
 }
 
-/// What a plan waits for before the document is fetched.
+/// What must finish before the CIB is fetched.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Awaited {
-    /// A controller that may come back in a moment.
+pub enum Blocker {
+    /// The restart of a peer's controller.
     Controller,
     /// Our own updates of the CIB.
     Updates,
-    /// The answer to an outdated question.
-    Answer,
+    /// An obsolete scheduler run.
+    Reply,
 }
 
-/// What to do with an answer.
+/// How to treat a scheduler reply.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Answer {
-    /// It is the plan.
+pub enum Reply {
+    /// Execute the graph.
     Plan,
-    /// Something changed since; `again`: a plan is still wanted.
-    Outdated {
-        /// A plan is still wanted.
-        again: bool,
-    },
-    /// Nobody asked for it.
-    Unasked,
+    /// The input has changed since. `again` means that a new plan was requested.
+    Outdated { again: bool },
+    /// It matches no pending request.
+    Unexpected,
 }
 
 impl Planning {
-    /// A plan is wanted, of the document as it is now. `obstacle` is what stands in the way, if
-    /// anything does. Returns whether to fetch the document.
-    pub fn want(&mut self, obstacle: Option<Awaited>) -> bool {
-        self.outdate();
-        self.awaited = obstacle.or(self.question.as_ref().map(|_| Awaited::Answer));
-        let fetch = self.awaited.is_none() && !self.fetching;
+    /// Requests a plan for the current CIB. Returns whether to fetch the CIB now.
+    pub fn request_plan(&mut self, blocker: Option<Blocker>) -> bool {
+        self.invalidate();
+        self.blocked_by = blocker.or(self.request.as_ref().map(|_| Blocker::Reply));
+        let fetch = self.blocked_by.is_none() && !self.fetching;
         self.fetching |= fetch;
         fetch
     }
 
-    /// Something that plans wait for is over. Returns whether a plan is wanted that waited for it.
-    pub fn over(&mut self, awaited: Awaited) -> bool {
-        let waited = self.awaited == Some(awaited);
+    /// Clears a blocker. Returns whether a plan was waiting for it.
+    pub fn unblock(&mut self, blocked_by: Blocker) -> bool {
+        let waited = self.blocked_by == Some(blocked_by);
         if waited {
-            self.awaited = None;
+            self.blocked_by = None;
         }
         waited
     }
 
-    /// The document is here. Returns whether a plan of it is still wanted at once.
+    /// Call when the CIB arrives. Returns whether to send it to the scheduler.
     pub fn fetched(&mut self) -> bool {
         self.fetching = false;
-        self.awaited.is_none()
+        self.blocked_by.is_none()
     }
 
-    /// The CIB manager is gone, and with it the document that was on its way.
-    pub fn not_fetched(&mut self) {
+    /// Call when the connection to the CIB manager is lost.
+    pub fn cancel_fetch(&mut self) {
         self.fetching = false;
     }
 
-    /// The scheduler was asked.
-    pub fn asked(&mut self, reference: &str, deadline: Time) {
+    pub fn request_sent(&mut self, reference: &str, deadline: Time) {
         let reference = reference.to_owned();
-        self.question = Some(Question { reference, deadline, is_outdated: false });
+        self.request = Some(PendingRequest { reference, deadline, is_outdated: false });
     }
 
-    /// What the scheduler works on is not true any more.
-    pub fn outdate(&mut self) {
-        if let Some(question) = &mut self.question {
-            question.is_outdated = true;
+    /// Marks the pending scheduler request as obsolete.
+    pub fn invalidate(&mut self) {
+        if let Some(request) = &mut self.request {
+            request.is_outdated = true;
         }
     }
 
-    /// The scheduler has answered.
-    pub fn answered(&mut self, reference: Option<&str>) -> Answer {
-        match self.question.take_if(|question| Some(question.reference.as_str()) == reference) {
-            None => Answer::Unasked,
-            Some(question) if question.is_outdated => {
-                Answer::Outdated { again: self.over(Awaited::Answer) }
+    pub fn handle_reply(&mut self, reference: Option<&str>) -> Reply {
+        match self.request.take_if(|request| Some(request.reference.as_str()) == reference) {
+            None => Reply::Unexpected,
+            Some(request) if request.is_outdated => {
+                Reply::Outdated { again: self.unblock(Blocker::Reply) }
             }
-            Some(_) => Answer::Plan,
+            Some(_) => Reply::Plan,
         }
     }
 
-    /// The scheduler will not answer. Returns whether somebody waited for that.
-    pub fn unanswered(&mut self) -> bool {
-        let asked = self.question.take().is_some_and(|question| !question.is_outdated);
-        self.over(Awaited::Answer) || asked
+    /// Abandons the pending scheduler request. Returns whether a plan is still needed.
+    pub fn cancel_request(&mut self) -> bool {
+        let asked = self.request.take().is_some_and(|request| !request.is_outdated);
+        self.unblock(Blocker::Reply) || asked
     }
 
-    /// When an answer is overdue.
-    pub fn deadline(&self) -> Option<Time> {
-        self.question.as_ref().map(|question| question.deadline)
+    /// When the pending scheduler request times out.
+    pub fn next_deadline(&self) -> Option<Time> {
+        self.request.as_ref().map(|request| request.deadline)
     }
 }
 
@@ -125,44 +115,44 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_scheduler_has_one_question_at_a_time() {
+    fn only_one_scheduler_request_is_pending() {
         let mut planning = Planning::default();
-        assert!(planning.want(None));
-        assert!(!planning.want(None), "the document is on its way");
+        assert!(planning.request_plan(None));
+        assert!(!planning.request_plan(None), "the CIB query is pending");
         assert!(planning.fetched());
-        planning.asked("a", Time::from_millis(5));
+        planning.request_sent("a", Time::from_millis(5));
         for _ in 0..200 {
-            planning.outdate();
-            assert!(!planning.want(None));
+            planning.invalidate();
+            assert!(!planning.request_plan(None));
         }
-        assert_eq!(planning.answered(Some("b")), Answer::Unasked);
-        assert_eq!(planning.answered(Some("a")), Answer::Outdated { again: true });
-        assert!(planning.want(None) && planning.fetched());
-        planning.asked("c", Time::from_millis(5));
-        assert_eq!(planning.answered(Some("c")), Answer::Plan);
-        assert_eq!(planning.deadline(), None);
+        assert_eq!(planning.handle_reply(Some("b")), Reply::Unexpected);
+        assert_eq!(planning.handle_reply(Some("a")), Reply::Outdated { again: true });
+        assert!(planning.request_plan(None) && planning.fetched());
+        planning.request_sent("c", Time::from_millis(5));
+        assert_eq!(planning.handle_reply(Some("c")), Reply::Plan);
+        assert_eq!(planning.next_deadline(), None);
     }
 
     #[test]
-    fn an_obstacle_is_waited_for() {
+    fn a_blocker_delays_planning() {
         let mut planning = Planning::default();
-        assert!(!planning.want(Some(Awaited::Updates)));
-        assert!(!planning.over(Awaited::Controller));
-        assert!(planning.over(Awaited::Updates) && !planning.over(Awaited::Updates));
-        assert!(planning.want(None));
-        assert!(!planning.want(Some(Awaited::Updates)));
+        assert!(!planning.request_plan(Some(Blocker::Updates)));
+        assert!(!planning.unblock(Blocker::Controller));
+        assert!(planning.unblock(Blocker::Updates) && !planning.unblock(Blocker::Updates));
+        assert!(planning.request_plan(None));
+        assert!(!planning.request_plan(Some(Blocker::Updates)));
         assert!(!planning.fetched(), "it lacks those updates");
     }
 
     #[test]
-    fn a_scheduler_that_is_gone_answers_nobody() {
+    fn cancelling_reports_whether_a_plan_is_still_needed() {
         let mut planning = Planning::default();
-        assert!(!planning.unanswered());
-        assert!(planning.want(None) && planning.fetched());
-        planning.asked("a", Time::from_millis(5));
-        planning.outdate();
-        assert!(!planning.unanswered(), "nobody wants a plan any more");
-        planning.asked("b", Time::from_millis(5));
-        assert!(planning.unanswered());
+        assert!(!planning.cancel_request());
+        assert!(planning.request_plan(None) && planning.fetched());
+        planning.request_sent("a", Time::from_millis(5));
+        planning.invalidate();
+        assert!(!planning.cancel_request(), "no plan is needed");
+        planning.request_sent("b", Time::from_millis(5));
+        assert!(planning.cancel_request());
     }
 }

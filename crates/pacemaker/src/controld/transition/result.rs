@@ -1,52 +1,48 @@
-//! What a result means to the transition: it ends an action, or it calls for a new plan.
+//! Classifies operation results: each either completes a graph action or requires a new transition.
 //!
 //! Source: `spec/pacemaker-cluster.md` §6.7.
 
 use xml::Element;
 
-use super::graph::{Graph, GraphAction};
+use super::action::GraphAction;
+use super::graph::Graph;
 use super::key::Key;
-use crate::controld::history::status;
+use crate::controld::executor::history::status;
 
-/// A record of an operation in the history, as far as transitions are concerned.
+/// The fields of a history entry that the transition engine needs.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Record {
-    /// Which action of which graph it is the result of.
+    /// Identifies the graph action.
     pub key: Key,
-    /// The operation's key.
     pub op_key: String,
-    /// The result code.
     pub rc: i32,
-    /// How the execution went.
+    /// The execution status.
     pub status: i32,
     /// Interval of a recurring operation, or 0.
     pub interval_ms: u32,
 }
 
-/// Why there is nothing to read in a record.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Unread {
-    /// The operation still runs, or was no transition's.
+pub enum RecordError {
+    /// The operation is still pending or has no transition key.
     NoResult,
-    /// This is no transition key.
+    /// The transition key is invalid.
     BadKey(String),
 }
 
 impl Record {
-    /// Reads an `<lrm_rsc_op>`.
-    ///
-    /// # Errors
-    /// There is no result in it, or nobody could say whose.
-    pub fn read(op: &Element) -> Result<Record, Unread> {
-        let key = op.get("transition-key").filter(|key| !key.is_empty()).ok_or(Unread::NoResult)?;
+    /// Parses an `<lrm_rsc_op>`.
+    pub fn read(op: &Element) -> Result<Record, RecordError> {
+        let key =
+            op.get("transition-key").filter(|key| !key.is_empty()).ok_or(RecordError::NoResult)?;
         let number =
             |name: &str| op.get(name).and_then(|text| text.parse::<i32>().ok()).unwrap_or(0);
         let status = number("op-status");
         if status == status::PENDING {
-            return Err(Unread::NoResult);
+            return Err(RecordError::NoResult);
         }
         Ok(Record {
-            key: Key::parse(key).ok_or_else(|| Unread::BadKey(key.to_owned()))?,
+            key: Key::parse(key).ok_or_else(|| RecordError::BadKey(key.to_owned()))?,
             op_key: op.get("operation_key").unwrap_or("").to_owned(),
             rc: match number("rc-code") {
                 190 => 0,
@@ -58,60 +54,59 @@ impl Record {
         })
     }
 
-    /// Whether it is not what was expected.
+    /// Whether the result differs from the expected one.
     pub fn is_failure(&self) -> bool {
         self.rc != self.key.target_rc
     }
 }
 
-/// What a result means.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Meaning {
-    /// It is known already.
+pub enum ResultKind {
+    /// The action is already confirmed.
     Known,
-    /// It ends the action of its key.
-    Ends {
-        /// A failure is to be ignored.
+    /// The result of a running action.
+    CompletesAction {
+        /// The action has `on-fail=ignore`.
         ignores_failure: bool,
     },
-    /// A recurring operation is cancelled; that may have been an action of the graph.
+    /// A recurring operation was cancelled, by the graph action with this id if there is one.
     Cancelled(Option<i32>),
-    /// Nothing in the graph explains it: plan anew, for this reason.
-    Unforeseen(&'static str),
+    /// Not caused by this graph; abort with this reason.
+    Unexpected(&'static str),
     /// The graph has no such action.
     Unknown,
 }
 
 impl Graph {
-    /// Reads a result of a node; `engine` is our name in transition keys.
-    pub fn meaning(&self, engine: &str, node: &str, record: &Record) -> Meaning {
+    /// Classifies a result from `node`. `engine` is our UUID in transition keys.
+    pub fn classify(&self, engine: &str, node: &str, record: &Record) -> ResultKind {
         let key = &record.key;
         if key.transition == -1 {
-            return Meaning::Unforeseen("Unexpected event");
+            return ResultKind::Unexpected("Unexpected event");
         }
         if key.action < 0 || key.uuid != engine {
-            return Meaning::Unforeseen("Foreign event");
+            return ResultKind::Unexpected("Foreign event");
         }
         if key.transition != self.id || self.complete {
             return match record.interval_ms {
-                0 if key.transition != self.id => Meaning::Unforeseen("Old event"),
-                0 => Meaning::Unforeseen("Inactive graph"),
+                0 if key.transition != self.id => ResultKind::Unexpected("Old event"),
+                0 => ResultKind::Unexpected("Inactive graph"),
                 _ if record.status == status::CANCELLED => {
-                    Meaning::Cancelled(self.cancellation(node, &record.op_key))
+                    ResultKind::Cancelled(self.cancellation(node, &record.op_key))
                 }
-                _ => Meaning::Unforeseen("Change in recurring result"),
+                _ => ResultKind::Unexpected("Change in recurring result"),
             };
         }
         match self.action(key.action) {
-            None => Meaning::Unknown,
-            Some(action) if action.confirmed => Meaning::Known,
-            Some(action) => {
-                Meaning::Ends { ignores_failure: action.meta("CRM_meta_on_fail") == Some("ignore") }
-            }
+            None => ResultKind::Unknown,
+            Some(action) if action.confirmed => ResultKind::Known,
+            Some(action) => ResultKind::CompletesAction {
+                ignores_failure: action.meta("CRM_meta_on_fail") == Some("ignore"),
+            },
         }
     }
 
-    /// Whether a key is that of an action without result.
+    /// Whether the key belongs to a running action.
     pub fn awaits(&self, engine: &str, key: &Key) -> bool {
         !self.complete
             && key.uuid == engine

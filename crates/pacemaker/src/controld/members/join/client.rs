@@ -3,41 +3,41 @@
 //! Source: `spec/pacemaker-cluster.md` §5 (client).
 
 use super::*;
-use crate::controld::members::spoken::Spoken;
+use crate::controld::members::feature_set::FeatureSetNegotiation;
 
 impl Controller {
     // --- the joining node's side --------------------------------------------------------------
 
-    /// Broadcasts that we want in.
+    /// Broadcasts that this node is ready to join.
     pub(in crate::controld) fn join_announce(&mut self) {
-        self.forget_dc();
+        self.unset_dc();
         let announce = self.request("join_announce", None, "dc", "crmd", None);
         self.send_peer(None, &announce);
     }
 
-    /// A join offer came: may we accept its DC?
+    /// Accepts a join offer, or exits if the DC's feature set is unsupported.
     pub(in crate::controld) fn join_check_offer(&mut self, message: &Element) {
-        if FeatureSet::of(message).is_none_or(Spoken::can_follow) {
-            self.input_message(Input::JoinOffer, message, "handle_request");
+        if FeatureSet::of(message).is_none_or(FeatureSetNegotiation::can_follow) {
+            self.queue_message_input(FsmInput::JoinOffer, message, "handle_request");
             return;
         }
         let text = format!(
-            "This node cannot join: the DC {} speaks feature set {}, this version of Quorate speaks up \
-             to {}. Update this node.",
+            "This node cannot join: the DC {} uses feature set {}, but this version of Quorate \
+             supports only up to {}. Upgrade this node.",
             message.get("src").unwrap_or(""),
             message.get("crm_feature_set").unwrap_or(""),
             FeatureSet::MAX
         );
-        self.note(Priority::Error, text);
+        self.log(Priority::Error, text);
         self.flags.stay_down = true;
-        self.exit_code_for(100);
+        self.halt(100);
     }
 
-    /// Takes the sender of a message as DC, unless that contradicts what we know.
+    /// Accepts the sender as DC unless there already is a different one.
     pub(super) fn update_dc(&mut self, message: &Element) -> bool {
         let from = message.get("src").unwrap_or("").to_owned();
         let known = self.dc_name.clone();
-        let wrong = if self.flags.the_dc {
+        let wrong = if self.flags.is_dc {
             !self.is_own(&from)
         } else {
             known.as_deref().is_some_and(|dc| !dc.eq_ignore_ascii_case(&from))
@@ -47,26 +47,26 @@ impl Controller {
                 "Not updating DC to {from}: we are using {}",
                 known.as_deref().unwrap_or("ourselves")
             );
-            self.note(Priority::Warning, text);
+            self.log(Priority::Warning, text);
             let actions = Actions::of(&[Action::ClJoinQuery, Action::DcTimerStart]);
             self.queue_actions(actions, None);
             return false;
         }
         if known.is_none() {
             let version = message.get("version").unwrap_or("");
-            self.note(Priority::Info, format!("Set DC to {from} ({version})"));
+            self.log(Priority::Info, format!("Set DC to {from} ({version})"));
         }
         self.dc_name = Some(from.clone());
         if let Some(id) = self.group.peers().by_name(&from).map(|peer| peer.id) {
             let leaving = message.get("dc-leaving") == Some("true");
-            self.join.expected.insert(id, if leaving { "down" } else { "member" });
+            self.nodes.set_expected(id, if leaving { Expected::Down } else { Expected::Member });
         }
         true
     }
 
-    pub(in crate::controld) fn forget_dc(&mut self) {
+    pub(in crate::controld) fn unset_dc(&mut self) {
         if let Some(dc) = self.dc_name.take() {
-            self.note(Priority::Info, format!("Unset DC {dc}"));
+            self.log(Priority::Info, format!("Unset DC {dc}"));
         }
     }
 
@@ -75,12 +75,12 @@ impl Controller {
             return;
         }
         self.timers.dc = None;
-        self.spoken.follows(FeatureSet::of(offer).unwrap_or(FeatureSet::MIN));
+        self.feature_set.follow_dc(FeatureSet::of(offer).unwrap_or(FeatureSet::MIN));
         self.cib(CibCall::JoinQuery { offer: offer.clone() }, CibRequest::root());
     }
 
-    /// Our CIB's version is known: ask for our place.
-    pub(in crate::controld) fn join_queried(
+    /// Sends the join request with the local CIB version.
+    pub(in crate::controld) fn on_join_query_reply(
         &mut self,
         offer: &Element,
         rc: i32,
@@ -88,8 +88,8 @@ impl Controller {
     ) {
         let from = offer.get("src").unwrap_or("").to_owned();
         let Some(cib) = output.filter(|_| rc == 0) else {
-            self.note(Priority::Error, format!("Could not query CIB for a join: error {rc}"));
-            self.error(Input::Error, "join_query_callback");
+            self.log(Priority::Error, format!("Could not query CIB for a join: error {rc}"));
+            self.raise_error(FsmInput::Error, "join_query_callback");
             return;
         };
         if self.dc_name.as_deref() != Some(from.as_str()) {
@@ -102,37 +102,37 @@ impl Controller {
         let join_id = offer.get("join_id").unwrap_or("").to_owned();
         let mut request = self.request("join_request", Some(&from), "dc", "crmd", Some(tuple));
         request.set("join_id", join_id);
-        request.set("crm_feature_set", self.spoken.set().to_string());
-        self.join.had_quorum.tell(&mut request);
+        request.set("crm_feature_set", self.feature_set.current().to_string());
+        self.join.quorum_history.write_to(&mut request);
         self.send_peer(Some(&from), &request);
     }
 
-    /// The DC's acknowledgement came.
+    /// Handles the DC's acknowledgement or rejection.
     pub(in crate::controld) fn join_result(&mut self, message: &Element) {
         if message.get("crm_task") != Some("join_ack_nack") {
             return;
         }
         let from = message.get("src").unwrap_or("").to_owned();
         if message.get("join_ack_nack") != Some("true") {
-            self.note(
+            self.log(
                 Priority::Error,
-                format!("The DC {from} refuses this node; its log says why. Not trying again"),
+                format!("The DC {from} rejected the join request; not retrying. See the DC's log"),
             );
             self.flags.stay_down = true;
-            self.error(Input::Error, "do_cl_join_finalize_respond");
+            self.raise_error(FsmInput::Error, "do_cl_join_finalize_respond");
             return;
         }
-        if self.is_own(&from) && !self.flags.the_dc {
+        if self.is_own(&from) && !self.flags.is_dc {
             return;
         }
         if !self.update_dc(message) {
             return;
         }
-        self.learn_remote_hosts(message);
+        self.read_remote_hosts(message);
         self.join_confirm(message);
     }
 
-    /// Confirms, with all that our executor knows.
+    /// Sends the join confirmation with the full operation history.
     fn join_confirm(&mut self, ack: &Element) {
         let from = ack.get("src").unwrap_or("").to_owned();
         let join_id = ack.get("join_id").unwrap_or("").to_owned();
@@ -140,26 +140,26 @@ impl Controller {
             return;
         }
         let own = self.own_name().to_owned();
-        let feature_set = self.spoken.set().to_string();
+        let feature_set = self.feature_set.current().to_string();
         self.set_attribute(&own, "#feature-set", Some(&feature_set));
         let state = self.executor_state("do_cl_join_finalize_respond");
         let mut confirm = self.request("join_confirm", Some(&from), "dc", "crmd", Some(state));
         confirm.set("join_id", join_id);
-        if !self.join.started_once {
-            self.join.started_once = true;
+        if !self.join.start_state_applied {
+            self.join.start_state_applied = true;
             self.apply_start_state();
         }
         self.flags.join_ok = true;
-        self.join.had_quorum.joined(ack);
+        self.join.quorum_history.joined(ack);
         self.send_peer(Some(&from), &confirm);
-        self.executors.local.confirmed(self.clock);
+        self.executors.local.hold_history(self.now);
         self.catch_up_remote_nodes(&from);
-        if !self.flags.the_dc {
-            self.input(Input::NotDc, Cause::Internal, "do_cl_join_finalize_respond");
+        if !self.flags.is_dc {
+            self.queue_input(FsmInput::NotDc, Cause::Internal, "do_cl_join_finalize_respond");
         }
     }
 
-    /// `PCMK_node_start_state`: the node comes up in standby, or out of it.
+    /// Applies `PCMK_node_start_state`: standby or online.
     pub(super) fn apply_start_state(&mut self) {
         let standby = match self.setup.start_state.as_deref() {
             Some("standby") => "on",
@@ -170,7 +170,7 @@ impl Controller {
         self.write_standby(Element::new("node").with("id", uuid).with("uname", name), standby);
     }
 
-    /// Sets the permanent attribute `standby` of a node: its element, with `id`.
+    /// Sets the permanent `standby` attribute. `node` is a `<node>` element with an `id`.
     pub(in crate::controld) fn write_standby(&mut self, node: Element, value: &str) {
         let set = format!("nodes-{}", node.id().unwrap_or_default());
         let attribute = Element::new("nvpair")
@@ -179,6 +179,6 @@ impl Controller {
             .with("value", value);
         let attributes = Element::new("instance_attributes").with("id", set).with_child(attribute);
         let nodes = Element::new("nodes").with_child(node.with_child(attributes));
-        self.cib_modify(CibCall::Quiet("start state"), "nodes", cib_option::CAN_CREATE, nodes);
+        self.cib_modify(CibCall::Plain("start state"), "nodes", cib_option::CAN_CREATE, nodes);
     }
 }

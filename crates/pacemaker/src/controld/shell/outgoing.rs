@@ -1,14 +1,13 @@
-//! What the core wants asked: of the CIB manager, the executor, the fencer, the scheduler, the
-//! attribute manager.
+//! Sends the core's requests to the CIB manager, executor, fencer, scheduler and attribute manager.
 
-use super::super::core::cib_option;
-use super::super::fencing::Answer;
+use super::super::fencing::FencerReply;
+use super::super::output::cib_option;
 use super::*;
 
 impl Shell {
-    pub(super) fn ask_cib(&mut self, tag: u64, request: &CibRequest) {
+    pub(super) fn send_to_cib(&mut self, tag: u64, request: &CibRequest) {
         let (Some(cib), Some(op)) = (self.cib.as_mut(), Op::parse(request.op)) else {
-            self.core.cib_reply(clock(), tag, -107, None);
+            self.input(Input::CibReply { tag, rc: -107, output: None });
             return;
         };
         let sent = cib.send(
@@ -27,25 +26,25 @@ impl Shell {
                 self.cib_calls.insert(call, tag);
             }
             Err(error) => {
-                base::error!("Could not ask the CIB manager for {}: {error}", request.op);
-                self.core.cib_reply(clock(), tag, error.rc().wire(), None);
+                base::error!("Could not send {} to the CIB manager: {error}", request.op);
+                self.input(Input::CibReply { tag, rc: error.rc().wire(), output: None });
             }
         }
     }
 
-    pub(super) fn ask_executor(&mut self, tag: u64, command: Element) {
+    pub(super) fn send_to_executor(&mut self, tag: u64, command: Element) {
         let command = command.with("lrmd_async_id", self.executor_token.as_str());
         let rc = match self.executor.as_mut().map(|client| client.call(&command, CALL_TIMEOUT)) {
             Some(Ok(reply)) => {
                 reply.get("lrmd_rc").and_then(|text| text.parse().ok()).unwrap_or(-71)
             }
             Some(Err(error)) => {
-                base::error!("The executor did not take a command: {error}");
+                base::error!("Could not send a command to the executor: {error}");
                 error.rc().wire()
             }
             None => -107,
         };
-        self.core.executor_reply(clock(), tag, rc);
+        self.input(Input::ExecutorReply { tag, rc });
     }
 
     pub(super) fn run_alert(&mut self, call: &alerts::Call) {
@@ -62,15 +61,15 @@ impl Shell {
         }
     }
 
-    pub(super) fn ask_scheduler(&mut self, request: &Element) {
+    pub(super) fn send_to_scheduler(&mut self, request: &Element) {
         let sent = self.scheduler.as_mut().map(|client| client.send(request, 0));
         if let Some(Err(error)) = sent {
-            base::error!("Could not ask the scheduler: {error}");
-            self.lose(Service::Scheduler);
+            base::error!("Could not send a request to the scheduler: {error}");
+            self.on_connection_lost(Service::Scheduler);
         }
     }
 
-    pub(super) fn ask_fencer(&mut self, tag: u64, command: &Element) {
+    pub(super) fn send_to_fencer(&mut self, tag: u64, command: &Element) {
         let number = |name: &str| command.get(name).and_then(|text| text.parse::<u32>().ok());
         let data = command.child("st_calldata").and_then(|data| data.children().next()).cloned();
         let delay = command.get("st_delay").and_then(|text| text.parse().ok());
@@ -88,23 +87,24 @@ impl Shell {
                 self.fencer_calls.insert(call, tag);
             }
             Some(Err(error)) => {
-                base::error!("Could not ask the fencer: {error}");
-                let answer = Answer::none(8, "the fencer is not reachable");
-                self.core.fencer_reply(clock(), tag, &answer);
+                base::error!("Could not send a request to the fencer: {error}");
+                let answer = FencerReply::failure(8, "the fencer is not reachable");
+                self.input(Input::FencerReply { tag, reply: &answer });
             }
             None => {
-                let answer = Answer::none(8, "the fencer is not connected");
-                self.core.fencer_reply(clock(), tag, &answer);
+                let answer = FencerReply::failure(8, "the fencer is not connected");
+                self.input(Input::FencerReply { tag, reply: &answer });
             }
         }
     }
 
-    /// The fencer has not answered for so long that it never will.
-    pub(super) fn fencer_gives_up(&mut self) {
-        let over = self.fencer.as_mut().map(Fenced::given_up).unwrap_or_default();
-        for tag in over.into_iter().filter_map(|call| self.fencer_calls.remove(&call)) {
-            let answer = Answer::none(2, "the fencer did not answer in time");
-            self.core.fencer_reply(clock(), tag, &answer);
+    /// Fails the calls that the fencer did not answer in time.
+    pub(super) fn expire_fencer_calls(&mut self) {
+        let expired = self.fencer.as_mut().map(Fenced::given_up).unwrap_or_default();
+        for call in expired {
+            let Some(tag) = self.fencer_calls.remove(&call) else { continue };
+            let answer = FencerReply::failure(2, "the fencer did not answer in time");
+            self.input(Input::FencerReply { tag, reply: &answer });
         }
     }
 
@@ -129,11 +129,12 @@ impl Shell {
                     self.attrd_queue.pop_front();
                 }
                 Err(error) => {
-                    base::info!("The attribute manager took no update: {error}");
+                    base::info!("Could not send an update to the attribute manager: {error}");
                     self.attrd = None;
                     self.attrd_retry = Some(qb::mainloop::now() + ATTRD_RETRY);
                     if !error.is_disconnect() {
-                        // It may have been taken; counting a failure twice would be wrong.
+                        // Do not retry: the update may have been applied, and a failure must not
+                        // count twice.
                         self.attrd_queue.pop_front();
                     }
                     return;

@@ -1,5 +1,5 @@
-//! The executors of this controller: that of its own node, and those of the nodes behind the
-//! connections that it holds. Requests find theirs here, and what they want done is done.
+//! Routes resource operations to the local or a remote executor, and performs the outputs of the
+//! executors.
 //!
 //! Source: `spec/pacemaker-cluster.md` §7, `spec/remote-and-fencing.md` §4.
 
@@ -7,22 +7,23 @@ use base::log::Priority;
 use pacemaker_client::remote::executor::Report;
 use xml::Element;
 
-use super::calls::{Clock, Order, Requester};
-use super::core::{CibCall, Controller, Output, Service, cib_option};
+use super::core::{CibCall, Controller};
 use super::executor::connection::{self, Failure};
-use super::executor::history::{OpRecord, rc_word, status};
+use super::executor::history::{OpRecord, status};
 use super::executor::metadata::Metadata;
 use super::executor::request::{Request, Task};
-use super::executor::{Ask, Executor, Place, Want};
+use super::executor::{self, CibRequestKind, Executor, NodeRef};
 use super::fsm::{Action, State};
-use super::members::status::Facts;
+use super::members::status::StateFields;
+use super::output::{Order, Requester};
+use super::output::{Output, Service, cib_option};
 use crate::alerts;
 use crate::cluster::envelope;
 
 impl Controller {
     // --- requests -----------------------------------------------------------------------------
 
-    /// A request to the executor of this node, or of one that is connected here.
+    /// Passes a request to the executor of its target node.
     pub(super) fn lrm_invoke(&mut self, message: &Element) {
         let task = message.get("crm_task").unwrap_or("");
         if task == "lrm_refresh" {
@@ -32,7 +33,7 @@ impl Controller {
         let data = envelope::data(message).cloned().unwrap_or_else(|| Element::new("none"));
         let src = message.get("src").filter(|src| !src.is_empty());
         if sys == "tengine" && (src.is_none() || src == self.dc_name.as_deref()) {
-            // The DC asks for actions once the history of all who joined is in the CIB.
+            // The DC sends actions only after it has written the history of all joined nodes.
             self.release_history();
         }
         let requester = Requester {
@@ -42,28 +43,28 @@ impl Controller {
         };
         let user = message.get("crm_user").unwrap_or("").to_owned();
         let is_privileged = matches!(user.as_str(), "" | "root" | "hacluster");
-        let may = match task {
+        let is_allowed = match task {
             "lrm_fail" => qb::access::Door::Controller.allows(is_privileged, task),
             _ => is_privileged,
         };
         let node = data.get("on_node").filter(|node| !node.is_empty()).map(str::to_owned);
-        let request = Request::read(task, data, requester, (!may).then_some(user));
+        let request = Request::read(task, data, requester, (!is_allowed).then_some(user));
         match node.filter(|node| !self.is_own(node)) {
             Some(node) => self.request_remote(&node, request),
             None => {
-                let forgets = request.task == Task::Forget;
+                let is_reprobe = request.task == Task::Reprobe;
                 let for_tool = !matches!(request.requester.sys.as_str(), "pengine" | "tengine");
                 let refusal = self.refusal(&request.task);
-                let clock = self.clock;
-                if forgets {
+                let now = self.now;
+                if is_reprobe {
                     let held = self.executors.remotes_mut();
                     for remote in held.filter(|remote| remote.connection.is_open()) {
-                        remote.executor.request(clock, request.clone(), None);
+                        remote.executor.handle_request(now, request.clone(), None);
                     }
                 }
-                self.executors.local.request(clock, request, refusal);
-                self.heed();
-                if forgets && for_tool {
+                self.executors.local.handle_request(now, request, refusal);
+                self.drain_executor_outputs();
+                if is_reprobe && for_tool {
                     let reply = envelope::reply("controld", message, None);
                     self.route(&reply, true);
                 }
@@ -72,33 +73,33 @@ impl Controller {
     }
 
     fn request_remote(&mut self, node: &str, request: Request) {
-        let clock = self.clock;
+        let now = self.now;
         let refusal = self.refusal(&request.task);
         match self.executors.remote_mut(node) {
             Some(remote) if remote.connection.is_open() => {
-                remote.executor.request(clock, request, refusal);
+                remote.executor.handle_request(now, request, refusal);
             }
             Some(remote) => {
-                let why = "Not connected to remote executor";
-                remote.executor.request_unreachable(clock, &request, why);
-                remote.connection.missed(clock);
+                let reason = "Not connected to remote executor";
+                remote.executor.request_unreachable(now, &request, reason);
+                remote.connection.report_loss_again(now);
             }
             None => {
                 let uuid = request.data.get("on_node_uuid").unwrap_or(node).to_owned();
                 let host = self.own_name().to_owned();
-                let place = Place { uuid, name: node.to_owned(), host };
-                let mut unknown = Executor::new(place.clone());
-                let why = "No connection to this node was ever made here";
-                unknown.request_unreachable(clock, &request, why);
-                while let Some(want) = unknown.poll() {
-                    self.grant(&place, want);
+                let node_ref = NodeRef { uuid, name: node.to_owned(), host };
+                let mut unknown = Executor::new(node_ref.clone());
+                let reason = "This controller has no connection to the node";
+                unknown.request_unreachable(now, &request, reason);
+                while let Some(output) = unknown.poll_output() {
+                    self.perform(&node_ref, output);
                 }
             }
         }
-        self.heed();
+        self.drain_executor_outputs();
     }
 
-    /// Why no operation is begun now.
+    /// The reason to reject this operation in the current state, if any.
     fn refusal(&self, task: &Task) -> Option<&'static str> {
         let Task::Run(operation) = task else { return None };
         let ready = matches!(
@@ -114,172 +115,154 @@ impl Controller {
         }
     }
 
-    // --- what comes back ----------------------------------------------------------------------
+    // --- replies and events -------------------------------------------------------------------
 
-    /// The executor answered a command: with a call id, 0, or an error.
-    pub fn executor_reply(&mut self, clock: Clock, tag: u64, rc: i32) {
-        self.clock = clock;
-        self.executors.local.replied(clock, tag, rc);
-        self.heed();
-        self.run();
+    pub(super) fn on_executor_reply(&mut self, tag: u64, rc: i32) {
+        self.executors.local.handle_reply(self.now, tag, rc);
+        self.drain_executor_outputs();
     }
 
-    /// The executor tells that an operation ended (or changed its result).
-    pub fn executor_notification(&mut self, clock: Clock, event: &Element) {
-        self.clock = clock;
-        self.executors.local.notified(clock, event);
-        self.heed();
-        self.run();
+    pub(super) fn on_executor_notification(&mut self, event: &Element) {
+        self.executors.local.handle_notification(self.now, event);
+        self.drain_executor_outputs();
     }
 
-    /// An attempt to connect to a remote node has ended.
-    pub fn remote_opened(
+    pub(super) fn on_remote_opened(
         &mut self,
-        clock: Clock,
+
         node: &str,
         link: u64,
         result: Result<Report, Failure>,
     ) {
-        self.clock = clock;
         if let Some(remote) = self.executors.remote_mut(node) {
-            remote.connection.opened(clock, link, result);
+            remote.connection.handle_connect_result(self.now, link, result);
         }
-        self.heed();
-        self.run();
+        self.drain_executor_outputs();
     }
 
-    /// The executor of a remote node answered a command.
-    pub fn remote_reply(&mut self, clock: Clock, node: &str, link: u64, tag: u64, reply: &Element) {
-        self.clock = clock;
+    pub(super) fn on_remote_reply(&mut self, node: &str, link: u64, tag: u64, reply: &Element) {
         if let Some(remote) = self.executors.remote_mut(node).filter(|r| r.connection.is_link(link))
         {
-            remote.executor.replied_in_full(clock, tag, reply);
+            remote.executor.handle_remote_reply(self.now, tag, reply);
         }
-        self.heed();
-        self.run();
+        self.drain_executor_outputs();
     }
 
-    /// A remote node tells something.
-    pub fn remote_event(&mut self, clock: Clock, node: &str, link: u64, event: &Element) {
-        self.clock = clock;
+    pub(super) fn on_remote_event(&mut self, node: &str, link: u64, event: &Element) {
         let remote = self.executors.remote_mut(node);
         if let Some(remote) = remote.filter(|remote| remote.connection.is_link(link)) {
             match event.get("lrmd_op") {
-                Some("lrmd_rsc_poke") => remote.connection.heard(clock),
-                Some("lrmd_rsc_new_client") => remote.connection.rivalled(clock),
-                _ if remote.connection.is_handed() => {}
-                _ => remote.executor.notified(clock, event),
+                Some("lrmd_rsc_poke") => remote.connection.handle_poke_reply(self.now),
+                Some("lrmd_rsc_new_client") => remote.connection.taken_over(self.now),
+                _ if remote.connection.is_handed_over() => {}
+                _ => remote.executor.handle_notification(self.now, event),
             }
         }
-        self.heed();
-        self.run();
+        self.drain_executor_outputs();
     }
 
-    /// The link to a remote node broke.
-    pub fn remote_lost(&mut self, clock: Clock, node: &str, link: u64) {
-        self.clock = clock;
+    pub(super) fn on_remote_lost(&mut self, node: &str, link: u64) {
         if let Some(remote) = self.executors.remote_mut(node).filter(|r| r.connection.is_link(link))
         {
-            remote.connection.lost(clock);
+            remote.connection.handle_disconnect(self.now);
         }
-        self.heed();
-        self.run();
+        self.drain_executor_outputs();
     }
 
-    /// An agent's meta-data is known (or will not be).
-    pub fn metadata(&mut self, clock: Clock, key: &str, text: Option<&str>) {
-        self.clock = clock;
+    pub(super) fn on_metadata(&mut self, key: &str, text: Option<&str>) {
         let found = text.and_then(Metadata::parse);
         if found.is_none() {
-            self.note(Priority::Warning, format!("Could not get meta-data of {key}"));
+            self.log(Priority::Warning, format!("Could not get meta-data of {key}"));
         }
         for executor in self.executors.all() {
-            executor.metadata(clock, key, found.as_ref());
+            executor.handle_metadata(self.now, key, found.as_ref());
         }
-        self.heed();
-        self.run();
+        self.drain_executor_outputs();
     }
 
-    /// Time passes.
-    pub(super) fn executors_timed_out(&mut self) {
-        self.executors.timed_out(self.clock);
-        self.heed();
+    pub(super) fn on_executor_timeout(&mut self) {
+        self.executors.handle_timeout(self.now);
+        self.drain_executor_outputs();
     }
 
-    // --- what they want done ------------------------------------------------------------------
+    // --- executor outputs ---------------------------------------------------------------------
 
-    /// Does all that the executors and the connections want done. What a connection wants is done
-    /// wholly before its next wish: the cluster knows of a node before it knows that it was started.
-    pub(super) fn heed(&mut self) {
+    /// Performs all outputs of executors and connections. Each connection output completes before
+    /// the next begins, so a remote node is announced before its start is recorded.
+    pub(super) fn drain_executor_outputs(&mut self) {
         loop {
-            if let Some((place, want)) = self.executors.poll() {
-                self.grant(&place, want);
-            } else if !self.granting
-                && let Some((node, want)) = self.executors.poll_connection()
+            if let Some((node_ref, output)) = self.executors.poll_output() {
+                self.perform(&node_ref, output);
+            } else if !self.in_connection_output
+                && let Some((node, output)) = self.executors.poll_connection_output()
             {
-                self.granting = true;
-                self.grant_connection(&node, want);
-                self.granting = false;
+                self.in_connection_output = true;
+                self.perform_for_connection(&node, output);
+                self.in_connection_output = false;
             } else {
                 return;
             }
         }
     }
 
-    fn grant(&mut self, place: &Place, want: Want) {
-        let clock = self.clock;
-        match want {
-            Want::Note(priority, text) => self.note(priority, text),
-            Want::Command(tag, command) if place.is_remote() => {
-                self.output(Output::Remote(place.name.clone(), Order::Command(tag, command)));
+    fn perform(&mut self, node_ref: &NodeRef, output: executor::Output) {
+        let now = self.now;
+        match output {
+            executor::Output::Log(priority, text) => self.log(priority, text),
+            executor::Output::Command(tag, command) if node_ref.is_remote() => {
+                self.output(Output::Remote(node_ref.name.clone(), Order::Command(tag, command)));
             }
-            Want::Command(tag, command) => self.output(Output::Executor(tag, command)),
-            Want::Connection(op, lock) => {
+            executor::Output::Command(tag, command) => self.output(Output::Executor(tag, command)),
+            executor::Output::Connection(op, lock) => {
                 let op = OpRecord { call_id: self.executors.next_call(), ..op };
-                self.executors.local.connection_taken(clock, op.clone(), lock);
-                self.executors.ensure(&op.rsc).connection.request(clock, op);
+                self.executors.local.connection_op_accepted(now, op.clone(), lock);
+                self.executors.ensure(&op.rsc).connection.handle_request(now, op);
             }
-            Want::CancelConnection(node, key) => {
+            executor::Output::CancelConnection(node, key) => {
                 if let Some(remote) = self.executors.remote_mut(&node) {
-                    remote.connection.cancel(clock, &key);
+                    remote.connection.cancel(now, &key);
                 }
             }
-            Want::ForgetConnection(node) => {
-                // Also an attempt to connect that is under way.
-                if self.executors.forget(&node).is_some() {
+            executor::Output::RemoveConnection(node) => {
+                // This also aborts a connection attempt.
+                if self.executors.remove(&node).is_some() {
                     self.output(Output::Remote(node, Order::Close));
                 }
             }
-            Want::Cib(ask, mut request) => {
+            executor::Output::Cib(kind, mut request) => {
                 let settled = !matches!(self.fsm.state(), State::Election | State::Pending);
-                if ask == Ask::History && !settled {
+                if kind == CibRequestKind::History && !settled {
                     request.options |= cib_option::SCOPE_LOCAL;
                 }
-                self.cib(CibCall::Executor { node: place.name.clone(), ask }, request);
+                self.cib(CibCall::Executor { node: node_ref.name.clone(), kind }, request);
             }
-            Want::Acknowledge(requester, op) => self.acknowledge(&requester, &op, place),
-            Want::Ended(op) => self.alert_result(place, &op),
-            Want::Attribute(name, value) => self.set_attribute(&place.name, name, value),
-            Want::Metadata(key, info) => self.output(Output::Metadata {
+            executor::Output::Acknowledge(requester, op) => {
+                self.acknowledge(&requester, &op, node_ref)
+            }
+            executor::Output::Ended(op) => self.alert_result(node_ref, &op),
+            executor::Output::Attribute(name, value) => {
+                self.set_attribute(&node_ref.name, name, value)
+            }
+            executor::Output::Metadata(key, info) => self.output(Output::Metadata {
                 key,
                 class: info.class,
                 provider: info.provider,
                 agent: info.agent,
             }),
-            Want::Refreshed => {
-                let now = clock.epoch.to_string();
+            executor::Output::Refreshed => {
+                let now = now.epoch.to_string();
                 self.set_option("last-lrm-refresh", &now);
             }
         }
     }
 
-    fn grant_connection(&mut self, node: &str, want: connection::Want) {
+    fn perform_for_connection(&mut self, node: &str, output: connection::Output) {
         let order = |order| Output::Remote(node.to_owned(), order);
-        match want {
-            connection::Want::Note(priority, text) => self.note(priority, text),
-            connection::Want::Open(attempt) => self.output(order(Order::Open(attempt))),
-            connection::Want::Close => self.output(order(Order::Close)),
-            connection::Want::Poke => {
+        match output {
+            connection::Output::Log(priority, text) => self.log(priority, text),
+            connection::Output::Open(attempt) => self.output(order(Order::Open(attempt))),
+            connection::Output::Close => self.output(order(Order::Close)),
+            connection::Output::Poke => {
                 let poke = Element::new("lrmd_command")
                     .with("__name__", "lrmd_command")
                     .with("t", "lrmd")
@@ -292,18 +275,18 @@ impl Controller {
                     ));
                 self.output(order(Order::Command(0, poke)));
             }
-            connection::Want::Result(mut op) => {
+            connection::Output::Result(mut op) => {
                 if op.call_id == 0 {
                     op.call_id = self.executors.next_call();
                 }
-                self.executors.local.connection_result(self.clock, op);
+                self.executors.local.connection_result(self.now, op);
             }
-            connection::Want::Tell(news) => self.remote_node_news(node, news),
-            connection::Want::Shutdown { granted } => self.remote_shutdown(node, granted),
+            connection::Output::NodeEvent(event) => self.on_remote_node_event(node, event),
+            connection::Output::Shutdown { granted } => self.remote_shutdown(node, granted),
         }
     }
 
-    fn alert_result(&mut self, place: &Place, op: &OpRecord) {
+    fn alert_result(&mut self, node_ref: &NodeRef, op: &OpRecord) {
         let target_rc = op.target_rc();
         let is_probe = op.task == "monitor" && op.interval_ms == 0;
         if is_probe && op.status == status::DONE && op.rc == target_rc {
@@ -313,9 +296,13 @@ impl Controller {
             status::TIMEOUT if op.exec_time == 0 => op.timeout_ms,
             _ => op.exec_time,
         };
-        let text = if op.status == status::DONE { rc_word(op.rc) } else { status::word(op.status) };
+        let text = if op.status == status::DONE {
+            base::agent_word(op.rc)
+        } else {
+            status::word(op.status)
+        };
         self.alert(&alerts::Event::Resource {
-            node: &place.name,
+            node: &node_ref.name,
             rsc: &op.rsc,
             task: &op.task,
             interval_ms: op.interval_ms,
@@ -327,19 +314,19 @@ impl Controller {
         });
     }
 
-    /// Sends a result past the CIB to who asked for it.
-    fn acknowledge(&mut self, requester: &Requester, op: &OpRecord, place: &Place) {
+    /// Sends a result directly to the requester, bypassing the CIB.
+    fn acknowledge(&mut self, requester: &Requester, op: &OpRecord, node_ref: &NodeRef) {
         const ORIGIN: &str = "controld_ack_event_directly";
         let mut resource = Element::new("lrm_resource").with("id", op.rsc.as_str());
-        if let Some(entry) = op.to_xml(&place.host, ORIGIN, None).into_iter().next() {
+        if let Some(entry) = op.to_xml(&node_ref.host, ORIGIN, None).into_iter().next() {
             resource.push(entry);
         }
-        let state = place.state(ORIGIN, Element::new("lrm_resources").with_child(resource));
+        let state = node_ref.state(ORIGIN, Element::new("lrm_resources").with_child(resource));
         let sys = if requester.sys.is_empty() { "tengine" } else { requester.sys.as_str() };
         let host = requester.host.clone();
         let message = self.request("lrm_invoke", host.as_deref(), sys, "lrmd", Some(state));
         let is_local = host.as_deref().is_some_and(|host| self.is_own(host));
-        if sys == "tengine" && self.flags.the_dc || is_local || self.clients.contains_key(sys) {
+        if sys == "tengine" && self.flags.is_dc || is_local || self.clients.contains_key(sys) {
             self.route(&message, false);
         } else {
             self.send_peer(host.as_deref(), &message);
@@ -370,7 +357,7 @@ impl Controller {
             call_id: 999_999_999,
             rc,
             key: requester.key.clone(),
-            run_time: self.clock.epoch,
+            run_time: self.now.epoch,
             ..OpRecord::default()
         };
         let uuid = data
@@ -379,35 +366,35 @@ impl Controller {
             .or_else(|| self.group.peers().by_name(node).map(|peer| peer.uuid()))
             .unwrap_or_else(|| node.to_owned());
         let host = if self.is_remote_node(node) { self.own_name() } else { node }.to_owned();
-        self.acknowledge(&requester, &op, &Place { uuid, name: node.to_owned(), host });
+        self.acknowledge(&requester, &op, &NodeRef { uuid, name: node.to_owned(), host });
     }
 
     // --- the history --------------------------------------------------------------------------
 
-    /// Sends what is recorded. Whoever removes something from the history does this before, so that
-    /// nothing comes back.
+    /// Sends all queued results. Call this before deleting history, or a queued result could
+    /// recreate a deleted entry.
     pub(super) fn flush_history(&mut self) {
         self.executors.all().for_each(Executor::flush);
-        self.heed();
+        self.drain_executor_outputs();
     }
 
-    /// The DC's update for our confirmed join is there, or is waited for no more.
+    /// Writes the results that were held back during a join.
     pub(super) fn release_history(&mut self) {
-        self.executors.local.release(self.clock);
-        self.heed();
+        self.executors.local.release_history(self.now);
+        self.drain_executor_outputs();
     }
 
-    /// Our node state with the whole executor state, for a join.
+    /// This node's `<node_state>` with its full history, for a join.
     pub(super) fn executor_state(&mut self, origin: &str) -> Element {
         let (uuid, own) = (self.own_uuid(), self.own_name().to_owned());
-        let facts = Facts { cluster: true, peer: true, ..Facts::default() };
+        let fields = StateFields { cluster: true, peer: true, ..StateFields::default() };
         self.group
             .peers()
             .get(self.group.own_id())
             .cloned()
-            .and_then(|peer| self.node_state(&peer, facts, origin))
+            .and_then(|peer| self.node_state(&peer, fields, origin))
             .unwrap_or_else(|| Element::new("node_state").with("id", uuid).with("uname", own))
-            .with_child(self.executors.local.whole_history())
+            .with_child(self.executors.local.full_history())
     }
 
     pub(super) fn executor_disconnect(&mut self) {
@@ -416,9 +403,9 @@ impl Controller {
         }
         if !self.flags.sent_stops {
             self.flags.sent_stops = true;
-            let clock = self.clock;
-            self.executors.local.stop_monitors(clock);
-            self.heed();
+            let now = self.now;
+            self.executors.local.stop_monitors(now);
+            self.drain_executor_outputs();
         }
         if self.executors.local.is_busy() && self.fsm.state() != State::Terminate {
             self.stall(Action::LrmDisconnect);

@@ -1,4 +1,4 @@
-//! The connections to the other daemons and to the cluster: made, broken, lost.
+//! Opens and closes the connections to Corosync and the other daemons.
 
 use super::*;
 
@@ -24,7 +24,7 @@ impl Shell {
         let mut cib = Live::connect("cib_shm", "crmd")?;
         cib.keep_copy()?;
         if let Err(error) = cib.notify("cib_refresh_notify", true) {
-            base::debug!("No notifications of refreshes: {error}");
+            base::debug!("Could not subscribe to CIB refresh notifications: {error}");
         }
         self.watch(cib.fd(), CIB);
         self.cib = Some(cib);
@@ -97,10 +97,9 @@ impl Shell {
         }
     }
 
-    /// A connection broke.
-    pub(super) fn lose(&mut self, service: Service) {
+    pub(super) fn on_connection_lost(&mut self, service: Service) {
         self.disconnect(service);
-        self.core.disconnected(clock(), service);
+        self.input(Input::Disconnected(service));
         self.drain();
     }
 

@@ -1,4 +1,5 @@
-//! What the parts of the controller have in common: queueing inputs, messages, requests.
+//! Helpers for all handlers: queueing state machine inputs, peer messages, and CIB and attribute
+//! requests.
 
 use super::*;
 
@@ -19,7 +20,17 @@ impl Controller {
         self.outputs.push_back(output);
     }
 
-    /// Tells the configured alerts of an event, if there is an executor to run them.
+    /// Requests a load sample ahead of all queued outputs, which may take long to perform.
+    pub(in crate::controld) fn request_load(&mut self) {
+        self.outputs.push_front(Output::ReadLoad);
+    }
+
+    /// Seconds since 1970, unsigned as in the cluster protocol.
+    pub(in crate::controld) fn epoch(&self) -> u64 {
+        u64::try_from(self.now.epoch).unwrap_or(0)
+    }
+
+    /// Runs the configured alerts for an event, if the executor is connected.
     pub(in crate::controld) fn alert(&mut self, event: &alerts::Event<'_>) {
         if self.alerts.is_empty() || !self.connected.contains(&Service::Executor) {
             return;
@@ -29,29 +40,32 @@ impl Controller {
         }
     }
 
-    pub(in crate::controld) fn note(&mut self, priority: Priority, text: impl Into<String>) {
-        self.outputs.push_back(Output::Note(priority, text.into()));
+    pub(in crate::controld) fn log(&mut self, priority: Priority, text: impl Into<String>) {
+        self.outputs.push_back(Output::Log(priority, text.into()));
     }
 
-    /// Queues an input at the end.
-    pub(in crate::controld) fn input(&mut self, input: Input, cause: Cause, origin: &'static str) {
+    pub(in crate::controld) fn queue_input(
+        &mut self,
+        input: FsmInput,
+        cause: Cause,
+        origin: &'static str,
+    ) {
         self.fsm.push(Event { cause, ..internal(input, origin) });
     }
 
-    /// Queues an input at the head.
-    pub(in crate::controld) fn input_first(
+    pub(in crate::controld) fn queue_input_first(
         &mut self,
-        input: Input,
+        input: FsmInput,
         cause: Cause,
         origin: &'static str,
     ) {
         self.fsm.push_front(Event { cause, ..internal(input, origin) });
     }
 
-    /// Queues an input about a message at the head (joins and routes).
-    pub(in crate::controld) fn input_message(
+    /// Puts an input and the message that caused it at the front of the queue.
+    pub(in crate::controld) fn queue_message_input(
         &mut self,
-        input: Input,
+        input: FsmInput,
         message: &Element,
         origin: &'static str,
     ) {
@@ -66,17 +80,17 @@ impl Controller {
         message: Option<&Element>,
     ) {
         let message = message.cloned();
-        let event = Event { actions, message, ..internal(Input::Null, "queue_actions") };
+        let event = Event { actions, message, ..internal(FsmInput::Null, "queue_actions") };
         self.fsm.push(event);
     }
 
     /// An action failed: handle this input before anything else.
-    pub(in crate::controld) fn error(&mut self, input: Input, origin: &'static str) {
+    pub(in crate::controld) fn raise_error(&mut self, input: FsmInput, origin: &'static str) {
         self.fsm.interrupt(internal(input, origin));
     }
 
     pub(in crate::controld) fn after(&self, span: Duration) -> Option<Time> {
-        Some(self.clock.now + span)
+        Some(self.now.mono + span)
     }
 
     /// A new request envelope.
@@ -88,11 +102,11 @@ impl Controller {
         sys_from: &str,
         data: Option<Element>,
     ) -> Element {
-        let reference = self.references.next(task, sys_from, self.clock.epoch);
-        let version = self.spoken.set();
+        let reference = self.references.next(task, sys_from, self.epoch());
+        let version = self.feature_set.current();
         let what = Request { task, host_to, sys_to, sys_from, version };
         let mut request = envelope::request("controld", &what, &reference, data);
-        self.spoken.sign(&mut request);
+        self.feature_set.add_to_request(&mut request);
         request
     }
 
@@ -111,7 +125,7 @@ impl Controller {
                 });
                 let Some(id) = id else {
                     let task = message.get("crm_task").unwrap_or("").to_owned();
-                    self.note(
+                    self.log(
                         Priority::Warning,
                         format!("Could not send {task} message to unknown node {name}"),
                     );
@@ -131,8 +145,8 @@ impl Controller {
         tag
     }
 
-    /// Asks for something that nobody answers.
-    pub(in crate::controld) fn cib_tell(&mut self, mut request: CibRequest) {
+    /// Sends a CIB request that gets no reply.
+    pub(in crate::controld) fn cib_without_reply(&mut self, mut request: CibRequest) {
         request.options |= cib_option::DISCARD_REPLY;
         self.output(Output::Cib(0, request));
     }
@@ -155,10 +169,10 @@ impl Controller {
     ) {
         self.flush_history();
         let request = CibRequest::delete(xpath, options | cib_option::MULTIPLE);
-        self.cib(CibCall::Quiet(what), request);
+        self.cib(CibCall::Plain(what), request);
     }
 
-    /// Asks the attribute manager for an update; `value` `None` deletes.
+    /// Updates a node attribute; `None` deletes it.
     pub(in crate::controld) fn set_attribute(
         &mut self,
         node: &str,
@@ -168,7 +182,7 @@ impl Controller {
         self.update_attribute(node, name, value, false);
     }
 
-    /// The same for an attribute that is told to all nodes but not written into the CIB.
+    /// Updates an attribute that is shared with all nodes but not written to the CIB.
     pub(in crate::controld) fn set_private_attribute(
         &mut self,
         node: &str,

@@ -1,4 +1,4 @@
-//! What a change of state brings, and what timers do.
+//! Handles state changes of the state machine and expired timers.
 //!
 //! Source: `spec/pacemaker-cluster.md` §4.5, §4.10.
 
@@ -7,7 +7,7 @@ use super::*;
 impl Controller {
     // --- state changes ------------------------------------------------------------------------
 
-    pub(in crate::controld) fn state_changed(&mut self, from: State, to: State) {
+    pub(in crate::controld) fn on_state_change(&mut self, from: State, to: State) {
         let text = format!(
             "State transition {} -> {} | input={} cause={} origin={}",
             from.as_str(),
@@ -16,7 +16,7 @@ impl Controller {
             self.current.cause.as_str(),
             self.current.origin
         );
-        self.note(Priority::Notice, text);
+        self.log(Priority::Notice, text);
         if to != State::Election && from != State::ReleaseDc {
             self.election.stop_timer();
         }
@@ -40,17 +40,17 @@ impl Controller {
         }
         if from == State::FinalizeJoin && to == State::PolicyEngine {
             self.populate_nodes();
-            self.populate_status(Facts::ALL, "do_state_transition");
+            self.populate_status(StateFields::ALL, "do_state_transition");
         }
         match to {
             State::Pending => {
                 self.cib_primary(false);
-                self.forget_dc();
-                self.spoken.leaderless();
+                self.unset_dc();
+                self.feature_set.clear_dc();
             }
             State::Election => {
-                self.forget_dc();
-                self.spoken.leaderless();
+                self.unset_dc();
+                self.feature_set.clear_dc();
             }
             State::NotDc => {
                 self.fencing.clear_cleanup();
@@ -80,24 +80,24 @@ impl Controller {
 
     pub(super) fn check_confirmed(&mut self) {
         let n_active = self.group.peers().n_active();
-        let n_confirmed = self.join.count(Phase::Confirmed);
-        let n_finalized = self.join.count(Phase::Finalized);
+        let n_confirmed = self.nodes.count(Phase::Confirmed);
+        let n_finalized = self.nodes.count(Phase::Finalized);
         if n_finalized > 0 {
             let text = format!("{n_finalized} cluster nodes failed to confirm their join");
-            self.note(Priority::Error, text);
+            self.log(Priority::Error, text);
         }
         if n_confirmed > n_active {
-            self.note(Priority::Warning, "More join confirmations than active peers");
-            self.input(Input::Election, Cause::Internal, "do_state_transition");
+            self.log(Priority::Warning, "More join confirmations than active peers");
+            self.queue_input(FsmInput::Election, Cause::Internal, "do_state_transition");
         } else if n_confirmed < n_active && self.join_is_outdated() {
-            self.input(Input::NodeJoin, Cause::Internal, "do_state_transition");
+            self.queue_input(FsmInput::NodeJoin, Cause::Internal, "do_state_transition");
         }
     }
 
     pub(super) fn start_recheck_timer(&mut self) {
         let mut period = self.options.recheck_interval;
         if let Some(recheck_by) = self.graph.recheck_by {
-            let left = recheck_by.saturating_sub(self.clock.epoch);
+            let left = recheck_by.saturating_sub(self.epoch());
             let until = if left == 0 {
                 std::time::Duration::from_millis(500)
             } else {
@@ -105,7 +105,7 @@ impl Controller {
             };
             period = if period.is_zero() { until } else { period.min(until) };
         }
-        if let Some(again) = self.fencing.again_after() {
+        if let Some(again) = self.fencing.retry_delay() {
             period = if period.is_zero() { again } else { period.min(again) };
         }
         self.timers.recheck = if period.is_zero() { None } else { self.after(period) };
@@ -114,7 +114,7 @@ impl Controller {
     // --- timers -------------------------------------------------------------------------------
 
     pub(in crate::controld) fn pop_timers(&mut self) {
-        let now = self.clock.now;
+        let now = self.now.mono;
         fn due(timer: &mut Option<base::Time>, now: base::Time) -> bool {
             let due = timer.is_some_and(|at| at <= now);
             if due {
@@ -122,7 +122,7 @@ impl Controller {
             }
             due
         }
-        // What waits for a connection is tried again after every event.
+        // Clearing the timer is enough: stalled actions are retried after every event.
         due(&mut self.timers.wait, now);
         if due(&mut self.timers.fencer, now)
             && self.flags.started
@@ -132,54 +132,54 @@ impl Controller {
             self.output(Output::Connect(Service::Fencer));
         }
         if due(&mut self.timers.dc, now) {
-            self.note(Priority::Info, "Election trigger: no DC answered");
-            self.input(Input::DcTimeout, Cause::Timer, "crm_timer_popped");
+            self.log(Priority::Info, "Election trigger: no DC answered");
+            self.queue_input(FsmInput::DcTimeout, Cause::Timer, "crm_timer_popped");
         }
         if due(&mut self.timers.integrate, now) {
-            let input = if self.join.count(Phase::Welcomed) == 0 {
-                Input::Election
+            let input = if self.nodes.count(Phase::Welcomed) == 0 {
+                FsmInput::Election
             } else {
-                Input::Integrated
+                FsmInput::Integrated
             };
-            // Who did not ask in time is left out of this round.
-            self.join_drop_welcomed();
-            self.input(input, Cause::Timer, "crm_timer_popped");
+            // Nodes that sent no join request in time are left out of this round.
+            self.nodes.reset_phases(|phase| phase == Phase::Welcomed);
+            self.queue_input(input, Cause::Timer, "crm_timer_popped");
         }
         if due(&mut self.timers.finalize, now) && self.fsm.state() == State::FinalizeJoin {
-            self.input(Input::Election, Cause::Timer, "crm_timer_popped");
+            self.queue_input(FsmInput::Election, Cause::Timer, "crm_timer_popped");
         }
         if due(&mut self.timers.recheck, now) && self.fsm.state() == State::Idle {
-            self.input(Input::PeCalc, Cause::Timer, "crm_timer_popped");
+            self.queue_input(FsmInput::PeCalc, Cause::Timer, "crm_timer_popped");
         }
         if due(&mut self.timers.transition, now) {
-            self.input(Input::PeCalc, Cause::Timer, "crm_timer_popped");
+            self.queue_input(FsmInput::PeCalc, Cause::Timer, "crm_timer_popped");
         }
         if due(&mut self.timers.shutdown, now) {
-            self.note(Priority::Error, "Shutdown took too long, escalating");
-            self.input(Input::Stop, Cause::Timer, "crm_timer_popped");
+            self.log(Priority::Error, "Shutdown took too long, escalating");
+            self.queue_input(FsmInput::Stop, Cause::Timer, "crm_timer_popped");
         }
         if due(&mut self.timers.quorum_gained, now) {
             self.abort_transition(INFINITY, Completion::Restart, "Quorum gained");
         }
-        if self.planning.deadline().is_some_and(|at| at <= now) {
-            self.planning.unanswered();
-            if self.flags.the_dc {
-                self.note(Priority::Crit, "The scheduler did not answer in time; exiting");
-                self.exit_code_for(100);
+        if self.planning.next_deadline().is_some_and(|at| at <= now) {
+            self.planning.cancel_request();
+            if self.flags.is_dc {
+                self.log(Priority::Crit, "The scheduler did not answer in time; exiting");
+                self.halt(100);
             }
         }
         if due(&mut self.timers.throttle, now) {
             self.timers.throttle = self.after(std::time::Duration::from_secs(30));
-            self.throttle_wanted = true;
+            self.request_load();
         }
         if due(&mut self.timers.fence_history, now) {
             self.sync_fence_history();
         }
-        self.brake_timed_out();
+        self.on_backoff_timeout();
         let outcome = self.election.timed_out(now);
-        self.election_out(outcome);
-        self.grace_ends();
-        self.executors_timed_out();
-        self.actions_lost();
+        self.apply_election_outcome(outcome);
+        self.expire_grace_periods();
+        self.on_executor_timeout();
+        self.fail_overdue_actions();
     }
 }

@@ -1,33 +1,31 @@
-//! What comes in: from the cluster, from the other daemons, from clients.
+//! Reads events from Corosync, the other daemons and clients, and passes them to the core.
 //!
-//! Every source has its turn, and none has more than one between two looks at the others: however
-//! much one of them says, clients are answered meanwhile, and pacemakerd sees that we live. What is
-//! left keeps its descriptor readable.
+//! Busy sources are read in limited batches, so that clients and pacemakerd's health checks are
+//! still answered. Unread messages keep the descriptor readable.
 
-use super::super::fencing::Answer;
+use super::super::fencing::FencerReply;
 use super::*;
 
-/// Messages taken from one source in one turn.
-const TURN: usize = 50;
-/// A turn ends after this time, too: some messages are a lot of work.
-const TURN_TIME: Duration = Duration::from_millis(50);
+/// The maximum number of messages per batch.
+const BATCH_SIZE: usize = 50;
+/// The time limit of a batch, because some messages are expensive.
+const BATCH_TIME: Duration = Duration::from_millis(50);
 
-/// The messages that a source may still have taken: one for each that is left.
-pub(super) fn turn() -> impl Iterator<Item = ()> {
-    let end = qb::mainloop::now() + TURN_TIME;
-    (0..TURN).take_while(move |at| *at == 0 || qb::mainloop::now() < end).map(|_| ())
+/// Yields once for each message that may still be read in this batch.
+pub(super) fn batch() -> impl Iterator<Item = ()> {
+    let end = qb::mainloop::now() + BATCH_TIME;
+    (0..BATCH_SIZE).take_while(move |at| *at == 0 || qb::mainloop::now() < end).map(|_| ())
 }
 
 impl Shell {
-    /// The group's messages, one by one, each after what the quorum service said before it.
+    /// Handles CPG messages, processing pending quorum events before each one.
     ///
-    /// The engine tells a new membership before it delivers the first message sent in it, but
-    /// over two connections. Read in the wrong order, a vote of a node that has just come back is
-    /// a vote of a stranger: it is not counted, nobody repeats it, and the election stands still
-    /// until its two minutes are over. So the quorum service is heard between taking a message
-    /// from its queue and acting on it.
+    /// Corosync announces a new membership before it delivers the first message sent in it, but on
+    /// a different connection. In the wrong order, the vote of a node that just rejoined would be
+    /// dropped as coming from a non-member. Votes are not resent, so the election would stall until
+    /// its two-minute timeout.
     pub(super) fn on_cluster(&mut self) {
-        for () in turn() {
+        for () in batch() {
             match self.wire.receive() {
                 Ok(Some(arrival)) => {
                     self.on_quorum();
@@ -46,9 +44,9 @@ impl Shell {
     fn group_events(&mut self, events: &[GroupEvent]) {
         for (at, event) in events.iter().enumerate() {
             if matches!(event, GroupEvent::Peer(_)) {
-                self.core.group_leaving(&group::leaving(&events[at..]));
+                self.input(Input::GroupLeaving(&group::leaving(&events[at..])));
             }
-            self.core.group_event(clock(), event);
+            self.input(Input::Group(event));
             self.drain();
         }
     }
@@ -57,7 +55,7 @@ impl Shell {
         while let Some(quorum) = self.quorum.as_mut() {
             match quorum.dispatch() {
                 Ok(Some(quorum::Event::Quorum { quorate, ring, members })) => {
-                    self.core.quorum(clock(), quorate, ring.seq, &members);
+                    self.input(Input::Quorum { quorate, ring: ring.seq, members: &members });
                     self.drain();
                 }
                 Ok(Some(quorum::Event::NodeList { .. })) => {}
@@ -73,48 +71,52 @@ impl Shell {
     }
 
     pub(super) fn on_cib(&mut self) {
-        for () in turn() {
+        for () in batch() {
             let Some(cib) = self.cib.as_mut() else { return };
             match cib.try_event() {
                 Ok(Some(cib::Event::Reply { call, rc, output })) => {
                     if let Some(tag) = self.cib_calls.remove(&call) {
-                        self.core.cib_reply(clock(), tag, rc.wire(), output.as_ref());
+                        self.input(Input::CibReply { tag, rc: rc.wire(), output: output.as_ref() });
                     }
                 }
                 Ok(Some(cib::Event::Diff { rc, patch: Some(patch), .. })) if rc.is_ok() => {
-                    self.core.cib_changed(clock(), &patch);
+                    self.input(Input::CibChanged(&patch));
                 }
                 Ok(Some(cib::Event::Refresh { sections })) => {
-                    self.core.cib_replaced(clock(), sections);
+                    self.input(Input::CibReplaced(sections));
                 }
                 Ok(Some(_)) => {}
                 Ok(None) => return,
-                Err(error) if error.is_disconnect() => return self.lose(Service::Cib),
-                Err(error) => base::warning!("Odd message of the CIB manager: {error}"),
+                Err(error) if error.is_disconnect() => {
+                    return self.on_connection_lost(Service::Cib);
+                }
+                Err(error) => base::warning!("Invalid message from the CIB manager: {error}"),
             }
             self.drain();
         }
     }
 
     pub(super) fn on_executor(&mut self) {
-        for () in turn() {
+        for () in batch() {
             let Some(client) = self.executor.as_mut() else { return };
             match client.try_event() {
-                Ok(Some(event)) => self.core.executor_notification(clock(), &event),
+                Ok(Some(event)) => self.input(Input::ExecutorNotification(&event)),
                 Ok(None) => return,
-                Err(error) if error.is_disconnect() => return self.lose(Service::Executor),
-                Err(error) => base::warning!("Odd message of the executor: {error}"),
+                Err(error) if error.is_disconnect() => {
+                    return self.on_connection_lost(Service::Executor);
+                }
+                Err(error) => base::warning!("Invalid message from the executor: {error}"),
             }
             self.drain();
         }
     }
 
     pub(super) fn on_fencer(&mut self) {
-        for () in turn() {
+        for () in batch() {
             let Some(fencer) = self.fencer.as_mut() else { return };
             match fencer.try_event() {
                 Ok(Some(event)) if event.get("t") == Some("st_notify") => {
-                    self.core.fencer_notification(clock(), &event);
+                    self.input(Input::FencerNotification(&event));
                 }
                 Ok(Some(event)) => {
                     let call = event.get("st_callid").and_then(|text| text.parse().ok());
@@ -122,25 +124,29 @@ impl Shell {
                     if is_reply
                         && let Some(tag) = call.and_then(|call| self.fencer_calls.remove(&call))
                     {
-                        self.core.fencer_reply(clock(), tag, &Answer::of(&event));
+                        self.input(Input::FencerReply { tag, reply: &FencerReply::of(&event) });
                     }
                 }
                 Ok(None) => return,
-                Err(error) if error.is_disconnect() => return self.lose(Service::Fencer),
-                Err(error) => base::warning!("Odd message of the fencer: {error}"),
+                Err(error) if error.is_disconnect() => {
+                    return self.on_connection_lost(Service::Fencer);
+                }
+                Err(error) => base::warning!("Invalid message from the fencer: {error}"),
             }
             self.drain();
         }
     }
 
     pub(super) fn on_scheduler(&mut self) {
-        for () in turn() {
+        for () in batch() {
             let Some(client) = self.scheduler.as_mut() else { return };
             match client.try_event() {
-                Ok(Some(event)) => self.core.scheduler_message(clock(), &event),
+                Ok(Some(event)) => self.input(Input::SchedulerMessage(&event)),
                 Ok(None) => return,
-                Err(error) if error.is_disconnect() => return self.lose(Service::Scheduler),
-                Err(error) => base::warning!("Odd message of the scheduler: {error}"),
+                Err(error) if error.is_disconnect() => {
+                    return self.on_connection_lost(Service::Scheduler);
+                }
+                Err(error) => base::warning!("Invalid message from the scheduler: {error}"),
             }
             self.drain();
         }
@@ -148,7 +154,7 @@ impl Shell {
 
     pub(super) fn on_metadata(&mut self) {
         while let Some((key, text)) = self.metadata.next() {
-            self.core.metadata(clock(), &key, text.as_deref());
+            self.input(Input::Metadata { key: &key, text: text.as_deref() });
             self.drain();
         }
     }
@@ -162,7 +168,7 @@ impl Shell {
                     let mut alive: Vec<String> =
                         endpoint.clients().map(|(_, known)| known.uuid.clone()).collect();
                     alive.extend(self.own_sessions());
-                    self.core.keep_clients(&alive);
+                    self.input(Input::ClientsRemaining(&alive));
                 }
                 Event::Request(client, request) => {
                     let Some(message) = &request.xml else {
@@ -173,7 +179,7 @@ impl Shell {
                     let Some(known) = endpoint.client(client) else { continue };
                     let uuid = known.uuid.clone();
                     let user = known.acting_user(message, "crm_user");
-                    self.core.client_message(clock(), &uuid, &user, message);
+                    self.input(Input::ClientMessage { client: &uuid, user: &user, message });
                     self.drain();
                 }
             }

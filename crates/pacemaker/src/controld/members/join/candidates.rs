@@ -1,0 +1,358 @@
+//! Chooses the CIB that the cluster keeps when nodes join.
+//!
+//! Normally the highest version wins. But a version only counts changes: a partition without quorum
+//! may have made more of them, and changes acknowledged in the quorate partition would be lost.
+//! Each node therefore sends its quorum history along with its version. Nodes that had quorum take
+//! precedence, and their CIB gets a version above all others. Pacemaker's controllers send no
+//! quorum history and never get this precedence.
+//!
+//! If all partitions had lost quorum, the one that lost it last wins, because a later majority has
+//! all changes of an earlier one. A higher `admin_epoch` overrides all of this.
+
+use cib::FeatureSet;
+use xml::Element;
+
+/// Join request attribute with the sender's [`QuorumRank`].
+const HAD_QUORUM: &str = "had-quorum";
+/// Attribute of join requests and acknowledgements: the last quorate ring that had this CIB.
+const LAST_QUORUM: &str = "last-quorum";
+
+/// A CIB version, with the most significant field first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub(super) struct Generation {
+    admin_epoch: u64,
+    epoch: u64,
+    num_updates: u64,
+}
+
+impl Generation {
+    pub(super) fn of(xml: &Element) -> Generation {
+        let number = |name| xml.get(name).and_then(|text| text.parse().ok()).unwrap_or(0);
+        Generation {
+            admin_epoch: number("admin_epoch"),
+            epoch: number("epoch"),
+            num_updates: number("num_updates"),
+        }
+    }
+}
+
+/// How certain it is that a node's CIB has all acknowledged changes.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+enum QuorumRank {
+    /// The node comes from a partition without quorum, or has just started.
+    #[default]
+    Unknown,
+    /// The node's previous ring was quorate. The newest such CIB has every acknowledged change,
+    /// because any two majorities share a node.
+    Majority,
+    /// It has had quorum since it joined last: it has every acknowledged change.
+    Member,
+}
+
+impl QuorumRank {
+    const ALL: [(QuorumRank, &'static str); 3] = [
+        (QuorumRank::Unknown, "no"),
+        (QuorumRank::Majority, "among-majority"),
+        (QuorumRank::Member, "since-join"),
+    ];
+
+    fn parse(text: Option<&str>) -> QuorumRank {
+        let known = QuorumRank::ALL.into_iter().find(|(_, word)| Some(*word) == text);
+        known.map(|(quorum_rank, _)| quorum_rank).unwrap_or_default()
+    }
+}
+
+/// The CIB of one joining node.
+#[derive(Clone, PartialEq, Eq, Debug)]
+struct Candidate {
+    node: String,
+    generation: Generation,
+    quorum_rank: QuorumRank,
+    last_quorum: Option<u64>,
+    feature_set: Option<FeatureSet>,
+}
+
+/// The CIBs offered in the current join round.
+#[derive(Debug, Default)]
+pub(super) struct CibCandidates {
+    all: Vec<Candidate>,
+}
+
+/// The CIB that the cluster keeps.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct Winner {
+    pub(super) node: String,
+    /// The epoch to set before distributing it, so that nodes with a higher version accept it.
+    pub(super) epoch: Option<u64>,
+    /// The last quorate ring that had this CIB.
+    pub(super) last_quorum: Option<u64>,
+    pub(super) feature_set: Option<FeatureSet>,
+}
+
+impl Winner {
+    /// A winner whose CIB version is unknown.
+    pub(super) fn unknown(node: String) -> Winner {
+        Winner { node, epoch: None, last_quorum: None, feature_set: None }
+    }
+
+    /// Adds the CIB's last quorate ring to a join acknowledgement.
+    pub(super) fn write_to(&self, ack: &mut Element) {
+        if let Some(ring) = self.last_quorum {
+            ack.set(LAST_QUORUM, ring.to_string());
+        }
+    }
+}
+
+fn last_quorum(message: &Element) -> Option<u64> {
+    message.get(LAST_QUORUM)?.parse().ok()
+}
+
+impl CibCandidates {
+    /// Records the CIB version from a join request.
+    pub(super) fn add(&mut self, node: &str, request: &Element, version: &Element) {
+        self.all.retain(|candidate| candidate.node != node);
+        self.all.push(Candidate {
+            node: node.to_owned(),
+            generation: Generation::of(version),
+            quorum_rank: QuorumRank::parse(request.get(HAD_QUORUM)),
+            last_quorum: last_quorum(request),
+            feature_set: FeatureSet::of(version),
+        });
+    }
+
+    /// Picks the CIB to distribute. `own` is the DC, which wins ties. Its request may be much older
+    /// than the others, so its rank is capped by its current quorum history.
+    pub(super) fn winner(&self, own: &str, quorum_history: QuorumHistory) -> Option<Winner> {
+        let rank = |candidate: &Candidate| {
+            let is_own = candidate.node == own;
+            let still_holds =
+                if is_own { quorum_history.quorum_rank() } else { QuorumRank::Member };
+            let quorum_rank = candidate.quorum_rank.min(still_holds);
+            (candidate.generation.admin_epoch, quorum_rank, candidate.generation, is_own)
+        };
+        let mut best = self.all.iter().max_by_key(|candidate| rank(candidate))?;
+        let (admin_epoch, quorum_rank, ..) = rank(best);
+        if quorum_rank == QuorumRank::Unknown {
+            let equals = self.all.iter().filter(|candidate| rank(candidate).0 == admin_epoch);
+            let (last, unknown): (Vec<&Candidate>, _) =
+                equals.partition(|c| c.last_quorum.is_some());
+            let last =
+                last.into_iter().max_by_key(|candidate| (candidate.last_quorum, rank(candidate)));
+            // A node that just started may have been in any ring, so its version decides.
+            best = unknown.into_iter().chain(last).max_by_key(|candidate| rank(candidate))?;
+        }
+        let highest = self.all.iter().map(|candidate| candidate.generation).max()?;
+        let epoch = (best.generation < highest).then_some(highest.epoch + 1);
+        let (node, last_quorum) = (best.node.clone(), best.last_quorum);
+        Some(Winner { node, epoch, last_quorum, feature_set: best.feature_set })
+    }
+
+    /// Records the winner's raised epoch.
+    pub(super) fn apply_epoch(&mut self, winner: &Winner) {
+        for candidate in self.all.iter_mut().filter(|candidate| candidate.node == winner.node) {
+            if let Some(epoch) = winner.epoch {
+                candidate.generation.epoch = epoch;
+            }
+        }
+    }
+}
+
+/// This node's quorum history, from the notifications of the quorum service.
+#[derive(Clone, Copy, Debug, Default)]
+pub(in crate::controld) struct QuorumHistory {
+    ring: u64,
+    is_quorate: bool,
+    /// Whether the previous ring was quorate.
+    was_quorate: bool,
+    is_member: bool,
+    /// The last quorate ring that had the local CIB.
+    last: Option<u64>,
+}
+
+impl QuorumHistory {
+    /// Call when the DC has accepted this node and synchronized its CIB.
+    pub(in crate::controld) fn joined(&mut self, ack: &Element) {
+        self.is_member = self.is_quorate;
+        self.was_quorate &= self.is_quorate;
+        self.last = if self.is_member { Some(self.ring) } else { last_quorum(ack) };
+    }
+
+    /// Records a quorum notification.
+    pub(in crate::controld) fn update(&mut self, ring: u64, is_quorate: bool) {
+        self.is_member &= is_quorate;
+        if ring != self.ring {
+            self.was_quorate = self.is_quorate;
+        }
+        (self.ring, self.is_quorate) = (ring, is_quorate);
+        if self.is_member {
+            self.last = Some(ring);
+        }
+    }
+
+    fn quorum_rank(self) -> QuorumRank {
+        if self.is_member {
+            QuorumRank::Member
+        } else if self.was_quorate {
+            QuorumRank::Majority
+        } else {
+            QuorumRank::Unknown
+        }
+    }
+
+    pub(super) fn write_to(self, request: &mut Element) {
+        let quorum_rank = self.quorum_rank();
+        let word = QuorumRank::ALL.into_iter().find(|(known, _)| *known == quorum_rank);
+        request.set(HAD_QUORUM, word.map_or("no", |(_, word)| word));
+        if let Some(ring) = self.last {
+            request.set(LAST_QUORUM, ring.to_string());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MEMBER: QuorumHistory = QuorumHistory {
+        ring: 1,
+        is_quorate: true,
+        was_quorate: true,
+        is_member: true,
+        last: Some(1),
+    };
+
+    fn candidates(all: &[(&str, &str, Option<&str>)]) -> CibCandidates {
+        let mut candidates = CibCandidates::default();
+        for (node, version, quorum_history) in all {
+            let mut numbers = version.split('.');
+            let mut tuple = Element::new("generation_tuple");
+            for name in ["admin_epoch", "epoch", "num_updates"] {
+                tuple.set(name, numbers.next().unwrap());
+            }
+            let mut request = Element::new("r");
+            if let Some(quorum_history) = quorum_history {
+                request.set(HAD_QUORUM, *quorum_history);
+            }
+            candidates.add(node, &request, &tuple);
+        }
+        candidates
+    }
+
+    #[test]
+    fn the_newest_document_of_those_with_quorum_wins() {
+        let (yes, some, no) = (Some("since-join"), Some("among-majority"), Some("no"));
+        let without = QuorumHistory::default();
+        for (dc, all, source, epoch) in [
+            (without, &[("dc", "0.5.1", no), ("b", "0.6.0", no)][..], "b", None),
+            (without, &[("b", "0.5.1", no), ("dc", "0.5.1", no)], "dc", None),
+            (without, &[("dc", "0.5.1", no), ("b", "0.5.1", no)], "dc", None),
+            (MEMBER, &[("dc", "0.5.1", yes), ("b", "0.9.0", no)], "dc", Some(10)),
+            (
+                without,
+                &[("dc", "0.9.0", no), ("b", "0.5.1", yes), ("c", "0.5.0", yes)],
+                "b",
+                Some(10),
+            ),
+            (MEMBER, &[("dc", "0.5.1", yes), ("b", "0.5.7", no)], "dc", Some(6)),
+            (without, &[("dc", "0.9.1", no), ("b", "0.5.0", some)], "b", Some(10)),
+            // The DC has lost quorum since its own request.
+            (without, &[("dc", "0.9.1", yes), ("b", "0.5.0", some)], "b", Some(10)),
+            // The DC gained quorum after its request; that does not raise its rank.
+            (MEMBER, &[("dc", "0.5.1", no), ("b", "0.6.0", no)], "b", None),
+            // A node without quorum history may have lacked quorum or started with an old CIB.
+            (MEMBER, &[("dc", "0.5.1", yes), ("debian", "0.9.0", None)], "dc", Some(10)),
+            (without, &[("dc", "0.5.1", no), ("debian", "0.0.0", None)], "dc", None),
+            // A higher `admin_epoch` always wins.
+            (MEMBER, &[("dc", "0.5.1", yes), ("b", "1.0.0", no)], "b", None),
+        ] {
+            let mut candidates = candidates(all);
+            let winner = candidates.winner("dc", dc).unwrap();
+            assert_eq!((winner.node.as_str(), winner.epoch), (source, epoch), "{all:?}");
+            candidates.apply_epoch(&winner);
+            assert_eq!(candidates.winner("dc", dc).unwrap().epoch, None, "once: {all:?}");
+        }
+    }
+
+    /// Quorum passes from one partition to another, which also loses it before the two merge.
+    #[test]
+    fn the_most_recently_quorate_partition_wins() {
+        let last = |node: &str, ring: Option<u64>| (node.to_owned(), ring);
+        for (all, winner) in [
+            ([last("a", Some(8)), last("b", Some(12))], "b"),
+            ([last("a", Some(12)), last("b", Some(12))], "a"),
+            // Node a may have been in a later ring.
+            ([last("a", None), last("b", Some(12))], "a"),
+        ] {
+            let mut candidates = CibCandidates::default();
+            for ((node, ring), updates) in all.iter().zip(["90", "31"]) {
+                let mut request = Element::new("r").with(HAD_QUORUM, "no");
+                if let Some(ring) = ring {
+                    request.set(LAST_QUORUM, ring.to_string());
+                }
+                let tuple = Element::new("t").with("epoch", "9").with("num_updates", updates);
+                candidates.add(node, &request, &tuple);
+            }
+            let found = candidates.winner("c", QuorumHistory::default()).unwrap();
+            assert_eq!(found.node, winner, "{all:?}");
+            assert_eq!(found.epoch.is_some(), winner == "b");
+            candidates.apply_epoch(&found);
+            assert_eq!(candidates.winner("c", QuorumHistory::default()).unwrap().epoch, None);
+        }
+    }
+
+    #[test]
+    fn a_document_keeps_the_ring_that_it_was_last_quorate_in() {
+        let mut history = QuorumHistory::default();
+        let announced = |history: QuorumHistory| {
+            let mut request = Element::new("r");
+            history.write_to(&mut request);
+            last_quorum(&request)
+        };
+        history.update(4, true);
+        assert_eq!(announced(history), None, "it has only just started");
+        history.joined(&Element::new("ack"));
+        history.update(8, true);
+        assert_eq!(announced(history), Some(8));
+        history.update(12, false);
+        assert_eq!(announced(history), Some(8));
+        // The node joins a partition with a more recent CIB.
+        history.joined(&Element::new("ack").with(LAST_QUORUM, "10"));
+        assert_eq!(announced(history), Some(10));
+        history.update(16, true);
+        assert_eq!(announced(history), Some(10), "not joined yet");
+    }
+
+    #[test]
+    fn a_node_that_lost_quorum_must_rejoin_to_rank_as_member() {
+        // Events: `q` is a quorate ring, `-` a ring without quorum, `j` a join.
+        let quorum_rank = |events: &str| {
+            let mut history = QuorumHistory::default();
+            for (ring, event) in events.chars().enumerate() {
+                match event {
+                    'j' => history.joined(&Element::new("ack")),
+                    event => history.update(ring as u64 + 1, event == 'q'),
+                }
+            }
+            history.quorum_rank()
+        };
+        for (events, expected) in [
+            ("", QuorumRank::Unknown),
+            // The node has just started in a running cluster.
+            ("q", QuorumRank::Unknown),
+            ("-q", QuorumRank::Unknown),
+            ("-qj", QuorumRank::Member),
+            ("-qjqq", QuorumRank::Member),
+            ("-qj-q", QuorumRank::Unknown),
+            // It may still have its CIB from the time without quorum, but it has been in a majority
+            // since.
+            ("-qj-qq", QuorumRank::Majority),
+            ("-qj-qj", QuorumRank::Member),
+            // The membership changed before any DC was elected.
+            ("-qqq", QuorumRank::Majority),
+            ("-q-j", QuorumRank::Unknown),
+            ("-q-jq", QuorumRank::Unknown),
+        ] {
+            assert_eq!(quorum_rank(events), expected, "{events}");
+        }
+    }
+}

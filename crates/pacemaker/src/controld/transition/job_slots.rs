@@ -1,0 +1,96 @@
+//! Counts running jobs per node and queues the synapses that wait for a slot, in graph order.
+//! Skipping a full node takes constant time, however long its queue is.
+
+use std::collections::BTreeSet;
+
+use super::action::{GraphAction, Kind};
+use super::cost::count_visit;
+
+/// The queue in which a ready synapse waits.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Queue {
+    /// It has no resource action and needs no slot.
+    Free,
+    /// The queue of the node with index `at`.
+    Node { at: usize, migrates: bool },
+}
+
+#[derive(Clone, Debug, Default)]
+struct Node {
+    name: String,
+    n_jobs: usize,
+    n_migrations: usize,
+    waiting: BTreeSet<usize>,
+    /// Live migrations, which have a separate limit.
+    migrating: BTreeSet<usize>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct JobSlots {
+    nodes: Vec<Node>,
+    free: BTreeSet<usize>,
+}
+
+impl JobSlots {
+    /// The queue for a synapse's first resource action. (The scheduler emits one action per
+    /// synapse.)
+    pub(super) fn queue_of(&mut self, actions: &[GraphAction]) -> Queue {
+        let Some(job) = actions.iter().find(|action| action.kind == Kind::Resource) else {
+            return Queue::Free;
+        };
+        let same = |node: &Node| node.name.eq_ignore_ascii_case(job.router());
+        let at = self.nodes.iter().position(same).unwrap_or_else(|| {
+            self.nodes.push(Node { name: job.router().to_owned(), ..Node::default() });
+            self.nodes.len() - 1
+        });
+        Queue::Node { at, migrates: job.migrates() }
+    }
+
+    fn queue(&mut self, queue: Queue) -> &mut BTreeSet<usize> {
+        match queue {
+            Queue::Free => &mut self.free,
+            Queue::Node { at, migrates: false } => &mut self.nodes[at].waiting,
+            Queue::Node { at, migrates: true } => &mut self.nodes[at].migrating,
+        }
+    }
+
+    pub(super) fn enqueue(&mut self, queue: Queue, synapse: usize) {
+        self.queue(queue).insert(synapse);
+    }
+
+    pub(super) fn dequeue(&mut self, queue: Queue, synapse: usize) {
+        self.queue(queue).remove(&synapse);
+    }
+
+    /// Occupies a slot.
+    pub(super) fn begin(&mut self, queue: Queue) {
+        if let Queue::Node { at, migrates } = queue {
+            self.nodes[at].n_jobs += 1;
+            self.nodes[at].n_migrations += usize::from(migrates);
+        }
+    }
+
+    /// Frees a slot.
+    pub(super) fn end(&mut self, queue: Queue) {
+        if let Queue::Node { at, migrates } = queue {
+            self.nodes[at].n_jobs -= 1;
+            self.nodes[at].n_migrations -= usize::from(migrates);
+        }
+    }
+
+    /// The job limit of each node, by node index.
+    pub(super) fn limits(&self, limit: impl Fn(&str) -> usize) -> Vec<usize> {
+        self.nodes.iter().map(|node| limit(&node.name)).collect()
+    }
+
+    /// The first synapse in graph order for which a slot is free.
+    pub(super) fn next(&self, limits: &[usize], migrations_max: usize) -> Option<usize> {
+        let all = self.nodes.iter().inspect(|_| count_visit());
+        let on_nodes = all.zip(limits).filter(|(node, limit)| node.n_jobs < **limit);
+        let jobs = on_nodes.filter_map(|(node, _)| {
+            let migrating = node.migrating.first().filter(|_| node.n_migrations < migrations_max);
+            node.waiting.first().into_iter().chain(migrating).min()
+        });
+        jobs.chain(self.free.first()).min().copied()
+    }
+}
