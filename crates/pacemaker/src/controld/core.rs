@@ -200,6 +200,8 @@ pub struct Setup {
     pub n_configured: Option<usize>,
     /// Whether an sbd process runs here.
     pub have_watchdog: bool,
+    /// The value of the last `Output::StoreLastQuorum` before this start.
+    pub last_quorum: Option<u64>,
     /// `PCMK_node_start_state`.
     pub start_state: Option<String>,
     /// `PCMK_node_action_limit`.
@@ -271,6 +273,7 @@ impl Controller {
     pub fn new(group: Group, setup: Setup) -> Controller {
         let own_name = group.own_name().to_owned();
         let own_uuid = group.own_id().to_string();
+        let join = Join::new(setup.last_quorum);
         let throttle = Throttle::new(setup.n_cores, setup.node_action_limit);
         Controller {
             election: Election::new(&own_name, &own_uuid, Duration::from_secs(60)),
@@ -299,7 +302,7 @@ impl Controller {
             ring_seq: 0,
             leaving: Vec::new(),
             nodes: Nodes::default(),
-            join: Join::default(),
+            join,
             graph: Graph::default(),
             backoff: RetryBackoff::default(),
             pass_requested: false,

@@ -107,6 +107,8 @@ pub enum Output {
     JoinGroup,
     /// Leave the CPG group.
     LeaveGroup,
+    /// Store the last quorate ring that had the local CIB. `None` means unknown.
+    StoreLastQuorum(Option<u64>),
     /// Send a CIB request and return `Input::CibReply` with the same tag.
     Cib(u64, CibRequest),
     /// Send an update to the attribute manager.

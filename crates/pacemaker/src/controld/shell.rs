@@ -6,6 +6,7 @@
 
 mod connections;
 mod incoming;
+mod last_quorum;
 mod outgoing;
 mod remote;
 
@@ -104,6 +105,7 @@ fn setup() -> Setup {
         cluster_name: list.cluster_name,
         n_configured: list.n_configured,
         have_watchdog: watchdog::sbd_pid().is_some(),
+        last_quorum: last_quorum::read(),
         start_state: env("PCMK_node_start_state"),
         node_action_limit: env("PCMK_node_action_limit").and_then(|text| text.parse().ok()),
         n_cores: std::thread::available_parallelism()
@@ -280,6 +282,7 @@ impl Shell {
                 base::log!(Priority::Emerg, "Signaling parent to panic: {reason}");
                 self.exit = Some(CrmExit::Panic.code());
             }
+            Output::StoreLastQuorum(ring) => last_quorum::write(ring),
             Output::Exit(code) => {
                 self.wire.flush(&mut self.core.group);
                 base::info!("Exiting with status {code}");

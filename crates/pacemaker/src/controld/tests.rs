@@ -66,6 +66,7 @@ impl Node {
             cluster_name: Some("c".into()),
             n_configured: Some(n as usize),
             have_watchdog: false,
+            last_quorum: None,
             start_state: None,
             node_action_limit: None,
             n_cores: 4,
@@ -208,6 +209,7 @@ impl Cluster {
                 Output::Fencer(tag, command) => self.device.requested(at, tag, &command),
                 Output::Remote(_, order) => node.orders.push(order),
                 Output::Alert(_)
+                | Output::StoreLastQuorum(_)
                 | Output::Disconnect(_)
                 | Output::JoinGroup
                 | Output::LeaveGroup

@@ -68,6 +68,7 @@ impl Host {
             cluster_name: Some("simulated".into()),
             n_configured: Some(hosts),
             have_watchdog: false,
+            last_quorum: self.last_quorum,
             start_state: None,
             node_action_limit: None,
             n_cores: 2,
@@ -198,6 +199,7 @@ impl Host {
                 self.say(env, format!("controld: panic: {reason}"));
                 self.panicked = true;
             }
+            Output::StoreLastQuorum(ring) => self.last_quorum = ring,
             Output::Exit(code) => {
                 self.say(env, format!("the controller exits with status {code}"));
                 if code == 100 {

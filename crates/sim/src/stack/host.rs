@@ -145,6 +145,8 @@ pub(super) struct Host {
     pub(super) name: String,
     /// The CIB on disk.
     disk: Element,
+    /// The controller's file `last-quorum`.
+    pub(super) last_quorum: Option<u64>,
     pub(super) life: Option<Daemons>,
     pub(super) running: Running,
     /// It does nothing before this time.
@@ -179,6 +181,7 @@ impl Host {
             has_fencer,
             name: format!("n{}", at + 1),
             disk: document,
+            last_quorum: None,
             life: None,
             running: Running::default(),
             frozen_until: Time::ZERO,

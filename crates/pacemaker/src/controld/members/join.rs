@@ -19,7 +19,7 @@ use crate::cluster::peers::State as PeerState;
 use crate::controld::core::{CibCall, Controller};
 use crate::controld::fsm::{Action, Actions, Cause, FsmInput, State};
 use crate::controld::nodes::{Expected, Phase};
-use crate::controld::output::{CibRequest, cib_option};
+use crate::controld::output::{CibRequest, Output, cib_option};
 use crate::controld::transition::graph::{Completion, INFINITY};
 use candidates::{CibCandidates, QuorumHistory, Winner};
 
@@ -39,7 +39,23 @@ pub(in crate::controld) struct Join {
     start_state_applied: bool,
 }
 
+impl Join {
+    pub fn new(last_quorum: Option<u64>) -> Join {
+        Join { quorum_history: QuorumHistory::after_restart(last_quorum), ..Join::default() }
+    }
+}
+
 impl Controller {
+    /// Changes the quorum history and keeps its file up to date.
+    pub(super) fn change_quorum_history(&mut self, change: impl FnOnce(&mut QuorumHistory)) {
+        let before = self.join.quorum_history.ring_to_store();
+        change(&mut self.join.quorum_history);
+        let ring = self.join.quorum_history.ring_to_store();
+        if ring != before {
+            self.output(Output::StoreLastQuorum(ring));
+        }
+    }
+
     // --- the DC's side ------------------------------------------------------------------------
 
     pub(in crate::controld) fn join_offer_all(&mut self) {

@@ -324,7 +324,7 @@ impl Controller {
     ) {
         let was = self.quorate;
         self.quorate = quorate;
-        self.join.quorum_history.update(ring_id, quorate);
+        self.change_quorum_history(|history| history.update(ring_id, quorate));
         if quorate != was {
             let text = if quorate { "Quorum acquired" } else { "Quorum lost" };
             let priority = if quorate { Priority::Notice } else { Priority::Warning };

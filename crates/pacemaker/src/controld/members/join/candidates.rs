@@ -7,7 +7,10 @@
 //! quorum history and never get this precedence.
 //!
 //! If all partitions had lost quorum, the one that lost it last wins, because a later majority has
-//! all changes of an earlier one. A higher `admin_epoch` overrides all of this.
+//! all changes of an earlier one. A restarted node reads its last quorate ring from disk. That number
+//! can only disqualify its CIB, since the CIB file may have been replaced meanwhile.
+//!
+//! A higher `admin_epoch` overrides all of this.
 
 use cib::FeatureSet;
 use xml::Element;
@@ -16,6 +19,8 @@ use xml::Element;
 const HAD_QUORUM: &str = "had-quorum";
 /// Attribute of join requests and acknowledgements: the last quorate ring that had this CIB.
 const LAST_QUORUM: &str = "last-quorum";
+/// Like [`LAST_QUORUM`], but read from disk after a restart.
+const STORED_QUORUM: &str = "stored-quorum";
 
 /// A CIB version, with the most significant field first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -69,6 +74,7 @@ struct Candidate {
     generation: Generation,
     quorum_rank: QuorumRank,
     last_quorum: Option<u64>,
+    stored_quorum: Option<u64>,
     feature_set: Option<FeatureSet>,
 }
 
@@ -86,21 +92,32 @@ pub(super) struct Winner {
     pub(super) epoch: Option<u64>,
     /// The last quorate ring that had this CIB.
     pub(super) last_quorum: Option<u64>,
+    stored_quorum: Option<u64>,
     pub(super) feature_set: Option<FeatureSet>,
 }
 
 impl Winner {
     /// A winner whose CIB version is unknown.
     pub(super) fn unknown(node: String) -> Winner {
-        Winner { node, epoch: None, last_quorum: None, feature_set: None }
+        Winner { node, epoch: None, last_quorum: None, stored_quorum: None, feature_set: None }
     }
 
     /// Adds the CIB's last quorate ring to a join acknowledgement.
     pub(super) fn write_to(&self, ack: &mut Element) {
-        if let Some(ring) = self.last_quorum {
-            ack.set(LAST_QUORUM, ring.to_string());
+        write_rings(ack, self.last_quorum, self.stored_quorum);
+    }
+}
+
+fn write_rings(message: &mut Element, last: Option<u64>, stored: Option<u64>) {
+    for (name, ring) in [(LAST_QUORUM, last), (STORED_QUORUM, stored)] {
+        if let Some(ring) = ring {
+            message.set(name, ring.to_string());
         }
     }
+}
+
+fn stored_quorum(message: &Element) -> Option<u64> {
+    message.get(STORED_QUORUM)?.parse().ok()
 }
 
 fn last_quorum(message: &Element) -> Option<u64> {
@@ -116,6 +133,7 @@ impl CibCandidates {
             generation: Generation::of(version),
             quorum_rank: QuorumRank::parse(request.get(HAD_QUORUM)),
             last_quorum: last_quorum(request),
+            stored_quorum: stored_quorum(request),
             feature_set: FeatureSet::of(version),
         });
     }
@@ -138,13 +156,17 @@ impl CibCandidates {
                 equals.partition(|c| c.last_quorum.is_some());
             let last =
                 last.into_iter().max_by_key(|candidate| (candidate.last_quorum, rank(candidate)));
-            // A node that just started may have been in any ring, so its version decides.
-            best = unknown.into_iter().chain(last).max_by_key(|candidate| rank(candidate))?;
+            // A restarted node competes by version, unless it is known to have missed that ring.
+            let ring = last.and_then(|candidate| candidate.last_quorum);
+            let unknown = unknown
+                .into_iter()
+                .filter(|c| c.stored_quorum.is_none() || c.stored_quorum >= ring);
+            best = unknown.chain(last).max_by_key(|candidate| rank(candidate))?;
         }
         let highest = self.all.iter().map(|candidate| candidate.generation).max()?;
         let epoch = (best.generation < highest).then_some(highest.epoch + 1);
-        let (node, last_quorum) = (best.node.clone(), best.last_quorum);
-        Some(Winner { node, epoch, last_quorum, feature_set: best.feature_set })
+        let Candidate { node, last_quorum, stored_quorum, feature_set, .. } = best.clone();
+        Some(Winner { node, epoch, last_quorum, stored_quorum, feature_set })
     }
 
     /// Records the winner's raised epoch.
@@ -167,14 +189,26 @@ pub(in crate::controld) struct QuorumHistory {
     is_member: bool,
     /// The last quorate ring that had the local CIB.
     last: Option<u64>,
+    /// The value of `last` before a restart.
+    stored: Option<u64>,
 }
 
 impl QuorumHistory {
+    pub(super) fn after_restart(stored: Option<u64>) -> QuorumHistory {
+        QuorumHistory { stored, ..QuorumHistory::default() }
+    }
+
+    /// The ring to keep on disk for [`QuorumHistory::after_restart`].
+    pub(super) fn ring_to_store(self) -> Option<u64> {
+        self.last.or(self.stored)
+    }
+
     /// Call when the DC has accepted this node and synchronized its CIB.
     pub(in crate::controld) fn joined(&mut self, ack: &Element) {
         self.is_member = self.is_quorate;
         self.was_quorate &= self.is_quorate;
         self.last = if self.is_member { Some(self.ring) } else { last_quorum(ack) };
+        self.stored = stored_quorum(ack).filter(|_| !self.is_member);
     }
 
     /// Records a quorum notification.
@@ -203,9 +237,7 @@ impl QuorumHistory {
         let quorum_rank = self.quorum_rank();
         let word = QuorumRank::ALL.into_iter().find(|(known, _)| *known == quorum_rank);
         request.set(HAD_QUORUM, word.map_or("no", |(_, word)| word));
-        if let Some(ring) = self.last {
-            request.set(LAST_QUORUM, ring.to_string());
-        }
+        write_rings(request, self.last, self.stored);
     }
 }
 
@@ -219,6 +251,7 @@ mod tests {
         was_quorate: true,
         is_member: true,
         last: Some(1),
+        stored: None,
     };
 
     fn candidates(all: &[(&str, &str, Option<&str>)]) -> CibCandidates {
@@ -297,6 +330,25 @@ mod tests {
             assert_eq!(found.epoch.is_some(), winner == "b");
             candidates.apply_epoch(&found);
             assert_eq!(candidates.winner("c", QuorumHistory::default()).unwrap().epoch, None);
+        }
+    }
+
+    #[test]
+    fn a_stored_ring_disqualifies_a_cib_but_never_prefers_it() {
+        for (stored, epoch, winner) in [
+            (Some(8), "9", "running"),
+            (Some(12), "9", "restarted"),
+            (None, "9", "restarted"),
+            (Some(16), "0", "running"),
+        ] {
+            let version = |epoch| Element::new("t").with("epoch", epoch);
+            let mut candidates = CibCandidates::default();
+            candidates.add("running", &Element::new("r").with(LAST_QUORUM, "12"), &version("8"));
+            let mut request = Element::new("r");
+            QuorumHistory::after_restart(stored).write_to(&mut request);
+            candidates.add("restarted", &request, &version(epoch));
+            let found = candidates.winner("running", QuorumHistory::default()).unwrap();
+            assert_eq!(found.node, winner, "{stored:?}");
         }
     }
 

@@ -150,7 +150,7 @@ impl Controller {
             self.apply_start_state();
         }
         self.flags.join_ok = true;
-        self.join.quorum_history.joined(ack);
+        self.change_quorum_history(|history| history.joined(ack));
         self.send_peer(Some(&from), &confirm);
         self.executors.local.hold_history(self.now);
         self.catch_up_remote_nodes(&from);

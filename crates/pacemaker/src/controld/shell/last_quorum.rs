@@ -1,0 +1,28 @@
+//! The file with the last quorate ring that had the local CIB. It is in the CIB's folder, so that
+//! it is moved or deleted together with the CIB.
+
+use std::fs;
+use std::path::PathBuf;
+
+fn path() -> PathBuf {
+    base::paths::CIB.path().join("last-quorum")
+}
+
+pub(super) fn read() -> Option<u64> {
+    fs::read_to_string(path()).ok()?.strip_suffix('\n')?.parse().ok()
+}
+
+/// Does not wait for the disk, since this runs during a failover. The CIB manager syncs the folder
+/// with the next change, and an incomplete file is read as unknown.
+pub(super) fn write(ring: Option<u64>) {
+    let path = path();
+    let _ = fs::remove_file(&path);
+    if let Some(ring) = ring
+        && let Err(error) = fs::write(&path, format!("{ring}\n"))
+    {
+        base::warning!(
+            "Cannot write {}: {error}. Check the disk and the folder's owner",
+            path.display()
+        );
+    }
+}
