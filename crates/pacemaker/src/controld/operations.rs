@@ -318,7 +318,9 @@ impl Controller {
     fn acknowledge(&mut self, requester: &Requester, op: &OpRecord, node_ref: &NodeRef) {
         const ORIGIN: &str = "controld_ack_event_directly";
         let mut resource = Element::new("lrm_resource").with("id", op.rsc.as_str());
-        if let Some(entry) = op.to_xml(&node_ref.host, ORIGIN, None).into_iter().next() {
+        if let Some(entry) =
+            op.to_xml(&node_ref.host, ORIGIN, None, self.executors.escaping()).into_iter().next()
+        {
             resource.push(entry);
         }
         let state = node_ref.state(ORIGIN, Element::new("lrm_resources").with_child(resource));

@@ -198,7 +198,9 @@ impl Controller {
                 resource.set(name, value);
             }
         }
-        for entry in op.to_xml(router, "controld_record_action_timeout", None) {
+        for entry in
+            op.to_xml(router, "controld_record_action_timeout", None, self.executors.escaping())
+        {
             resource.push(entry);
         }
         let uuid = action.on_node_uuid().to_owned();

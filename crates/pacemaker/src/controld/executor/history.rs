@@ -194,7 +194,13 @@ impl OpRecord {
     }
 
     /// The `<lrm_rsc_op>` entries of this operation.
-    pub fn to_xml(&self, node: &str, origin: &str, metadata: Option<&Metadata>) -> Vec<Element> {
+    pub fn to_xml(
+        &self,
+        node: &str,
+        origin: &str,
+        metadata: Option<&Metadata>,
+        escaping: Escaping,
+    ) -> Vec<Element> {
         let key = match &self.key {
             Some(key) => key.clone(),
             None => Key {
@@ -243,15 +249,12 @@ impl OpRecord {
                 }
             }
         }
-        self.add_digests(&mut op, metadata);
+        self.add_digests(&mut op, metadata, escaping);
         self.ids().into_iter().map(|id| op.clone().with("id", id)).collect()
     }
 
-    fn add_digests(&self, op: &mut Element, metadata: Option<&Metadata>) {
+    fn add_digests(&self, op: &mut Element, metadata: Option<&Metadata>, escaping: Escaping) {
         let all = self.digest_params();
-        // Escape as the DC's feature set requires, because the DC compares these digests with its
-        // own.
-        let escaping = Escaping::of_writer(op);
         op.set("op-digest", digest(&all, escaping));
         let Some(metadata) = metadata else { return };
         if self.interval_ms == 0
@@ -368,20 +371,23 @@ mod tests {
     /// The DC compares them with its own.
     #[test]
     fn digests_are_written_as_the_dc_does_it() {
-        for (dc, expected) in [
-            ("3.16.1", "4e9bbf1c872f78a4ddd6a0f9c00a7766"),
-            ("3.20.0", "c1b4c5023554bec42ca6ffd39399bcef"),
+        for (escaping, expected) in [
+            (Escaping::Old, "4e9bbf1c872f78a4ddd6a0f9c00a7766"),
+            (Escaping::New, "c1b4c5023554bec42ca6ffd39399bcef"),
         ] {
             let mut op = op("start", 0, 0);
-            op.params = params(&[("fake", "it's"), ("crm_feature_set", dc)]);
-            assert_eq!(op.to_xml("n1", "t", None)[0].get("op-digest"), Some(expected), "{dc}");
+            op.params = params(&[("fake", "it's")]);
+            assert_eq!(op.to_xml("n1", "t", None, escaping)[0].get("op-digest"), Some(expected));
         }
     }
 
     #[test]
     fn entries_have_upstreams_ids() {
         let ids = |op: &OpRecord| -> Vec<String> {
-            op.to_xml("n1", "t", None).iter().map(|e| e.id().unwrap().to_owned()).collect()
+            op.to_xml("n1", "t", None, Escaping::Old)
+                .iter()
+                .map(|e| e.id().unwrap().to_owned())
+                .collect()
         };
         assert_eq!(ids(&op("start", 0, 0)), ["D_last_0"]);
         assert_eq!(ids(&op("start", 0, 1)), ["D_last_failure_0", "D_last_0"]);
@@ -396,7 +402,7 @@ mod tests {
 
     #[test]
     fn attributes_are_in_upstreams_order() {
-        let entry = &op("start", 0, 0).to_xml("n1", "do_update_resource", None)[0];
+        let entry = &op("start", 0, 0).to_xml("n1", "do_update_resource", None, Escaping::Old)[0];
         let names: Vec<&str> = entry.attrs().map(|(name, _)| name).collect();
         assert_eq!(
             names,

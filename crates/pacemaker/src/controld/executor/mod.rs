@@ -31,6 +31,7 @@ use std::time::Duration;
 use base::log::Priority;
 use base::{Now, Time};
 use cib::connections;
+use cib::digest::Escaping;
 use pacemaker_client::execd::attributes;
 use xml::Element;
 
@@ -230,6 +231,7 @@ pub struct Executor {
     hold_until: Option<Time>,
     /// Results held back during that wait.
     held: Vec<(OpRecord, Option<String>)>,
+    escaping: Escaping,
     cleared: ClearedFailures,
     /// Resources to delete once their last operation ends.
     deletions: BTreeMap<String, Vec<Requester>>,
@@ -252,6 +254,7 @@ impl Executor {
             waiting: Vec::new(),
             hold_until: None,
             held: Vec::new(),
+            escaping: Escaping::Old,
             cleared: ClearedFailures::default(),
             deletions: BTreeMap::new(),
             outputs: VecDeque::new(),

@@ -298,7 +298,9 @@ impl Executor {
             Some(_) if op.status != status::PENDING => resource.set("shutdown-lock", "0"),
             _ => {}
         }
-        for entry in op.to_xml(&self.node_ref.host, ORIGIN, self.metadata_of(&op.rsc)) {
+        for entry in
+            op.to_xml(&self.node_ref.host, ORIGIN, self.metadata_of(&op.rsc), self.escaping)
+        {
             resource.push(entry);
         }
         self.records.add(resource);
@@ -434,9 +436,12 @@ impl Executor {
         for op in ops {
             let is_latest =
                 self.resources.get(&op.rsc).is_some_and(|m| m.failed.as_ref() == Some(op));
-            for entry in
-                op.to_xml(&self.node_ref.host, "build_active_RAs", self.metadata_of(&op.rsc))
-            {
+            for entry in op.to_xml(
+                &self.node_ref.host,
+                "build_active_RAs",
+                self.metadata_of(&op.rsc),
+                self.escaping,
+            ) {
                 let is_failure = entry.id().is_some_and(|id| id.ends_with("_last_failure_0"));
                 match entries.iter_mut().find(|known| known.id() == entry.id()) {
                     Some(known) if is_latest && is_failure => *known = entry,

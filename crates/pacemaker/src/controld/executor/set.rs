@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use base::{Now, Time};
+use cib::digest::Escaping;
 
 use super::connection::{self, Connection};
 use super::{Executor, NodeRef, Output};
@@ -29,6 +30,15 @@ impl ExecutorSet {
         ExecutorSet { local, remote: BTreeMap::new(), last_call: 0 }
     }
 
+    /// How the current DC expects special characters in digests.
+    pub fn escaping(&self) -> Escaping {
+        self.local.escaping
+    }
+
+    pub fn set_escaping(&mut self, escaping: Escaping) {
+        self.all().for_each(|executor| executor.escaping = escaping);
+    }
+
     pub fn remote(&self, name: &str) -> Option<&Remote> {
         self.remote.get(&name.to_ascii_lowercase())
     }
@@ -52,11 +62,14 @@ impl ExecutorSet {
         let host = &self.local.node_ref().name;
         self.remote.entry(name.to_ascii_lowercase()).or_insert_with(|| Remote {
             connection: Connection::new(name),
-            executor: Executor::new(NodeRef {
-                uuid: name.to_owned(),
-                name: name.to_owned(),
-                host: host.clone(),
-            }),
+            executor: Executor {
+                escaping: self.local.escaping,
+                ..Executor::new(NodeRef {
+                    uuid: name.to_owned(),
+                    name: name.to_owned(),
+                    host: host.clone(),
+                })
+            },
         })
     }
 

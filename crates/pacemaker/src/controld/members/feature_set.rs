@@ -10,10 +10,19 @@ use std::collections::BTreeMap;
 
 use base::NodeId;
 use cib::FeatureSet;
+use cib::digest::Escaping;
 use xml::Element;
 
 /// Request attribute with the set that the sender's cluster last agreed on. Only Quorate sends it.
 const AGREED: &str = "agreed-feature-set";
+
+/// The escaping that the DC which sent `offer` expects in operation digests.
+pub(in crate::controld) fn digest_escaping(offer: &Element) -> Escaping {
+    // Quorate 0.1.0 announces 3.16.1, but accepts only the newer escaping. Pacemaker's `origin` is
+    // the name of a function.
+    let is_old_quorate = offer.get("origin") == Some("controld") && offer.get(AGREED).is_none();
+    if is_old_quorate { Escaping::New } else { Escaping::of_writer(offer) }
+}
 
 /// The feature sets that a peer supports.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -182,6 +191,22 @@ mod tests {
         match peer.strip_prefix('=') {
             Some(agreed) => Element::new("r").with("version", "3.17.4").with(AGREED, agreed),
             None => Element::new("r").with("version", peer),
+        }
+    }
+
+    #[test]
+    fn digests_are_escaped_as_the_dc_expects() {
+        for (attributes, expected) in [
+            ("origin='create_dc_message' crm_feature_set='3.16.1'", Escaping::Old),
+            ("origin='create_dc_message' crm_feature_set='3.20.0'", Escaping::New),
+            ("origin='controld' crm_feature_set='3.16.1'", Escaping::New),
+            (
+                "origin='controld' crm_feature_set='3.16.1' agreed-feature-set='3.16.1'",
+                Escaping::Old,
+            ),
+        ] {
+            let offer = xml::parse(&format!("<offer {attributes}/>")).unwrap();
+            assert_eq!(digest_escaping(&offer), expected, "{attributes}");
         }
     }
 

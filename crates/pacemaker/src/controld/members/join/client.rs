@@ -3,7 +3,7 @@
 //! Source: `spec/pacemaker-cluster.md` §5 (client).
 
 use super::*;
-use crate::controld::members::feature_set::FeatureSetNegotiation;
+use crate::controld::members::feature_set::{FeatureSetNegotiation, digest_escaping};
 
 impl Controller {
     // --- the joining node's side --------------------------------------------------------------
@@ -76,6 +76,7 @@ impl Controller {
         }
         self.timers.dc = None;
         self.feature_set.follow_dc(FeatureSet::of(offer).unwrap_or(FeatureSet::MIN));
+        self.executors.set_escaping(digest_escaping(offer));
         self.cib(CibCall::JoinQuery { offer: offer.clone() }, CibRequest::root());
     }
 
