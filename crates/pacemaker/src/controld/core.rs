@@ -32,6 +32,7 @@ use super::fencing::{FencerReply, Fencing};
 use super::fsm::{Action, Actions, Cause, Event, Fsm, FsmInput, State, Step};
 use super::members::feature_set::FeatureSetNegotiation;
 use super::members::join::Join;
+use super::members::remote::ConnectionHost;
 use super::members::timestamps::MembershipTimes;
 use super::nodes::Nodes;
 use super::options::Options;
@@ -237,7 +238,7 @@ pub struct Controller {
     pub(super) feature_set: FeatureSetNegotiation,
     pub(super) membership_times: MembershipTimes,
     /// Maps each remote node to the cluster node that holds its connection.
-    pub(super) remote_hosts: BTreeMap<String, String>,
+    pub(super) remote_hosts: BTreeMap<String, ConnectionHost>,
     pub(super) quorate: bool,
     pub(super) ever_quorate: bool,
     pub(super) quorum_written: Option<bool>,

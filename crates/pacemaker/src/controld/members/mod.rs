@@ -3,6 +3,6 @@
 
 pub(super) mod feature_set;
 pub(super) mod join;
-mod remote;
+pub(super) mod remote;
 pub(super) mod status;
 pub(super) mod timestamps;

@@ -3,6 +3,9 @@
 //!
 //! Source: `spec/remote-and-fencing.md` §3.3, §6.
 
+use std::time::Duration;
+
+use base::Time;
 use base::log::Priority;
 use cib::presence::Place;
 use pacemaker_client::remote::proxy::ToRemote;
@@ -18,6 +21,16 @@ use crate::controld::transition::graph::{Completion, INFINITY};
 
 /// `<node_state>` attribute: fencing of this remote node is in progress.
 const FENCING: &str = "node_fencing";
+
+/// The tolerance that Pacemaker applies to a remote daemon's uptime.
+const UPTIME_TOLERANCE: Duration = Duration::from_secs(20);
+
+/// The cluster node that holds, or last held, a remote node's connection.
+#[derive(Debug)]
+pub(in crate::controld) struct ConnectionHost {
+    name: String,
+    lost_at: Option<Time>,
+}
 
 impl Controller {
     /// Cluster nodes have numeric ids; a remote node's id is its name.
@@ -82,16 +95,18 @@ impl Controller {
 
     fn remote_node_up(&mut self, node: &str) {
         self.log(Priority::Info, format!("Announcing Pacemaker Remote node {node}"));
-        self.purge_attributes(node);
+        let keeps_attributes = self.outlived_its_host(node);
+        if !keeps_attributes {
+            self.purge_attributes(node);
+        }
         self.apply_remote_start_state(node);
         let state = format!("//node_state[@uname='{node}']");
-        let old = if self.options.shutdown_lock {
-            format!(
-                "{state}//lrm_rsc_op|{state}//lrm_resource[not(@shutdown-lock)]\
-                 |{state}/transient_attributes"
-            )
-        } else {
-            format!("{state}/*")
+        let unlocked = format!("{state}//lrm_rsc_op|{state}//lrm_resource[not(@shutdown-lock)]");
+        let old = match (self.options.shutdown_lock, keeps_attributes) {
+            (true, true) => unlocked,
+            (true, false) => format!("{unlocked}|{state}/transient_attributes"),
+            (false, true) => format!("{state}/lrm"),
+            (false, false) => format!("{state}/*"),
         };
         self.cib_delete_xpath("earlier state of a remote node", old, 0);
         // This update marks the node as remote in the attribute managers.
@@ -100,6 +115,25 @@ impl Controller {
         let here = Place::Ring.value(self.feature_set.current(), Some(self.epoch()));
         let state = remote_state(node, "remote_node_up").with("in_ccm", here);
         self.write_remote_state(node, state.with("node_fenced", "0").with(FENCING, "0"));
+    }
+
+    /// Whether the remote daemon has been running since before its connection's previous host was
+    /// lost. Its transient attributes are then still valid (`spec/versions.md` §9).
+    fn outlived_its_host(&self, node: &str) -> bool {
+        let uptime =
+            self.executors.remote(node).and_then(|remote| remote.connection.report().uptime);
+        let lost_at = self.remote_hosts.get(node).and_then(|host| host.lost_at);
+        self.feature_set.current().has_shared_remote_hosts()
+            && uptime.zip(lost_at).is_some_and(|(uptime, lost_at)| {
+                uptime.saturating_add(UPTIME_TOLERANCE) >= self.now.mono.since(lost_at)
+            })
+    }
+
+    /// Records that a cluster node was lost with the remote connections that it held.
+    pub(super) fn on_connection_host_lost(&mut self, name: &str) {
+        for host in self.remote_hosts.values_mut().filter(|host| host.name == name) {
+            host.lost_at.get_or_insert(self.now.mono);
+        }
     }
 
     /// Applies the remote node's `PCMK_node_start_state`: standby or online.
@@ -224,7 +258,8 @@ impl Controller {
         let host = message.get("src").unwrap_or("").to_owned();
         if up {
             let connected = message.get("connection_host").unwrap_or(&host).to_owned();
-            self.remote_hosts.insert(name.to_owned(), connected);
+            self.remote_hosts
+                .insert(name.to_owned(), ConnectionHost { name: connected, lost_at: None });
         } else {
             self.remote_hosts.remove(name);
         }
@@ -262,7 +297,7 @@ impl Controller {
                 Element::new("node")
                     .with("id", node.as_str())
                     .with("node_state", "member")
-                    .with("connection_host", host.as_str()),
+                    .with("connection_host", host.name.as_str()),
             );
         }
         ack.push(nodes);
@@ -273,7 +308,10 @@ impl Controller {
         let nodes = ack.children_named("nodes").flat_map(|nodes| nodes.children_named("node"));
         for node in nodes {
             if let (Some(name), Some(host)) = (node.id(), node.get("connection_host")) {
-                self.remote_hosts.insert(name.to_owned(), host.to_owned());
+                self.remote_hosts.insert(
+                    name.to_owned(),
+                    ConnectionHost { name: host.to_owned(), lost_at: None },
+                );
             }
         }
     }

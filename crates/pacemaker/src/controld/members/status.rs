@@ -109,6 +109,7 @@ impl Controller {
                     self.fencing.cancel_cleanup(&name);
                 } else {
                     appeared = false;
+                    self.on_connection_host_lost(&name);
                     self.election.remove_voter(&name);
                     if self.dc_name.as_deref() == Some(name.as_str()) {
                         self.election.clear_dampening();

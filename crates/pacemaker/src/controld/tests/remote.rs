@@ -110,6 +110,31 @@ fn a_remote_node_is_announced_before_its_start_is_recorded() {
 }
 
 #[test]
+fn a_remote_node_that_outlives_its_connection_host_keeps_its_attributes() {
+    for (set, uptime, is_purged) in
+        [("3.20.0", 600, false), ("3.20.0", 1, true), ("3.16.1", 600, true)]
+    {
+        let mut cluster = Cluster::new(3);
+        cluster.start();
+        cluster.wait(Duration::from_secs(1));
+        let connected = xml::parse("<remote_state id='rem1' in_ccm='true' src='n3'/>").unwrap();
+        cluster.nodes[1].core.remote_node_changed(&connected);
+        cluster.crash(2);
+        cluster.wait(Duration::from_secs(30));
+        cluster.nodes[1].core.feature_set.follow_dc(set.parse().unwrap());
+        cluster.execute(&action(1, "start", "rem1", ON_N2, ""));
+        let now = cluster.now();
+        let result = Ok(Report { uptime: Some(Duration::from_secs(uptime)), start_state: None });
+        cluster.nodes[1]
+            .core
+            .handle_input(now, Input::RemoteOpened { node: "rem1", link: 1, result });
+        cluster.drain(1);
+        let mut tasks = cluster.nodes[1].attrd.iter().filter_map(|request| request.get("task"));
+        assert_eq!(tasks.any(|task| task == "peer-remove"), is_purged, "{set}, {uptime} s");
+    }
+}
+
+#[test]
 fn a_remote_node_can_start_in_standby() {
     for (start_state, value) in [("standby", Some("true")), ("online", Some("false")), ("x", None)]
     {
