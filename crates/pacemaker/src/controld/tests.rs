@@ -315,6 +315,20 @@ fn a_node_joins_once_its_attribute_manager_listens() {
 }
 
 #[test]
+fn throttling_under_high_load_is_logged_once() {
+    let mut cluster = Cluster::new(1);
+    cluster.start();
+    let now = cluster.now();
+    for load in [0.1, 30.0, 31.0] {
+        let sample = super::transition::throttle::Sample { cib: 0.0, load };
+        cluster.nodes[0].core.handle_input(now, Input::Load(sample));
+    }
+    cluster.drain(0);
+    let lines = cluster.nodes[0].log.iter().filter(|line| line.contains("High CPU load detected"));
+    assert_eq!(lines.count(), 1);
+}
+
+#[test]
 fn a_missing_node_is_waited_for() {
     let mut cluster = Cluster::new(3);
     cluster.nodes[2].up = false;

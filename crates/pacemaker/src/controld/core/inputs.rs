@@ -1,6 +1,7 @@
 //! The controller's entry points and the loop that drives the state machine.
 
 use super::*;
+use crate::controld::transition::throttle::Mode;
 
 impl Controller {
     /// Handles one event and runs the state machine until it needs more input.
@@ -184,6 +185,13 @@ impl Controller {
 
     fn on_load(&mut self, sample: Sample) {
         if let Some(mode) = self.throttle.update_mode(sample) {
+            if mode >= Mode::High {
+                let text = format!(
+                    "High CPU load detected: {:.2} (CIB manager: {:.2}); running one action at a time",
+                    sample.load, sample.cib
+                );
+                self.log(Priority::Notice, text);
+            }
             let max = self.throttle.job_max();
             let mut message = self.request("throttle", None, "crmd", "crmd", None);
             message.set("crm-limit-mode", (mode as u32).to_string());
