@@ -54,7 +54,7 @@ static void addresses(corosync_cfg_handle_t h, unsigned node)
 	printf("\n");
 }
 
-/* Another process asks for the shutdown; this one is asked. */
+/* Another process requests a shutdown; this one gets the callback. */
 static void negotiate(corosync_cfg_handle_t h, int flags, corosync_cfg_shutdown_reply_flags_t says)
 {
 	int fd, status = 0;
@@ -112,7 +112,7 @@ void do_cfg(void)
 	CALL(corosync_cfg_trackstart(h, CS_TRACK_CHANGES));
 	negotiate(h, COROSYNC_CFG_SHUTDOWN_FLAG_REQUEST, COROSYNC_CFG_SHUTDOWN_FLAG_NO);
 	negotiate(h, COROSYNC_CFG_SHUTDOWN_FLAG_REQUEST, COROSYNC_CFG_SHUTDOWN_FLAG_NO);
-	/* Who does not answer says no. */
+	/* No reply counts as a veto. */
 	cmap_handle_t map;
 	CALL(cmap_initialize(&map));
 	CALL(cmap_set_uint32(map, "cfg.shutdown_timeout", 700));
@@ -128,7 +128,7 @@ void do_cfg(void)
 	CALL(corosync_cfg_local_get(h, &node));
 }
 
-/* Ends the engine: a tracker agrees. */
+/* Shuts the engine down with a tracker's consent. */
 void do_shutdown(void)
 {
 	corosync_cfg_handle_t h;

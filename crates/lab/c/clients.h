@@ -1,5 +1,5 @@
 /*
- * What the parts of the client program share.
+ * Declarations shared by the parts of the client test program.
  *
  * The program calls every function of Corosync's client libraries and prints what came back, so
  * that two engines can be compared by comparing text. Whatever differs between two runs of one
@@ -29,7 +29,7 @@
 #include <time.h>
 #include <unistd.h>
 
-/* Prints a call and its result, repeating it while the engine says TRY_AGAIN. */
+/* Prints a call and its result, retrying on TRY_AGAIN. */
 #define CALL(...)                                                                                  \
 	({                                                                                         \
 		cs_error_t result_;                                                                \
@@ -40,7 +40,7 @@
 		result_;                                                                           \
 	})
 
-/* The same without patience: TRY_AGAIN is the answer. */
+/* The same without retries. */
 #define ONCE(...)                                                                                  \
 	({                                                                                         \
 		cs_error_t result_ = (__VA_ARGS__);                                                \

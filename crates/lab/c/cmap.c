@@ -58,7 +58,7 @@ static void drain(cmap_handle_t h)
 		cmap_dispatch(h, CS_DISPATCH_ALL);
 }
 
-/* Every type: set, get by its own function, by another's, changed by one. */
+/* For every type: set, get with the right and a wrong getter, increment and decrement. */
 static void types(cmap_handle_t h)
 {
 	int8_t i8 = 0; uint8_t u8 = 0; int16_t i16 = 0; uint16_t u16 = 0;
@@ -150,7 +150,7 @@ static void limits(cmap_handle_t h)
 	CALL(cmap_get(h, "t.str", large, &length, NULL));
 	CALL(cmap_get(h, "t.str", large, NULL, NULL));
 	CALL(cmap_delete(h, "l.nothing"));
-	/* Another type replaces. */
+	/* Setting a different type replaces the key. */
 	CALL(cmap_set_uint8(h, "t.str", 7));
 	get(h, "t.str");
 }
@@ -232,7 +232,7 @@ void do_cmap(void)
 		printf("%s\n", key);
 	CALL(cmap_iter_finalize(h, it));
 
-	/* Tracking: events come to the one who makes the change, too. */
+	/* Tracking: the client that makes a change is notified too. */
 	CALL(cmap_initialize(&h2));
 	CALL(cmap_track_add(h, "w.", CMAP_TRACK_PREFIX | CMAP_TRACK_ADD | CMAP_TRACK_MODIFY | CMAP_TRACK_DELETE, notify, "prefix", &all));
 	CALL(cmap_track_add(h, "w.one", CMAP_TRACK_MODIFY, notify, "modify", &one));
@@ -265,7 +265,7 @@ void do_cmap(void)
 	CALL(cmap_set_uint8(h, "w.three", 1));
 	CALL(cmap_delete(h, "w.three"));
 	drain(h2);
-	/* Who is told first. */
+	/* Order of notifications. */
 	CALL(cmap_track_add(h, "o.exact", CMAP_TRACK_ADD, notify, "exact 1", &bad));
 	CALL(cmap_track_add(h, "o.exact", CMAP_TRACK_ADD, notify, "exact 2", &bad));
 	CALL(cmap_track_add(h, "o.", CMAP_TRACK_ADD | CMAP_TRACK_PREFIX, notify, "short 1", &bad));
@@ -406,7 +406,7 @@ static int as_nobody(void)
 	return status;
 }
 
-/* Who is not root: only by leave. */
+/* Non-root users need explicit permission. */
 void do_access(void)
 {
 	cmap_handle_t h;

@@ -54,7 +54,7 @@ static void totem(cpg_handle_t h, struct cpg_ring_id ring, uint32_t n, const uin
 	events++;
 }
 
-/* Waits for so many callbacks; says when they do not come. */
+/* Waits for the given number of callbacks and reports a timeout. */
 static void await(cpg_handle_t h, int n)
 {
 	int fd;
@@ -65,7 +65,7 @@ static void await(cpg_handle_t h, int n)
 			cpg_dispatch(h, CS_DISPATCH_ALL);
 	if (events < n)
 		printf("  ! %d callbacks did not come\n", n - events);
-	/* And nothing more. */
+	/* Check for unexpected extra callbacks. */
 	if (ready(fd, 50))
 		cpg_dispatch(h, CS_DISPATCH_ALL);
 }
@@ -127,7 +127,7 @@ static void iterate(cpg_handle_t h, cpg_iteration_type_t type, const char *group
 	if (CALL(cpg_iteration_initialize(h, type, group ? &name : NULL, &it)) != CS_OK)
 		return;
 	for (memset(&d, 0, sizeof(d)); (e = cpg_iteration_next(it, &d)) == CS_OK; memset(&d, 0, sizeof(d))) {
-		/* Debian's engine keeps who ended without a group's name (docs/compatibility.md). */
+		/* Debian's engine still lists exited processes, with an empty group name. */
 		if (!d.group.length)
 			continue;
 		if (type == CPG_ITERATION_NAME_ONLY)
@@ -153,7 +153,7 @@ void do_cpg(void)
 	void *context = NULL;
 	cpg_flow_control_state_t flow;
 
-	/* libcpg says there how often it had to wait. */
+	/* libcpg prints its retry count there. */
 	if (!freopen("/dev/null", "w", stderr))
 		return;
 	memset(longest.value, 'n', 128);
@@ -193,7 +193,7 @@ void do_cpg(void)
 	send_in_parts(h, 1047552);
 	send_in_parts(h, 1047553);
 	send_in_parts(h, 3000000);
-	/* More than may wait for a client that does not read: while it sends this it cannot. */
+	/* Exceeds the client's queue limit, and the client cannot read while it sends. */
 	send_in_parts(h, 80000000);
 
 	void *buffer = NULL;
@@ -298,7 +298,7 @@ static void finalizes(void)
 	pause();
 }
 
-/* A fragmented message is under way when its sender ends. */
+/* The sender exits in the middle of a fragmented message. */
 static void sends_large(void)
 {
 	cpg_handle_t h;
@@ -308,7 +308,7 @@ static void sends_large(void)
 	cpg_mcast_joined(h, CPG_TYPE_AGREED, &part, 1);
 }
 
-/* Three processes of one group, in the order in which they came. */
+/* Three processes in one group, in join order. */
 static void trio(cpg_handle_t h)
 {
 	static const char *names[] = {"one", "two", "three"};
@@ -401,7 +401,7 @@ static void echo(cpg_handle_t h, const struct cpg_name *group, uint32_t node, ui
 		usleep(1000);
 }
 
-/* Runs on the other node: answers what it hears in its group. */
+/* Runs on the other node and replies to the group's messages. */
 void do_echo(void)
 {
 	static cpg_callbacks_t answers = {echo, NULL};

@@ -47,8 +47,8 @@ void do_flood(void)
 }
 
 /*
- * Joins and never reads, then looks what became of it. The engine must neither stop for it nor
- * grow without bound. How much waits, in time, is the engine's business: nothing is compared.
+ * Joins, stops reading, then checks its connection. The engine must neither block nor grow
+ * without bound. The queue size is up to the engine, so the output is not compared.
  */
 void do_stalled(void)
 {
@@ -64,7 +64,7 @@ void do_stalled(void)
 	printf("read %u, out of order %u, then %s\n", received, disordered, cs_strerror(e));
 }
 
-/* Sends a lot before it reads: it may be told to try again, but nothing is lost. */
+/* Sends many messages before reading. TRY_AGAIN is allowed; message loss is not. */
 void do_selfish(void)
 {
 	enum { COUNT = 8000 };
@@ -96,7 +96,7 @@ void do_selfish(void)
 		;
 	printf("much was sent: %s; it came back: %s, out of order %u\n", sent > 500 ? "yes" : "no",
 	       received == sent ? "all" : "not all", disordered);
-	/* And it may go on. */
+	/* The connection is still usable. */
 	struct iovec part = {bytes, 100};
 	CALL(cpg_mcast_joined(h, CPG_TYPE_AGREED, &part, 1));
 	printf("told: %s\n", ready(fd, 5000) ? "yes" : "no");

@@ -1,4 +1,4 @@
-/* Chooses the parts, and what they share. SPDX-License-Identifier: MIT OR Apache-2.0 */
+/* Entry point and shared functions. SPDX-License-Identifier: MIT OR Apache-2.0 */
 #include "clients.h"
 
 static struct { uint32_t pid; const char *name; } known[16];
@@ -24,7 +24,7 @@ void know(uint32_t pid, const char *name)
 	}
 }
 
-/* A process, by the name it was given. */
+/* Returns the symbolic name assigned to a process. */
 const char *who(uint32_t pid)
 {
 	for (int i = 0; i < known_count; i++)

@@ -186,7 +186,7 @@ void do_votequorum(void)
 	CALL(votequorum_qdevice_poll(h, "device", 1, ring));
 	CALL(votequorum_qdevice_master_wins(h, "device", 1));
 	CALL(votequorum_qdevice_update(h, "device", "other"));
-	/* The answer comes when the change is sent; it is true once it came round the ring. */
+	/* The call returns once the change is sent; it takes effect on delivery. */
 	votes_drain(h);
 	CALL(votequorum_qdevice_unregister(h, "device"));
 	votes_drain(h);
@@ -195,7 +195,7 @@ void do_votequorum(void)
 	CALL(votequorum_finalize(h));
 }
 
-/* The configuration of the votes changes at run time, by the map alone. */
+/* Changes the vote configuration at run time through cmap. */
 void do_live(void)
 {
 	static const struct { const char *key; int width; unsigned value; } steps[] = {
@@ -276,7 +276,7 @@ void do_qdevice(void)
 	info(h, 1);
 	CALL(votequorum_qdevice_poll(h, "newname", 1, last_ring));
 	votes_drain(h);
-	/* It is not heard of again: its vote goes. */
+	/* The device stops polling and loses its vote. */
 	sleep(4);
 	votes_drain(h);
 	info(h, 1);
@@ -291,7 +291,7 @@ void do_qdevice(void)
 	CALL(votequorum_finalize(h));
 }
 
-/* What the services tell until the time is up, each for itself. */
+/* Prints each service's notifications separately, until the timeout. */
 void do_watch(void)
 {
 	quorum_handle_t q;

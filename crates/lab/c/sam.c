@@ -1,4 +1,4 @@
-/* Self-watched processes: libsam. SPDX-License-Identifier: MIT OR Apache-2.0 */
+/* Process health checks: libsam. SPDX-License-Identifier: MIT OR Apache-2.0 */
 #include "clients.h"
 
 static int checks;
@@ -63,13 +63,13 @@ static void restarts(int policy)
 	own_keys();
 	if (instance == 1) {
 		CALL(sam_data_store("second life", 12));
-		/* Where this works it may not live to say so. */
+		/* On success the process may be killed before it prints the result. */
 		cs_error_t refused = sam_mark_failed();
 		if (refused != CS_OK)
 			printf("sam_mark_failed(): %s\n", cs_strerror(refused));
 		sleep(5);
 	} else if (instance == 2) {
-		/* No sign of life: it is ended. */
+		/* Without health checks the process is killed. */
 		CALL(sam_data_store("third life", 11));
 		sleep(5);
 	} else {

@@ -1,23 +1,20 @@
-//! What the measurements with hosts share: the two sides, and figures.
+//! Shared code for the benchmarks that compare Quorate with Debian's packages.
 //!
-//! Both sides run in the same hosts, under the same configuration, with the same agents and the
-//! same measuring programs; they take turns. Figures of a shared machine are noisy: ratios count.
+//! Both sides run alternately on the same hosts, with the same configuration, agents and load
+//! generators. Absolute figures are noisy on a shared machine, so compare the ratios.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
 use crate::lab::Lab;
 
-/// The two that are compared.
+/// The implementation being measured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Side {
-    /// Of this repository.
     Ours,
-    /// Of Debian's packages.
     Debian,
 }
 
-/// The one in the middle, or between the two that are.
 pub(crate) fn median(values: &[f64]) -> Option<f64> {
     let mut sorted = values.to_vec();
     sorted.sort_by(f64::total_cmp);
@@ -49,7 +46,7 @@ pub(crate) fn bare_tree(lab: &Lab, tree: &Path) -> io::Result<PathBuf> {
     Ok(bare)
 }
 
-/// The number behind `"name":` in a line of JSON.
+/// The number after `"name":` in a line of JSON.
 pub(crate) fn number(text: &str, name: &str) -> Option<f64> {
     let rest = text.split(&format!("\"{name}\":")).nth(1)?;
     let end = rest.find(|c: char| !c.is_ascii_digit() && !matches!(c, '.' | '-' | 'e' | '+'))?;

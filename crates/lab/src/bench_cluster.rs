@@ -1,9 +1,9 @@
-//! `quorate bench cluster`: the whole stack, ours and Debian's in one run, as tables in Markdown
-//! (see `docs/performance.md`): how long each step of a cluster's life takes, the processor time of
-//! each daemon, daemons that were lost, memory.
+//! `quorate bench cluster`: compares our whole stack with Debian's and prints Markdown tables (see
+//! `docs/performance.md`). It measures the duration of each step, CPU time per daemon, daemon
+//! crashes and memory.
 //!
-//! A step ends when its DC has been idle for a while; what counts is when that began. Processor time
-//! is that of all hosts' daemons, so it also counts on a machine that does other things.
+//! A step ends when the DC becomes idle and then stays idle. CPU time is summed over the daemons of
+//! all hosts, so it is meaningful even on a busy machine.
 
 mod commands;
 mod daemons;
@@ -26,22 +26,21 @@ use crate::lab::{Lab, floating_address, name, wait_until};
 use daemons::Daemons;
 use table::Table;
 
-/// How long a DC is idle before it counts.
+/// How long the DC must stay idle for a step to count as finished.
 const CALM: Duration = Duration::from_millis(1500);
-/// A step that takes longer is given up.
+/// Time limit for one step.
 const PATIENCE: Duration = Duration::from_secs(600);
 const REST: Duration = Duration::from_secs(10);
-/// With more hosts on one machine the token gets more time.
+/// Above this number of hosts, the token timeout is raised.
 const MANY: usize = 16;
 
-/// What a cluster has to carry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Load {
-    /// So many resources that run.
+    /// Number of running resources.
     Resources(usize),
-    /// A document of so many megabytes.
+    /// CIB size in megabytes.
     Document(usize),
-    /// So many remote nodes.
+    /// Number of remote nodes.
     Remote(usize),
 }
 
@@ -72,7 +71,7 @@ impl Size {
         (is_bearable && (3..=99).contains(&nodes)).then_some(Size { load, nodes })
     }
 
-    /// Members of the cluster, and hosts behind them that are none.
+    /// Number of hosts, including remote nodes.
     fn hosts(self) -> usize {
         match self.load {
             Load::Remote(remote) => self.nodes + remote,
@@ -80,7 +79,7 @@ impl Size {
         }
     }
 
-    /// The environment of daemons and commands: messages have room for the document as it is.
+    /// Environment setting that makes IPC buffers large enough for the uncompressed CIB.
     fn room(self) -> String {
         let megabytes = match self.load {
             Load::Resources(_) | Load::Remote(_) => 0,
@@ -101,7 +100,7 @@ impl fmt::Display for Size {
     }
 }
 
-/// Whether a word may stand behind `quorate bench` or `quorate bench cluster`.
+/// Whether this is a valid argument of `quorate bench` or `quorate bench cluster`.
 pub(crate) fn is_known(word: &str) -> bool {
     matches!(word, "cluster" | "commands") || Size::parse(word).is_some() || rounds(word).is_some()
 }
@@ -110,8 +109,8 @@ fn rounds(word: &str) -> Option<usize> {
     word.parse().ok().filter(|rounds| *rounds > 0)
 }
 
-/// Measures each size in `args` (200 resources on 3 nodes, if none is there), once or as often as
-/// the number in `args` says; with `commands` only how long the shell takes. Only inside of a sandbox.
+/// Measures each size in `args` (default: 200 resources on 3 nodes). A number sets the rounds;
+/// `commands` measures only crm shell commands. Must run inside a sandbox.
 pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
     let only_commands = args.iter().any(|word| word == "commands");
     let mut sizes: Vec<Size> = args.iter().filter_map(|word| Size::parse(word)).collect();
@@ -175,7 +174,7 @@ impl Cluster<'_> {
             }
             c.idle_with(1, nodes)
         })?;
-        // Hosts that share a machine are never as idle as a cluster's nodes: no brake for load.
+        // Disable load throttling, because the hosts share one machine.
         for (option, value) in [("stonith-enabled", "false"), ("load-threshold", "10000%")] {
             self.ask(1, &format!("crm_attribute -t crm_config -n {option} -v {value}"))?;
         }
@@ -238,7 +237,7 @@ impl Cluster<'_> {
         self.outage()
     }
 
-    /// How long a web page is away when its host is lost.
+    /// Measures the downtime of a web page after its host fails.
     fn outage(&mut self) -> io::Result<()> {
         const PAGE: &str = "cibadmin -C -o resources -X '<group id=\"g\"><primitive id=\"ip\" class=\"ocf\" provider=\"quorate\" type=\"IPaddr\"><instance_attributes id=\"ip-i\"><nvpair id=\"ip-ip\" name=\"ip\" value=\"192.168.100.100\"/><nvpair id=\"ip-n\" name=\"cidr_netmask\" value=\"24\"/></instance_attributes><operations><op id=\"ip-m\" name=\"monitor\" interval=\"10s\"/></operations></primitive><primitive id=\"web\" class=\"ocf\" provider=\"quorate\" type=\"Web\"><operations><op id=\"web-m\" name=\"monitor\" interval=\"10s\"/></operations></primitive></group>'";
         self.ask(1, PAGE)?;
@@ -278,7 +277,7 @@ impl Cluster<'_> {
         Ok(())
     }
 
-    /// Does it and notes what it took; the action says when it was done.
+    /// Runs an action and records its cost. The action returns its completion time.
     fn step(
         &mut self,
         what: &str,
@@ -294,7 +293,7 @@ impl Cluster<'_> {
         Ok(())
     }
 
-    /// Runs a line in a host; what it says is expected to be good.
+    /// Runs a shell command that must succeed on a host.
     fn ask(&self, n: usize, line: &str) -> io::Result<String> {
         let said = self.lab.sh(n, line)?;
         if said.is_ok() {
@@ -310,7 +309,7 @@ impl Cluster<'_> {
             .ok_or_else(|| io::Error::other(format!("no DC: {said}")))
     }
 
-    /// Waits until the DC has been idle for a while, as host `n` sees it, and says since when.
+    /// Waits until host `n` sees the DC stay idle, and returns when it became idle.
     fn idle(&self, n: usize) -> io::Result<Instant> {
         const LINE: &str =
             "timeout 5 crmadmin -S $(timeout 5 crmadmin -D 2>/dev/null | sed 's/.*: //')";
@@ -331,13 +330,13 @@ impl Cluster<'_> {
         Err(io::Error::other(format!("no idle DC within {} s", PATIENCE.as_secs())))
     }
 
-    /// [`idle`](Self::idle) with so many members.
+    /// Like [`idle`](Self::idle), but first waits for the given number of members.
     fn idle_with(&self, n: usize, members: usize) -> io::Result<Instant> {
         self.members(n, members)?;
         self.idle(n)
     }
 
-    /// Waits until host `n` sees so many members.
+    /// Waits until host `n` sees the given number of members.
     fn members(&self, n: usize, members: usize) -> io::Result<()> {
         let all_there = || {
             self.lab.sh(n, "timeout 30 crm_mon -1").is_ok_and(|said| online(&said.text) == members)
@@ -354,12 +353,12 @@ impl Cluster<'_> {
         self.lab.start(n, &["/usr/bin/env", &room, "pacemakerd", "-f"], "/var/log/pacemakerd.out")
     }
 
-    /// Replaces all resources and constraints by a made-up configuration of so many.
+    /// Replaces all resources and constraints with a generated configuration of the given size.
     fn configure(&self, resources: usize) -> io::Result<()> {
         self.replace(&big(self.size.nodes, resources, State::Start), &[])
     }
 
-    /// Replaces all resources and constraints by those of a made-up document, and sets options.
+    /// Replaces all resources and constraints with those of a generated CIB, and sets options.
     fn replace(&self, made_up: &str, options: &[(&str, &str)]) -> io::Result<()> {
         let invalid = |error| io::Error::new(io::ErrorKind::InvalidData, error);
         let made_up = xml::parse(&made_up.replace("\"node", "\"pacemaker")).map_err(invalid)?;
@@ -382,7 +381,7 @@ impl Cluster<'_> {
     }
 }
 
-/// How many nodes `crm_mon -1` has in its line of those that are online.
+/// Counts the online nodes in the output of `crm_mon -1`.
 fn online(text: &str) -> usize {
     text.lines()
         .find_map(|line| line.trim().strip_prefix("* Online: ["))

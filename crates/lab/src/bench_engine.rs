@@ -1,18 +1,16 @@
-//! `quorate bench engine`: the engine by itself, ours and Debian's, in the same hosts, under the
-//! same configuration and with the same measuring program, in turn: throughput, latency, processor
-//! time, memory, formation, failure detection, and what more nodes cost.
+//! `quorate bench engine`: compares our engine with Debian's on the same hosts, with the same
+//! configuration and load generator. It measures throughput, latency, CPU time, memory, ring
+//! formation, failure detection and scaling.
 //!
-//! Programs flood a group with a bounded number of own messages under way (what a careful program
-//! does), or without a bound. They run at the lowest real-time priority, below the engines, so that
-//! other work on the machine does not starve them: it is the engines that are measured. With the word
-//! `ordinary` they have no such priority, as most programs in the world. Processor
-//! time is what the scheduler says the engines of all hosts ran, divided by all deliveries. All
-//! hosts share the machine, so figures are only good as ratios of the two sides of one run.
+//! Clients flood a group, with or without a limit on messages in flight. They run at the lowest
+//! real-time priority, below the engines, so that other work on the machine cannot starve them. The
+//! argument `ordinary` selects normal priority. CPU time is summed over all engines and divided by
+//! the number of deliveries. All hosts share the machine, so only ratios within one run are
+//! meaningful.
 //!
-//! Latency tells most about the machine's mood, which changes by half within a minute on a shared one.
-//! For it both rings stand side by side, each with its programs, which take turns to speak, a quarter
-//! of a second each. (The programs of larger rings fill the machine: there each side has it for some
-//! seconds, and the other ring rests.)
+//! On a shared machine, latency can vary by 50% within a minute. Both rings therefore run at the
+//! same time, and their clients alternate every 250 ms. The clients of larger rings saturate the
+//! machine, so those rings alternate every few seconds instead.
 
 use std::io;
 use std::path::Path;
@@ -22,13 +20,13 @@ use std::time::{Duration, Instant};
 use crate::bench::{Side, bare_tree, median, number, show};
 use crate::lab::{Lab, address, name, wait_until};
 
-/// What is told and waited for in every configuration.
+/// The token timeout of every configuration.
 const TOKEN: Duration = Duration::from_millis(1000);
-/// The word for programs without real-time priority.
+/// Argument that runs the clients without real-time priority.
 const ORDINARY: &str = "ordinary";
-/// The word for leaving out everything but latency.
+/// Argument that measures only latency.
 const LATENCY: &str = "latency";
-/// Members beyond these are only good for seeing what they cost.
+/// Larger rings are used only to measure scaling.
 const MANY: usize = 4;
 const LOADS: [(usize, &str, &str); 4] = [
     (64, "64 B", "1000"),
@@ -78,7 +76,7 @@ impl Wire {
     }
 }
 
-/// Rows in the order in which they came; for each measure the values of both sides.
+/// Rows in insertion order, with both sides' values for each measurement.
 struct Table {
     title: &'static str,
     measures: &'static [&'static str],
@@ -114,8 +112,8 @@ impl Table {
         for (label, cells) in &self.rows {
             print!("| {label} |");
             for [ours, debian] in cells {
-                // Of neighbours in time, not of the medians. (Where a side failed in between, they
-                // are not quite that.)
+                // Take ratios of samples adjacent in time, not of the medians. A failed sample
+                // shifts the pairing slightly.
                 let ratios: Vec<f64> =
                     ours.iter().zip(debian).map(|(ours, debian)| ours / debian).collect();
                 let ratio = median(&ratios).filter(|ratio| ratio.is_finite());
@@ -131,11 +129,11 @@ impl Table {
 struct Bench<'a> {
     lab: Lab,
     side: Side,
-    /// The ring is made of the hosts after these.
+    /// Number of hosts before the first one of this ring.
     skipped: usize,
     tree: &'a Path,
     bare: &'a Path,
-    /// What `chrt` is told of the programs.
+    /// `chrt` arguments for the clients.
     priority: [&'static str; 2],
     throughput: Table,
     latency: Table,
@@ -144,14 +142,14 @@ struct Bench<'a> {
     floor: Vec<(String, [Vec<f64>; 2])>,
 }
 
-/// Which rings are measured how.
+/// The rings and measurements to run.
 struct Plan {
     wire: Wire,
     nodes: usize,
     loads: &'static [(usize, &'static str, &'static str)],
 }
 
-/// Whether [`run`] knows what to do with a word.
+/// Whether this is a valid argument for [`run`].
 pub(crate) fn is_known(word: &str) -> bool {
     ["full", ORDINARY, LATENCY].contains(&word)
         || chosen(word).is_some()
@@ -185,9 +183,8 @@ fn plans(is_full: bool) -> Vec<Plan> {
     all
 }
 
-/// Runs it; words of `args`: `full` (all combinations, rings up to 32), or which rings
-/// (`udpu:8 aes:3`), how many rounds, whether the programs are `ordinary` ones, and whether only
-/// `latency` is measured.
+/// Runs the benchmark. `args` may contain `full` (all combinations, up to 32 nodes), specific rings
+/// (`udpu:8 aes:3`), a number of rounds, `ordinary` and `latency`.
 pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
     let is_full = args.iter().any(|word| word == "full");
     let mut plans: Vec<Plan> = args.iter().filter_map(|word| chosen(word)).collect();
@@ -266,7 +263,7 @@ fn nodes(count: usize) -> String {
     format!("{count} node{}", if count == 1 { "" } else { "s" })
 }
 
-/// What each of them said.
+/// Waits for the clients and returns their outputs.
 fn outputs(children: Vec<Child>) -> io::Result<Vec<String>> {
     let said = children
         .into_iter()
@@ -279,14 +276,14 @@ impl Bench<'_> {
         (1..=self.lab.hosts().len()).try_for_each(|n| self.lab.power_off(n))
     }
 
-    /// Starts the engines; how long it took until the first was quorate with all.
+    /// Starts the engines and returns the time until the first one sees all members.
     fn form(&mut self, wire: Wire, count: usize) -> io::Result<Duration> {
         self.off()?;
         self.skipped = 0;
         self.add_ring(wire, count)
     }
 
-    /// The same beside what runs.
+    /// Like [`form`](Self::form), but leaves the other hosts running.
     fn add_ring(&mut self, wire: Wire, count: usize) -> io::Result<Duration> {
         let conf = wire.conf(self.skipped, count);
         let hosts = self.skipped + 1..=self.skipped + count;
@@ -306,7 +303,7 @@ impl Bench<'_> {
         Ok(begun.elapsed())
     }
 
-    /// Waits until the first host sees so many members.
+    /// Waits until the first host sees `count` members.
     fn members(&self, count: usize, seconds: u64) -> io::Result<()> {
         let sees_all = || {
             self.lab.sh(self.skipped + 1, "corosync-quorumtool -s").is_ok_and(|said| {
@@ -335,7 +332,7 @@ impl Bench<'_> {
         }
         if count == 3 {
             self.flood(&format!("{at}, 64 B, unbounded"), count, 64, "0");
-            // An engine may tidy up when the load has ended.
+            // Give the engine time to release memory after the load.
             std::thread::sleep(Duration::from_secs(2));
             if let Some(pss) = self.memory() {
                 self.note(&format!("the same after all floods, MB: {at}"), pss);
@@ -345,7 +342,7 @@ impl Bench<'_> {
         Ok(())
     }
 
-    /// Both rings in turn, so many times.
+    /// Measures the latency of both rings alternately.
     fn latency(&mut self, plan: &Plan, sides: &[Side], turns: usize) -> io::Result<()> {
         let (wire, count) = (plan.wire, plan.nodes);
         let at = format!("{}, {}", wire.text(), nodes(count));
@@ -361,7 +358,7 @@ impl Bench<'_> {
         ];
         for turn in 0..turns {
             for (senders, words, label) in &measures {
-                // The programs of many members fill the machine: they have it for themselves.
+                // The clients of a large ring saturate the machine, so they run alone.
                 if count <= MANY {
                     self.latency_of(sides, label, count, *senders, words)?;
                 } else {
@@ -378,7 +375,7 @@ impl Bench<'_> {
         Ok(())
     }
 
-    /// The programs of these sides run at the same time, but take turns to speak.
+    /// Runs the clients of these sides concurrently, sending in alternate time slots.
     fn latency_of(
         &mut self,
         sides: &[Side],
@@ -412,7 +409,7 @@ impl Bench<'_> {
         Ok(())
     }
 
-    /// From now on it is the ring of this side that is used; ours is made of the first hosts.
+    /// Selects the ring of this side. Ours uses the first hosts.
     fn turn_to(&mut self, side: Side, count: usize) {
         self.side = side;
         self.skipped = if side == Side::Ours { 0 } else { count };
@@ -428,7 +425,7 @@ impl Bench<'_> {
         let said = running.and_then(outputs).unwrap_or_default();
         let spent = self.engine_seconds(count).zip(before).map(|(after, before)| after - before);
         let sum: f64 = said.iter().filter_map(|text| number(text, "delivered")).sum();
-        // Every member sees every message, but not at the same time: what counts is what all have.
+        // Members deliver at different times; count only the messages that all have delivered.
         let rates: Option<Vec<f64>> = said.iter().map(|text| number(text, "msgs_per_s")).collect();
         let rate = rates.and_then(|rates| rates.into_iter().reduce(f64::min));
         let cost = spent.filter(|_| sum > 0.0).map(|spent| spent * 1e6 / sum);
@@ -464,7 +461,8 @@ impl Bench<'_> {
         Ok(children)
     }
 
-    /// The latency of a ring that does nothing (`quorate bare-ring`), beside the idle engines.
+    /// Measures baseline latency with bare sockets (`quorate bare-ring`) while the engines are
+    /// idle.
     fn bare_sockets(&mut self, count: usize) -> io::Result<()> {
         let all: Vec<String> = (1..=count).map(|n| format!("{}:9999", address(n))).collect();
         let mut children = Vec::new();
@@ -506,7 +504,7 @@ impl Bench<'_> {
         println!();
     }
 
-    /// What the engines have run so far, all threads of all hosts.
+    /// CPU time of all engine threads on all hosts so far.
     fn engine_seconds(&self, count: usize) -> Option<f64> {
         const LINE: &str = "cat /proc/$(pgrep -xo corosync)/task/*/schedstat | \
                             awk '{s += $1} END {print s}'";
@@ -519,14 +517,14 @@ impl Bench<'_> {
         self.engine_seconds(count).zip(Some(Instant::now()))
     }
 
-    /// How much of a core each engine took since then.
+    /// Records each engine's CPU usage since an earlier sample.
     fn note_share(&mut self, what: &str, count: usize, since: Option<(f64, Instant)>) {
         let Some(((before, begun), (after, end))) = since.zip(self.spent(count)) else { return };
         let share = (after - before) / end.duration_since(begun).as_secs_f64() / count as f64;
         self.note(&format!("% of a core for each engine: {what}"), share * 100.0);
     }
 
-    /// Of the first host's engine, in MB.
+    /// Memory used by the first host's engine, in MB.
     fn memory(&self) -> Option<f64> {
         let line = "awk '/^Pss:/ {print $2}' /proc/$(pgrep -xo corosync)/smaps_rollup";
         let kib: f64 = self.lab.sh(1, line).ok()?.text.trim().parse().ok()?;

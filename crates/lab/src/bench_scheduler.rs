@@ -1,10 +1,10 @@
-//! `quorate bench scheduler`: our `crm_simulate` and Debian's on the same made-up clusters, as a
-//! table in Markdown (see `docs/performance.md`).
+//! `quorate bench scheduler`: compares our `crm_simulate` with Debian's on generated clusters and
+//! prints a Markdown table (see `docs/performance.md`).
 //!
-//! User seconds and peak memory are those of the whole process as the kernel counts them; the
-//! library call is the scheduler alone on a document that is read already. The kernel counts what
-//! a process held when it started another as that one's peak, too; so this process stays small, and
-//! documents are made up and the library is called in a process of their own (`--child`).
+//! User time and peak memory cover the whole process. The "library call" is the scheduler alone, on
+//! an already parsed CIB. A child's peak memory includes its parent's memory at fork time, so this
+//! process must stay small: a separate process (`--child`) generates the CIBs and calls the
+//! library.
 
 use std::io;
 use std::os::unix::process::CommandExt;
@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 use scheduler::synthetic::{State, big};
 
 const DEBIAN: &str = "/usr/sbin/crm_simulate";
-/// A program that takes longer is not waited for, unless `--patience SECONDS` says so.
+/// Time limit per run; `--patience SECONDS` overrides it.
 const PATIENCE: Duration = Duration::from_secs(60);
 const USAGE: &str =
     "Usage: quorate bench scheduler [--patience SECONDS] [RESOURCESxNODES...], as 1000x16";
@@ -26,24 +26,24 @@ const STATES: [(State, &str); 3] = [
     (State::Failed, "one node lost"),
 ];
 
-/// What one run took.
+/// Resource usage of one run.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Cost {
     user: f64,
     pub(crate) peak_mb: f64,
 }
 
-/// What became of a run.
+/// The outcome of a run.
 #[derive(Clone, Copy, Debug)]
 enum Run {
     Done(Cost),
-    /// It took too long; what it had taken by then, so the whole would have cost more.
+    /// Timed out. The cost so far is a lower bound.
     Stopped(Cost),
     Failed,
 }
 
 impl Run {
-    /// A figure of it, with `>` before one that is only a lower bound.
+    /// Formats one value, prefixed with `>` if it is a lower bound.
     fn show(self, get: fn(Cost) -> f64, digits: usize) -> String {
         match self {
             Run::Done(cost) => format!("{:.digits$}", get(cost)),
@@ -53,7 +53,7 @@ impl Run {
     }
 }
 
-/// The word that makes this program the child that makes a document and calls the library.
+/// Internal option: generate a CIB and call the library.
 const CHILD: &str = "--child";
 
 /// Measures all sizes, or those whose numbers of resources and nodes (`1000x16`) are in `args`;
@@ -148,10 +148,10 @@ fn measure(sizes: &[(usize, usize)], patience: Duration) -> io::Result<()> {
     std::fs::remove_file(&file)
 }
 
-/// How many times as much theirs took as ours, as far as both are known.
+/// The ratio of Debian's cost to ours, if both are known.
 fn times(theirs: Option<Run>, ours: Run, get: fn(Cost) -> f64) -> String {
     match (theirs, ours) {
-        // A time below the clock's grain says nothing.
+        // The time is below the clock's resolution.
         (_, Run::Done(ours)) if get(ours) <= 0.0 => "–".to_owned(),
         (Some(Run::Done(theirs)), Run::Done(ours)) => format!("{:.0} ×", get(theirs) / get(ours)),
         (Some(Run::Stopped(theirs)), Run::Done(ours)) => {
@@ -161,7 +161,7 @@ fn times(theirs: Option<Run>, ours: Run, get: fn(Cost) -> f64) -> String {
     }
 }
 
-/// Has a document made up and written, and the library called; seconds of the latter.
+/// Generates a CIB in a child process and returns the duration of its library call in seconds.
 fn in_a_child(
     own: &Path,
     resources: usize,
@@ -235,7 +235,7 @@ fn one_run(program: &Path, file: &Path, patience: Duration) -> io::Result<Run> {
     }
 }
 
-/// What the standard library does not tell of a child.
+/// Resource usage of child processes, which the standard library does not expose.
 #[allow(unsafe_code)]
 pub(crate) mod kernel {
     use std::io;
@@ -243,12 +243,12 @@ pub(crate) mod kernel {
 
     use super::Cost;
 
-    /// If the child has ended: whether well, and what it took.
+    /// If the child has exited, returns whether it succeeded and its cost.
     pub(super) fn reap(child: &Child) -> io::Result<Option<(bool, Cost)>> {
         wait4(child, libc::WNOHANG)
     }
 
-    /// Waits for the child's end: whether well, and what it took.
+    /// Waits for the child and returns whether it succeeded and its cost.
     pub(crate) fn wait(child: &Child) -> io::Result<(bool, Cost)> {
         wait4(child, 0)?.ok_or_else(|| io::Error::other("the kernel did not wait for a child"))
     }

@@ -1,8 +1,8 @@
-//! `quorate bench tools`: what it costs to start each command, beside Debian's, as a table in
-//! Markdown (`docs/performance.md`).
+//! `quorate bench tools`: compares the startup cost of each command with Debian's and prints a
+//! Markdown table (see `docs/performance.md`).
 //!
-//! `--version` does nothing but start: what is measured is loading, linking and the command line.
-//! Both sides take turns and the best of the rounds counts.
+//! Running `--version` measures only loading, linking and argument parsing. The sides alternate,
+//! and the best round is reported.
 
 use std::io;
 use std::os::unix::process::CommandExt;
@@ -69,7 +69,7 @@ fn table(rounds: usize) -> io::Result<()> {
     println!("|---|---|---|---|---|---|");
     for tool in TOOLS {
         let debian = Path::new("/usr/sbin").join(tool);
-        // Where our tree lies over /usr there is nothing to compare with.
+        // If Quorate is installed in /usr, there is nothing to compare with.
         let has_debian = debian.is_file() && !debian.canonicalize()?.ends_with("quorate");
         let (mut ours, mut theirs) = (None, None);
         for _ in 0..rounds {

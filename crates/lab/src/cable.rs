@@ -1,8 +1,8 @@
-//! A bad cable: a thread that carries frames between two network interfaces, loses some and holds
-//! others back. It needs no traffic control in the kernel, which few sandboxes have.
+//! Emulates a lossy link: a thread forwards frames between two interfaces, dropping some and
+//! delaying others. This avoids kernel traffic control, which few sandboxes provide.
 //!
-//! Packet sockets with the virtio header on: what a sender's stack left to the card (checksums,
-//! segments) goes over as it is. Source: packet(7), `linux/virtio_net.h`.
+//! The packet sockets use the virtio header, so checksum and segmentation offloads pass through
+//! unchanged. Source: packet(7), `linux/virtio_net.h`.
 #![allow(unsafe_code)]
 
 use std::collections::BTreeMap;
@@ -13,32 +13,31 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-/// Frames with all segments in one, and their header.
+/// Large enough for an unsegmented frame and its header.
 const FRAME_MAX: usize = 70_000;
-/// Bytes that may lie in the socket when the thread does not get to run.
+/// Socket buffer size in bytes, for when the thread is not scheduled.
 const BUFFER: libc::c_int = 16 << 20;
-/// Frames that may wait; what comes then is lost, as in any switch.
+/// Queue limit. Further frames are dropped, as in a switch.
 const WAITING_MAX: usize = 20_000;
 
-/// What a cable does to frames. Shared with the thread; changes count at once.
+/// Loss and delay settings, shared with the forwarding thread. Changes apply immediately.
 #[derive(Debug, Default)]
 pub struct Weather {
-    /// Of a thousand frames so many are lost.
+    /// Frames dropped per thousand.
     loss: AtomicU32,
-    /// Each frame takes up to so many microseconds, so that they overtake each other.
+    /// Maximum random delay in microseconds. The delay also reorders frames.
     delay: AtomicU32,
 }
 
 impl Weather {
-    /// Loses `loss` of a thousand frames, holds each back for up to `delay`.
+    /// Drops `loss` frames per thousand and delays the others by up to `delay`.
     pub fn set(&self, loss: u32, delay: Duration) {
         self.loss.store(loss, Ordering::Relaxed);
         self.delay.store(u32::try_from(delay.as_micros()).unwrap_or(u32::MAX), Ordering::Relaxed);
     }
 }
 
-/// Lays a cable between two interfaces of the caller's network namespace. It lasts until one of
-/// them goes.
+/// Connects two interfaces in the caller's network namespace until one of them is removed.
 pub fn lay(one: u32, other: u32, weather: Arc<Weather>, seed: u64) -> io::Result<()> {
     let ends = [open(one)?, open(other)?];
     std::thread::Builder::new().name("cable".into()).spawn(move || carry(&ends, &weather, seed))?;
@@ -56,10 +55,10 @@ fn open(interface: u32) -> io::Result<OwnedFd> {
         }
         OwnedFd::from_raw_fd(raw)
     };
-    // What we send ourselves is not to come back.
+    // Do not receive our own outgoing frames.
     set(&socket, libc::SOL_PACKET, libc::PACKET_VNET_HDR, 1)?;
     set(&socket, libc::SOL_PACKET, libc::PACKET_IGNORE_OUTGOING, 1)?;
-    // A cable holds more than a socket usually does. Without privileges it holds what it may.
+    // Enlarge the buffer. Without privileges, the system's limit applies.
     set(&socket, libc::SOL_SOCKET, libc::SO_RCVBUFFORCE, BUFFER)
         .or_else(|_| set(&socket, libc::SOL_SOCKET, libc::SO_RCVBUF, BUFFER))?;
     // SAFETY: all zeros is a value of this structure of integers.
@@ -93,12 +92,11 @@ fn set(socket: &OwnedFd, level: i32, option: i32, value: libc::c_int) -> io::Res
     if result < 0 { Err(io::Error::last_os_error()) } else { Ok(()) }
 }
 
-/// Frames that wait, by their time; the number keeps those of one time apart.
+/// Queued frames by due time. The counter makes the keys unique.
 type Waiting = BTreeMap<(Instant, u64), (usize, Vec<u8>)>;
 
-/// A cable does not wait for a processor. Engines run in real time, and on a busy machine this
-/// thread would get to its frames half a minute late: one direction of a host heard the past, and
-/// no ring could form. Without privileges it waits its turn.
+/// Gives this thread real-time priority, if permitted. The engines have it too, and on a busy
+/// machine they could otherwise delay frames by 30 s, so that no ring forms.
 fn hurry() {
     // SAFETY: the call only reads its arguments, all zeros are a value of the structure, and 0 means
     // this thread.
@@ -131,7 +129,7 @@ fn carry(ends: &[OwnedFd; 2], weather: &Weather, seed: u64) {
             loop {
                 let length = match rustix::io::read(end, &mut buffer[..]) {
                     Ok(length) => length,
-                    // The other one goes too, when its host is switched off or taken out.
+                    // The interface was removed with its host.
                     Err(rustix::io::Errno::NODEV | rustix::io::Errno::NXIO) => return,
                     Err(_) => break,
                 };
@@ -157,7 +155,7 @@ fn carry(ends: &[OwnedFd; 2], weather: &Weather, seed: u64) {
     }
 }
 
-/// Until one end is readable or the time has come; `false` when an interface is gone.
+/// Waits until an end is readable or the timeout expires. Returns `false` if an interface is gone.
 fn wait(ends: &[OwnedFd; 2], patience: Option<Duration>) -> bool {
     use rustix::event::{PollFd, PollFlags, Timespec, poll};
     let mut polled = [PollFd::new(&ends[0], PollFlags::IN), PollFd::new(&ends[1], PollFlags::IN)];
@@ -169,7 +167,7 @@ fn wait(ends: &[OwnedFd; 2], patience: Option<Duration>) -> bool {
     if poll(&mut polled, Some(&timeout)).is_err() {
         return true;
     }
-    // A socket whose interface went has an error that reads as ENETDOWN; then it stays silent.
+    // After its interface is removed, a socket reports ENETDOWN once and no further events.
     polled.iter().all(|end| !end.revents().contains(PollFlags::NVAL)) && ends.iter().all(is_there)
 }
 
@@ -181,6 +179,6 @@ fn is_there(end: &OwnedFd) -> bool {
     // SAFETY: both pointers are to live values, the length is that of the address.
     let result =
         unsafe { libc::getsockname(end.as_raw_fd(), (&raw mut address).cast(), &raw mut length) };
-    // The kernel binds it to nothing (-1) when the interface goes.
+    // The kernel sets the index to -1 when the interface is removed.
     result == 0 && address.sll_ifindex > 0
 }

@@ -1,4 +1,5 @@
-//! A client outside of the cluster that asks for the page ten times a second.
+//! An HTTP client outside the cluster that requests the page ten times a second to measure
+//! downtime.
 
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
@@ -12,16 +13,16 @@ const PATIENCE: Duration = Duration::from_millis(300);
 /// Time from one request to the next.
 const PACE: Duration = Duration::from_millis(100);
 
-/// One request and what came of it.
+/// The result of one request.
 #[derive(Debug, Clone)]
 pub struct Sample {
-    /// When it was answered, or given up.
+    /// When the request completed or failed.
     pub at: Instant,
     /// The page's text, if there was an answer.
     pub page: Option<String>,
 }
 
-/// Asks once for `/` and gives the body of a good answer.
+/// Requests `/` and returns the body of a successful response.
 pub fn get(address: Ipv4Addr, port: u16) -> io::Result<String> {
     let target = SocketAddr::from((address, port));
     let mut stream = TcpStream::connect_timeout(&target, PATIENCE)?;
@@ -39,7 +40,7 @@ pub fn get(address: Ipv4Addr, port: u16) -> io::Result<String> {
     Ok(body.to_owned())
 }
 
-/// Asks in the background until it is stopped.
+/// Sends requests in the background until dropped.
 #[derive(Debug)]
 pub struct Client {
     samples: Arc<Mutex<Vec<Sample>>>,
@@ -48,7 +49,6 @@ pub struct Client {
 }
 
 impl Client {
-    /// Begins to ask.
     pub fn start(address: Ipv4Addr, port: u16) -> Client {
         let samples = Arc::new(Mutex::new(Vec::new()));
         let stop = Arc::new(AtomicBool::new(false));
@@ -67,12 +67,11 @@ impl Client {
         Client { samples, stop, thread: Some(thread) }
     }
 
-    /// All answers so far.
     pub fn samples(&self) -> Vec<Sample> {
         self.samples.lock().map(|samples| samples.clone()).unwrap_or_default()
     }
 
-    /// The first good answer after a moment.
+    /// The first successful request after the given time.
     pub fn first_good_after(&self, moment: Instant) -> Option<Sample> {
         self.samples().into_iter().find(|sample| sample.at > moment && sample.page.is_some())
     }

@@ -1,4 +1,4 @@
-//! The commands: `demo`, `acceptance`, `lab`, and the steps a lab starts this executable for.
+//! Entry points of `demo`, `acceptance`, `bench` and `lab`, and of the internal `lab-*` commands.
 #![allow(unsafe_code)]
 
 use std::fs;
@@ -14,10 +14,10 @@ use crate::lab::wait_until;
 use crate::root::{Plan, become_host};
 use crate::{acceptance as walk, demo as demonstration, sandbox as cage};
 
-/// The line with which a director says that it stays: what follows is not for the terminal.
+/// The director prints this line when it leaves the lab running. Later output is not shown.
 const KEPT: &str = "(lab kept)";
 
-/// How long a lab may take to end.
+/// Time limit for stopping a lab.
 const STOPPING: Duration = Duration::from_secs(10);
 
 fn complain(what: &str, error: &io::Error) -> i32 {
@@ -25,17 +25,17 @@ fn complain(what: &str, error: &io::Error) -> i32 {
     1
 }
 
-/// Instead of a tree: the director lays one out for itself.
+/// Placeholder for the tree argument: the director creates its own tree.
 const NO_TREE: &str = "-";
 
-/// The tree this executable lies in, as `make tree` makes it: `TREE/usr/bin/quorate`.
+/// The tree that contains this executable as `TREE/usr/bin/quorate` (see `make tree`).
 fn own_tree() -> io::Result<Option<PathBuf>> {
     let exe = fs::read_link("/proc/self/exe")?;
     let tree = exe.ancestors().nth(3).filter(|tree| exe == tree.join("usr/bin/quorate"));
     Ok(tree.filter(|tree| *tree != Path::new("/")).map(Path::to_owned))
 }
 
-/// A tree of what this executable carries, in a place that goes with the lab.
+/// Installs this executable's embedded files into a tree that is removed with the lab.
 fn fresh_tree() -> io::Result<PathBuf> {
     let place = match crate::plain::ground() {
         Some(ground) => ground.folder().join("tree"),
@@ -57,7 +57,7 @@ away. Needs neither packages nor root.
   --plain   hosts without namespaces, see below
 ";
 
-/// What users have to know about plain hosts.
+/// Help text about plain hosts.
 const PLAIN_HOSTS: &str = "
 Hosts have namespaces of their own. Where the system refuses these, as in most containers, or with
 --plain, a host is a folder, a loopback address (127.0.0.1 and up) and ordinary processes. It runs the
@@ -72,7 +72,7 @@ Usage: quorate lab up [--plain] [N [CONF]] N hosts (3) with all daemons started
        quorate lab stop                    ends them all
 ";
 
-/// Whether somebody wants to know more, first of all.
+/// Whether the first argument is a help option.
 fn asks_for_help(args: &[String]) -> bool {
     args.get(1).is_some_and(|word| matches!(word.as_str(), "--help" | "-h" | "help"))
 }
@@ -203,14 +203,14 @@ pub(crate) fn bench(args: &[String]) -> i32 {
     run_sandboxed("bench", &args[1..])
 }
 
-/// Whether `--plain` is among the words, and the others.
+/// Returns whether `--plain` was given, and the remaining arguments.
 fn without_plain(words: &[String]) -> (bool, Vec<String>) {
     let (plain, rest): (Vec<String>, Vec<String>) =
         words.iter().cloned().partition(|word| word == "--plain");
     (!plain.is_empty(), rest)
 }
 
-/// Runs a lab with namespaces, or with plain hosts where these are wanted or nothing else is possible.
+/// Runs a lab. Uses plain hosts if requested or if namespaces are unavailable.
 fn run_lab(what: &str, args: &[String], keep: bool, is_plain: bool) -> i32 {
     let refusal = if is_plain { Ok(None) } else { cage::refusal() };
     match refusal {
@@ -226,7 +226,7 @@ fn run_lab(what: &str, args: &[String], keep: bool, is_plain: bool) -> i32 {
     }
 }
 
-/// As [`run_lab`], for what needs namespaces.
+/// Like [`run_lab`], but requires namespaces.
 fn run_sandboxed(what: &str, args: &[String]) -> i32 {
     match cage::refusal() {
         Ok(None) => run(what, args, false, "lab-sandbox"),
@@ -242,10 +242,10 @@ fn run_sandboxed(what: &str, args: &[String]) -> i32 {
     }
 }
 
-/// Starts a director by way of `holder`, which clears up behind it, and shows what it says, until it
-/// ends or says that it stays.
+/// Starts a director under `holder`, which cleans up after it. Relays its output until it exits or
+/// prints [`KEPT`].
 fn run(what: &str, args: &[String], keep: bool, holder: &str) -> i32 {
-    // Its hosts would have the names of those that are there.
+    // The host names would collide with those of the running lab.
     if keep && !kept("lab-director").is_empty() {
         eprintln!(
             "quorate {what}: a lab is up already (`quorate lab hosts`); end it first: quorate lab stop"
@@ -262,10 +262,10 @@ fn run(what: &str, args: &[String], keep: bool, holder: &str) -> i32 {
     command.arg(if keep { "keep" } else { "end" }).args(args);
     command.stdout(Stdio::piped()).stdin(Stdio::null());
     if keep {
-        // What stays must not hold a pipe that somebody else reads to its end.
+        // A lab that keeps running must not inherit a pipe that our caller reads until EOF.
         command.process_group(0).stderr(Stdio::piped());
     } else if is_plain {
-        // It sees the end of this process by the end of its input, and must outlive it.
+        // The supervisor must outlive this process, and detects its exit by EOF on stdin.
         command.process_group(0).stdin(Stdio::piped());
     } else {
         // SAFETY: one system call between fork and exec, no allocation.
@@ -302,7 +302,7 @@ fn run(what: &str, args: &[String], keep: bool, holder: &str) -> i32 {
     }
     match child.wait() {
         Ok(status) => status.code().unwrap_or_else(|| {
-            // It was killed, and what it guarded is left.
+            // The supervisor was killed before it could clean up.
             if is_plain {
                 crate::plain::sweep();
             }
@@ -335,7 +335,7 @@ pub(crate) fn director(args: &[String]) -> i32 {
     let [_, what, tree, stay, rest @ ..] = args else {
         return complain("lab-director", &io::Error::other("expected WHAT TREE keep|end"));
     };
-    // The sandbox's own /proc, so that process ids mean what we see.
+    // Mount a new /proc that matches the sandbox's PID namespace.
     let settled =
         crate::plain::settle().and_then(|is_plain| if is_plain { Ok(()) } else { own_proc() });
     if let Err(error) = settled {
@@ -377,7 +377,7 @@ pub(crate) fn director(args: &[String]) -> i32 {
     code
 }
 
-/// Nobody reads any more what this process says.
+/// Discards further output, which no longer has a reader.
 fn silence() -> io::Result<()> {
     use rustix::fs::{CWD, Mode, OFlags, openat};
     let null = openat(CWD, "/dev/null", OFlags::WRONLY, Mode::empty())?;
@@ -386,7 +386,7 @@ fn silence() -> io::Result<()> {
     Ok(())
 }
 
-/// A lab of N hosts with all daemons started; their engine's configuration may be a file.
+/// Starts N hosts with all daemons, optionally with a given `corosync.conf`.
 fn up(tree: &Path, args: &[String]) -> io::Result<()> {
     let n = args.first().and_then(|word| word.parse().ok()).unwrap_or(3);
     let conf = match args.get(1) {
@@ -441,7 +441,7 @@ pub(crate) fn init(args: &[String]) -> i32 {
 
 fn come_up(plan: &Plan) -> io::Result<()> {
     use rustix::fs::{CWD, Mode, OFlags, openat};
-    // Held open: the path leads nowhere once the host has a root of its own.
+    // Open it now: the path is unreachable once the host has changed its root.
     let disk = openat(CWD, &plan.disk, OFlags::DIRECTORY | OFlags::CLOEXEC, Mode::empty())?;
     become_host(plan)?;
     // The director's pipe would otherwise stay open for as long as the host lives.
@@ -464,7 +464,7 @@ pub(crate) fn exec(args: &[String]) -> i32 {
     }
 }
 
-/// `quorate lab up [N [CONF]] | hosts | enter HOST [COMMAND…] | stop`: a lab that was kept.
+/// `quorate lab up [N [CONF]] | hosts | enter HOST [COMMAND…] | stop`: manages a persistent lab.
 pub(crate) fn lab(args: &[String]) -> i32 {
     if asks_for_help(args) {
         print!("{LAB_USAGE}{PLAIN_HOSTS}");
@@ -512,7 +512,7 @@ pub(crate) fn lab(args: &[String]) -> i32 {
                     return complain("lab stop", &error);
                 }
             }
-            // The kernel takes a moment to end all that was in them.
+            // The kernel kills the remaining processes asynchronously.
             let are_gone = || {
                 let left = ["lab-director", "lab-guardian"].into_iter().flat_map(kept);
                 left.chain(kept_hosts()).next().is_none()
@@ -535,7 +535,7 @@ fn kept_hosts() -> Vec<(u32, String)> {
     [kept("lab-init"), kept("lab-node")].concat()
 }
 
-/// Processes of kept labs, by the word they were started under, and the word behind it.
+/// Finds the processes of persistent labs by subcommand, and returns each with its first argument.
 fn kept(word: &str) -> Vec<(u32, String)> {
     let Ok(entries) = fs::read_dir("/proc") else { return Vec::new() };
     let mut found = Vec::new();
@@ -546,7 +546,7 @@ fn kept(word: &str) -> Vec<(u32, String)> {
         let line = fs::read(entry.path().join("cmdline")).unwrap_or_default();
         let words: Vec<&str> =
             line.split(|b| *b == 0).filter_map(|word| std::str::from_utf8(word).ok()).collect();
-        // A director says whether its lab stays: a demo or test that runs is not to be ended here.
+        // Match only directors started with `keep`, so that a running demo or test is not stopped.
         let is_host = matches!(word, "lab-init" | "lab-node");
         let stays = is_host || words.get(4) == Some(&"keep");
         if let ["quorate", first, second, ..] = words[..]

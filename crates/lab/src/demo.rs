@@ -1,5 +1,5 @@
-//! The demo: three hosts, a web page on a floating address, a power cut, and how long the page was
-//! away.
+//! `quorate demo`: serves a web page on a floating address from three hosts, cuts the power of one,
+//! and reports the downtime.
 
 use std::io;
 use std::path::Path;
@@ -10,7 +10,7 @@ use crate::lab::{Lab, floating_address, wait_until};
 use crate::timeline;
 
 const PORT: u16 = 80;
-/// Where port 80 is the machine's, or root's.
+/// For plain hosts, where port 80 may be in use or require root.
 const PLAIN_PORT: u16 = 8080;
 
 /// The engine's configuration of `n` hosts: unicast UDP, a token timeout of one second, times in
@@ -19,8 +19,7 @@ pub fn engine_conf(n: usize) -> String {
     engine_conf_with_token(n, Duration::from_secs(1))
 }
 
-/// [`engine_conf`] with another token timeout: hosts that share one machine take their time when
-/// they are many.
+/// Like [`engine_conf`], with a custom token timeout. Many hosts on one machine need a longer one.
 pub fn engine_conf_with_token(n: usize, token: Duration) -> String {
     let token = token.as_millis();
     let nodes: String = (1..=n)
@@ -46,7 +45,7 @@ fn failed(what: &str) -> io::Error {
     io::Error::other(what.to_owned())
 }
 
-/// Runs the demo. Only inside of a sandbox.
+/// Runs the demo. Must run inside a sandbox.
 pub fn run(tree: &Path) -> io::Result<()> {
     let conf = engine_conf(3);
     let mut lab = Lab::new(3, tree, &conf)?;
@@ -118,7 +117,7 @@ pub fn run(tree: &Path) -> io::Result<()> {
     println!("pacemaker01# crm_mon -1");
     println!("{}", lab.sh(1, "crm_mon -1")?.text);
 
-    // Let the first monitors pass, so that the cut meets a cluster at rest.
+    // Let the first monitors finish, so that the cluster is idle at the power cut.
     std::thread::sleep(Duration::from_secs(1));
     let served_by = (1..=3)
         .find(|n| {
@@ -186,7 +185,7 @@ fn good_again(client: &Client, cut: Instant) -> bool {
     first_good(client, cut).is_some()
 }
 
-/// The first good answer behind the first failed one after the cut.
+/// The first successful request after the outage.
 fn first_good(client: &Client, cut: Instant) -> Option<Instant> {
     let samples = client.samples();
     let failed = samples.iter().find(|sample| sample.at > cut && sample.page.is_none())?;

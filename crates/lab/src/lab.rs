@@ -1,6 +1,6 @@
-//! A lab: a switch, a client beside it, and hosts `pacemaker01`, `pacemaker02`, … with the
-//! addresses of the handbook, 192.168.100.10 and up. Where there are no namespaces, hosts are plain
-//! ones (see [`plain`]) with the addresses 127.0.0.1 and up, and there is no switch.
+//! A lab consists of a switch, a client, and hosts `pacemaker01`, `pacemaker02`, … with addresses
+//! from 192.168.100.10. Without namespaces it uses [`plain`] hosts, with addresses from 127.0.0.1
+//! and no switch.
 
 use std::fs;
 use std::io;
@@ -26,19 +26,18 @@ pub const CLIENT: Ipv4Addr = Ipv4Addr::new(192, 168, 100, 1);
 #[derive(Debug)]
 pub struct Lab {
     state: PathBuf,
-    /// None between plain hosts.
+    /// `None` with plain hosts.
     switch: Option<Netlink>,
     hosts: Vec<Host>,
-    /// What the hosts' cables do to frames, while they are bad ones.
+    /// Loss and delay on the hosts' links, if enabled.
     weather: Option<Arc<Weather>>,
 }
 
-/// One host.
 #[derive(Debug)]
 pub struct Host {
-    /// 1, 2, ….
+    /// Counted from 1.
     pub number: usize,
-    /// Its first process, as the director sees it, while it is powered on.
+    /// PID of the host's init process in the director's namespace, while it is powered on.
     init: Option<u32>,
     plan: Plan,
 }
@@ -64,7 +63,7 @@ impl Host {
         self.init
     }
 
-    /// Where files of the host's `/etc` and `/var` are that it changed.
+    /// The directory that stores the host's changes to `/etc` and `/var`.
     pub fn disk(&self) -> &Path {
         &self.plan.disk
     }
@@ -86,12 +85,12 @@ pub fn floating_address() -> Ipv4Addr {
     }
 }
 
-/// An address of the client, from which nothing leaves the lab.
+/// The client's address on the lab's private network.
 pub fn client_address() -> Ipv4Addr {
     plain::ground().map_or(CLIENT, |ground| ground.address(200))
 }
 
-/// What a command in a host said.
+/// The result of a command run on a host.
 #[derive(Debug, Clone)]
 pub struct Said {
     /// Exit status; 255 when it was killed.
@@ -101,15 +100,14 @@ pub struct Said {
 }
 
 impl Said {
-    /// Whether it succeeded.
     pub fn is_ok(&self) -> bool {
         self.status == 0
     }
 }
 
 impl Lab {
-    /// Makes the switch and `n` hosts, all off. `tree` is what `make install DESTDIR=…` made,
-    /// `conf` the engine's configuration of every host. Only inside of a sandbox.
+    /// Creates the switch and `n` hosts, all powered off. `tree` is the result of `make install
+    /// DESTDIR=…`; `conf` is every host's `corosync.conf`. Must run inside a sandbox.
     pub fn new(n: usize, tree: &Path, conf: &str) -> io::Result<Lab> {
         let (state, switch) = match plain::ground() {
             Some(ground) => (ground.folder().to_owned(), None),
@@ -134,7 +132,7 @@ impl Lab {
         Ok(Lab { state, switch, hosts, weather: None })
     }
 
-    /// Whether hosts are plain ones: without a switch, a card, or another user.
+    /// Whether the hosts are plain: they have no switch, network interfaces or separate users.
     pub fn is_plain(&self) -> bool {
         self.switch.is_none()
     }
@@ -144,13 +142,12 @@ impl Lab {
         self.switch.as_mut().ok_or_else(|| io::Error::other(missing))
     }
 
-    /// A shell's line, a configuration or expected output as it has to be for host `n`: those of
-    /// scenarios are written for hosts with namespaces.
+    /// Adapts a command, configuration or expected output to host `n` if it is plain. Scenarios are
+    /// written for hosts with namespaces.
     pub fn translate(&self, n: usize, text: &str) -> String {
         plain::ground().map_or_else(|| text.to_owned(), |ground| ground.translate(n, text))
     }
 
-    /// The hosts.
     pub fn hosts(&self) -> &[Host] {
         &self.hosts
     }
@@ -165,31 +162,30 @@ impl Lab {
         self.state.join("shared")
     }
 
-    /// A file that all hosts see below `/run/lab`, executable.
+    /// Writes an executable file that all hosts see under `/run/lab`.
     pub fn share(&self, path: &str, text: &str) -> io::Result<()> {
         write_executable(&self.shared().join(path), &self.translate(1, text))
     }
 
-    /// Gives a host that is off a file below `/usr`, executable. [`reset`](Self::reset) takes it
-    /// away.
+    /// Adds an executable file to `/usr` of a powered-off host, until the next
+    /// [`reset`](Self::reset).
     pub fn add_to_usr(&self, n: usize, path: &str, text: &str) -> io::Result<()> {
         write_executable(&self.host(n).plan.own_usr().join(path), &self.translate(n, text))
     }
 
-    /// Another tree for a host that is off. With `hide`, commands that the tree replaces are not
-    /// seen even where it lacks them.
+    /// Changes the tree of a powered-off host. `hide` hides upstream's commands even if the tree
+    /// lacks them.
     pub fn set_tree(&mut self, n: usize, tree: &Path, hide: bool) {
         let plan = &mut self.hosts[n - 1].plan;
         plan.tree = tree.to_owned();
         plan.hide = hide;
     }
 
-    /// The tree of a host.
     pub fn tree(&self, n: usize) -> &Path {
         &self.hosts[n - 1].plan.tree
     }
 
-    /// Switches a host on: its namespaces, its cable, its address. No daemon is started.
+    /// Powers a host on: creates its namespaces, link and address. Starts no daemon.
     pub fn power_on(&mut self, n: usize) -> io::Result<()> {
         let plan = self.host(n).plan.clone();
         if self.is_plain() {
@@ -217,7 +213,7 @@ impl Lab {
         self.hosts[n - 1].init = Some(pid);
         let port = format!("p{n}");
         let there = fs::File::open(format!("/proc/{pid}/ns/net"))?;
-        // A host keeps its card when its power is cycled: neighbours have its address cached.
+        // Keep the MAC address across power cycles, because peers cache it.
         let mac = [0x52, 0x54, 0x00, 0x9b, 0xd5, n as u8];
         self.switch()?.add_veth(&port, "eth0", mac, there.as_fd())?;
         let mut inside = sandbox::in_network_of(pid, Netlink::open)?;
@@ -230,13 +226,13 @@ impl Lab {
         self.plug(n, "br0")
     }
 
-    /// From the next [`power_on`](Self::power_on) on, the first cable of each host loses and delays
-    /// frames as it is told; with `None` they are good ones again.
+    /// Sets loss and delay for each host's first link, from its next [`power_on`](Self::power_on).
+    /// `None` restores normal links.
     pub fn set_weather(&mut self, weather: Option<Arc<Weather>>) {
         self.weather = weather;
     }
 
-    /// Between the host's port `pN` and a new one, `yN`, which goes into the switch instead.
+    /// Inserts a lossy link between the host's port `pN` and a new switch port, `yN`.
     fn bad_cable(&mut self, n: usize) -> io::Result<()> {
         let (inner, outer) = (format!("x{n}"), format!("y{n}"));
         if let Ok(old) = self.switch()?.index(&outer) {
@@ -253,7 +249,7 @@ impl Lab {
         cable::lay(port, inner, weather, n as u64)
     }
 
-    /// Switches a host off and wipes its disk; its engine gets this configuration.
+    /// Powers a host off, wipes its disk and installs this `corosync.conf`.
     pub fn reset(&mut self, n: usize, conf: &str) -> io::Result<()> {
         self.power_off(n)?;
         let plan = self.host(n).plan.clone();
@@ -265,8 +261,8 @@ impl Lab {
         furnish(&plan, self.hosts.len(), conf)
     }
 
-    /// A second network card for a host that is on, with the address 192.168.101.9 + `n`, on a
-    /// switch of its own. Power off takes it out again.
+    /// Connects a running host to a second switch, with the address 192.168.101.(9 + `n`), until it
+    /// is powered off.
     pub fn second_cable(&mut self, n: usize) -> io::Result<()> {
         let pid = self.host(n).init.ok_or_else(|| io::Error::other("the host is off"))?;
         if self.switch()?.index("br2").is_err() {
@@ -299,8 +295,8 @@ impl Lab {
         self.switch()?.set_up(port, true)
     }
 
-    /// Pulls the plug: the cable is cut first, so that no last word gets out, then every process
-    /// of the host is killed at once.
+    /// Simulates a power cut: disconnects the host first, so that no packet escapes, then kills all
+    /// its processes.
     pub fn power_off(&mut self, n: usize) -> io::Result<()> {
         let Some(pid) = self.hosts[n - 1].init.take() else { return Ok(()) };
         if self.is_plain() {
@@ -320,12 +316,12 @@ impl Lab {
             sandbox::reap(false);
             !Path::new(&format!("/proc/{pid}")).exists()
         });
-        // They would go with the host's namespace, but the kernel keeps that for minutes while one of
-        // the host's connections has something to say that nobody acknowledges.
+        // Remove the links explicitly: the kernel keeps the namespace for minutes if a connection
+        // has unacknowledged data.
         for cable in &cables {
             while let Ok(port) = self.switch()?.index(cable) {
                 match self.switch()?.remove(port) {
-                    // It went in the meantime.
+                    // Already removed.
                     Err(error) if error.raw_os_error() == Some(libc::ENODEV) => {}
                     other => other?,
                 }
@@ -345,7 +341,7 @@ impl Lab {
         Ok(())
     }
 
-    /// One network again.
+    /// Ends a partition.
     pub fn heal(&mut self) -> io::Result<()> {
         for n in 1..=self.hosts.len() {
             if self.host(n).init.is_some() {
@@ -374,7 +370,7 @@ impl Lab {
         Ok(command)
     }
 
-    /// Runs words in a host and waits.
+    /// Runs a command on a host and waits for it.
     pub fn run(&self, n: usize, words: &[&str]) -> io::Result<Said> {
         let output = self.command(n, words)?.stdin(Stdio::null()).output()?;
         Ok(said(&output))
@@ -399,7 +395,7 @@ impl Lab {
     /// Starts the engine and the resource manager of a host.
     pub fn start_cluster(&self, n: usize) -> io::Result<()> {
         self.start_engine(n)?;
-        // The manager waits for the engine by itself.
+        // pacemakerd waits for the engine.
         self.start(n, &["pacemakerd", "-f"], "/var/log/pacemakerd.out")
     }
 
@@ -409,7 +405,7 @@ impl Lab {
     }
 }
 
-/// A folder in memory, where it hides nothing that is needed: not where `is_free` denies it.
+/// Mounts a tmpfs on the first candidate directory that `is_free` accepts.
 pub(crate) fn memory(name: &str, is_free: impl Fn(&Path) -> bool) -> io::Result<PathBuf> {
     use rustix::mount::{MountFlags, MountPropagationFlags, mount, mount_change};
     mount_change("/", MountPropagationFlags::PRIVATE | MountPropagationFlags::REC)?;
@@ -427,7 +423,7 @@ fn said(output: &Output) -> Said {
     Said { status: output.status.code().unwrap_or(255), text }
 }
 
-/// Waits until `done`, looking every few milliseconds; the time it took, or `None` after `limit`.
+/// Polls `done` until it is true. Returns the elapsed time, or `None` after `limit`.
 pub fn wait_until(limit: Duration, mut done: impl FnMut() -> bool) -> Option<Duration> {
     let start = Instant::now();
     while !done() {
@@ -439,7 +435,7 @@ pub fn wait_until(limit: Duration, mut done: impl FnMut() -> bool) -> Option<Dur
     Some(start.elapsed())
 }
 
-/// The switch, with the client beside it.
+/// Creates the bridge and gives it the client's address.
 fn make_switch() -> io::Result<Netlink> {
     let mut switch = Netlink::open()?;
     let lo = switch.index("lo")?;
@@ -450,7 +446,7 @@ fn make_switch() -> io::Result<Netlink> {
     Ok(switch)
 }
 
-/// Writes what a host needs to be itself.
+/// Writes a host's initial files and directories.
 fn furnish(plan: &Plan, n: usize, conf: &str) -> io::Result<()> {
     let etc = plan.disk.join("etc");
     let var = plan.disk.join("var");
@@ -459,13 +455,13 @@ fn furnish(plan: &Plan, n: usize, conf: &str) -> io::Result<()> {
     }
     fs::write(etc.join("hostname"), format!("{}\n", plan.name))?;
     let hosts: String = (1..=n).map(|i| format!("{}\t{}\n", address(i), name(i))).collect();
-    // The machine knows its own loopback; a plain host has one of these addresses.
+    // A plain host may itself be 127.0.0.1, so omit the `localhost` entry there.
     let loopback = if plain::ground().is_some() { "" } else { "127.0.0.1\tlocalhost\n" };
     fs::write(etc.join("hosts"), format!("{loopback}{hosts}"))?;
     let number = (1..=n).find(|i| name(*i) == plan.name).unwrap_or(1);
     let own = plain::ground().map(|ground| ground.translate(number, conf));
     fs::write(etc.join("corosync/corosync.conf"), own.as_deref().unwrap_or(conf))?;
-    // The machine may have had the original packages configured; the hosts begin without.
+    // Hide any upstream settings on this machine.
     fs::write(etc.join("default/pacemaker"), "")?;
     if own.is_some() {
         for dir in ["cache", "lib", "log", "spool", "tmp"] {
@@ -475,7 +471,7 @@ fn furnish(plan: &Plan, n: usize, conf: &str) -> io::Result<()> {
         return Ok(());
     }
     accounts(&etc)?;
-    // As the packages make them: the daemons that are not root write there.
+    // Set ownership as the packages do, since unprivileged daemons write here.
     if let Some((uid, gid)) = cluster_account(&etc) {
         for dir in ["lib/pacemaker", "log/pacemaker"] {
             std::os::unix::fs::chown(var.join(dir), Some(uid), Some(gid))?;
@@ -494,7 +490,8 @@ fn cluster_account(etc: &Path) -> Option<(u32, u32)> {
     Some((fields.next()?.parse().ok()?, fields.next()?.parse().ok()?))
 }
 
-/// The cluster's user and group, where the machine has none. Without root there is but one user.
+/// Adds the cluster's user and group if the machine lacks them. Without root, only one user ID is
+/// available.
 fn accounts(etc: &Path) -> io::Result<()> {
     let is_single_user = fs::read_to_string("/proc/self/uid_map")?
         .lines()

@@ -1,7 +1,9 @@
-//! Hosts on one machine: the demo, and the acceptance tests that walk through the handbook. Nothing but
-//! this executable is needed: where namespaces are refused, hosts are ordinary processes ([`plain`]).
+//! Simulates several hosts on one machine, for the demo, acceptance tests and benchmarks. It needs
+//! only this executable. If namespaces are unavailable, hosts are ordinary processes ([`plain`]).
 //!
-//! Start reading at [`lab`] (what a lab can do), then [`sandbox`] (how nothing is left behind).
+//! The process that controls a lab is its *director*. A *tree* is an installation of Quorate that
+//! is overlaid on a host's `/usr`. Start reading at [`lab`] (operations on hosts), then [`sandbox`]
+//! (isolation and cleanup).
 
 pub mod acceptance;
 pub mod bench;

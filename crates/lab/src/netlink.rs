@@ -1,5 +1,5 @@
-//! The little of rtnetlink a lab needs: bridges, veth pairs, addresses, up and down. A machine
-//! without `iproute2` can run the demo all the same.
+//! Minimal rtnetlink support for bridges, veth pairs, addresses and link state, so that the demo
+//! does not need `iproute2`.
 //!
 //! Source: rtnetlink(7), `linux/rtnetlink.h`, `linux/if_link.h`.
 
@@ -54,8 +54,8 @@ impl Netlink {
         self.0.request(message).map(drop)
     }
 
-    /// Makes a bridge without delays, without spanning tree, and without multicast snooping
-    /// (which ends multicast where there is no querier), and takes it up.
+    /// Creates a bridge and brings it up. Disables forwarding delay, spanning tree and multicast
+    /// snooping (which blocks multicast if there is no querier).
     pub fn add_bridge(&mut self, name: &str) -> io::Result<()> {
         let mut message = link(RTM_NEWLINK, Deed::MakeNew, 0, IFF_UP, IFF_UP);
         message.text(IFLA_IFNAME, name);
@@ -70,7 +70,8 @@ impl Netlink {
         self.send(message)
     }
 
-    /// Makes a cable: `name` here, `peer` with the hardware address `mac` in the namespace `there`.
+    /// Creates a veth pair: `name` here, and `peer` with the address `mac` in the namespace
+    /// `there`.
     pub fn add_veth(
         &mut self,
         name: &str,
@@ -101,7 +102,7 @@ impl Netlink {
         self.send(message)
     }
 
-    /// Takes an interface out, with the other end of its cable.
+    /// Deletes an interface and its veth peer.
     pub fn remove(&mut self, index: u32) -> io::Result<()> {
         self.send(link(RTM_DELLINK, Deed::Change, index, 0, 0))
     }
@@ -111,7 +112,6 @@ impl Netlink {
         self.send(link(RTM_NEWLINK, Deed::Change, index, u32::from(up), IFF_UP))
     }
 
-    /// Gives an interface an address.
     pub fn add_address(&mut self, index: u32, address: Ipv4Addr, prefix: u8) -> io::Result<()> {
         // struct ifaddrmsg: family, prefix length, flags, scope, interface
         let [a, b, c, d] = index.to_ne_bytes();
@@ -125,7 +125,6 @@ impl Netlink {
         self.send(message)
     }
 
-    /// Sets the way to everywhere else.
     pub fn add_default_route(&mut self, gateway: Ipv4Addr) -> io::Result<()> {
         // struct rtmsg: family, lengths, tos, table main, protocol static, scope universe, unicast
         let fixed = [2, 0, 0, 0, 254, 4, 0, 1, 0, 0, 0, 0];

@@ -1,11 +1,11 @@
-//! Hosts without namespaces: each is a folder of this machine, a loopback address, and ordinary
-//! processes. They run the same daemons as other hosts do; `QUORATE_ROOT` tells these where their
-//! files are (see `base::paths`).
+//! Plain hosts, which need no namespaces: each is a directory, a loopback address and ordinary
+//! processes. They run the usual daemons, with paths relocated by `QUORATE_ROOT` (see
+//! `base::paths`).
 //!
-//! No process namespace ends them here, so a lab has a guardian: the parent of the director, to which
-//! the kernel gives every process whose parent died. When the director ends, or the terminal's command
-//! does, the guardian kills what is left and removes the lab's folder. A guardian that was killed itself
-//! leaves a folder that nothing locks; [`sweep`] finds it.
+//! There is no PID namespace to clean up processes, so a supervisor (`lab-guardian`) runs as the
+//! director's parent and adopts all orphans. When the director or the user's command exits, it
+//! kills the remaining processes and removes the lab's directory. If the supervisor itself is
+//! killed, [`sweep`] later removes the unlocked directory.
 #![allow(unsafe_code)]
 
 use std::fs::{self, File};
@@ -24,35 +24,35 @@ use rustix::process::{Pid, Signal, WaitOptions, WaitStatus, kill_process, wait};
 use crate::root::{Plan, name, write_executable};
 use crate::sandbox::{again, spawn_detached, spawn_dying_with_us};
 
-/// Tells a director that its hosts are plain ones: the lab's folder.
+/// Environment variable with the lab's directory. If it is set, the director uses plain hosts.
 const FOLDER: &str = "QUORATE_LAB";
-/// How the folders of labs are called.
+/// Name prefix of lab directories.
 const PREFIX: &str = "quorate-lab-";
 /// The ring's UDP port unless a configuration says otherwise.
 const RING_PORT: u16 = 5405;
-/// Room that a lab wants to have in memory; connections with daemons are there, too.
+/// Free bytes needed to keep a lab in memory, including IPC buffers.
 const ROOM: u64 = 1 << 30;
-/// Networks that are tried: each lab of a machine has its own.
+/// Candidate networks; each lab on a machine needs its own.
 const NETWORKS: std::ops::Range<u8> = 0..100;
 
-/// What a plain lab stands on.
+/// The directory and loopback network of a plain lab.
 #[derive(Debug)]
 pub(crate) struct Ground {
     folder: PathBuf,
-    /// The third part of all its addresses.
+    /// The third octet of its addresses.
     network: u8,
-    /// Keeps other labs out of the network.
+    /// Reserves the network for this lab.
     _claim: TcpListener,
 }
 
 static GROUND: OnceLock<Ground> = OnceLock::new();
 
-/// The ground of this process's lab, if its hosts are plain ones.
+/// Returns `None` unless this process's lab uses plain hosts.
 pub(crate) fn ground() -> Option<&'static Ground> {
     GROUND.get()
 }
 
-/// In the director: takes over the folder that the guardian made, if there is a guardian.
+/// In the director: adopts the directory that the supervisor created, if any.
 pub(crate) fn settle() -> io::Result<bool> {
     let Some(folder) = std::env::var_os(FOLDER) else { return Ok(false) };
     let (network, claim) = NETWORKS
@@ -64,7 +64,7 @@ pub(crate) fn settle() -> io::Result<bool> {
     Ok(true)
 }
 
-/// Takes a network unless another lab has it, or a program the ring's port.
+/// Reserves a network, unless another lab has it or the ring's port is in use.
 fn claim(network: u8) -> Option<TcpListener> {
     let listener = TcpListener::bind((Ipv4Addr::new(127, 0, network, 254), RING_PORT)).ok()?;
     let is_free = |n| UdpSocket::bind((Ipv4Addr::new(127, 0, network, n), RING_PORT)).is_ok();
@@ -72,7 +72,6 @@ fn claim(network: u8) -> Option<TcpListener> {
 }
 
 impl Ground {
-    /// The lab's folder.
     pub(crate) fn folder(&self) -> &Path {
         &self.folder
     }
@@ -82,13 +81,13 @@ impl Ground {
         Ipv4Addr::new(127, 0, self.network, last)
     }
 
-    /// A text that was written for a host with namespaces (a shell's line, a configuration, what is
-    /// expected to be printed) as it has to be for host number `n` of this lab.
+    /// Rewrites the paths and addresses in a command, configuration or expected output for plain
+    /// host `n`.
     pub(crate) fn translate(&self, n: usize, text: &str) -> String {
         self.with_addresses(&with_paths(text, &self.folder.to_string_lossy(), &name(n)))
     }
 
-    /// The hosts' addresses, and the node ids that engines derive from them.
+    /// Rewrites host addresses and the node IDs derived from them.
     fn with_addresses(&self, text: &str) -> String {
         let mut text = text.to_owned();
         for n in 1..=9u8 {
@@ -113,13 +112,13 @@ fn replace_word(text: &str, old: &str, new: &str) -> String {
     result
 }
 
-/// Folders that a host has for itself.
+/// Directories that are private to each host.
 const OWN: [&str; 6] = ["/etc", "/var", "/run", "/tmp", "/mnt", "/dev/shm"];
 /// The folder that all hosts share.
 const SHARED: &str = "/run/lab";
 
-/// Puts the host's folder, in that of the lab, before each path that is the host's own. `s/etc/x/` and
-/// `$DIR/tmp` are no paths.
+/// Prefixes each host-private path with the host's directory. `s/etc/x/` and `$DIR/tmp` are left
+/// alone.
 fn with_paths(text: &str, lab: &str, host: &str) -> String {
     let mut result = String::with_capacity(text.len());
     let mut before = ' ';
@@ -127,7 +126,7 @@ fn with_paths(text: &str, lab: &str, host: &str) -> String {
     for (at, c) in text.char_indices() {
         let begins = c == '/'
             && !(before.is_alphanumeric() || "/.$}*~_-".contains(before))
-            // The director knows some paths as they are.
+            // Skip paths that are already inside the lab's directory.
             && !text[at..].starts_with(lab);
         let is_own = |folder: &&str| {
             text[at..].strip_prefix(*folder).is_some_and(|rest| {
@@ -149,8 +148,8 @@ fn with_paths(text: &str, lab: &str, host: &str) -> String {
     result
 }
 
-/// Switches a host on: empties what does not survive that, and starts its first process, whose
-/// environment is that of all others. Gives its process id.
+/// Clears a host's volatile directories and starts its first process, whose environment all later
+/// processes copy. Returns its PID.
 pub(crate) fn power_on(plan: &Plan) -> io::Result<u32> {
     let root = &plan.disk;
     for (folder, mode) in
@@ -197,12 +196,12 @@ fn environment(plan: &Plan) -> Vec<(&'static str, String)> {
     ]
 }
 
-/// `uname -n` and `hostname` say the host's name.
+/// Wrapper that makes `uname -n` and `hostname` print the host's name.
 const NAME: &str = "#!/bin/sh\ncase ${0##*/}:$* in\nhostname: | hostname:-s | uname:-n) \
                     exec cat \"$QUORATE_ROOT/etc/hostname\" ;;\nesac\nname=${0##*/}\n\
                     PATH=/usr/bin:/bin exec \"$name\" \"$@\"\n";
 
-/// `pgrep` finds the host's own processes.
+/// Wrapper that limits `pgrep` to the host's processes.
 const PGREP: &str = "#!/bin/sh
 # The shell has the same words as pgrep: a process that is looked for by them is not this one.
 count='' oldest=''
@@ -228,7 +227,7 @@ fi
 [ -n \"$own\" ]
 ";
 
-/// `pidof`, too, prints them on one line.
+/// Wrapper that limits `pidof` to the host's processes.
 const PIDOF: &str = "#!/bin/sh
 own=''
 for name; do
@@ -238,16 +237,16 @@ set -- $own
 [ $# -gt 0 ] && echo \"$*\"
 ";
 
-/// Services, and power, are the machine's.
+/// Stub that rejects service and power commands.
 const REFUSED: &str = "#!/bin/sh
 echo \"${0##*/}: this host is a folder of its machine: it has no services and no power of its own\" >&2
 exit 1
 ";
-/// Commands that would reach the machine.
+/// Commands that would affect the real machine.
 const REACHING_OUT: [&str; 6] = ["systemctl", "service", "reboot", "poweroff", "shutdown", "halt"];
 
-/// What a host has below `/usr`: programs that see it alone, and links to the agents of the tree and
-/// of the machine.
+/// Populates a host's `/usr` with the wrappers and with links to the agents of the tree and the
+/// machine.
 fn programs(plan: &Plan) -> io::Result<()> {
     let own = plan.own_usr();
     for (name, text) in [("uname", NAME), ("hostname", NAME), ("pgrep", PGREP), ("pidof", PIDOF)] {
@@ -265,7 +264,7 @@ fn programs(plan: &Plan) -> io::Result<()> {
     Ok(())
 }
 
-/// Links to what is in a folder, except where there is something of that name.
+/// Links every entry of a directory, skipping names that already exist.
 fn link_all(from: &Path, to: &Path, is_wanted: impl Fn(&str) -> bool) -> io::Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from).into_iter().flatten().flatten() {
@@ -284,12 +283,11 @@ fn remove(path: &Path) -> io::Result<()> {
     }
 }
 
-/// A power cut.
 pub(crate) fn power_off(plan: &Plan) {
     processes::kill(&plan.disk);
 }
 
-/// `lab-node NAME`: the first process of a host. It only is there.
+/// `lab-node NAME`: the first process of a host. It only sleeps.
 pub(crate) fn node() -> i32 {
     loop {
         std::thread::park();
@@ -299,17 +297,17 @@ pub(crate) fn node() -> i32 {
 /// The director's process id, for the handler of signals.
 static DIRECTOR: AtomicI32 = AtomicI32::new(0);
 
-/// Ends the director; the guardian then does what is left to do.
+/// Kills the director, after which the supervisor cleans up.
 extern "C" fn end_director(_: libc::c_int) {
     let pid = DIRECTOR.load(Ordering::Relaxed);
     if pid > 0 {
-        // SAFETY: kill(2) may be called in a handler; the guardian has not yet waited for its child.
+        // SAFETY: kill(2) is async-signal-safe, and the supervisor has not yet reaped its child.
         unsafe { libc::kill(pid, libc::SIGKILL) };
     }
 }
 
-/// `lab-guardian WHAT TREE keep|end ARGS…`: starts the director and clears up behind it. Unless the lab
-/// is kept, it ends when standard input does.
+/// `lab-guardian WHAT TREE keep|end ARGS…`: starts the director and cleans up after it. Without
+/// `keep`, the lab stops at EOF on standard input.
 pub(crate) fn guard(args: &[String]) -> io::Result<i32> {
     // SAFETY: the second argument of this option is a number; the kernel reads no memory.
     if unsafe { libc::prctl(libc::PR_SET_CHILD_SUBREAPER, 1) } < 0 {
@@ -343,7 +341,7 @@ pub(crate) fn guard(args: &[String]) -> io::Result<i32> {
     status
 }
 
-/// Waits for the director, and for all whose parents ended. Gives its exit status.
+/// Reaps orphans until the director exits, and returns its exit status.
 fn wait_for(director: i32) -> i32 {
     loop {
         match wait(WaitOptions::empty()) {
@@ -360,12 +358,12 @@ fn exit_code(status: WaitStatus) -> i32 {
     status.exit_status().unwrap_or(1)
 }
 
-/// Kills all children, and theirs, which become ours, until there are none.
+/// Kills children, including newly adopted orphans, until none is left.
 fn end_children() {
     let own = std::process::id();
     loop {
         for pid in children_of(own) {
-            // One that ended meanwhile still waits to be reaped: its id is nobody else's.
+            // The PID cannot have been reused: we have not reaped the child yet.
             let _ = kill_process(pid, Signal::KILL);
         }
         match wait(WaitOptions::empty()) {
@@ -389,14 +387,14 @@ fn children_of(parent: u32) -> Vec<Pid> {
         .collect()
 }
 
-/// Where labs may lie: in memory, else where temporary files are.
+/// Candidate locations for labs: shared memory, then the temporary directory.
 fn places() -> [PathBuf; 2] {
     ["/dev/shm".into(), std::env::temp_dir()]
 }
 
 /// Makes a lab's folder and locks it.
 fn make_folder() -> io::Result<(PathBuf, File)> {
-    // Containers often have little there, or may not execute what lies there.
+    // In containers, /dev/shm is often small or mounted noexec.
     let is_fit = |place: &&PathBuf| {
         rustix::fs::statvfs(place.as_path()).is_ok_and(|disk| {
             let may_execute = !disk.f_flag.contains(StatVfsMountFlags::NOEXEC);
@@ -412,7 +410,7 @@ fn make_folder() -> io::Result<(PathBuf, File)> {
     Ok((folder, lock))
 }
 
-/// Clears up behind labs whose guardian was killed: those whose lock is free.
+/// Cleans up unlocked labs, whose supervisor was killed.
 pub(crate) fn sweep() {
     for place in places() {
         for entry in fs::read_dir(place).into_iter().flatten().flatten() {
@@ -421,7 +419,7 @@ pub(crate) fn sweep() {
                 for host in fs::read_dir(&folder).into_iter().flatten().flatten() {
                     processes::kill(&host.path());
                 }
-                // Others' folders stay: their users sweep them.
+                // This fails for other users' directories, which their next run removes.
                 let _ = fs::remove_dir_all(&folder);
             }
         }

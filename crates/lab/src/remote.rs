@@ -1,10 +1,9 @@
 //! A stand-in for ssh between hosts of a lab, for the commands that reach other nodes with it.
 //!
-//! `quorate lab-sshd` runs what it is told to, in a host of a lab and nowhere else: it looks at who
-//! its first process is. `quorate lab-ssh` takes ssh's command line, `quorate lab-scp` scp's.
-//! A connection carries the command line and its input in one direction, and blocks of output in
-//! the other: one byte (1 stdout, 2 stderr, 0 the end), four of length, and the bytes. No host is
-//! asked who it is: a lab's network is closed.
+//! `quorate lab-sshd` executes commands, and refuses to start outside a lab host. `quorate lab-ssh`
+//! and `quorate lab-scp` accept the arguments of ssh and scp. The client sends a command line and
+//! its input. The server replies with blocks: a type byte (1 stdout, 2 stderr, 0 end), a four-byte
+//! length, and the data. There is no authentication, because a lab's network is private.
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -15,14 +14,14 @@ use std::thread;
 use base::paths;
 
 const PORT: u16 = 22;
-/// Port 22 of a plain host is the machine's, or root's.
+/// For plain hosts, where port 22 may be in use or require root.
 const PLAIN_PORT: u16 = 2222;
-/// No command line is longer.
+/// Maximum length of a command line.
 const LINE_MAX: u32 = 1 << 20;
-/// No block is larger.
+/// Maximum size of an output block.
 const BLOCK: usize = 1 << 16;
 
-/// What ssh and scp say when they cannot get there.
+/// Exit status of ssh and scp when the connection fails.
 const UNREACHABLE: i32 = 255;
 
 /// The options of ssh and scp that have an argument.
@@ -79,7 +78,7 @@ fn session(stream: &TcpStream) -> io::Result<()> {
         .spawn()?;
     if let Some(mut stdin) = child.stdin.take() {
         let mut input = stream.try_clone()?;
-        // It ends with the connection. A command need not read what it is given.
+        // The thread ends with the connection. The command may ignore its input.
         thread::spawn(move || drop(io::copy(&mut input, &mut stdin)));
     }
     let to = Arc::new(Mutex::new(stream.try_clone()?));
@@ -121,13 +120,13 @@ fn send(to: &Mutex<TcpStream>, kind: u8, block: &[u8]) -> io::Result<()> {
     to.lock().unwrap_or_else(PoisonError::into_inner).write_all(&message)
 }
 
-/// The words of a command line that are no options.
+/// Returns the arguments that are not options.
 fn operands(words: &[String]) -> Vec<&str> {
     let mut found = Vec::new();
     let mut words = words.iter().map(String::as_str);
     while let Some(word) = words.next() {
         match word.strip_prefix('-') {
-            // Behind the host everything belongs to the command.
+            // Everything after the host belongs to the command.
             _ if !found.is_empty() => found.push(word),
             Some("-") => {}
             Some(option) => {
@@ -156,7 +155,7 @@ pub(crate) fn ssh(args: &[String]) -> i32 {
     ended(&format!("ssh: connect to host {host}"), call(host, &command.join(" "), io::stdin()))
 }
 
-/// Runs a command on a host with this input; its output is ours.
+/// Runs a command on a host with this input, and relays its output.
 fn call(host: &str, line: &str, mut input: impl Read + Send + 'static) -> io::Result<i32> {
     let name = host.rsplit_once('@').map_or(host, |(_, name)| name);
     let mut stream = match paths::addresses_of(name).first() {
@@ -169,7 +168,7 @@ fn call(host: &str, line: &str, mut input: impl Read + Send + 'static) -> io::Re
     stream.write_all(line.as_bytes())?;
     let mut to = stream.try_clone()?;
     thread::spawn(move || {
-        // A command that ends without reading closes this under our hands.
+        // This fails harmlessly if the command exits without reading.
         drop(io::copy(&mut input, &mut to));
         drop(to.shutdown(Shutdown::Write));
     });
@@ -193,7 +192,7 @@ fn call(host: &str, line: &str, mut input: impl Read + Send + 'static) -> io::Re
     }
 }
 
-/// A plain host has its files elsewhere than we have ours.
+/// Maps paths in this plain host's directory to the target host's.
 fn in_folder_of(name: &str, line: &str) -> String {
     match (paths::is_moved(), paths::root().to_str(), paths::root().with_file_name(name).to_str()) {
         (true, Some(ours), Some(theirs)) => line.replace(ours, theirs),

@@ -1,5 +1,5 @@
-//! A host's view of the file system: the machine's `/usr` under the tree to be tried, its `/etc`
-//! and `/var` with changes that stay the host's own, everything else new.
+//! Builds a host's root file system. The tree under test is overlaid on the machine's `/usr`;
+//! `/etc` and `/var` get private writable overlays; everything else is created fresh.
 
 use std::fs;
 use std::io;
@@ -16,30 +16,29 @@ pub fn name(n: usize) -> String {
     format!("pacemaker{n:02}")
 }
 
-/// What a host is made of. All paths are the sandbox's.
+/// Describes a host. All paths are as seen from the sandbox.
 #[derive(Debug, Clone)]
 pub struct Plan {
-    /// Its name.
     pub name: String,
-    /// Where its disk is kept: what survives a power cycle.
+    /// Directory for the files that survive a power cycle.
     pub disk: PathBuf,
     /// The installed tree (`make install DESTDIR=…`) that goes over `/usr`.
     pub tree: PathBuf,
     /// A directory that all hosts and the director share, at `/run/lab` in the host.
     pub shared: PathBuf,
-    /// Whether the machine's own commands of these names are hidden.
+    /// Whether to hide the upstream commands installed on the machine.
     pub hide: bool,
 }
 
 impl Plan {
-    /// Files of the host's own that go over its `/usr` when it is switched on.
+    /// Directory of host-specific files, overlaid on `/usr` at power-on.
     pub fn own_usr(&self) -> PathBuf {
         self.disk.join("usr")
     }
 }
 
-/// Commands of the packages we replace: hidden in the hosts unless the tree has them, so that a
-/// gap of ours cannot be filled by the original unnoticed.
+/// Commands of the packages we replace. They are hidden so that a test cannot silently use
+/// upstream's version of a command that we lack.
 const REPLACED: &[&str] = &[
     "attrd_updater",
     "cibadmin",
@@ -80,8 +79,8 @@ const REPLACED: &[&str] = &[
     "stonith_admin",
 ];
 
-/// What a cluster keeps on a machine. A host begins with none of the machine's own, which may belong
-/// to users that do not exist in the host.
+/// Cluster state directories. Hosts do not inherit the machine's, whose owners may not exist in the
+/// host.
 pub const CLUSTER_DIRS: [&str; 7] = [
     "etc/corosync",
     "etc/pacemaker",
@@ -92,7 +91,6 @@ pub const CLUSTER_DIRS: [&str; 7] = [
     "var/log/pacemaker",
 ];
 
-/// Writes a program.
 pub(crate) fn write_executable(path: &Path, text: &str) -> io::Result<()> {
     if let Some(dir) = path.parent() {
         fs::create_dir_all(dir)?;
@@ -101,7 +99,7 @@ pub(crate) fn write_executable(path: &Path, text: &str) -> io::Result<()> {
     fs::set_permissions(path, fs::Permissions::from_mode(0o755))
 }
 
-/// On a host's disk: the name of the folder whose system it runs, if that is not the machine's.
+/// Entry on a host's disk that names an alternative root file system.
 pub(crate) const SYSTEM: &str = "system";
 
 /// The root of the system that a host with this disk runs; the machine's own if nothing was chosen.
@@ -150,7 +148,7 @@ pub fn become_host(plan: &Plan) -> io::Result<()> {
         fs::set_permissions(run.join(dir), fs::Permissions::from_mode(mode))?;
     }
     mount_bind_recursive(&plan.shared, run.join("lab"))?;
-    // These two are links to /run wherever Debian was installed; otherwise they are made so.
+    // Debian links these to /run. Create the links on other systems.
     for (path, target) in [("var/run", "/run"), ("var/lock", "/run/lock")] {
         let path = root.join(path);
         if !path.exists() && fs::symlink_metadata(&path).is_err() {
@@ -179,8 +177,8 @@ fn copy_top(system: &Path, root: &Path, dir: &str) -> io::Result<()> {
     }
 }
 
-/// What the host has of its own, over the tree, over marks that hide what it replaces, over the
-/// system's `/usr`.
+/// Mounts `/usr`. Layers from top to bottom: host-specific files, the tree, whiteouts, the system's
+/// `/usr`.
 fn usr(plan: &Plan, system: &Path, root: &Path) -> io::Result<()> {
     let below = system.join("usr");
     let hidden = plan.disk.join("hidden");
@@ -198,7 +196,7 @@ fn usr(plan: &Plan, system: &Path, root: &Path) -> io::Result<()> {
     overlay(&lower, None, &root.join("usr"))
 }
 
-/// Fills `hidden` with white-outs: overlayfs shows nothing where a 0/0 character device lies.
+/// Fills `hidden` with overlayfs whiteouts (character devices 0/0).
 fn hide(usr: &Path, tree: &Path, hidden: &Path) -> io::Result<()> {
     use rustix::fs::{CWD, FileType, Mode, makedev, mknodat};
     let white_out =
@@ -212,7 +210,7 @@ fn hide(usr: &Path, tree: &Path, hidden: &Path) -> io::Result<()> {
             }
         }
     }
-    // Directories that belong to the original alone.
+    // Directories that contain only upstream's files.
     for dir in ["lib/pacemaker", "libexec/pacemaker", "lib/ocf/resource.d/pacemaker"] {
         let Ok(entries) = fs::read_dir(usr.join(dir)) else { continue };
         fs::create_dir_all(hidden.join(dir))?;
@@ -232,7 +230,7 @@ fn overlay(lower: &str, upper: Option<(&Path, &Path)>, target: &Path) -> io::Res
         options.push_str(&format!(",upperdir={},workdir={}", upper.display(), work.display()));
     }
     let text = |options: String| std::ffi::CString::new(options).map_err(io::Error::other);
-    // Without root only the `user.` attributes are ours to use.
+    // Without root, only `user.` extended attributes are available.
     let with_user = text(format!("{options},userxattr"))?;
     let flags = MountFlags::empty();
     mount("lab", target, "overlay", flags, Some(text(options)?.as_c_str()))
@@ -246,7 +244,7 @@ fn layered(plan: &Plan, system: &Path, root: &Path, top: &str) -> io::Result<()>
     fs::create_dir_all(&upper)?;
     fs::create_dir_all(&work)?;
     match overlay(&system.join(top).display().to_string(), Some((&upper, &work)), &root.join(top)) {
-        // Without root a folder cannot be laid under another while something is mounted in it.
+        // Without root, a directory that contains mounts cannot be a lower layer.
         Err(error) if error.raw_os_error() == Some(libc::EINVAL) => {
             if top == "etc" {
                 copy_missing(Path::new("/etc"), &upper)?;
@@ -261,7 +259,7 @@ fn layered(plan: &Plan, system: &Path, root: &Path, top: &str) -> io::Result<()>
     }
 }
 
-/// Copies what is not there yet and may be read.
+/// Copies the readable files that are missing from the destination.
 fn copy_missing(from: &Path, to: &Path) -> io::Result<()> {
     let entries = match fs::read_dir(from) {
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => return Ok(()),

@@ -1,13 +1,12 @@
 //! Namespaces: the sandbox that holds a whole lab, and the hosts in it.
 //!
-//! Everything a lab makes (processes, mounts, links, files) lives inside one process namespace.
-//! Its first process is the lab's director; when that ends, however it ends, the kernel ends all
-//! the rest, so nothing can be left behind.
+//! A lab's processes, mounts, links and files all belong to one set of namespaces, whose PID 1 is
+//! the director. When it exits for any reason, the kernel removes everything else.
 //!
-//! A process cannot become the first of a new process namespace: its *child* does. So each step is
-//! this very executable started again under another word: `lab-sandbox` makes the namespaces and
-//! starts the director, `lab-host` makes a host's and starts its `lab-init`, `lab-exec` enters a
-//! host and runs a command there.
+//! Only the *child* of a process can become PID 1 of a new namespace, so each step re-executes this
+//! program with another subcommand. `lab-sandbox` creates the namespaces and starts the director.
+//! `lab-host` creates a host's namespaces and starts its `lab-init`. `lab-exec` runs a command in a
+//! host.
 #![allow(unsafe_code)]
 
 use std::fs;
@@ -21,7 +20,7 @@ use base::paths;
 use rustix::process::{Pid, PidfdFlags, Signal, getgid, getuid, pidfd_open};
 use rustix::thread::{ThreadNameSpaceType, UnshareFlags, move_into_thread_name_spaces};
 
-/// This executable, to be started again under another word.
+/// Builds a command that re-executes this program with a subcommand.
 pub fn again(word: &str) -> Command {
     let mut command = Command::new("/proc/self/exe");
     command.arg0("quorate").arg(word);
@@ -45,13 +44,13 @@ pub fn hold(director: &[String]) -> io::Result<ExitStatus> {
     child.wait()
 }
 
-/// Why there can be no sandbox here; `None`: there can.
+/// Returns why a sandbox cannot be created, or `None` if it can.
 pub fn refusal() -> io::Result<Option<String>> {
-    // The director takes the first steps that need rights, and ends.
+    // With `probe`, the director performs the first privileged steps and exits.
     let output = again("lab-sandbox").args(["probe", "-", "end"]).stdin(Stdio::null()).output()?;
     let text = String::from_utf8_lossy(&output.stderr);
     let why = text.lines().next().unwrap_or("no reason was given");
-    // Behind the name of the step.
+    // Strip the subcommand's name.
     let why = why.split_once(": ").map_or(why, |(_, why)| why);
     let why = why.split(" (os error").next().unwrap_or(why);
     Ok((!output.status.success()).then(|| why.to_owned()))
@@ -80,7 +79,8 @@ fn isolate() -> io::Result<()> {
     unshare(flags)
 }
 
-/// Starts a process that is killed when we are: a sandbox must not outlive the one who made it.
+/// Starts a process that is killed when this one exits, so that a sandbox cannot outlive its
+/// creator.
 pub(crate) fn spawn_dying_with_us(command: &mut Command) -> io::Result<Child> {
     // SAFETY: the closure only makes one system call, which is safe between fork and exec.
     unsafe {
@@ -92,7 +92,7 @@ pub(crate) fn spawn_dying_with_us(command: &mut Command) -> io::Result<Child> {
     command.spawn()
 }
 
-/// Starts a command without that bond.
+/// Starts a process that may outlive this one.
 pub fn spawn_detached(command: &mut Command) -> io::Result<Child> {
     command.process_group(0).spawn()
 }
@@ -126,7 +126,7 @@ pub fn in_network_of<T: Send>(
     })
 }
 
-/// A handle on a process that cannot come to mean another.
+/// Opens a process handle that is safe against PID reuse.
 pub fn pidfd(pid: u32) -> io::Result<OwnedFd> {
     let pid = i32::try_from(pid).ok().and_then(Pid::from_raw);
     let pid = pid.ok_or_else(|| io::Error::other("no such process id"))?;
@@ -143,7 +143,7 @@ pub fn enter(pid: u32, command: &[String]) -> io::Result<ExitStatus> {
         link("self") == link(&pid.to_string())
     };
     if here("mnt") {
-        // A plain host, or the client beside plain hosts: a process like this one.
+        // Plain hosts and their client have no namespaces to enter.
         let environment = environment_of(pid).unwrap_or_default();
         return command_in(environment, program).args(args).status();
     }
@@ -153,7 +153,7 @@ pub fn enter(pid: u32, command: &[String]) -> io::Result<ExitStatus> {
         | ThreadNameSpaceType::HOST_NAME_AND_NIS_DOMAIN_NAME
         | ThreadNameSpaceType::INTER_PROCESS_COMMUNICATION
         | ThreadNameSpaceType::PROCESS_ID;
-    // From outside of a sandbox made without root its user namespace comes first.
+    // To enter a rootless sandbox from outside, join its user namespace first.
     if !here("user") {
         move_into_thread_name_spaces(process.as_fd(), ThreadNameSpaceType::USER)?;
     }

@@ -1,17 +1,17 @@
-//! What pages show, compared with what is printed.
+//! Extracts examples from the documentation and compares them with actual output.
 //!
-//! An example is a block of code that begins with a prompt: `$ COMMAND`, `# COMMAND` or
-//! `HOST# COMMAND`; lines typed at the prompt of `crm` follow as `crm(live/HOST)LEVEL# LINE`. What
-//! stands below is what was printed. `…` stands for anything, on a line of its own for any number of lines.
+//! An example is a code block that begins with a prompt: `$ COMMAND`, `# COMMAND` or `HOST#
+//! COMMAND`. Input for `crm` follows as `crm(live/HOST)LEVEL# LINE`. The other lines are the
+//! expected output. `…` matches any text or, on a line of its own, any number of lines.
 
-/// A command of a page, what is typed into it, and what it is said to print.
+/// A documented command with its input and expected output.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Example {
-    /// The command, without a remark behind it.
+    /// The command, without a trailing comment.
     pub command: String,
-    /// Lines typed at the prompt that it shows.
+    /// Interactive input.
     pub typed: Vec<String>,
-    /// What it prints.
+    /// Expected output.
     pub printed: Vec<String>,
 }
 
@@ -75,7 +75,7 @@ fn prompt(line: &str) -> Option<Prompt<'_>> {
     before.chars().all(|c| c.is_ascii_alphanumeric()).then_some(Prompt::Shell(rest))
 }
 
-/// Where what was printed is not what the page shows. Figures, dates and codes may be others.
+/// Describes where the output differs from the example. Numbers, dates and codes are ignored.
 pub fn difference(shown: &[String], printed: &str) -> Option<String> {
     let wanted: Vec<String> = shown.iter().map(|line| shape(line)).collect();
     let printed: Vec<&str> = printed.lines().collect();
@@ -95,12 +95,12 @@ pub fn difference(shown: &[String], printed: &str) -> Option<String> {
 
 enum Reached {
     End,
-    /// The furthest lines that could not be brought together.
+    /// The furthest pair of lines at which matching failed.
     Line(usize, usize),
 }
 
-/// Which lines of the page can stand for which printed ones: `is_open[j]` says whether everything
-/// shown so far can stand for the first `j` printed lines.
+/// Matches expected lines against actual lines. `is_open[j]` is true if the expected lines so far
+/// can match the first `j` actual lines.
 fn furthest(shown: &[String], printed: &[String]) -> Reached {
     let mut is_open = vec![false; printed.len() + 1];
     is_open[0] = true;
@@ -126,7 +126,7 @@ fn furthest(shown: &[String], printed: &[String]) -> Reached {
     Reached::Line(shown.len(), is_open.iter().rposition(|open| *open).unwrap_or(0))
 }
 
-/// Whether a line is the shown one, in which `…` stands for anything.
+/// Whether a line matches an expected line, in which `…` is a wildcard.
 fn is_like(said: &str, shown: &str) -> bool {
     let mut parts = shown.split('…');
     let Some(mut rest) = parts.next().and_then(|first| said.strip_prefix(first)) else {
@@ -147,7 +147,7 @@ const DAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
 const MONTHS: [&str; 12] =
     ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
-/// A line without what differs from one run to the next: figures, dates, codes, the width of columns.
+/// Normalizes what varies between runs: numbers, dates, codes and column widths.
 fn shape(line: &str) -> String {
     let indent = line.len() - line.trim_start().len();
     let words: Vec<String> = line.split_whitespace().map(shape_of_word).collect();

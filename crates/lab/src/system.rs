@@ -1,5 +1,5 @@
-//! Another system under a host: its root is a folder, as `debootstrap` makes one. The folder stays as
-//! it is; what a host changes is on the host's disk.
+//! Runs a host on another root file system, such as one made by `debootstrap`. That directory is
+//! never modified; changes go to the host's disk.
 
 use std::fs;
 use std::io;
@@ -9,7 +9,7 @@ use std::path::Path;
 use crate::lab::Lab;
 use crate::root::SYSTEM;
 
-/// What the daemons keep on a host, and expect to find.
+/// State directories that the daemons require.
 const FOLDERS: [&str; 5] = [
     "var/lib/pacemaker/cib",
     "var/lib/pacemaker/pengine",
@@ -18,8 +18,8 @@ const FOLDERS: [&str; 5] = [
     "var/log/pacemaker/bundles",
 ];
 
-/// Has a host that is off run the system below `root` from now on, with `tree` laid over it. What is on
-/// its disk stays. `hide` as for [`Lab::set_tree`]. [`Lab::reset`] brings the machine's own system back.
+/// Switches a powered-off host to the system at `root`, overlaid with `tree`, and keeps its disk.
+/// See [`Lab::set_tree`] for `hide`. [`Lab::reset`] restores the machine's own system.
 pub fn install(lab: &mut Lab, n: usize, root: &Path, tree: &Path, hide: bool) -> io::Result<()> {
     let disk = lab.host(n).disk().to_owned();
     lab.set_tree(n, tree, hide);
@@ -32,7 +32,7 @@ pub fn install(lab: &mut Lab, n: usize, root: &Path, tree: &Path, hide: bool) ->
     }
     let root = root.canonicalize()?;
     fs::write(disk.join(SYSTEM), root.as_os_str().as_encoded_bytes())?;
-    // Accounts are the system's.
+    // Use the new system's accounts.
     for file in ["etc/passwd", "etc/group"] {
         match fs::remove_file(disk.join(file)) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
@@ -59,7 +59,7 @@ fn owner(passwd: &str) -> Option<(u32, u32)> {
     Some((fields.next()?.parse().ok()?, fields.next()?.parse().ok()?))
 }
 
-/// Gives a folder and all in it to this user and group.
+/// Changes the owner and group of a directory recursively.
 fn give(path: &Path, (uid, gid): (u32, u32)) -> io::Result<()> {
     chown(path, Some(uid), Some(gid))?;
     if path.is_dir() {

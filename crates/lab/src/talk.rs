@@ -1,8 +1,8 @@
-//! `lab-talk`: a member of a process group that sends checked messages of mixed sizes, and writes
-//! down everything it sees, in its order. It goes on under a new life when its engine dies.
+//! `lab-talk`: a process group client that sends verifiable messages of mixed sizes and records
+//! every event in order. If its engine dies, it reconnects as a new incarnation.
 //!
-//! It is a client of the engine's libraries only, so it runs on Debian's engine as on ours. What it
-//! writes is read by `acceptance::mixed`.
+//! It uses only the client API, so it works with Debian's engine too. `acceptance::mixed` checks
+//! its records.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -18,23 +18,23 @@ const MAGIC: u32 = 0x7461_6c6b;
 const HEAD: usize = 16;
 const DATA: u32 = 1;
 const LAST: u32 = 2;
-/// A message that the client library has to send in parts.
+/// A message size that forces the client library to fragment.
 const PARTS: usize = 1_200_000;
-/// Own messages that may be on their way.
+/// Maximum number of own messages in flight.
 const WINDOW: u32 = 48;
-/// How often files are looked at and written.
+/// Interval for checking the stop file and writing the status file.
 const GLANCE: Duration = Duration::from_millis(50);
 
-/// What the director asks for.
+/// Command-line arguments.
 struct Plan {
-    /// Where records go, and where a file `stop` ends it all.
+    /// Directory for records. Creating a file `stop` in it stops the client.
     dir: PathBuf,
-    /// The first life's number.
+    /// Number of the first incarnation.
     life: u32,
-    /// So many messages are sent as fast as they go, once this many members are there …
+    /// Messages to send at full speed once enough members have joined.
     burst: u32,
     members: usize,
-    /// … and so many a second afterwards.
+    /// Messages per second after the burst.
     rate: f64,
 }
 
@@ -76,7 +76,7 @@ pub(crate) fn main(args: &[String]) -> i32 {
 }
 
 enum Problem {
-    /// It is not there, or not any more.
+    /// The engine is not running, or the connection was lost.
     Engine,
     Files(io::Error),
 }
@@ -99,9 +99,9 @@ struct Talker<'a> {
     me: u32,
     record: BufWriter<File>,
     pattern: Vec<u8>,
-    /// Nodes and processes.
+    /// Current members, as node ID and process ID.
     present: BTreeSet<(u32, u32)>,
-    /// Members whose last message came.
+    /// Members whose final message has arrived.
     ended: BTreeSet<u32>,
     is_joined: bool,
     has_said_last: bool,
@@ -111,9 +111,9 @@ struct Talker<'a> {
 }
 
 impl Drop for Talker<'_> {
-    /// What a life said last is not what the next one says.
+    /// Removes the status file, so that it is not attributed to the next incarnation.
     fn drop(&mut self) {
-        // It is not there before the first word, and nobody waits for this.
+        // The file may not exist yet.
         let _ = fs::remove_file(self.plan.dir.join(format!("status.{}", self.me)));
     }
 }
@@ -192,7 +192,7 @@ impl<'a> Talker<'a> {
         Ok(())
     }
 
-    /// `true` when the engine took it.
+    /// Returns whether the engine accepted the message.
     fn send(&mut self, kind: u32, size: usize) -> Result<bool, Problem> {
         let mut head = Vec::with_capacity(HEAD);
         for word in [MAGIC, self.plan.life, self.sent, kind] {
@@ -204,7 +204,7 @@ impl<'a> Talker<'a> {
                 self.sent += 1;
                 Ok(true)
             }
-            // A long one is given up by the library when the membership changes in its midst.
+            // The library aborts a fragmented message if the membership changes meanwhile.
             Err(CsError::TRY_AGAIN | CsError::INTERRUPT) => Ok(false),
             Err(error) => Err(error.into()),
         }
@@ -279,7 +279,7 @@ impl<'a> Talker<'a> {
         Ok(())
     }
 
-    /// Tells the director where we are.
+    /// Writes the status file for the director.
     fn say(&mut self) -> io::Result<()> {
         self.record.flush()?;
         let text = format!(
@@ -300,13 +300,14 @@ fn by_itself(reason: Reason) -> u32 {
     u32::from(!matches!(reason, Reason::NodeDown | Reason::NodeUp))
 }
 
-/// Whether a message of this number goes in parts. A membership change between the parts' arrivals
-/// leaves newcomers without it, on every engine: they did not get the first part.
+/// Whether the message with this number is fragmented. On every engine, a member that joins between
+/// the fragments misses the message.
 pub(crate) fn is_in_parts(count: u32) -> bool {
     count % 1000 == 397
 }
 
-/// The size of a message of this number: mostly small, some of many packets, a few in parts.
+/// The size of the message with this number: most are small, some span many packets, a few are
+/// fragmented.
 fn size_of(count: u32) -> usize {
     let mixed = count.wrapping_mul(0x9e37_79b1) >> 8;
     let within = |from: u32, to: u32| (from + mixed % (to - from)) as usize;
@@ -324,7 +325,7 @@ fn offset(life: u32, count: u32) -> usize {
     (life.wrapping_mul(31).wrapping_add(count) % 251) as usize
 }
 
-/// Bytes that look like nothing, the same everywhere.
+/// Pseudo-random payload bytes, identical on all nodes.
 fn pattern() -> Vec<u8> {
     let mut state = 1u32;
     let mut next = || {

@@ -1,4 +1,4 @@
-//! What happened when, from the logs of the hosts.
+//! Builds a timeline of cluster events from the hosts' logs.
 
 use std::fs;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -8,7 +8,7 @@ use crate::lab::Lab;
 /// One notable line.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Event {
-    /// Seconds after the moment in question.
+    /// Seconds since the start of the timeline.
     pub after: f64,
     /// The host whose log has it.
     pub host: String,
@@ -16,7 +16,7 @@ pub struct Event {
     pub what: String,
 }
 
-/// Words that make a line notable, and how it is shortened.
+/// Substrings that select a log line, each with a label for the timeline.
 const NOTABLE: &[(&str, &str)] = &[
     ("A processor failed", "token lost: "),
     ("A new membership", "new membership: "),
@@ -28,8 +28,8 @@ const NOTABLE: &[(&str, &str)] = &[
     ("Result of ", "action: "),
 ];
 
-/// Seconds since midnight UTC-local of a log line's time (`Nov 21 03:18:53.123` or
-/// `Nov 21 03:18:53 [1234] host …`); logs of one run never span midnight twice.
+/// Parses a log line's time (`Nov 21 03:18:53.123` or `Nov 21 03:18:53 [1234] host …`) as seconds
+/// since local midnight. A run never spans midnight twice.
 fn seconds(line: &str) -> Option<f64> {
     let clock = line.split_whitespace().find(|word| word.matches(':').count() == 2)?;
     let mut parts = clock.splitn(3, ':');
@@ -40,7 +40,7 @@ fn seconds(line: &str) -> Option<f64> {
     Some(hours * 3600.0 + minutes * 60.0 + digits.parse::<f64>().ok()?)
 }
 
-/// Now, as [`seconds`] counts. The hosts have the machine's clock and zone.
+/// The current time on the scale of [`seconds`]. The hosts share the machine's clock and time zone.
 pub fn now() -> f64 {
     let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let day = since_epoch.as_secs_f64() + local_offset();

@@ -1,9 +1,9 @@
-//! A stand-in for systemd in a host: a bus with one object on it, the manager of units.
+//! A mock systemd for lab hosts: a D-Bus server that provides only the unit manager.
 //!
-//! `quorate lab-systemd` listens where the system bus does and knows what the executor asks of
-//! systemd: LoadUnit, StartUnit, StopUnit, RestartUnit, Reload, Subscribe, a unit's ActiveState,
-//! and the JobRemoved signal. A unit is a file in `/etc/systemd/system`; starting it runs the
-//! first `ExecStart=` in a shell. Every request is one line on standard output.
+//! `quorate lab-systemd` listens on the system bus socket and implements what the executor uses:
+//! LoadUnit, StartUnit, StopUnit, RestartUnit, Reload, Subscribe, a unit's ActiveState, and the
+//! JobRemoved signal. A unit is a file in `/etc/systemd/system`; starting it runs the first
+//! `ExecStart=` in a shell. Every request is logged to standard output.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, Write};
@@ -58,7 +58,6 @@ impl Units {
     }
 }
 
-/// The command.
 pub fn main(_args: &[String]) -> i32 {
     match serve() {
         Ok(()) => 0,
@@ -171,7 +170,8 @@ fn answer(call: &Message, units: &mut Units) -> (Message, Option<Message>) {
     }
 }
 
-/// A unit's name as part of an object's path: what is no letter or digit as `_` and two digits.
+/// Escapes a unit name for an object path: other bytes than letters and digits become `_` and two
+/// hex digits.
 fn escaped(unit: &str) -> String {
     let plain = |byte: u8| byte.is_ascii_alphanumeric();
     unit.bytes()

@@ -1,18 +1,17 @@
-//! Several administrators change the configuration; nothing acknowledged is lost.
+//! Concurrent configuration changes: no acknowledged change may be lost.
 //!
-//! Three shells, `cibadmin` and `crm_attribute` change it on three nodes at once. Each writes down
-//! what was acknowledged, and all of that must be there at the end. Then two change the same.
+//! Three crm shells, `cibadmin` and `crm_attribute` run on three nodes at once and record which
+//! changes were acknowledged. All of those must be in the final CIB. Later steps test conflicts.
 
 use std::io;
 use std::process::{Child, Stdio};
 
 use super::Walk;
 
-/// Changes that each makes.
+/// Number of changes per worker.
 const CHANGES: usize = 8;
 
-/// Who changes what: a host, and a line that makes change `$i` and is to succeed. Its mark in the
-/// document is the worker's name with `-$i`.
+/// Name, host, and the command that makes change `$i`. The change appears in the CIB as `NAME-$i`.
 const WORKERS: &[(&str, usize, &str)] = &[
     ("shell", 1, "crm configure location shell-$i a $i: pacemaker02"),
     (
@@ -108,7 +107,7 @@ fn the_same(walk: &mut Walk) {
         .check();
 }
 
-/// What is shown loads again and changes nothing.
+/// Loading the output of `crm configure show` leaves the CIB unchanged.
 fn again(walk: &mut Walk) {
     let line = "printf '# the first\\nprimitive lines ocf:pacemaker:Dummy\\n' >/tmp/c.crm && \
                 crm configure load update /tmp/c.crm && \
@@ -119,7 +118,7 @@ fn again(walk: &mut Walk) {
     walk.step("what is shown loads again", 1, line).has(&["# the first"]).check();
 }
 
-/// No change of the configuration takes a service away that runs, unless it was asked for.
+/// A configuration change must not stop a running service as a side effect.
 fn running(walk: &mut Walk) -> io::Result<()> {
     let line = "crm configure primitive vip ocf:quorate:IPaddr params ip=192.168.100.77 \
                 cidr_netmask=24 op monitor interval=10s && crm_resource --wait";
@@ -156,7 +155,7 @@ fn running(walk: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-/// `undo` takes back the change that is meant.
+/// `undo` reverts the intended change.
 fn back(walk: &mut Walk) {
     let line = "crm configure property batch-limit=23 && crm resource ban a PT1H && \
                 number=$(quorate changes -n 9 | awk '/^[0-9]/ { last = $1 } /batch-limit=23/ { print last; exit }') && \

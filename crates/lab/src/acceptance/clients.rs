@@ -1,9 +1,8 @@
-//! Every function of Corosync's client libraries, called by a C program (`crates/lab/c`) that is
-//! linked with Debian's own `libcpg`, `libcmap`, `libcfg`, `libquorum`, `libvotequorum` and
-//! `libsam`. What it prints must be, line by line, what it prints with Debian's engine: that is
-//! `c/clients.expected`. Where Debian's engine is installed it is asked again (not with
-//! `QUORATE_CLIENTS_DEBIAN=0`, which saves a minute); with
-//! `QUORATE_CLIENTS_OUT=DIR` what it says is written there, for a new `clients.expected`.
+//! Calls every function of Corosync's client libraries from a C program (`crates/lab/c`) linked
+//! with Debian's `libcpg`, `libcmap`, `libcfg`, `libquorum`, `libvotequorum` and `libsam`. The
+//! output must match `c/clients.expected`, which was recorded with Debian's engine. If that engine
+//! is installed, the recording is verified too (`QUORATE_CLIENTS_DEBIAN=0` skips this and saves a
+//! minute). `QUORATE_CLIENTS_OUT=DIR` saves a new recording in `DIR`.
 
 use std::fs;
 use std::io;
@@ -31,7 +30,7 @@ const SOURCES: &[(&str, &str)] = &[
     ("sam.c", include_str!("../../c/sam.c")),
 ];
 
-/// The parts, in the order in which they leave the engine fit for the next one.
+/// The order matters: each part leaves the engine in the state that the next one needs.
 const PARTS: &[&str] = &[
     "keys",
     "stats",
@@ -50,7 +49,7 @@ const PARTS: &[&str] = &[
 
 const KNET_PARTS: &[&str] = &["keys", "stats", "cfg"];
 
-/// In the hosts.
+/// The program's path on the hosts.
 const PROGRAM: &str = "/run/lab/clients";
 
 /// Memory that a stalled client may cost the engine, in kB.
@@ -144,7 +143,7 @@ fn two(walk: &mut Walk, conf: &str, tree: &Path, hide: bool) -> io::Result<()> {
     Ok(())
 }
 
-/// All parts and what they said.
+/// Runs all parts and returns their output.
 fn everything(walk: &mut Walk, tree: &Path, hide: bool) -> io::Result<Vec<(String, String)>> {
     let mut all = Vec::new();
     two(walk, CONF, tree, hide)?;
@@ -160,7 +159,7 @@ fn everything(walk: &mut Walk, tree: &Path, hide: bool) -> io::Result<Vec<(Strin
         let said = walk.lab.run(1, &["timeout", "100", PROGRAM, part])?;
         all.push(((*part).to_owned(), said.text));
     }
-    // What the services tell when the other node dies.
+    // Record the notifications when the other node dies.
     let watch = format!("WATCH_SECONDS=6 exec {PROGRAM} watch");
     walk.lab.start(1, &["/bin/sh", "-c", &watch], "/var/log/watch.out")?;
     let has_begun =
@@ -174,9 +173,9 @@ fn everything(walk: &mut Walk, tree: &Path, hide: bool) -> io::Result<Vec<(Strin
     all.push(("shutdown".into(), walk.lab.run(1, &["timeout", "60", PROGRAM, "shutdown"])?.text));
     two(walk, DEVICE_CONF, tree, hide)?;
     all.push(("qdevice".into(), walk.lab.run(1, &["timeout", "60", PROGRAM, "qdevice"])?.text));
-    // The parts that see the transport, on links.
+    // Repeat the transport-dependent parts on knet.
     two(walk, KNET_CONF, tree, hide)?;
-    // The path's MTU takes a moment to be known.
+    // Wait for path MTU discovery.
     std::thread::sleep(Duration::from_secs(4));
     for part in KNET_PARTS {
         let said = walk.lab.run(1, &["timeout", "60", PROGRAM, part])?;
@@ -194,7 +193,7 @@ fn expected(part: &str) -> Option<&'static str> {
     Some(&EXPECTED[start..end])
 }
 
-/// Line by line; the first differences are shown.
+/// Compares line by line and reports the first differences.
 fn compare(part: &str, said: &str) -> Result<(), String> {
     let wanted = expected(part).ok_or("nothing is written down for this part")?;
     let (wanted, said): (Vec<&str>, Vec<&str>) = (wanted.lines().collect(), said.lines().collect());
@@ -214,8 +213,8 @@ fn compare(part: &str, said: &str) -> Result<(), String> {
     ))
 }
 
-/// A client that joins and never reads while another one floods: the flood is not held up, and
-/// what the engine keeps for the stalled one is bounded.
+/// One client never reads while another floods the group. The sender must not be blocked, and the
+/// engine's queue for the stalled client must stay bounded.
 fn stalled(walk: &mut Walk) -> io::Result<()> {
     let tree = walk.lab.tree(1).to_owned();
     two(walk, CONF, &tree, true)?;

@@ -1,4 +1,4 @@
-//! The doctor: what it finds between hosts, through the ring's own port and while an engine runs.
+//! Tests the network checks of `quorate doctor`, both before the engine starts and while it runs.
 
 use std::io;
 
@@ -19,7 +19,7 @@ fn answer_on(walk: &Walk, hosts: &[usize]) -> io::Result<()> {
     Ok(())
 }
 
-/// The handbook's multicast ring: nobody is listed, doctors find each other by multicast.
+/// The handbook's configuration has no node list, so peers are discovered by multicast.
 fn before_the_start(walk: &mut Walk) -> io::Result<()> {
     (1..=3).try_for_each(|n| walk.lab.power_on(n))?;
     answer_on(walk, &[2, 3])?;
@@ -31,7 +31,7 @@ fn before_the_start(walk: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-/// A listed ring whose nodes are not alike, and a path that is too narrow.
+/// A node list, with mismatched configurations and a path MTU that is too small.
 fn different_nodes(walk: &mut Walk) -> io::Result<()> {
     let conf = MODERN_CONF.to_owned();
     for n in 1..=3 {

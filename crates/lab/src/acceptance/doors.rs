@@ -1,5 +1,5 @@
-//! Who may connect to which daemon, and do what there: each kind of person with the tools, as Debian's
-//! daemons answer them. What everybody's files look like, and that signals do no harm.
+//! Access control: each kind of user must get the same result from the tools as with Debian's
+//! daemons. Also tests file permissions, signal handling and log escaping.
 
 use std::io;
 
@@ -12,7 +12,8 @@ const ACCOUNTS: &str = "add() { mkdir -p /tmp/$1; chown $2:$3 /tmp/$1; \
                         add helper 1502 1500; add stranger 1503 1500; \
                         id -un 1501 1502 1503";
 
-/// How a shell becomes each of them. The helper is in the cluster's group, but not first of all.
+/// Shell functions that run a command as each user. `helper` has `haclient` as a supplementary
+/// group.
 const PEOPLE: &str = "root() { \"$@\"; }; \
     as() { u=$1; g=$2; shift 2; setpriv --reuid $u --regid $g \"$@\"; }; \
     cluster() { as hacluster haclient --clear-groups \"$@\"; }; \
@@ -20,8 +21,8 @@ const PEOPLE: &str = "root() { \"$@\"; }; \
     helper() { as 1502 1500 --groups $(getent group haclient | cut -d: -f3) \"$@\"; }; \
     stranger() { as 1503 1500 --clear-groups \"$@\"; }; ";
 
-/// A command, and its exit status for root, the cluster's user, a member by primary group, one by
-/// another group, and a stranger.
+/// A command and its exit status for root, `hacluster`, a primary member of `haclient`, a
+/// supplementary member, and a non-member.
 const CELLS: &[(&str, [u8; 5])] = &[
     ("corosync-cmapctl -g totem.version", [0, 0, 0, 1, 1]),
     ("corosync-cfgtool -s", [0, 0, 0, 1, 1]),
@@ -59,7 +60,7 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-/// Who is refused is told so, and what to do.
+/// A rejected user gets an error message with advice.
 fn refusals(walk: &mut Walk) {
     for command in ["crm_mon -1", "cibadmin -Q", "crmadmin -D", "stonith_admin -B pacemaker02"] {
         walk.step(
@@ -91,12 +92,12 @@ fn refusals(walk: &mut Walk) {
     .check();
 }
 
-/// A command line as somebody.
+/// Wraps a command line so that it runs as the given user.
 fn line_of(who: &str, command: &str) -> String {
     format!("{PEOPLE} {who} {command}")
 }
 
-/// What access control leaves to a member who may read everything and write only one option.
+/// An ACL role that may read everything and write only one option.
 const ROLE: &str = "<configuration><acls><acl_role id=\"operator\">\
     <acl_permission id=\"operator-reads\" kind=\"read\" xpath=\"/cib\"/>\
     <acl_permission id=\"operator-writes\" kind=\"write\" xpath=\"//nvpair[@id=&apos;doors&apos;]\"/>\
@@ -185,7 +186,7 @@ fn signals(walk: &mut Walk) {
     .check();
 }
 
-/// A line of the log stays a line, and drives no terminal.
+/// Newlines and terminal control characters are escaped in the log.
 fn lines(walk: &mut Walk) {
     walk.step(
         "control characters are escaped in the log",

@@ -1,4 +1,4 @@
-//! The engine by itself: every generation of its configuration, formation, the tools' layouts.
+//! Tests the engine alone: every generation of `corosync.conf`, ring formation, and tool output.
 
 use std::io;
 
@@ -15,7 +15,7 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
         for n in 1..=3 {
             walk.lab.reset(n, conf)?;
             walk.lab.power_on(n)?;
-            // `secauth: on` wants a key; all hosts share one.
+            // `secauth: on` requires a key; all hosts share one.
             std::fs::write(walk.lab.host(n).disk().join("etc/corosync/authkey"), [7u8; 256])?;
             walk.lab.start_engine(n)?;
         }
@@ -32,7 +32,7 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
         .within(20)
         .check();
     }
-    // The last one: ids and names come from the list.
+    // The last configuration takes IDs and names from the node list.
     walk.step("node list: ids and names", 1, "corosync-quorumtool -l")
         .has(&["Nodeid*Votes*Name", "1*1*pacemaker01 (local)", "3*1*pacemaker03"])
         .within(10)

@@ -1,5 +1,4 @@
-//! What the cluster tells and asks beyond resources: alerts, systemd's units, a policy that wants
-//! fencing, and questions that nobody can answer yet.
+//! Tests alerts, systemd resources, `no-quorum-policy=suicide`, and queries before a DC is elected.
 
 use std::io;
 use std::time::{Duration, Instant};
@@ -19,7 +18,7 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-/// Asked before there is a DC, `crmadmin -D` waits as long as it is told to, and says so.
+/// Without a DC, `crmadmin -D` waits for its timeout and then reports an error.
 fn nobody_to_ask(walk: &mut Walk) -> io::Result<()> {
     walk.lab.power_on(1)?;
     walk.lab.start_cluster(1)?;
@@ -50,7 +49,7 @@ fn nobody_to_ask(walk: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-/// Writes the facts of an alert on one line, in one piece: others write there, too.
+/// Logs each alert as one line with a single write, because concurrent agents share the file.
 const ALERT: &str = "#!/bin/sh\n\
     facts=$(set | grep '^CRM_alert_' | sort | tr '\\n' ' ')\n\
     echo \"$facts who=$who user=$(id -un)\" >>/var/lib/alerts/told\n";
@@ -109,7 +108,7 @@ fn alerts(walk: &mut Walk) -> io::Result<()> {
     let everywhere = "cat /run/lab/told";
     let collect = |walk: &mut Walk| {
         for n in 1..=3 {
-            // A host without a story has nothing to add.
+            // The file is missing on hosts that had no alerts.
             let _ = walk.lab.sh(n, "cat /var/lib/alerts/told >>/run/lab/told 2>/dev/null");
         }
     };
@@ -140,7 +139,7 @@ fn alerts(walk: &mut Walk) -> io::Result<()> {
     walk.everything_on()
 }
 
-/// A unit of systemd's as a resource. What stands behind the bus is a stand-in.
+/// A systemd unit as a resource, managed by a mock systemd.
 fn units(walk: &mut Walk) -> io::Result<()> {
     let unit = "mkdir -p /etc/systemd/system && printf '[Unit]\\nDescription=lab\\n[Service]\\n\
                 ExecStart=sleep 7654321\\n' >/etc/systemd/system/lab-unit.service";
@@ -193,8 +192,8 @@ fn units(walk: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-/// `no-quorum-policy=suicide` needs fencing: without, it is `stop`; with fencing but nobody who
-/// could do it, a node without quorum is unclean and keeps what it runs.
+/// With fencing disabled, `no-quorum-policy=suicide` acts as `stop`. With fencing enabled but no
+/// device, a node without quorum is unclean and keeps its resources.
 fn suicide(walk: &mut Walk) -> io::Result<()> {
     for line in [
         "crm configure primitive d ocf:pacemaker:Dummy op monitor interval=5s timeout=20s",

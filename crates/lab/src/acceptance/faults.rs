@@ -1,4 +1,4 @@
-//! What breaks: processes of resources, networks, our own daemons.
+//! Tests recovery from failures of resources, the network and our own daemons.
 
 use std::io;
 use std::time::Duration;
@@ -31,8 +31,8 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
     daemons(walk)
 }
 
-/// The kernel keeps the network of a dead host for minutes while one of its connections has
-/// something to say that nobody acknowledges. The next power-on must not wait for that.
+/// The kernel keeps a dead host's network namespace for minutes if a TCP connection has
+/// unacknowledged data. This must not delay the next power-on.
 fn last_words(walk: &mut Walk) -> io::Result<()> {
     let listen = "import socket,time; s=socket.create_server((\"\",7)); s.accept(); time.sleep(60)";
     walk.lab.start(1, &["python3", "-c", listen], "/var/log/listen.out")?;
@@ -56,7 +56,7 @@ fn last_words(walk: &mut Walk) -> io::Result<()> {
     walk.everything_on()
 }
 
-/// The state file of a Dummy: without it the agent finds that it does not run.
+/// The state file of a Dummy resource. Removing it makes the monitor report "not running".
 const STATE: &str = "$(find /run /var/run /tmp -name 'Dummy-d.state' 2>/dev/null | head -1)";
 
 fn failures(walk: &mut Walk) -> io::Result<()> {
@@ -132,8 +132,8 @@ fn partition(walk: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-/// The engine, which nobody respawns in a lab: the manager's daemons that stand on it end, and
-/// pacemakerd starts them again as soon as there is an engine.
+/// Kills the engine, which the lab does not respawn. The daemons that depend on it exit, and
+/// pacemakerd restarts them once the engine is back.
 fn engine(walk: &mut Walk, host: usize) -> io::Result<()> {
     let other = if host == 1 { 2 } else { 1 };
     walk.step("kill -9 corosync", host, "kill -9 $(pgrep -o -x corosync)").check();
@@ -155,7 +155,7 @@ fn engine(walk: &mut Walk, host: usize) -> io::Result<()> {
     Ok(())
 }
 
-/// Every daemon, killed in turn on the node that runs `d`: it is respawned, and `d` does not notice.
+/// Kills each daemon in turn on the node that runs `d`. It must respawn without interrupting `d`.
 fn daemons(walk: &mut Walk) -> io::Result<()> {
     let host = walk.place_of(1, "d").unwrap_or(1);
     let stamp = format!("stat -c %Y.%Z.%i {STATE}");

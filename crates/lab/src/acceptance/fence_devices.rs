@@ -1,6 +1,8 @@
-//! Devices of every kind and origin, secrets; fencing mixed with Debian's.
+//! Tests all kinds of fence devices, their secrets, and fencing in a cluster mixed with Debian's
+//! Pacemaker.
 //!
-//! The hosts' power switch is the director: an agent leaves an order, he pulls the plug.
+//! This process acts as the power switch: an agent writes a request file, and the scenario powers
+//! the host off.
 
 use std::fs;
 use std::io;
@@ -11,13 +13,13 @@ use super::Walk;
 use super::report::{PATH, ssh};
 use crate::lab::{name, wait_until};
 
-/// Of the lab, laid over each host's `/usr`.
+/// The lab's agents, installed in each host's `/usr`.
 const AGENTS: &[(&str, &str)] = &[
     ("sbin/fence_switch", include_str!("../../agents/fence_switch")),
     ("lib/stonith/plugins/external/switch", include_str!("../../agents/external-switch")),
 ];
 
-/// In place of cluster-glue.
+/// Used if cluster-glue is not installed.
 const STAND_IN: &[(&str, &str)] = &[
     ("sbin/stonith", include_str!("../../agents/stonith")),
     ("lib/stonith/plugins/stonith2/external.so", ""),
@@ -71,7 +73,7 @@ fn agents(walk: &Walk, n: usize) -> io::Result<()> {
     AGENTS.iter().chain(stand_in).try_for_each(|(path, text)| walk.lab.add_to_usr(n, path, text))
 }
 
-/// Every node knows the devices it may use, wherever they run.
+/// Every node registers the devices it may use, wherever they are started.
 fn known(walk: &mut Walk) {
     for (n, has, lacks) in [
         (1, &["templated", "sealed", "plugged"][..], &["grouped"][..]),
@@ -128,7 +130,7 @@ fn secrets(walk: &mut Walk) {
         .check();
 }
 
-/// Has `asker` fence `target`, and does what the agents ask of the power switch.
+/// Requests fencing of `target` on `asker`, and carries out the agent's power request.
 fn fence(walk: &mut Walk, asker: usize, target: usize, action: &str) -> Result<(), String> {
     let said = |error: io::Error| error.to_string();
     let shared = walk.lab.shared();
@@ -157,7 +159,8 @@ fn fence(walk: &mut Walk, asker: usize, target: usize, action: &str) -> Result<(
             return Err(format!("status {}{why}", status));
         }
     }
-    // Who is back before the others know the result is told that it was fenced, and leaves.
+    // A target that rejoins before its peers have the result would be notified of its own fencing
+    // and leave.
     wait_until(patience, || history(walk, witness).len() > before)
         .ok_or("the others do not hear of the result")?;
     if order.exists() {
@@ -166,7 +169,8 @@ fn fence(walk: &mut Walk, asker: usize, target: usize, action: &str) -> Result<(
     walk.power_on(target).and_then(|()| walk.lab.start_cluster(target)).map_err(said)
 }
 
-/// Debian's Pacemaker on one node: fencing asked by either, done by either, told alike.
+/// Runs Debian's Pacemaker on one node. Both implementations must request, execute and report
+/// fencing alike.
 fn mixed(walk: &mut Walk) -> io::Result<()> {
     if !["corosync", "pacemakerd"].iter().all(|name| Path::new("/usr/sbin").join(name).exists()) {
         println!("SKIPPED: Debian's corosync and pacemaker are not installed here, so NO fencing");
@@ -185,7 +189,7 @@ fn beside_debian(walk: &mut Walk, debian: &Path) -> io::Result<()> {
     for n in 1..=3 {
         walk.lab.power_off(n)?;
     }
-    // The others bring it the configuration.
+    // The node gets the CIB from its peers.
     walk.lab.reset(2, super::MODERN_CONF)?;
     walk.lab.set_tree(2, debian, false);
     agents(walk, 2)?;
@@ -209,7 +213,7 @@ fn beside_debian(walk: &mut Walk, debian: &Path) -> io::Result<()> {
         let failed = result.is_err();
         walk.verdict(what, result);
         if failed {
-            // The others would only wait for this one.
+            // The remaining cases would only time out.
             return Ok(());
         }
     }
@@ -217,7 +221,7 @@ fn beside_debian(walk: &mut Walk, debian: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// What a host remembers of fencing that has ended.
+/// A host's history of completed fencing operations.
 fn history(walk: &Walk, n: usize) -> Vec<String> {
     let said = walk.lab.sh(n, "stonith_admin --history '*' --verbose");
     let text = said.map(|said| said.text).unwrap_or_default();
@@ -227,7 +231,7 @@ fn history(walk: &Walk, n: usize) -> Vec<String> {
     lines
 }
 
-/// Both kinds remember the same, once the coordinator has had it exchanged.
+/// Both implementations have the same history once the DC has synchronized it.
 fn same_history(walk: &mut Walk) {
     let (mut one, mut two) = (Vec::new(), Vec::new());
     let same = wait_until(Duration::from_secs(60), || {

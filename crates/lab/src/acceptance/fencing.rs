@@ -1,6 +1,6 @@
-//! Levels, a leader that is the target, unfencing, slow switches.
+//! Tests fencing levels, an originator that is also the target, unfencing, and slow devices.
 //!
-//! The fence agents are the lab's own (`crates/lab/agents`); the power they cut is real.
+//! The lab's fence agents (`crates/lab/agents`) really power the hosts off.
 
 use std::io;
 use std::time::Duration;
@@ -50,8 +50,8 @@ pub(super) fn agents_everywhere(walk: &Walk) -> io::Result<()> {
     Ok(())
 }
 
-/// The coordinator has itself fenced, by a switch that cuts the power at once and answers late. Its
-/// successor finds a dead node and wants it fenced, too: one switch serves both.
+/// The DC requests its own fencing from a device that cuts the power at once but replies late. The
+/// new DC requests fencing of the same node; one operation must serve both requests.
 fn coordinator(walk: &mut Walk) -> io::Result<usize> {
     let dc = walk.dc(1).ok_or_else(|| io::Error::other("there is no coordinator"))?;
     let other = if dc == 1 { 2 } else { 1 };
@@ -84,7 +84,7 @@ fn coordinator(walk: &mut Walk) -> io::Result<usize> {
     Ok(dc)
 }
 
-/// A device like those that reserve a shared disk: each node switches itself on.
+/// Simulates a disk reservation device: each node unfences itself.
 fn unfencing(walk: &mut Walk, back: usize) -> io::Result<()> {
     let line = format!(
         "crm configure primitive disk stonith:fence_lab_disk params tag=disk {NODES} \

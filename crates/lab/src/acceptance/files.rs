@@ -1,4 +1,4 @@
-//! Tools write into the file that CIB_file names; pcs on top of them.
+//! Tests how the tools write to `CIB_file`, directly and when called by pcs.
 
 use std::io;
 use std::path::Path;
@@ -17,7 +17,7 @@ const TOGETHER: &str = "cd /tmp; cibadmin --empty > t.xml; export CIB_file=/tmp/
     for who in a b; do { for n in 1 2 3 4 5 6 7 8 9 10; do crm_attribute -n $who$n -v 1; done; } & done; \
     wait; echo pairs $(grep -c nvpair t.xml)";
 
-/// A tool is killed at any moment of its work; the next one finds one whole document.
+/// Kills a tool at varying times. The file must always hold a complete document.
 const KILLED: &str = "cd /tmp; cibadmin --empty > k.xml; export CIB_file=/tmp/k.xml; whole=0; \
     for n in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20; do \
     crm_attribute -n \"n$n\" -v \"$(head -c 50000 /dev/zero | tr '\\0' x)\" & \
@@ -27,7 +27,7 @@ const KILLED: &str = "cd /tmp; cibadmin --empty > k.xml; export CIB_file=/tmp/k.
     crm_attribute -n last -v 1; echo copies $(ls -A /tmp | grep -c 'k.xml.new')";
 
 pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
-    // Where pcs is installed, it is to be seen; everything else of the original stays covered.
+    // Keep pcs visible if it is installed; all other upstream commands stay hidden.
     let with_pcs = Path::new("/usr/sbin/pcs").exists();
     if with_pcs {
         let tree = walk.lab.tree(1).to_owned();

@@ -1,5 +1,5 @@
-//! The walk of the handbook (seed 002), its commands typed as they stand there, and what it asks:
-//! "if pacemaker01 dies, the address goes to another host; when it comes back, does it return?"
+//! Runs the commands of the handbook, a tutorial for a web server on a floating address, verbatim.
+//! Then checks that the address fails over when its host dies, and does not move back.
 
 use std::io;
 use std::time::{Duration, Instant};
@@ -11,7 +11,7 @@ use crate::lab::{floating_address, name, wait_until};
 /// Token timeout and consensus of the handbook's configuration.
 const DETECTION: Duration = Duration::from_millis(3000 + 3600);
 
-/// The same on two encrypted links instead of multicast.
+/// Runs the scenario on two encrypted knet links instead of multicast.
 pub(super) fn run_on_links(walk: &mut Walk) -> io::Result<()> {
     for n in 1..=3 {
         walk.lab.reset(n, KNET_CONF)?;
@@ -31,7 +31,7 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
     power_cut(walk, "the DC", dc)
 }
 
-/// Power on, and the manager's first words.
+/// Powers the hosts on and checks the unconfigured cluster.
 fn form(walk: &mut Walk) -> io::Result<()> {
     walk.everything_on()?;
     for n in 1..=3 {
@@ -201,7 +201,7 @@ fn move_it(walk: &mut Walk) {
         .check();
 }
 
-/// For how long, since the machine was started, somebody had to wait for a processor.
+/// Total time since boot during which some task was waiting for a CPU.
 fn overbooked() -> Duration {
     let text = std::fs::read_to_string("/proc/pressure/cpu").unwrap_or_default();
     let total = text
@@ -210,7 +210,7 @@ fn overbooked() -> Duration {
     Duration::from_micros(total.unwrap_or(0))
 }
 
-/// Cuts a host's power and measures how long the page was away; then power on again.
+/// Cuts a host's power, measures the downtime of the page, and powers the host on again.
 fn power_cut(walk: &mut Walk, what: &str, victim: usize) -> io::Result<()> {
     let other = if victim == 1 { 2 } else { 1 };
     let gone = name(victim);
@@ -230,7 +230,7 @@ fn power_cut(walk: &mut Walk, what: &str, victim: usize) -> io::Result<()> {
             outage.as_secs_f64(),
             DETECTION.as_secs_f64()
         );
-        // On a machine that has other things to do, the time it did them is not ours.
+        // Do not count time lost to other load on the machine.
         let waited = overbooked().saturating_sub(overbooked_before).min(outage);
         let limit = DETECTION + Duration::from_secs(2) + waited;
         let result = match back {

@@ -1,5 +1,5 @@
-//! What the shell tells of the past: a lost node, a failed service, each from the node that asks, from
-//! the others, which answer through the cluster, and from a report.
+//! Tests `crm history` after a node loss and a resource failure. Logs come from the local node,
+//! from peers over the cluster connection, and from a report.
 
 use std::io;
 

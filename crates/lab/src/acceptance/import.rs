@@ -1,6 +1,6 @@
-//! Old clusters move over: for each format, files are imported, a cluster of two nodes is started
-//! with the result, loses the node that its service prefers, and gets it back. The service must
-//! move as the old software would have moved it.
+//! Tests `quorate import` end to end. For each format, a two-node cluster runs the imported
+//! configuration, then loses and regains the preferred node. The service must move as it would have
+//! under the old software.
 
 use std::fs;
 use std::io;
@@ -12,20 +12,20 @@ use super::knet::KEY;
 /// An old cluster of pacemaker01 and pacemaker02, whose service prefers the first.
 struct Old {
     name: &'static str,
-    /// Files as they were saved, and how the command gets them.
+    /// Names and contents of the old configuration files.
     files: &'static [(&'static str, &'static str)],
     args: &'static str,
     /// An address of the service.
     address: &'static str,
-    /// Whether the service goes back when its node does.
+    /// Whether the service fails back when its preferred node returns.
     goes_home: bool,
-    /// What else is to be looked at while both nodes are there.
+    /// Additional checks to run while both nodes are up.
     also: fn(&mut Walk),
 }
 
 const HOSTS: (&str, &str) = ("hosts", "192.168.100.10 pacemaker01\n192.168.100.11 pacemaker02\n");
 
-/// A service of the machine, in the way of an init script.
+/// An init script for the test service.
 const SERVICE: &str = "#!/bin/sh
 case \"$1\" in
 start) touch /run/oldweb ;;
@@ -181,7 +181,7 @@ fn moves_over(walk: &mut Walk, old: &Old) -> io::Result<()> {
     Ok(())
 }
 
-/// Switches a host on, with the ring's key and the service's script.
+/// Powers a host on, with the authkey and the init script installed.
 fn on(walk: &mut Walk, n: usize) -> io::Result<()> {
     walk.lab.power_on(n)?;
     let etc = walk.lab.host(n).disk().join("etc");
@@ -193,7 +193,7 @@ fn on(walk: &mut Walk, n: usize) -> io::Result<()> {
     walk.lab.start_cluster(n)
 }
 
-/// The service is on a host when all its resources are, and the address is on the card.
+/// Checks that all resources run on a host and that its interface has the address.
 fn serves(walk: &mut Walk, asked: usize, host: usize, what: &str, old: &Old) {
     let other = 3 - host;
     let elsewhere = format!("Started {}", crate::lab::name(other));
@@ -203,7 +203,7 @@ fn serves(walk: &mut Walk, asked: usize, host: usize, what: &str, old: &Old) {
     walk.step("    with its address", host, line).has(&[old.address]).within(5).check();
 }
 
-/// A check of the node that fails takes the address away, and gives it back.
+/// The address moves away while a tracked check fails, and returns when it recovers.
 fn keepalived_checks(walk: &mut Walk) {
     const ADDRESS: &str = "ip -4 -br address show eth0";
     const OWN: &str = "192.168.100.93";

@@ -1,4 +1,4 @@
-//! What must be refused: broken configurations, broken updates, bytes from nowhere.
+//! Tests that invalid configurations, invalid CIB updates and random bytes are rejected.
 
 use std::io;
 use std::net::{Ipv4Addr, UdpSocket};
@@ -141,7 +141,7 @@ fn noise(walk: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-/// What each daemon of the first host has in memory of its own, in KiB.
+/// Private dirty memory of each daemon on the first host, in KiB.
 fn memory(walk: &Walk) -> Vec<(String, u64)> {
     let line = format!(
         "for d in $({DAEMONS}); do k=$(awk '/^Private_Dirty:/ {{print $2}}' /proc/$d/smaps_rollup); \
@@ -156,7 +156,7 @@ fn memory(walk: &Walk) -> Vec<(String, u64)> {
         .collect()
 }
 
-/// Daemons may keep what a burst of clients needed, not more.
+/// Allowed growth in KiB: daemons may keep the memory that a burst of clients needed.
 const GROWTH_MAX: u64 = 8 * 1024;
 
 fn growth(before: &[(String, u64)], after: &[(String, u64)]) -> Result<(), String> {
@@ -171,7 +171,7 @@ fn growth(before: &[(String, u64)], after: &[(String, u64)]) -> Result<(), Strin
     if is_bounded { Ok(()) } else { Err(story) }
 }
 
-/// A generator that needs no seed from outside: the noise is the same every time.
+/// A deterministic random number generator.
 struct Noise(u64);
 
 impl Noise {
@@ -182,7 +182,7 @@ impl Noise {
         self.0
     }
 
-    /// Random bytes; every other time behind a start that parsers accept.
+    /// Returns random bytes, half of the time prefixed with a valid header.
     fn bytes(&mut self, start: &[u8]) -> Vec<u8> {
         let length = (self.next() % 1400) as usize;
         let mut bytes: Vec<u8> =

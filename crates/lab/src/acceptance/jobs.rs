@@ -1,4 +1,5 @@
-//! Scenarios side by side: `quorate acceptance --jobs N`. Most of a scenario's time is waiting.
+//! Runs scenarios in parallel (`quorate acceptance --jobs N`), since they spend most of their time
+//! waiting.
 
 use std::collections::VecDeque;
 use std::io::{self, Write};

@@ -1,5 +1,5 @@
-//! The links: three hosts with two networks and encryption. Losing a network goes unnoticed by the
-//! ring, a wrong key stays outside and is counted, the key is changed while messages flow.
+//! Tests knet on three hosts with two encrypted links: link failover without a membership change,
+//! rejection of a wrong key, and key rotation under load.
 
 use std::fs;
 use std::io;
@@ -13,7 +13,7 @@ use crate::lab::wait_until;
 /// The key of all hosts.
 pub(super) const KEY: [u8; 256] = [7; 256];
 
-/// Switches a host on with both cables and a key.
+/// Powers a host on with both networks and a key.
 pub(super) fn power_on(walk: &mut Walk, n: usize, key: &[u8]) -> io::Result<()> {
     walk.lab.power_on(n)?;
     walk.lab.second_cable(n)?;
@@ -49,7 +49,7 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
         .check();
     load(walk, "messages of all three arrive in one order", "500", |_| Ok(()))?;
     load(walk, "large messages too", "60000", |_| Ok(()))?;
-    // Programs that send as fast as they can: the readers must not be run over.
+    // Senders at full speed must not overrun the readers.
     let words = ["-d", "3", "-w", "0", "-s", "60000"];
     load_with(walk, "a flood of them disconnects nobody", &words, |_| Ok(()))?;
     walk.step("and no reader was given up", 1, "cat /var/log/corosync.out")
@@ -88,7 +88,7 @@ fn ring(walk: &Walk, host: usize) -> String {
     said.map_or_else(|error| error.to_string(), |said| said.text)
 }
 
-/// Load from all hosts, with something that happens in its midst; content and order are checked.
+/// Sends load from all hosts, runs a callback meanwhile, and checks message content and order.
 fn load(
     walk: &mut Walk,
     name: &str,
@@ -98,7 +98,7 @@ fn load(
     load_with(walk, name, &["-w", "100", "-d", "5", "-s", size], meanwhile)
 }
 
-/// The same with other words for `cpg-load`.
+/// Like [`load`], with custom arguments for `cpg-load`.
 fn load_with(
     walk: &mut Walk,
     name: &str,
@@ -115,7 +115,7 @@ fn load_with(
     Ok(())
 }
 
-/// A command on all hosts at once, so many times on each, and what each said.
+/// Runs several copies of a command on all hosts concurrently and returns their outputs.
 fn on_all(
     walk: &mut Walk,
     words: &[&str],
@@ -139,14 +139,15 @@ fn on_all(
     said.collect()
 }
 
-/// Six programs, more than there are processors in most labs, send short messages as fast as they
-/// can, with real-time priority where that is allowed (the kernel shares fairly among others). Before
-/// the ring waited for those that lag, some sent a hundredth of what others did.
+/// Checks fairness among six clients (more than most labs have CPUs) that send short messages at
+/// full speed. They use real-time priority if permitted, which bypasses the kernel's fair
+/// scheduling. Unless the ring waits for lagging clients, some get only 1% of the others'
+/// throughput.
 fn everybody_has_a_turn(walk: &mut Walk) -> io::Result<()> {
     let line = "chrt -r 1 true 2>/dev/null && exec chrt -r 1 \"$@\"; exec \"$@\"";
     let load = ["quorate", "cpg-load", "-n", "6", "-w", "1000", "-d", "3"];
     let words = [&["timeout", "60", "/bin/sh", "-c", line, "sh"][..], &load].concat();
-    // The host may have other work for a moment; twice in a row it is us.
+    // Retry once: a single failure may be caused by other load on the machine.
     let mut result = Err(String::new());
     for _ in 0..2 {
         let said = on_all(walk, &words, 2, |_| Ok(()))?;

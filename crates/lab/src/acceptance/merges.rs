@@ -1,17 +1,15 @@
-//! Partitions that mend: each node in turn is cut off (the controller, the node that runs the
-//! resource, the one that does neither), both sides choose a controller, and the cable is put back.
-//! Each time all must be one cluster again, seen from every node, with the resource running once.
-//! `QUORATE_MERGES` says how often (6).
+//! Tests healing of partitions. Each node in turn is isolated (the DC, the node with the resource,
+//! the third node) and reconnected once both sides have a DC. Every node must then see one cluster
+//! with one instance of the resource. `QUORATE_MERGES` sets the number of rounds (default 6).
 
 use std::io;
 
 use super::Walk;
 use crate::lab::name;
 
-/// How often, when nobody says.
+/// Default number of rounds.
 const ROUNDS: usize = 6;
 
-/// The scenario.
 pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
     let rounds =
         std::env::var("QUORATE_MERGES").ok().and_then(|n| n.parse().ok()).unwrap_or(ROUNDS);
@@ -34,7 +32,7 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-/// Cuts `lonely` off until both sides have a controller, and puts the cable back.
+/// Isolates a host until both partitions have a DC, then reconnects it.
 fn merge(walk: &mut Walk, lonely: usize) -> io::Result<()> {
     let others: Vec<usize> = (1..=3).filter(|n| *n != lonely).collect();
     walk.lab.partition(&[lonely])?;

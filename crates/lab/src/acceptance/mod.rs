@@ -1,6 +1,5 @@
-//! The acceptance walk: what the tutorials show, and what must hold when things break, on three
-//! hosts with nothing but our commands (the agents are Debian's `resource-agents`, the web server
-//! is its `apache2`).
+//! Acceptance tests: tutorials and failure scenarios on three hosts that run our commands. The
+//! agents come from Debian's `resource-agents`, and the web server is Debian's `apache2`.
 //!
 //! `quorate acceptance` runs all scenarios, `quorate acceptance NAME…` some. Every step is one line
 //! of output; the last line counts them.
@@ -44,7 +43,7 @@ use std::time::{Duration, Instant};
 use crate::lab::{Lab, Said};
 use score::Score;
 
-/// A scenario: its name, what it is about, and its steps.
+/// A scenario's name, description and entry point.
 type Scenario = (&'static str, &'static str, fn(&mut Walk) -> io::Result<()>);
 
 const SCENARIOS: &[Scenario] = &[
@@ -93,10 +92,10 @@ const SCENARIOS: &[Scenario] = &[
     ("input", "bad configuration, bad updates, random bytes", input::run),
 ];
 
-/// What parts of scenarios need, and plain hosts do not have.
+/// A capability that plain hosts lack.
 pub(crate) const FAILING_NETWORK: &str = "networks that fail";
 
-/// What scenarios need that plain hosts do not have. All others run there, too.
+/// Scenarios that cannot run on plain hosts, with the capability that each needs.
 const NEEDS: &[(&str, &str)] = &[
     ("clients", "Debian's libraries, whose paths are fixed"),
     ("knet", FAILING_NETWORK),
@@ -120,7 +119,7 @@ const NEEDS: &[(&str, &str)] = &[
 /// Scenarios with parts that plain hosts skip.
 const IN_PART: &[&str] = &["faults", "events", "text"];
 
-/// Whether a scenario skips parts between plain hosts.
+/// Whether a scenario skips some parts on plain hosts.
 pub(crate) fn is_partial(scenario: &str) -> bool {
     IN_PART.contains(&scenario)
 }
@@ -130,12 +129,12 @@ pub(crate) fn needs(scenario: &str) -> Option<&'static str> {
     NEEDS.iter().find(|(name, _)| *name == scenario).map(|(_, what)| *what)
 }
 
-/// The scenarios' names, and what they are about.
+/// Names and descriptions of all scenarios.
 pub(crate) fn scenarios() -> impl Iterator<Item = (&'static str, &'static str)> {
     SCENARIOS.iter().map(|(name, about, _)| (*name, *about))
 }
 
-/// Runs the scenarios named (all, without names). `true` when every step held.
+/// Runs the named scenarios, or all if none is named. Returns whether every step passed.
 pub fn run(tree: &Path, names: &[String]) -> io::Result<bool> {
     if let Some(unknown) = names.iter().find(|name| SCENARIOS.iter().all(|(n, ..)| n != name)) {
         let known: Vec<&str> = SCENARIOS.iter().map(|(name, ..)| *name).collect();
@@ -175,21 +174,21 @@ pub fn run(tree: &Path, names: &[String]) -> io::Result<bool> {
     Ok(walk.score.is_good())
 }
 
-/// The handbook's configuration, to the letter.
+/// The handbook's configuration, verbatim.
 pub(crate) const HANDBOOK_CONF: &str = include_str!("../../conf/handbook.conf");
 
-/// A node list of today, unicast.
+/// A current configuration: node list and unicast.
 pub(crate) const MODERN_CONF: &str = include_str!("../../conf/modern.conf");
 
 /// Two links, encrypted.
 pub(crate) const KNET_CONF: &str = include_str!("../../conf/knet.conf");
 
-/// A lab, and the score so far.
+/// Runs steps in a lab and counts their results.
 pub(crate) struct Walk {
     pub lab: Lab,
-    /// The hosts have two cables and a key, their ids are 1, 2, 3.
+    /// Whether the hosts use knet: two networks, a key, and node IDs 1, 2, 3.
     pub on_links: bool,
-    /// What is tested. Logs are kept beside it.
+    /// The installed tree under test. Logs are saved next to it.
     tree: PathBuf,
     /// The folder below `acceptance-logs` for the logs of failed steps.
     log_folder: String,
@@ -239,7 +238,7 @@ impl Walk {
         !is_plain
     }
 
-    /// Records what was found out without a command.
+    /// Records the result of a check that the scenario made itself.
     pub(crate) fn verdict(&mut self, name: &str, result: Result<(), String>) {
         match result {
             Ok(()) => {
@@ -257,8 +256,8 @@ impl Walk {
         }
     }
 
-    /// What the hosts logged until a step failed: all of it beside the tree, the end of it here,
-    /// for whoever reads the output of a machine that is gone.
+    /// Saves the hosts' logs next to the tree after a failed step. Also prints their last lines,
+    /// since a CI machine's files may be gone when the output is read.
     fn keep_logs(&self, failed: &str) {
         let folder =
             self.tree.parent().unwrap_or(&self.tree).join("acceptance-logs").join(&self.log_folder);
@@ -290,13 +289,13 @@ impl Walk {
         (1..=3).find(|n| said.text.contains(&format!("is running on: {}", crate::lab::name(*n))))
     }
 
-    /// The controller, as host `asked` sees it.
+    /// The DC, as host `asked` sees it.
     pub(crate) fn dc(&self, asked: usize) -> Option<usize> {
         let said = self.lab.sh(asked, "crmadmin -D").ok()?;
         (1..=3).find(|n| said.text.contains(&crate::lab::name(*n)))
     }
 
-    /// Power on, with what the scenario's engine needs beside its configuration.
+    /// Powers a host on, adding the key and second network if the scenario needs them.
     pub(crate) fn power_on(&mut self, n: usize) -> io::Result<()> {
         if self.on_links { knet::power_on(self, n, &knet::KEY) } else { self.lab.power_on(n) }
     }
@@ -306,7 +305,7 @@ impl Walk {
         if self.on_links { n as u32 } else { self.lab.host(n).node_id() }
     }
 
-    /// Power on with all daemons, on every host that is off.
+    /// Powers on every host that is off and starts all its daemons.
     pub(crate) fn everything_on(&mut self) -> io::Result<()> {
         for n in 1..=3 {
             if self.lab.host(n).pid().is_none() {
@@ -335,7 +334,7 @@ impl Step<'_> {
         self
     }
 
-    /// Seconds in which it may become true.
+    /// Retries the step for up to this many seconds.
     pub(crate) fn within(mut self, seconds: u64) -> Self {
         self.within = Duration::from_secs(seconds);
         self
@@ -353,7 +352,7 @@ impl Step<'_> {
         self
     }
 
-    /// Does it. Gives what the command said last.
+    /// Runs the step and returns the output of its last attempt.
     pub(crate) fn check(self) -> String {
         let begun = Instant::now();
         loop {

@@ -1,11 +1,11 @@
-//! The notes' web service (seed 000) and what it names besides: groups, rules, standby, clones,
-//! promotable clones, init scripts, removal.
+//! Follows a tutorial for a web service: groups, rules, standby, clones, promotable clones, init
+//! scripts and deletion.
 
 use std::io;
 
 use super::Walk;
 
-/// An init script as an administrator has them.
+/// A typical hand-written init script.
 const INIT_SCRIPT: &str = r#"#!/bin/sh
 ### BEGIN INIT INFO
 # Provides:          labweb

@@ -1,6 +1,5 @@
-//! The nozzle: hosts talk over a network device whose frames go through the engines' links. Our
-//! engines among themselves, then one of Debian's with ours; with scripts, through the loss of a
-//! network, and through reloads.
+//! Tests the nozzle, a network device tunnelled over the knet links: its scripts, link failover,
+//! reloads, and interoperation with Debian's engine.
 
 use std::fs;
 use std::io;
@@ -39,7 +38,7 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
     beside_debian(walk, &conf)
 }
 
-/// A host with an engine, and with scripts that say when they ran.
+/// Starts a host and its engine, with up/down scripts that log their calls.
 fn start(walk: &mut Walk, n: usize, conf: &str) -> io::Result<()> {
     walk.lab.reset(n, conf)?;
     knet::power_on(walk, n, &knet::KEY)?;
@@ -59,7 +58,7 @@ fn script(dir: &Path, moment: &str) -> io::Result<()> {
     fs::set_permissions(file, fs::Permissions::from_mode(0o755))
 }
 
-/// Some megabytes from one host to another, over the device's addresses.
+/// Transfers a few megabytes between two hosts over the nozzle device.
 fn talk(walk: &mut Walk, name: &str, from: usize, to: usize) {
     let line = format!(
         "head -c 5000000 /dev/urandom > /tmp/sent && md5sum < /tmp/sent > /tmp/sum && \

@@ -1,8 +1,8 @@
 //! Administration from outside of the cluster: `remote-tls-port` and `remote-clear-port`, on one
 //! host with certificates.
 //!
-//! One host plays somebody with the tools and a password; passwords are judged by a PAM service of
-//! the lab's own, so that no account of this machine is touched.
+//! One host acts as the remote client. Passwords are checked by a PAM service inside the lab, so
+//! the machine's accounts are not touched.
 
 use std::io;
 
@@ -11,14 +11,14 @@ use crate::lab::{address, name};
 
 const RIGHT: &str = "right-or-nothing";
 const ANNS: &str = "what-ann-knows";
-/// The host that is spoken to.
+/// The host that clients connect to.
 const SERVER: usize = 1;
-/// The host that has a certificate and wants one.
+/// The host that has a certificate and requires one from clients.
 const CERTIFIED: usize = 2;
 /// Where the tools are called.
 const OUTSIDE: usize = 3;
 
-/// A call of the outsider's.
+/// Builds a command line for the remote client.
 fn outside(port: u16, user: &str, password: &str, line: &str) -> String {
     let encrypted = if port == 4000 { "false" } else { "true" };
     let server = address(SERVER);
@@ -48,7 +48,7 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-/// Ann may administer the cluster, bob may not; PAM asks a list.
+/// `ann` may administer the cluster, `bob` may not. PAM checks passwords against a list.
 fn accounts(walk: &mut Walk, n: usize) {
     let list = format!("hacluster:{RIGHT}\\nann:{ANNS}\\nbob:{ANNS}\\n");
     let judge = "#!/bin/sh\\npassword=$(tr -d \"\\\\000\")\\n\
@@ -64,7 +64,7 @@ fn accounts(walk: &mut Walk, n: usize) {
     walk.step(&format!("accounts on {}", name(n)), n, &line).has(&["haclient:*ann*"]).check();
 }
 
-/// An authority, what it signed for two, and what somebody else signed for himself.
+/// Creates a CA, two certificates signed by it, and a self-signed certificate.
 fn certificates(walk: &mut Walk) {
     let key = "openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes";
     let line = format!(
@@ -81,7 +81,7 @@ fn certificates(walk: &mut Walk) {
     walk.step("certificates", CERTIFIED, &line).has(&["PCMK_key_file=*node.key"]).check();
 }
 
-/// With certificates both sides show one that the authority signed.
+/// Both client and server must present a certificate signed by the CA.
 fn certified(walk: &mut Walk) {
     let call = |ca: &str, who: &str| {
         let files = format!(
@@ -164,7 +164,7 @@ fn access(walk: &mut Walk, what: &str, port: u16) {
     walk.step("  no password is in a log", SERVER, &line).check();
 }
 
-/// Access control holds for who comes from outside.
+/// ACLs apply to remote clients.
 fn rights(walk: &mut Walk) {
     let line = "crm configure property enable-acl=true && cibadmin -C -o configuration -X \
                 '<acls><acl_role id=\"look\"><acl_permission id=\"look-all\" kind=\"read\" xpath=\"/cib\"/>\
@@ -183,7 +183,7 @@ fn rights(walk: &mut Walk) {
     walk.step("  nothing changed", 1, "crm_attribute -n x -G").has(&["*value=4000"]).check();
 }
 
-/// Those without a password cost little and go soon.
+/// Unauthenticated connections time out and do not block valid clients.
 fn strangers(walk: &mut Walk) {
     let server = address(SERVER);
     let hold = format!(
@@ -199,7 +199,7 @@ fn strangers(walk: &mut Walk) {
     );
     walk.step("random bytes at both ports", OUTSIDE, &noise).check();
     let line = outside(4001, "hacluster", RIGHT, "crm_attribute -n x -G");
-    // The last of the strangers may still be counted.
+    // Retry: the last of those connections may still count towards the limit.
     walk.step("  then who has the password comes in", OUTSIDE, &line)
         .has(&["*value=4000"])
         .within(60)

@@ -1,5 +1,5 @@
-//! The load test that ends all engines: two of ours and, where it is installed, one of Debian's
-//! send each other messages; each ends when it has enough of them.
+//! Runs the built-in `pload` test on two of our engines and, if installed, one of Debian's. Each
+//! engine exits after the configured number of messages.
 
 use std::io;
 

@@ -1,4 +1,4 @@
-//! Transitions that repeat, slow agents, late monitors: the cluster goes on.
+//! Tests that repeating transitions, slow agents and delayed monitors do not block the cluster.
 
 use std::io;
 use std::time::Duration;
@@ -14,7 +14,7 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
     circle(walk)
 }
 
-/// What once made the DC wait for a result that was there, or for one that was minutes away.
+/// The DC must not wait for a result that it already has, or for a monitor with a long start delay.
 fn nothing_to_wait_for(walk: &mut Walk) {
     let line = "crm configure primitive a ocf:pacemaker:Dummy op monitor interval=10s";
     walk.step("a resource under shutdown-lock", 1, line).check();
@@ -37,7 +37,7 @@ fn nothing_to_wait_for(walk: &mut Walk) {
         .check();
 }
 
-/// Says how many transitions there were.
+/// Prints the number of transitions so far.
 const TRANSITIONS: &str = "cat /var/log/pacemaker/pacemaker.log | grep -c 'Processing graph'";
 
 fn circle(walk: &mut Walk) -> io::Result<()> {

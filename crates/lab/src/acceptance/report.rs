@@ -1,15 +1,15 @@
-//! What reaches other nodes by ssh: secrets that are brought to all of them, and a report that is
-//! collected from all of them and holds none.
+//! Tests the commands that use ssh: `cibsecret` copies secrets to all nodes, and `crm_report`
+//! collects a report that must not contain them.
 
 use std::io;
 
 use super::Walk;
 use crate::lab::name;
 
-/// Programs of a lab's own in place of ssh and scp.
+/// Selects the lab's substitutes for ssh and scp.
 pub(super) const PATH: &str = "PATH=/run/lab/bin:$PATH";
 
-/// A secret of each way to have one.
+/// One secret for each place where secrets are stored.
 const IN_CIB: &str = "hush-in-the-cib";
 const IN_FILE: &str = "hush-in-a-file";
 const OLD: &str = "hush-of-yesterday";
@@ -43,7 +43,7 @@ pub(super) fn ssh(walk: &mut Walk) -> io::Result<()> {
 }
 
 fn secrets(walk: &mut Walk) {
-    // The agent writes down what it was called with.
+    // The agent records its parameters.
     let line = "crm configure primitive keen ocf:pacemaker:Dummy params passwd=plain-to-see \
                 envfile=/run/lab/keen meta target-role=Stopped && crm_resource --wait";
     walk.step("a resource with a password", 1, line).within(20).check();
@@ -51,7 +51,7 @@ fn secrets(walk: &mut Walk) {
         "{PATH} cibsecret delete keen passwd && {PATH} cibsecret set keen passwd {IN_FILE}"
     );
     walk.step("cibsecret set", 1, &line)
-        // In the order of the configuration, which is that in which they came.
+        // Nodes are listed in CIB order, which depends on when they joined.
         .has(&[
             "INFO: syncing /var/lib/pacemaker/lrm/secrets/keen/passwd to * pacemaker02 *...",
             "INFO: syncing /var/lib/pacemaker/lrm/secrets/keen/passwd to * pacemaker03 *...",
@@ -90,7 +90,7 @@ fn secrets(walk: &mut Walk) {
     walk.step("cibsecret: what is no secret", 1, &line).has(&["ERROR: *nothing to check"]).check();
 }
 
-/// Logs as time leaves them, with secrets where they should not be.
+/// Creates old and current logs that contain secrets.
 fn logs(walk: &mut Walk) {
     let line = format!(
         "crm configure primitive plain ocf:pacemaker:Dummy params passwd={OLD} && \

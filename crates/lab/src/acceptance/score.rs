@@ -1,4 +1,4 @@
-//! What scenarios came to: the last lines of `quorate acceptance`.
+//! The summary at the end of the output of `quorate acceptance`.
 
 use std::fmt;
 
@@ -17,7 +17,7 @@ impl Score {
         self.failed.is_empty() && self.passed > 0
     }
 
-    /// Takes a line that [`Display`](fmt::Display) printed. `false`: it is no such line.
+    /// Parses a line printed by [`Display`](fmt::Display). Returns `false` for any other line.
     pub(crate) fn take_line(&mut self, line: &str) -> bool {
         if let Some(name) = line.strip_prefix("failed: ") {
             self.failed.push(name.to_owned());

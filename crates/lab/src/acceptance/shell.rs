@@ -5,8 +5,7 @@ use std::io;
 use super::report::{PATH, ssh};
 use super::{MODERN_CONF, Walk};
 
-/// A host of a lab has no systemd. This knows the units of the cluster, and starts and ends their
-/// daemons.
+/// A mock `systemctl` that starts and stops the cluster's daemons, since lab hosts have no systemd.
 const SYSTEMCTL: &str = r#"#!/bin/sh
 verb=$1; shift
 running() { pidof "$1" >/dev/null; }

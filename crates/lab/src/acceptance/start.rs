@@ -1,4 +1,4 @@
-//! A machine on which something is missing: the commands say what, and end when they are told to.
+//! Tests startup on a misconfigured host: commands must name the problem and exit on a signal.
 
 use std::io;
 

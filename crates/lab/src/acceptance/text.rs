@@ -1,4 +1,5 @@
-//! Control characters, broken files, full disks: named, never stored raw.
+//! Tests that control characters are escaped, and that invalid files and full disks give clear
+//! errors.
 
 use std::io;
 
@@ -25,7 +26,7 @@ stop) exit 0 ;;
 esac
 "#;
 
-/// Prints 60 MB where a description is expected.
+/// An agent that prints 60 MB instead of metadata.
 const TALKER: &str = "#!/bin/sh\nhead -c 60000000 /dev/zero | tr '\\0' x\n";
 
 /// Exits with 0 if there is a byte that no XML may have.
@@ -147,7 +148,7 @@ fn full_disk(walk: &mut Walk) {
     .check();
 }
 
-/// Errors name the reason of who found it.
+/// Error messages include the underlying cause.
 fn reasons(walk: &mut Walk) {
     if walk.can("text: a full disk", "mounts") {
         full_disk(walk);

@@ -1,4 +1,4 @@
-//! How long an administrator waits for the shell's everyday commands on an idle cluster.
+//! Measures the latency of common crm shell commands on an idle cluster.
 
 use std::io;
 
@@ -7,7 +7,8 @@ use super::Cluster;
 /// How often each command runs; the table has the medians.
 const TIMES: usize = 15;
 
-/// Prints how many microseconds a command took, or fails as it does. Nothing is started for the clock.
+/// Prints a command's duration in microseconds, or fails if it fails. Reads the clock without
+/// forking.
 const TIMED: &str =
     "s=${EPOCHREALTIME/./}; COMMAND >/dev/null || exit; echo $((${EPOCHREALTIME/./} - s))";
 
@@ -16,7 +17,8 @@ impl Cluster<'_> {
     pub(super) fn commands(&mut self) -> io::Result<()> {
         self.ask(1, "crm configure primitive d ocf:pacemaker:Dummy")?;
         self.idle(1)?;
-        // The first move below must be one. That it is there already is no failure here.
+        // Make sure that the first move below changes the node. Ignore the error if `d` is already
+        // here.
         self.lab.sh(1, "crm resource move d pacemaker01")?;
         for (what, commands) in [
             ("crm status", ["crm status", "crm status"]),
@@ -36,7 +38,7 @@ impl Cluster<'_> {
                 self.idle(1)?;
                 let line = format!("bash -c '{}'", TIMED.replace("COMMAND", command));
                 let said = self.ask(1, &line)?;
-                // What the command says on its standard error comes after the time.
+                // The command's standard error follows the time.
                 let time = said.lines().next().unwrap_or_default();
                 let microseconds: f64 = time.trim().parse().map_err(|_| {
                     io::Error::other(format!("`{command}`: expected a time, found `{said}`"))

@@ -1,4 +1,4 @@
-//! The daemons of all hosts as the kernel sees them: processor time, memory, who is gone.
+//! Reads the daemons' CPU time and memory from `/proc`, and detects daemons that exited.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -27,18 +27,18 @@ pub(super) struct Daemons(BTreeMap<u32, Daemon>);
 #[derive(Clone, Copy)]
 struct Daemon {
     host: usize,
-    /// Its place in [`KINDS`].
+    /// Index into [`KINDS`].
     kind: usize,
     /// Processor time so far, in clock ticks.
     ticks: u64,
 }
 
-/// What daemons took between two looks.
+/// Resource usage between two samples.
 #[derive(Clone, Default)]
 pub(super) struct Cost {
-    /// Processor seconds, as [`KINDS`].
+    /// CPU seconds, indexed like [`KINDS`].
     pub(super) seconds: [f64; KINDS.len()],
-    /// Daemons that ended, on hosts that did not.
+    /// Daemons that exited while their host stayed up.
     pub(super) lost: usize,
 }
 
@@ -54,7 +54,7 @@ impl fmt::Display for Cost {
 
 impl Daemons {
     pub(super) fn of(lab: &Lab) -> io::Result<Daemons> {
-        // A host is a namespace of process ids.
+        // Each host has its own PID namespace.
         let place = |pid| fs::read_link(format!("/proc/{pid}/ns/pid")).ok();
         let hosts: Vec<(PathBuf, usize)> = (lab.hosts().iter())
             .filter_map(|host| Some((place(host.pid()?)?, host.number)))
@@ -71,7 +71,7 @@ impl Daemons {
         let mut found = BTreeMap::new();
         for (pid, process) in &processes {
             let Some(kind) = process.kind else { continue };
-            // A child that is about to become something else, such as an agent.
+            // Skip a forked child that has not called exec yet.
             if processes.get(&process.parent).is_some_and(|parent| parent.kind == Some(kind)) {
                 continue;
             }
@@ -99,7 +99,7 @@ impl Daemons {
         cost
     }
 
-    /// What the engine and the other daemons of a host have of its memory, in MB.
+    /// Memory used by a host's engine and by its other daemons, in MB.
     pub(super) fn memory_of(&self, host: usize) -> [(&'static str, f64); 2] {
         let (mut engine, mut others) = (0, 0);
         for (pid, daemon) in self.0.iter().filter(|(_, daemon)| daemon.host == host) {
@@ -114,7 +114,7 @@ impl Daemons {
     }
 }
 
-/// What matters of `/proc/PID/stat`.
+/// The fields of `/proc/PID/stat` that we need.
 #[derive(Debug, PartialEq, Eq)]
 struct Process {
     kind: Option<usize>,
@@ -124,7 +124,7 @@ struct Process {
 
 impl Process {
     fn parse(stat: &str) -> Option<Process> {
-        // The name stands in brackets and may hold some itself.
+        // The name is in parentheses and may itself contain parentheses.
         let (head, rest) = stat.rsplit_once(')')?;
         let name = head.split_once('(')?.1;
         let fields: Vec<&str> = rest.split_whitespace().collect();

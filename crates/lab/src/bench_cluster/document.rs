@@ -1,7 +1,7 @@
-//! A document of many megabytes: loaded, changed by several clients at once, and given to a node
-//! that joins meanwhile.
+//! Benchmarks a CIB of many megabytes: loading it, concurrent changes, and a node joining
+//! meanwhile.
 //!
-//! Its resources are switched off, so that the document is what costs, not the actions.
+//! The resources are disabled, so that only CIB handling is measured.
 
 use std::io;
 use std::process::{Child, Stdio};
@@ -14,7 +14,7 @@ use crate::lab::name;
 
 const CLIENTS: usize = 5;
 const CHANGING: Duration = Duration::from_secs(60);
-/// When the node is switched on that joins.
+/// Delay before the joining node is powered on.
 const JOINS_AFTER: Duration = Duration::from_secs(10);
 
 impl Cluster<'_> {
@@ -65,8 +65,8 @@ impl Cluster<'_> {
         Ok(())
     }
 
-    /// A client on host `n` that sets an option to 1, 2, 3, … for a minute, and says a line for
-    /// each time that the cluster has taken it.
+    /// Starts a client on host `n` that increments an option for a minute and prints a line per
+    /// acknowledged change.
     fn change(&self, n: usize, client: usize) -> io::Result<Child> {
         let seconds = CHANGING.as_secs();
         let set = format!("bench-{client}");
@@ -83,7 +83,7 @@ impl Cluster<'_> {
             .spawn()
     }
 
-    /// How many changes a client made. The last one it was told of must be in the document.
+    /// Counts a client's changes and checks that the last acknowledged one is in the CIB.
     fn count(&self, client: usize, child: Child) -> io::Result<usize> {
         let said = child.wait_with_output()?;
         let said = String::from_utf8_lossy(&said.stdout);

@@ -1,4 +1,4 @@
-//! Many remote nodes: connected, at rest, and taken over from a node that is lost.
+//! Benchmarks many remote nodes: connecting, idling, and failover of their connections.
 
 use std::io;
 use std::path::Path;
@@ -41,8 +41,8 @@ impl Cluster<'_> {
         })
     }
 
-    /// What remote nodes run: Debian's package for them excludes that of cluster nodes, so its daemon
-    /// may lie elsewhere, where hosts do not see it.
+    /// Returns the remote daemon's path. Debian's package conflicts with `pacemaker`, so its daemon
+    /// may be unpacked in a directory that the hosts cannot see.
     fn remote_daemon(&self) -> io::Result<String> {
         const OURS: &str = "/usr/sbin/pacemaker-remoted";
         if self.side == Side::Ours {
@@ -61,7 +61,7 @@ impl Cluster<'_> {
         std::fs::write(folder.join("authkey"), "a key for measurements, of no secrecy at all")
     }
 
-    /// Waits until so many remote nodes are online.
+    /// Waits until the given number of remote nodes is online.
     fn all_online(&self, n: usize, remote: usize) -> io::Result<()> {
         let begun = Instant::now();
         let mut there = 0;
@@ -77,7 +77,7 @@ impl Cluster<'_> {
     }
 }
 
-/// How many remote nodes `crm_mon -1` has in its line of those that are online.
+/// Counts the online remote nodes in the output of `crm_mon -1`.
 fn online(text: &str) -> usize {
     text.lines()
         .find_map(|line| line.trim().strip_prefix("* RemoteOnline: ["))

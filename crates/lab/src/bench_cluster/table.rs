@@ -1,4 +1,4 @@
-//! The figures of one size of cluster, as tables in Markdown.
+//! Formats the results for one cluster size as Markdown tables.
 
 use super::daemons::{Cost, KINDS};
 use crate::bench::{Side, median, show};
@@ -59,7 +59,7 @@ impl Table {
         step.lost[side as usize] += cost.lost;
     }
 
-    /// A figure beside the steps.
+    /// Records a measurement that is not tied to a step.
     pub(super) fn note(&mut self, what: &str, side: Side, value: f64) {
         let at = self.notes.iter().position(|(known, _)| known == what).unwrap_or_else(|| {
             self.notes.push((what.to_owned(), Pair::default()));

@@ -1,22 +1,21 @@
-//! What the engine promises a process group, held against what every talker saw.
+//! Checks the test clients' records against the engine's guarantees for a process group.
 //!
 //! - *Integrity*: a message is delivered as it was sent, at most once.
-//! - *Per sender*: while the sender is a member its messages come without a gap, and from the first
-//!   one on if it joined while we were there; nothing comes from who is no member.
-//! - *One order*: two talkers deliver the messages they have in common in the same order.
-//! - *Own messages*: who ends in order has delivered everything it sent.
-//! - *Memberships*: a ring's identity means the same members everywhere.
-//! - *Virtual synchrony*: talkers that go together from one membership to the next have delivered
-//!   the same things in between, in the same order. (Not those few messages that are so long that
-//!   the client library sends them in parts: a newcomer may lack the first part.)
+//! - *Per sender*: a member's messages arrive without gaps, starting from its first if it joined
+//!   after the receiver. Nothing is delivered from non-members.
+//! - *Total order*: two clients deliver the messages they have in common in the same order.
+//! - *Own messages*: a client that exits cleanly has delivered everything it sent.
+//! - *Memberships*: a ring ID has the same members everywhere.
+//! - *Virtual synchrony*: clients that move together from one membership to the next deliver the
+//!   same events in between, in the same order. Messages fragmented by the client library are
+//!   exempt, because a new member may miss the first fragment.
 //!
-//! One thing is let pass on Debian's engine: when its synchronisation is interrupted by the next
-//! membership, it forgets who was lost in between (`corosync-services.md` §5.8: the down list knows
-//! the last change only). So where a record of its skips a ring number (they go up by four), who
-//! stays may have been away.
+//! One deviation is tolerated on Debian's engine. If a new membership interrupts its
+//! synchronisation, it does not report nodes lost in between (`corosync-services.md` §5.8: the down
+//! list covers only the last change). So where its record skips a ring number (they increase by
+//! four), an apparently continuous member may have left and rejoined.
 //!
-//! Records in, complaints out: nothing here reads a file or a clock.
-//! Source: `spec/corosync-services.md` §5.5, §5.8 (what is delivered when), `spec/totem.md` §9.
+//! This module does no I/O. Source: `spec/corosync-services.md` §5.5, §5.8, `spec/totem.md` §9.
 
 use std::collections::BTreeMap;
 
@@ -24,13 +23,13 @@ use crate::talk::is_in_parts;
 
 use super::record::{Event, MessageId, Record, Ring, Why};
 
-/// No more of one kind than this are told.
+/// Maximum number of violations reported per kind.
 const TOLD: usize = 6;
-/// What a newcomer may lack of a node with our engine: the message it came in the midst of, and a
-/// few that a talker sees before it is told of the newcomer.
+/// How many messages from our engine a new member may miss: the one in transit when it joined, and
+/// a few delivered before its join was announced.
 const LACKED_MAX: usize = 4;
 
-/// Everything that is wrong with these records; empty when all promises were kept.
+/// Returns the violations found in these records.
 pub(crate) fn check(records: &[Record]) -> Vec<String> {
     let mut found = Vec::new();
     for record in records {
@@ -43,22 +42,22 @@ pub(crate) fn check(records: &[Record]) -> Vec<String> {
     found
 }
 
-/// What is known of a sender.
+/// The next message expected from a sender.
 #[derive(Clone, Copy)]
 enum Expect {
-    /// It joined before our eyes: its first message is number 0 of a new life.
+    /// The sender joined after us: number 0 of a new incarnation.
     First,
-    /// It was there before us, or came with its node: any number to begin with.
+    /// The sender was already a member, or arrived in a merge: any number.
     Any,
-    /// The one behind this one.
+    /// The successor of this message.
     After(MessageId),
 }
 
 fn senders(record: &Record) -> Vec<String> {
     let mut found = Vec::new();
-    // A node's process, and what to expect of it.
+    // Process ID and next expected message, by node.
     let mut present: BTreeMap<u32, (u32, Expect)> = BTreeMap::new();
-    // The highest number of every life, for who comes back.
+    // Highest message number per incarnation, to check senders that rejoin.
     let mut highest: BTreeMap<(u32, u32), u32> = BTreeMap::new();
     for (at, event) in record.events.iter().enumerate() {
         match event {
@@ -70,7 +69,7 @@ fn senders(record: &Record) -> Vec<String> {
                 present.insert(*node, (*pid, expect));
             }
             Event::Left { node, pid, .. } => {
-                // The one after it may be there already.
+                // The node's next process may have joined already.
                 if present.get(node).is_some_and(|(known, _)| known == pid) {
                     present.remove(node);
                 }
@@ -105,8 +104,8 @@ fn senders(record: &Record) -> Vec<String> {
     found
 }
 
-/// Whether Debian's engine may have forgotten somebody around this event: between the last
-/// membership before it and the next one after it, or at either of them, rings were skipped.
+/// Whether Debian's engine may have omitted a leave near this event: ring numbers were skipped at
+/// or between the surrounding memberships.
 fn forgets(record: &Record, at: usize) -> bool {
     let ring = |event: &Event| match event {
         Event::Ring { ring, .. } => Some(*ring),
@@ -170,7 +169,7 @@ fn memberships(records: &[Record]) -> Vec<String> {
     found
 }
 
-/// From one membership to the next, and who went that way together.
+/// Two consecutive memberships and the members that moved between them together.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct Passage {
     from: Ring,
@@ -178,7 +177,7 @@ struct Passage {
     survivors: Vec<u32>,
 }
 
-/// What was seen on a passage.
+/// An event delivered between two memberships.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Thing {
     Message(MessageId),
@@ -188,11 +187,11 @@ enum Thing {
 
 struct Leg<'a> {
     record: &'a Record,
-    /// Whether the talker came in the midst of it.
+    /// Whether the client joined during this interval.
     is_first: bool,
-    /// Nodes that were not with the talker's before this membership. A message of theirs that
-    /// began to be sent before cannot be put together here, nor can what shares its packets:
-    /// of each of them the talker may lack the first ones (`totem.md` §8.4).
+    /// Nodes that were not in the client's previous membership. The client may miss their first
+    /// messages: it cannot reassemble one that was already partly sent, nor those that share its
+    /// packets (`totem.md` §8.4).
     fresh: Vec<u32>,
     things: Vec<Thing>,
 }
@@ -202,10 +201,10 @@ fn legs(record: &Record) -> Vec<(Passage, Leg<'_>)> {
     let mut from: Option<(Ring, Vec<u32>)> = None;
     let mut things = Vec::new();
     let mut lost = Vec::new();
-    // In this leg, and in the next one.
+    // New nodes in this interval and in the next.
     let (mut fresh, mut coming) = (Vec::new(), Vec::new());
     let mut is_first = true;
-    // Memberships are told to every client, also before it is in a group.
+    // Clients receive membership events even before they join a group.
     let is_own =
         |event: &Event| matches!(event, Event::Joined { node, .. } if *node == record.node);
     let start = record.events.iter().position(is_own).unwrap_or(record.events.len());
@@ -223,7 +222,7 @@ fn legs(record: &Record) -> Vec<(Passage, Leg<'_>)> {
             Event::Ring { ring, members } => {
                 let things = std::mem::take(&mut things);
                 let lost = std::mem::take(&mut lost);
-                // Who came, and who has not been heard since it came.
+                // A node counts as new until a message from it is delivered.
                 let has_spoken = |node: &u32| {
                     things
                         .iter()
@@ -236,8 +235,8 @@ fn legs(record: &Record) -> Vec<(Passage, Leg<'_>)> {
                     fresh.clone_from(members);
                 }
                 if is_told_again {
-                    // Told at its coming what the running synchronisation is about, the talker
-                    // is told again when that ends: there it begins.
+                    // A client that joins during synchronisation gets the membership twice, at once
+                    // and on completion. Start at the second.
                     is_first = false;
                     continue;
                 }
@@ -296,23 +295,23 @@ fn synchrony(records: &[Record]) -> Vec<String> {
     found
 }
 
-/// What `one` saw since `other` came: all, unless `other` came in the midst.
+/// The events of `one` since `other` joined; all of them if `other` was already a member.
 fn since_join<'a>(one: &'a Leg<'_>, other: &Leg<'_>) -> &'a [Thing] {
     let (node, pid) = (other.record.node, other.record.pid);
     let joined = one.things.iter().rposition(|thing| *thing == Thing::Joined { node, pid });
     match joined {
-        // The newcomer counts from the membership it is told at once, just behind its own coming.
+        // The new member starts at the membership event that directly follows its own join.
         Some(at) if other.is_first => &one.things[at + 1..],
         _ => &one.things,
     }
 }
 
-/// Without the first messages of who was fresh to `other`, up to the first that it has.
+/// Omits the initial messages that `other` may have missed from new nodes.
 fn whole(things: &[Thing], theirs: &[Thing], other: &Leg<'_>) -> Vec<Thing> {
     things.iter().filter(|thing| early(thing, theirs, other).is_none()).copied().collect()
 }
 
-/// Whether a thing is one of the first messages that `other` may lack.
+/// Whether an event is an initial message that `other` may have missed.
 fn early(thing: &Thing, theirs: &[Thing], other: &Leg<'_>) -> Option<MessageId> {
     let message = |thing: &Thing| match thing {
         Thing::Message(id) => Some(*id),
@@ -324,8 +323,8 @@ fn early(thing: &Thing, theirs: &[Thing], other: &Leg<'_>) -> Option<MessageId> 
     is_early.then_some(id)
 }
 
-/// Our engine sends the rest of a half sent message by itself, so that newcomers lack that one, and
-/// not all up to a lucky cut. `is_ours` tells who sends through it.
+/// Our engine sends the rest of a partly sent message in separate packets, so new members miss only
+/// that message. `is_ours` selects the senders that use our engine.
 fn too_early(
     things: &[Thing],
     theirs: &[Thing],
@@ -347,13 +346,13 @@ fn too_early(
 mod tests {
     use super::*;
 
-    /// Events in the record's own words, all in one line.
+    /// Builds a record from comma-separated events.
     fn record(node: u32, life: u32, line: &str) -> Record {
         let text = format!("me {node} {life} {}\n{}\n", node * 10, line.replace(", ", "\n"));
         Record::parse(&text).unwrap()
     }
 
-    /// Two talkers that see the same; then the second one's record is changed.
+    /// Builds two consistent records, then modifies the second.
     fn two(change: impl Fn(&str) -> String) -> Vec<String> {
         let line = "p 1 10, j 2 20 1, r 1 4 1 2, m 1 0 0, m 2 0 0, m 1 0 1, l 1 10 0, r 2 8 2, m 2 0 1, \
                     j 1 10 0, r 1 12 1 2, m 1 0 5, m 2 0 2, l 3 30 0, r 1 16 1 2, end 3";
@@ -391,7 +390,7 @@ mod tests {
         }
     }
 
-    /// Debian's engine forgets who was away; ours does not.
+    /// Only Debian's engine may omit a leave.
     #[test]
     fn what_debian_forgets_is_let_pass() {
         let line = "p 1 10, j 2 20 1, r 1 4 1 2, m 1 0 0, m 1 0 4, l 3 30 0, r 1 16 1 2, m 1 0 7";
@@ -415,7 +414,7 @@ mod tests {
         let old = "j 1 10 1, r 1 4 1 2, m 1 0 0, j 2 20 1, m 1 0 1, m 1 0 2, r 1 8 1 2";
         let new = "r 1 4 1 2, p 1 10, j 2 20 1, r 1 4 1 2, m 1 0 1, m 1 0 2, r 1 8 1 2";
         assert_eq!(check(&[record(1, 0, old), record(2, 0, new)]), Vec::<String>::new());
-        // The other way round: it came while the ring was not yet synchronised.
+        // The client joined before the ring was synchronised.
         let early = "p 1 10, j 2 20 1, r 1 4 1 2, m 1 0 0, r 1 4 1 2, m 1 0 1, m 1 0 2, r 1 8 1 2";
         let before = "j 1 10 1, j 2 20 1, m 1 0 0, r 1 4 1 2, m 1 0 1, m 1 0 2, r 1 8 1 2";
         assert_eq!(check(&[record(1, 0, before), record(2, 0, early)]), Vec::<String>::new());
@@ -430,7 +429,7 @@ mod tests {
         let two = "j 2 20 1, r 2 4 2, m 2 0 0, m 2 0 1, m 2 0 2, j 1 10 0, r 1 8 1 2, m 1 0 1, m 2 0 3, m 1 0 2, r 1 12 1 2";
         let of = |two: &str| check(&[record(1, 0, one), record(2, 0, two)]);
         assert_eq!(of(two), Vec::<String>::new());
-        // Only the first ones, and only the others'.
+        // Only initial messages from other nodes may be missing.
         assert!(!of(&two.replace("m 1 0 2, ", "")).is_empty());
         assert!(!of(&two.replace("m 2 0 3, ", "")).is_empty());
         // Later nothing may be missing.
@@ -454,14 +453,14 @@ mod tests {
         assert_eq!(check(&[record(1, 0, &one), two(1)]), Vec::<String>::new());
         let found = check(&[record(1, 0, &one), two(7)]);
         assert!(found.iter().any(|text| text.contains("lacks 7")), "{found:?}");
-        // Debian's cuts are its own affair.
+        // The limit does not apply to Debian's engine.
         let debian = Record { is_debian: true, ..record(1, 0, &one) };
         assert_eq!(check(&[debian, two(7)]), Vec::<String>::new());
     }
 
     #[test]
     fn who_parted_in_between_is_not_compared() {
-        // Node 2 lost node 1 on the way: what it delivered then is its own affair.
+        // Node 2 lost node 1 in between, so their deliveries may differ.
         let one = "j 1 10 1, r 1 4 1 2, j 2 20 1, m 2 0 0, r 1 8 1 2";
         let two = "j 2 20 1, r 1 4 1 2, m 2 0 0, m 2 0 1, l 1 10 0, j 1 10 0, r 1 8 1 2";
         assert_eq!(check(&[record(1, 0, one), record(2, 0, two)]), Vec::<String>::new());

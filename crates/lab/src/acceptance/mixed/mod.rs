@@ -1,12 +1,11 @@
-//! Mixed rings: engines of ours and Debian's in one ring, on every transport. Messages of mixed
-//! sizes flow from all nodes while each node is switched off and comes back, while the network
-//! parts and merges, while everything goes wrong at random, and while the nodes are replaced one
-//! after the other. [`check`] holds what the talkers wrote down against what the engine promises.
+//! Runs our engine and Debian's in one ring, on every transport. All nodes send messages of mixed
+//! sizes during power cuts, partitions, random faults and a rolling replacement. [`check`] then
+//! verifies the test clients' records.
 //!
-//! `QUORATE_MIXED_MESSAGES` is how many messages each ring exchanges at least (3000),
-//! `QUORATE_MIXED_SECONDS` how long things go wrong at random (20), `QUORATE_MIXED_SEED` which
-//! things (1), `QUORATE_MIXED_ONLY` a word that the rings' names must have, `QUORATE_MIXED_KEEP` a
-//! directory for records and logs of what failed, `QUORATE_MIXED_DEBUG` makes the engines talk.
+//! Environment: `QUORATE_MIXED_MESSAGES` is the minimum number of messages per ring (default 3000).
+//! `QUORATE_MIXED_SECONDS` (20) and `QUORATE_MIXED_SEED` (1) control the random faults.
+//! `QUORATE_MIXED_ONLY` selects rings by a substring of their name. `QUORATE_MIXED_KEEP` is a
+//! directory for the records and logs of failed runs. `QUORATE_MIXED_DEBUG` enables debug logging.
 
 mod check;
 mod record;
@@ -22,7 +21,7 @@ use super::Walk;
 use super::knet::KEY;
 use crate::lab::wait_until;
 
-/// A transport as the configuration says it.
+/// A transport and its `corosync.conf` settings.
 pub(super) struct Transport {
     pub name: &'static str,
     totem: &'static str,
@@ -41,14 +40,14 @@ const TRANSPORTS: [Transport; 5] = [
     Transport { name: "knet on 2 links", totem: "transport: knet", links: 2 },
 ];
 
-/// Patience with what must happen; the machine may be busy.
+/// Generous, because the machine may be busy.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// A talker that is started again counts its lives from a number of its own.
+/// Incarnation numbers reserved for each start of a test client.
 const LIVES: usize = 1000;
-/// Messages a second from each node, once the first ones are through.
+/// Messages per second from each node after the initial burst.
 const RATE: &str = "150";
 
-/// What the environment asks for.
+/// Settings from the environment.
 struct Wish {
     messages: usize,
     seconds: u64,
@@ -83,8 +82,8 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
     result
 }
 
-/// A tree for hosts that run Debian's engine: of ours it has only what the lab itself needs. `None`,
-/// and loud, when Debian's engine is not there.
+/// Builds a tree with only the lab's own commands, for hosts that run Debian's engine. Prints a
+/// notice and returns `None` if that engine is not installed.
 pub(super) fn debian_tree(walk: &Walk) -> io::Result<Option<PathBuf>> {
     if !Path::new("/usr/sbin/corosync").exists() {
         println!("SKIPPED: Debian's corosync is not installed here, so NO mixed ring is tested");
@@ -129,18 +128,18 @@ fn rings(walk: &mut Walk, wish: &Wish, ours: &Path, debian: &Path) -> io::Result
     Ok(())
 }
 
-/// Three hosts, their engines and their talkers.
+/// Three hosts, each with an engine and a test client.
 pub(super) struct Ring<'a> {
     pub walk: &'a mut Walk,
     transport: &'a Transport,
     ours: &'a Path,
-    /// Where the talkers write.
+    /// Where the clients write their records.
     dir: PathBuf,
-    /// Which engine was there in each thousand of lives.
+    /// The engine used for each block of incarnation numbers.
     is_debian: Vec<bool>,
 }
 
-/// What a talker says of itself.
+/// The content of a client's status file.
 #[derive(Clone, Copy)]
 struct Status {
     own: usize,
@@ -169,7 +168,7 @@ impl<'a> Ring<'a> {
         Ok(Ring { walk, transport, ours, dir, is_debian: vec![false] })
     }
 
-    /// Power, engine and talker. The talker's first `burst` messages come as fast as they go.
+    /// Starts a host, its engine and its client. The first `burst` messages are sent at full speed.
     pub fn switch_on(&mut self, n: usize, burst: usize, members: usize) -> Result<(), String> {
         (|| {
             let lab = &mut self.walk.lab;
@@ -191,7 +190,7 @@ impl<'a> Ring<'a> {
     pub fn switch_off(&mut self, n: usize) -> Result<(), String> {
         let off = self.walk.lab.power_off(n);
         off.map_err(|error| format!("switching off host {n}: {error}"))?;
-        // What it said last is not what it says.
+        // Remove the stale status file.
         match fs::remove_file(self.dir.join(format!("status.{n}"))) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.to_string()),
             _ => Ok(()),
@@ -205,7 +204,7 @@ impl<'a> Ring<'a> {
         second.and_then(|()| lab.partition(&[n])).map_err(|error| format!("partition: {error}"))
     }
 
-    /// One network again.
+    /// Heals the partition.
     pub fn merge(&mut self, n: usize) -> Result<(), String> {
         let lab = &mut self.walk.lab;
         let second = if self.transport.links > 1 { lab.plug_link(n, 1, true) } else { Ok(()) };
@@ -219,7 +218,7 @@ impl<'a> Ring<'a> {
         Some(Status { own, members })
     }
 
-    /// Waits until these hosts' talkers see so many members.
+    /// Waits until the clients on these hosts see the given number of members.
     pub fn see(&self, what: &str, hosts: &[usize], members: usize) -> Result<(), String> {
         let sees = |n: &usize| self.status(*n).is_some_and(|status| status.members == members);
         wait_until(PATIENCE, || hosts.iter().all(sees)).map(|_| ()).ok_or_else(|| {
@@ -234,13 +233,13 @@ impl<'a> Ring<'a> {
         })
     }
 
-    /// All three on, `burst` messages from each exchanged.
+    /// Starts all hosts and waits until each has sent `burst` messages.
     pub fn begin(&mut self, burst: usize) -> Result<(), String> {
         for n in 1..=3 {
             self.switch_on(n, burst, 3)?;
         }
         self.see("the ring forms", &[1, 2, 3], 3)?;
-        // As long as it goes on.
+        // Keep waiting as long as there is progress.
         let mut last = 0;
         loop {
             let own = |n: usize| self.status(n).map_or(0, |status| status.own);
@@ -255,7 +254,7 @@ impl<'a> Ring<'a> {
         }
     }
 
-    /// Ends the talkers, reads their records, checks them; what there was, in numbers.
+    /// Stops the clients, checks their records, and returns statistics.
     fn judge(&mut self) -> Result<String, String> {
         self.see("at the end", &[1, 2, 3], 3)?;
         fs::write(self.dir.join("stop"), "").map_err(|error| error.to_string())?;
@@ -308,7 +307,7 @@ impl<'a> Ring<'a> {
         Ok(records)
     }
 
-    /// The ends of the engines' logs.
+    /// The last lines of the engines' logs.
     fn logs(&self, name: &str) -> String {
         let mut text = String::new();
         if let Some(dir) = std::env::var_os("QUORATE_MIXED_KEEP") {
@@ -322,7 +321,7 @@ impl<'a> Ring<'a> {
         text
     }
 
-    /// Records and logs, for whoever looks into it.
+    /// Saves records and logs for debugging.
     fn keep(&self, dir: &Path) -> String {
         let copy = || -> io::Result<()> {
             fs::create_dir_all(dir)?;
@@ -343,7 +342,7 @@ impl<'a> Ring<'a> {
     }
 }
 
-/// Messages, the power cut of each node, a partition.
+/// Power-cycles each node, then partitions the network, all under load.
 fn kills_and_parts(ring: &mut Ring<'_>, wish: &Wish) -> Result<(), String> {
     ring.begin(wish.messages.div_ceil(3))?;
     for n in 1..=3 {
@@ -360,7 +359,7 @@ fn kills_and_parts(ring: &mut Ring<'_>, wish: &Wish) -> Result<(), String> {
     ring.see("the network is one again", &[1, 2, 3], 3)
 }
 
-/// Debian's engines on all nodes become ours, one after the other.
+/// Replaces Debian's engine with ours, node by node.
 fn replace(ring: &mut Ring<'_>, wish: &Wish) -> Result<(), String> {
     ring.begin(wish.messages.div_ceil(3))?;
     for n in 1..=3 {

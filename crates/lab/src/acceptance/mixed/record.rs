@@ -1,11 +1,10 @@
-//! What one talker saw: the lines that `lab-talk` writes, and the events they stand for.
+//! Parses the event records that `lab-talk` writes.
 //!
-//! A talker whose engine or host died leaves a record that ends anywhere; a last line without its
-//! end is no line.
+//! A record may be truncated if the engine or host died. An incomplete last line is ignored.
 
 use std::fmt;
 
-/// Names a message: its sender, the sender's life, a number that counts from 0 in each life.
+/// Identifies a message by sender, incarnation, and a number that starts at 0 in each incarnation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct MessageId {
     pub node: u32,
@@ -20,42 +19,55 @@ pub(crate) struct Ring {
     pub seq: u64,
 }
 
-/// Why somebody joined or left the group.
+/// Why a process joined or left the group.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Why {
-    /// By itself: the change has its place among the messages.
+    /// The process itself joined or left. This event is ordered with the messages.
     Itself,
-    /// With its node, when the ring changed.
+    /// Its node joined or left the ring.
     Node,
 }
 
-/// One thing that a talker saw.
+/// An event that a test client received.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Event {
-    /// Who was in the group when this talker came.
-    Present { node: u32, pid: u32 },
-    /// Somebody joined.
-    Joined { node: u32, pid: u32, why: Why },
-    /// Somebody left.
-    Left { node: u32, pid: u32, why: Why },
-    /// A message.
+    /// A process that was already a member when this client joined.
+    Present {
+        node: u32,
+        pid: u32,
+    },
+    Joined {
+        node: u32,
+        pid: u32,
+        why: Why,
+    },
+    Left {
+        node: u32,
+        pid: u32,
+        why: Why,
+    },
     Message(MessageId),
-    /// A message that is not what its sender sent.
-    Garbled { node: u32 },
-    /// A membership, after all that belongs to the one before.
-    Ring { ring: Ring, members: Vec<u32> },
+    /// A corrupted message.
+    Garbled {
+        node: u32,
+    },
+    /// A new membership, delivered after all events of the previous one.
+    Ring {
+        ring: Ring,
+        members: Vec<u32>,
+    },
 }
 
-/// One life of one talker.
+/// The events of one incarnation of a client, that is, one connection to the engine.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Record {
     pub node: u32,
     pub life: u32,
     pub pid: u32,
     pub events: Vec<Event>,
-    /// Whether its engine was Debian's: see [`super::check`] on what that one forgets.
+    /// Whether the engine was Debian's, for which [`super::check`] tolerates omitted leaves.
     pub is_debian: bool,
-    /// How many messages it had sent when it ended in order; `None` when it was cut off.
+    /// Number of messages sent; `None` unless the client exited cleanly.
     pub ended: Option<u32>,
 }
 
@@ -66,7 +78,6 @@ impl fmt::Display for Record {
 }
 
 impl Record {
-    /// Reads a record.
     pub(crate) fn parse(text: &str) -> Result<Record, String> {
         let mut record = Record::default();
         let whole = text.rfind('\n').map_or("", |end| &text[..end]);

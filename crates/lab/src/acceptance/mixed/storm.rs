@@ -1,4 +1,4 @@
-//! Random faults on a mixed ring: one after the other, by seed, for a time; then a calm.
+//! Injects a seeded sequence of random faults into a mixed ring, then waits for it to recover.
 
 use std::io;
 use std::sync::Arc;
@@ -8,10 +8,9 @@ use std::time::{Duration, Instant};
 use super::{Ring, Wish};
 use crate::cable::Weather;
 
-/// What goes wrong.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Fault {
-    /// Power cut, and power again.
+    /// The host is power-cycled.
     Power(usize),
     /// The engine is killed and started again.
     Kill(usize),
@@ -19,7 +18,7 @@ enum Fault {
     Pause(usize),
     /// One host is cut off from the others.
     Part(usize),
-    /// Frames are lost (of a thousand) and delayed (up to so many milliseconds).
+    /// Frame loss (per thousand) and maximum delay (in milliseconds).
     Weather(u32, u32),
 }
 
@@ -82,7 +81,7 @@ fn happen(
 ) -> Result<(), String> {
     let said = |error: io::Error| error.to_string();
     let signal = |ring: &Ring<'_>, n: usize, name: &str| {
-        // An engine that is just not there cannot be signalled; that is as well.
+        // The engine may not be running at this point, which is harmless.
         let line = format!("kill -{name} $(cat /run/corosync.pid)");
         ring.walk.lab.sh(n, &line).map(|_| ()).map_err(said)
     };

@@ -1,7 +1,7 @@
-//! A bundle: a promotable service in containers on two hosts, first on our cluster, then on Debian's.
-//! What people see and what the cluster remembers has to be the same.
+//! Runs a promotable bundle on two hosts, first with our cluster and then with Debian's. Status
+//! output and operation history must match.
 //!
-//! Hosts in namespaces run no real podman. `QUORATE_PODMAN` names a program that stands in for it.
+//! Lab hosts cannot run podman. `QUORATE_PODMAN` names a substitute.
 
 use std::io;
 use std::os::unix::fs::PermissionsExt;
@@ -11,14 +11,14 @@ use super::super::{Walk, mixed};
 use super::{bring_key, debian, two_nodes};
 
 const AGENT: &str = "/usr/lib/ocf/resource.d/heartbeat/podman";
-/// Where hosts of Debian's have its remote daemon, and containers see it.
+/// Path of Debian's remote daemon, on the hosts and in containers.
 const THEIRS: &str = "/var/opt/pacemaker-remoted";
-/// A published port is open before the daemon behind it is: whoever connects at once is cut off, which
-/// Debian's controller takes for a wrong key.
+/// Sleeps after `run`, because a published port opens before its daemon listens. An early
+/// connection is dropped, which Debian's controller treats as a wrong key.
 const PODMAN: &str = "#!/bin/sh\n/run/lab/bin/stand-in \"$@\"\nstatus=$?\n[ \"$1\" = run ] && sleep 3\nexit $status\n";
 const KEY: &str = "a key for tests, of no secrecy at all";
 
-/// What a cluster shows and remembers.
+/// The status and history of a cluster.
 #[derive(Debug, PartialEq, Eq)]
 struct Account {
     /// `crm_mon -1`, without versions and times.
@@ -85,7 +85,8 @@ fn difference(mine: &Account, other: &Account) -> String {
     only(mine, other, "ours") + &only(other, mine, "Debian's")
 }
 
-/// The life of a bundle, on what hosts have now; `remoted`: what its containers run instead of ours.
+/// Starts a bundle, kills a container and waits for recovery. `remoted` replaces our daemon in the
+/// containers.
 fn life(walk: &mut Walk, remoted: Option<&Path>) -> io::Result<Vec<(&'static str, Account)>> {
     for n in 1..=2 {
         walk.lab.reset(n, &two_nodes())?;

@@ -1,5 +1,4 @@
-//! Cluster nodes and remote nodes of ours among Debian's: each kind of controller with each kind of
-//! daemon.
+//! Tests every combination of our and Debian's controller and remote daemon.
 
 use std::io;
 use std::path::Path;
@@ -8,7 +7,7 @@ use std::time::Duration;
 use super::super::{Walk, mixed};
 use super::{DAEMON, FAR, hosts_with_a_key, start_far, two_nodes};
 
-/// How long a cluster is watched that should do nothing.
+/// How long to watch a cluster that should stay idle.
 const WATCHED: Duration = Duration::from_secs(3);
 
 /// Host 1 runs Debian's cluster, host 2 is ours and joins; host 3 is a remote node, first of theirs,
@@ -113,7 +112,7 @@ fn transitions(walk: &Walk) -> usize {
     (1..=3).filter_map(on).sum()
 }
 
-/// The cluster has come to rest.
+/// Checks that the cluster stays idle.
 fn is_quiet(walk: &mut Walk, name: &str) {
     let _ = walk.lab.sh(1, "crm_resource --wait --timeout=30");
     let before = transitions(walk);

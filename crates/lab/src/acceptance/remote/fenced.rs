@@ -1,4 +1,5 @@
-//! A remote node that is unfenced and fenced like others, and what a lock at shutdown leaves alone.
+//! Tests fencing and unfencing of a remote node, and that `shutdown-lock` does not lock its
+//! connection.
 //!
 //! The fence agents are the lab's own (`crates/lab/agents`).
 
@@ -24,8 +25,8 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
         .has(&["Online: [ pacemaker01 pacemaker02 ]"])
         .within(60)
         .check();
-    // A disk lets in who asks for it; a remote node cannot, so its switch has to do. Debian's fencer
-    // was seen to choose the same.
+    // The disk device unfences only on the target, which a remote node cannot do, so the power
+    // device is used. Debian's fencer makes the same choice.
     let nodes = "pcmk_host_list=\"pacemaker01 pacemaker02";
     let lines = format!(
         "primitive power stonith:fence_lab_switch params tag=power {nodes} far\"\n\
@@ -44,7 +45,7 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
     locked(walk)
 }
 
-/// What was done to nodes, and a fresh log of it.
+/// Prints and clears the fence agents' log.
 const UNFENCED: &str = "cat /run/lab/fence.log; rm /run/lab/fence.log";
 
 fn lost(walk: &mut Walk) -> io::Result<()> {
@@ -62,7 +63,7 @@ fn lost(walk: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-/// Who shuts down finds its resources again. A connection is none of them.
+/// `shutdown-lock` keeps resources on a stopped node, but remote connections are exempt.
 fn locked(walk: &mut Walk) -> io::Result<()> {
     let Some(holder) = walk.place_of(1, "far") else {
         walk.verdict("somebody holds the connection", Err("nobody does".to_owned()));

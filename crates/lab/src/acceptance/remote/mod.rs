@@ -1,8 +1,8 @@
 //! Remote nodes and guests: hosts that run resources without being members of the cluster. Two hosts
 //! are the cluster, the third runs the remote node's daemon alone.
 //!
-//! First all of it is ours ([`ours`], [`fenced`]), then parts of it are Debian's ([`debian`]). Containers
-//! are a scenario of their own ([`bundles`]).
+//! [`ours`] and [`fenced`] use only our daemons; [`debian`] mixes them with Debian's. Containers
+//! have a separate scenario, [`bundles`].
 
 pub(super) mod bundles;
 mod debian;
@@ -16,7 +16,6 @@ use super::{MODERN_CONF, Walk};
 /// The host outside of the cluster.
 const FAR: usize = 3;
 
-/// What it runs.
 const DAEMON: &str = "/usr/sbin/pacemaker-remoted";
 
 pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
@@ -34,7 +33,7 @@ fn two_nodes() -> String {
         .replace("quorum {\n", "quorum {\n    two_node: 1\n    wait_for_all: 0\n")
 }
 
-/// Hosts that are on, with the same key, and run nothing.
+/// Powers the hosts on with a shared key, without starting daemons.
 fn hosts_with_a_key(walk: &mut Walk) -> io::Result<()> {
     for n in 1..=3 {
         walk.lab.power_on(n)?;

@@ -1,4 +1,4 @@
-//! A cluster of ours with a remote node of ours.
+//! Tests our cluster with our remote daemon.
 
 use std::io;
 
@@ -30,7 +30,7 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
     guest(walk)
 }
 
-/// The daemon runs, and no controller has come yet.
+/// Tests the daemon before any controller has connected.
 fn tools_alone(walk: &mut Walk) -> io::Result<()> {
     walk.step("a port that is none is refused", FAR, &format!("{DAEMON} -p 99999"))
         .fails()
@@ -66,7 +66,7 @@ fn joins(walk: &mut Walk) {
     walk.step("the agent runs there, not here", FAR, "ls /run/Dummy-svc.state").check();
 }
 
-/// Everything that a user or an agent on the remote node asks for.
+/// Tests the tools that users and agents run on a remote node.
 fn tools(walk: &mut Walk) {
     for (name, line, has) in [
         ("its name", "crm_node -n", "far"),
@@ -98,7 +98,7 @@ fn tools(walk: &mut Walk) {
     walk.step("cluster nodes see the same", 1, both).has(&["value=7", "value=\"good\""]).check();
 }
 
-/// How often the service was stopped on the remote node.
+/// Checks that the service was never stopped on the remote node.
 fn never_stopped(walk: &mut Walk, name: &str) {
     let line = "! grep 'rsc:svc action:stop' /var/log/pacemaker/pacemaker.log";
     walk.step(name, FAR, line).check();
@@ -147,7 +147,7 @@ fn failures(walk: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-/// An orderly end, and the return.
+/// The remote node shuts down cleanly and rejoins.
 fn leaves(walk: &mut Walk) -> io::Result<()> {
     let line = "kill $(pidof pacemaker-remoted); while pidof pacemaker-remoted; do sleep 0.1; done; \
                 ! ls /run/Dummy-svc.state";
@@ -157,7 +157,7 @@ fn leaves(walk: &mut Walk) -> io::Result<()> {
         .within(30)
         .check();
     start_far(walk, DAEMON)?;
-    // The cluster itself looks again at its next recheck, or when anything changes.
+    // Otherwise the cluster would reconnect only at the next recheck or CIB change.
     walk.step("it starts again, and somebody says so", 1, "crm_resource --refresh -r far").check();
     walk.step("the remote node is back, and the service on it", 1, "crm_mon -1")
         .has(&[ONLINE, RUNS])

@@ -1,4 +1,4 @@
-//! The cluster's document, as nodes of different releases hold it.
+//! Compares the CIB across nodes that run different releases.
 
 use std::collections::BTreeMap;
 
@@ -6,8 +6,8 @@ use xml::Element;
 
 use crate::lab::{Lab, name};
 
-/// Resources whose parameters and operations show whether all releases read them alike: an apostrophe
-/// is escaped in two ways in digests. Nothing moves by itself.
+/// Resources that reveal whether all releases compute the same digests: an apostrophe can be
+/// escaped in two ways. No resource moves on its own.
 pub(super) const CONFIGURATION: &str = r#"<configuration>
 <crm_config><cluster_property_set id="cib-bootstrap-options">
   <nvpair id="fence" name="stonith-enabled" value="true"/>
@@ -36,7 +36,7 @@ pub(super) const CONFIGURATION: &str = r#"<configuration>
 </configuration>
 "#;
 
-/// What may differ: who wrote last, and through which function.
+/// Attributes that may differ between nodes: the last writer and the originating function.
 const OWN: [&str; 6] = [
     "update-origin",
     "update-client",
@@ -83,8 +83,8 @@ pub(super) fn difference(one: &Lines, two: &Lines) -> String {
     if text.is_empty() { "the same lines in another order".to_owned() } else { text }
 }
 
-/// What runs on these hosts: a line for each start and monitor on record. A restart or a new monitor has
-/// another number.
+/// Lists the recorded starts and monitors on these hosts. A restart or a new monitor changes the
+/// call ID.
 pub(super) fn operations(lab: &Lab, asked: usize, hosts: &[usize]) -> Vec<String> {
     let Ok(status) = read(lab, asked, "cibadmin --query --scope status") else { return Vec::new() };
     let mut found = Vec::new();

@@ -1,10 +1,10 @@
-//! Clusters of several releases: this version beside Pacemaker 2.1.5 to 3.0.3, and beside our own
-//! earlier versions. Nodes are replaced while the cluster runs, as administrators do it.
+//! Tests mixed-version clusters and rolling upgrades, with Pacemaker 2.1.5 to 3.0.3 and with our
+//! earlier releases.
 //!
-//! The other releases are root folders (`.ci/systems` makes them) in `target/systems`, or where
-//! `QUORATE_SYSTEMS` says: `bookworm`, `trixie`, `sid`, and trees of our own versions under their
-//! commits. What is not there is counted as skipped. `QUORATE_VERSIONS_ONLY` is a word that the names
-//! of the parts must have (`sid`, `trixie: join`).
+//! `.ci/systems` installs the other releases in `target/systems` (override with `QUORATE_SYSTEMS`):
+//! `bookworm`, `trixie`, `sid`, and our own releases, named by commit. Missing releases count as
+//! skipped. `QUORATE_VERSIONS_ONLY` selects parts by a substring of their name (`sid`, `trixie:
+//! join`).
 //!
 //! Source: `spec/versions.md` §14.2.
 
@@ -28,11 +28,10 @@ use crate::system;
 
 const CONF: &str = include_str!("../../../conf/versions.conf");
 
-/// What must happen may take so long, in seconds: the machine may be busy, and a Pacemaker that starts
-/// alone waits 20 s for a DC.
+/// In seconds. The machine may be busy, and a Pacemaker that starts alone waits 20 s for a DC.
 const PATIENCE: u64 = 120;
 
-/// Stops a node in order.
+/// Stops a node cleanly.
 const STOP: &str = "kill $(pidof pacemakerd); while pidof pacemakerd >/dev/null; do sleep 0.1; done; \
                     kill $(pidof corosync); while pidof corosync >/dev/null; do sleep 0.1; done";
 
@@ -76,7 +75,7 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
             };
             println!("   {name} ({}, feature set {})", expected.about, system.set);
             walk.log_folder = format!("versions-{}-{title}", expected.folder);
-            // What was asked of the switch before is of another part.
+            // Discard the fencing requests of the previous part.
             let _ = fs::remove_file(walk.lab.shared().join("fence.log"));
             let _ = fs::remove_dir_all(walk.lab.shared().join("orders"));
             let mut cluster = Cluster {
@@ -112,7 +111,7 @@ enum Role {
     OurDaemons,
 }
 
-/// Three hosts, and the release that this version meets.
+/// Three hosts and the release to test against.
 struct Cluster<'a> {
     walk: &'a mut Walk,
     ours: &'a Path,
@@ -124,7 +123,7 @@ struct Cluster<'a> {
 }
 
 impl Cluster<'_> {
-    /// What a host runs from the next start on. It is off afterwards; with `fresh` its disk is empty.
+    /// Powers a host off and selects the software for its next start. `fresh` also wipes its disk.
     fn set(&mut self, n: usize, role: Role, fresh: bool) -> io::Result<()> {
         let lab = &mut self.walk.lab;
         lab.power_off(n)?;
@@ -158,21 +157,20 @@ impl Cluster<'_> {
         self.walk.lab.start_cluster(n)
     }
 
-    /// Stops the daemons of a host in order, and switches it off.
+    /// Stops a host's daemons cleanly and powers it off.
     fn stop(&mut self, n: usize) -> io::Result<()> {
         let line = format!("timeout {PATIENCE} sh -c '{STOP}'");
         self.walk.step(&format!("{} stops in order", name(n)), n, &line).check();
         self.walk.lab.power_off(n)
     }
 
-    /// These hosts, and no others, are online, as each of them sees it. Without that nothing else of a
-    /// part can be judged.
+    /// Checks that each of these hosts sees exactly these hosts online. A failure aborts the part.
     fn online(&mut self, what: &str, hosts: &[usize]) -> io::Result<()> {
         let failed = self.walk.score.failed.len();
         let mut names: Vec<String> = hosts.iter().map(|n| name(*n)).collect();
         names.sort();
         let line = format!("Online: [ {} ]", names.join(" "));
-        // Nodes that were never there count as unclean.
+        // Nodes that have never joined count as unclean.
         let lacks: &[&str] = if hosts.len() == 3 { &["UNCLEAN", "pending"] } else { &["pending"] };
         for n in hosts {
             let what =
@@ -200,7 +198,7 @@ impl Cluster<'_> {
             .check();
     }
 
-    /// Resources, and a switch that would tell of any fencing.
+    /// Configures resources and a fence device that logs every request.
     fn configure(&mut self, n: usize) -> io::Result<()> {
         fs::write(self.walk.lab.shared().join("configuration.xml"), document::CONFIGURATION)?;
         let line = "cibadmin --modify --scope configuration --xml-file /run/lab/configuration.xml";
@@ -213,14 +211,14 @@ impl Cluster<'_> {
         Ok(())
     }
 
-    /// Nobody asked for a host to be switched off, but on purpose.
+    /// Checks that no unexpected fencing was requested.
     fn nothing_fenced(&mut self) {
         let log = fs::read_to_string(self.walk.lab.shared().join("fence.log")).unwrap_or_default();
         let orders: Vec<&str> = log.lines().filter(|line| !line.contains(": on ")).collect();
         let is_good = orders.len() == self.fenced;
         let result = if is_good { Ok(()) } else { Err(orders.join("\n")) };
         self.walk.verdict("no other node was fenced", result);
-        // Each surplus is told once.
+        // Report each unexpected request only once.
         self.fenced = orders.len();
     }
 
@@ -241,7 +239,7 @@ impl Cluster<'_> {
         self.walk.verdict("the CIB is the same on all nodes", result);
     }
 
-    /// What ran on these hosts before still runs, and was neither started nor monitored anew.
+    /// Checks that no resource or monitor on these hosts was stopped or restarted.
     fn untouched(&mut self, what: &str, asked: usize, hosts: &[usize], before: &[String]) {
         let after = document::operations(&self.walk.lab, asked, hosts);
         let lost: Vec<&String> = before.iter().filter(|line| !after.contains(line)).collect();
@@ -253,7 +251,7 @@ impl Cluster<'_> {
         self.walk.verdict(what, result);
     }
 
-    /// The DC is this host, as another one says.
+    /// Checks that host `asked` reports host `n` as the DC.
     fn dc_is(&mut self, asked: usize, n: usize) {
         self.walk
             .step(&format!("the DC is {}", name(n)), asked, "crmadmin -D")

@@ -1,4 +1,4 @@
-//! The parts: each begins with three hosts of its own.
+//! The parts of the `versions` scenario. Each starts with three fresh hosts.
 
 use std::fs;
 use std::io;
@@ -21,8 +21,8 @@ pub(super) const ALL: &[(&str, Part)] = &[
     ("rolling", rolling::run),
 ];
 
-/// A cluster of the other release runs. Its nodes are replaced or restarted one after the other, so
-/// that every kind is the DC once, and writes attributes.
+/// Replaces or restarts the nodes of the other release's cluster in turn, so that each
+/// implementation acts as DC and as attribute writer.
 fn join(cluster: &mut Cluster<'_>) -> io::Result<()> {
     three_of_theirs(cluster)?;
     let first = cluster.walk.dc(3).unwrap_or(1);
@@ -59,7 +59,7 @@ fn three_of_theirs(cluster: &mut Cluster<'_>) -> io::Result<()> {
     cluster.configure(1)
 }
 
-/// Nobody sees that there are two kinds.
+/// Checks that the cluster does not report mixed versions or rejected CIB updates.
 fn alike(cluster: &mut Cluster<'_>, ours: usize) {
     let other = if ours == 1 { 2 } else { 1 };
     cluster
@@ -131,7 +131,7 @@ fn attributes(cluster: &mut Cluster<'_>, n: usize, what: &str) {
     cluster.same_document(&[1, 2, 3]);
 }
 
-/// A node that comes back after a long time: its own document is of the oldest release.
+/// Gives a node a CIB from the oldest release, as if it had been offline for a long time.
 fn old_document(cluster: &mut Cluster<'_>, n: usize) -> io::Result<()> {
     cluster.set(n, Role::Ours, false)?;
     cluster.walk.lab.power_on(n)?;
@@ -147,7 +147,7 @@ fn old_document(cluster: &mut Cluster<'_>, n: usize) -> io::Result<()> {
     cluster.walk.lab.start_cluster(n)
 }
 
-/// Ours is there first, and the others join it.
+/// Our node starts the cluster, and the others join it.
 fn found(cluster: &mut Cluster<'_>) -> io::Result<()> {
     for n in 1..=3 {
         cluster.set(n, if n == 1 { Role::Ours } else { Role::Theirs }, true)?;
@@ -176,7 +176,7 @@ fn newer_of<'a>(one: &'a str, two: &'a str) -> &'a str {
     if numbers(one) > numbers(two) { one } else { two }
 }
 
-/// Nodes die, and are fenced by request of either kind.
+/// Tests fencing after node failures, and on request from either implementation.
 fn fencing(cluster: &mut Cluster<'_>) -> io::Result<()> {
     three_of_theirs(cluster)?;
     replace(cluster, "ours takes the place of one", 3, Role::Ours)?;

@@ -1,4 +1,5 @@
-//! Commands of the other release on our daemons: they must print what they print on their own.
+//! Runs the other release's tools against our daemons. The output must match that from their own
+//! daemons.
 
 use std::fs;
 use std::io;
@@ -28,7 +29,7 @@ const LINES: &[&str] = &[
     "attrd_updater -Q -A -n '#feature-set' | sort",
 ];
 
-/// Of our tree, the daemons alone.
+/// Builds a tree that contains only our daemons.
 pub(super) fn daemons(lab: &Lab, tree: &Path) -> io::Result<PathBuf> {
     let daemons = lab.shared().join("daemons");
     if daemons.exists() {
@@ -132,7 +133,7 @@ fn same_answers(cluster: &mut Cluster<'_>, what: &str) {
     cluster.walk.verdict(what, result);
 }
 
-/// An answer without the time and the host that was asked.
+/// Removes the timestamp and local host name from a command's output.
 fn told(text: &str) -> String {
     let own = |line: &&str| {
         !["ast updated", "last_update", "Last change", "last_change"]

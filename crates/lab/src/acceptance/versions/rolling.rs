@@ -1,13 +1,13 @@
-//! From an old release over ours to the newest, node by node, while the cluster works.
+//! Tests a rolling upgrade from an old Pacemaker to Quorate, and then to the newest Pacemaker.
 
 use std::io;
 
 use super::{Cluster, PATIENCE, Role, document};
 
-/// Sets an attribute each second, for about as long as a node is replaced.
+/// Sets an attribute every second, for about as long as replacing a node takes.
 const LOAD: &str = "for i in $(seq 40); do timeout 20 attrd_updater -n load -U $i; sleep 1; done";
 
-/// Stops a node in order, gives it these programs, and starts it: the others must go on as before.
+/// Stops a node cleanly, replaces its software and restarts it. The other nodes must be unaffected.
 pub(super) fn replace(
     cluster: &mut Cluster<'_>,
     what: &str,

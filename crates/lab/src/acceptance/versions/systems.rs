@@ -1,13 +1,11 @@
-//! The other releases: which there should be, and what is there.
+//! Lists the releases to test against and finds their installations.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// A release that should be there.
+/// A release to test against.
 pub(super) struct Expected {
-    /// Its folder.
     pub folder: &'static str,
-    /// What it is.
     pub about: &'static str,
     /// The parts that are run with it.
     pub parts: &'static [&'static str],
@@ -35,16 +33,15 @@ pub(super) const EXPECTED: &[Expected] = &[
     },
 ];
 
-/// How a release is laid under a host.
+/// How a release is installed on a host.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Kind {
-    /// A system of its own.
+    /// A complete root file system.
     Distribution,
     /// A tree of ours, over the machine's own system.
     Earlier,
 }
 
-/// A release.
 #[derive(Debug)]
 pub(super) struct System {
     pub path: PathBuf,
@@ -60,7 +57,7 @@ impl System {
     }
 }
 
-/// What is in a folder.
+/// The result of looking for a release.
 pub(super) enum Found {
     System(System),
     /// Why it cannot be used.
