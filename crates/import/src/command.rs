@@ -1,4 +1,4 @@
-//! `quorate import`: options and files.
+//! The command line and file I/O of `quorate import`.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
@@ -39,7 +39,7 @@ cluster create
 Exit status: 0 done, 1 refused or not written, 64 wrong command line.
 ";
 
-/// The folder of a cluster without a name.
+/// Default output directory for a cluster without a name.
 const UNNAMED: &str = "cluster";
 
 #[derive(Debug, Default, PartialEq)]
@@ -123,17 +123,17 @@ fn perform(wish: &Wish) -> Result<(), String> {
 
 const REPORT: &str = "report.txt";
 
-/// Files with their text, and their mode.
+/// The output files: name, content and mode.
 fn results(imported: &Imported) -> Vec<(&str, &str, u32)> {
     let conf = imported.corosync_conf.as_deref().map(|text| ("corosync.conf", text, 0o644));
     let more = imported.files.iter().map(|(name, text)| (name.as_str(), text.as_str(), 0o600));
-    // Passwords of fence devices are in the definitions.
+    // The definitions contain the passwords of fence devices.
     let own =
         [("cluster.crm", imported.definitions.as_str(), 0o600), (REPORT, &imported.report, 0o644)];
     conf.into_iter().chain(own).chain(more).collect()
 }
 
-/// A folder that is not there yet, named after the cluster.
+/// The default output directory, named after the cluster. It must not exist yet.
 fn new_folder(imported: &Imported) -> Result<PathBuf, String> {
     let name = imported.name.as_deref().unwrap_or(UNNAMED);
     let is_fit = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_' | '.');
@@ -145,7 +145,7 @@ fn new_folder(imported: &Imported) -> Result<PathBuf, String> {
     Ok(PathBuf::from(name))
 }
 
-/// Writes all files or none: those that people may have edited stay.
+/// Writes the files, or none if that would overwrite a file with different content.
 fn write(folder: &Path, imported: &Imported) -> Result<(), String> {
     let results = results(imported);
     for (name, text, _) in &results {
@@ -174,7 +174,7 @@ fn write(folder: &Path, imported: &Imported) -> Result<(), String> {
 fn inputs(files: &[String]) -> Result<Vec<Input>, Refusal> {
     let mut found: Vec<Input> = Vec::new();
     for arg in files {
-        // A file's own name may have the sign.
+        // The file name itself may contain `=`.
         let (node, path) = match arg.split_once('=') {
             Some((node, path)) if !Path::new(arg).exists() && !node.contains('/') => {
                 (Some(node), path)
@@ -204,7 +204,7 @@ fn read(file: &Path, name: &str) -> Result<String, Refusal> {
     decode(name, bytes)
 }
 
-/// The files that a `keepalived.conf` includes; a pattern may stand for several, or none.
+/// Reads the files that match an `include` pattern in `keepalived.conf`.
 fn include(from: &str, pattern: &str) -> Result<Vec<Input>, Refusal> {
     let folder = Path::new(from).parent().unwrap_or(Path::new(""));
     let mut paths =
@@ -236,7 +236,7 @@ fn include(from: &str, pattern: &str) -> Result<Vec<Input>, Refusal> {
         .collect()
 }
 
-/// Whether a name fits a pattern with `*` and `?`.
+/// Whether a name matches a pattern with `*` and `?`.
 fn matches(pattern: &str, name: &str) -> bool {
     if name.starts_with('.') && !pattern.starts_with('.') {
         return false;
@@ -244,7 +244,7 @@ fn matches(pattern: &str, name: &str) -> bool {
     let (pattern, name): (Vec<char>, Vec<char>) =
         (pattern.chars().collect(), name.chars().collect());
     let (mut at, mut in_name) = (0, 0);
-    // Where to go on when a star has to stand for one more character.
+    // Backtracking position for the last `*`.
     let mut star: Option<(usize, usize)> = None;
     while in_name < name.len() {
         match pattern.get(at) {

@@ -1,4 +1,4 @@
-//! What an import works on: the new cluster, what became of the directives, and known addresses.
+//! The state of an import in progress: the new cluster, the ledger, and known host addresses.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -7,14 +7,10 @@ use crate::input::{Input, Kind};
 use crate::ledger::{Directive, Ledger};
 use crate::model::Cluster;
 
-/// The work in progress.
 #[derive(Default, Debug)]
 pub struct Draft {
-    /// The new cluster.
     pub cluster: Cluster,
-    /// What became of each directive.
     pub ledger: Ledger,
-    /// Addresses of names, from `hosts` files.
     pub hosts: Hosts,
 }
 
@@ -26,14 +22,13 @@ pub struct Hosts {
 }
 
 impl Hosts {
-    /// Reads `hosts` files.
     pub fn read(inputs: &[(Kind, Input)], ledger: &mut Ledger) -> Hosts {
         let mut hosts = Hosts::default();
         for (_, input) in inputs.iter().filter(|(kind, _)| *kind == Kind::Hosts) {
             for (n, line) in input.text.lines().enumerate() {
                 let text = line.split('#').next().unwrap_or("").trim();
                 let mut words = text.split_whitespace().map(str::to_owned);
-                // Many systems have their own name at 127.0.1.1, which no other node reaches.
+                // Many systems map their own name to 127.0.1.1, which other nodes cannot reach.
                 let is_own = |address: &String| {
                     address.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
                 };
@@ -47,7 +42,7 @@ impl Hosts {
         hosts
     }
 
-    /// The address of a name: the whole one, or up to its first dot.
+    /// Looks up an address by full or short host name.
     pub fn address(&mut self, name: &str) -> Option<String> {
         let short = |name: &str| name.split('.').next().unwrap_or(name).to_owned();
         let is_exact = |names: &[String]| names.iter().any(|known| known == name);
@@ -61,12 +56,12 @@ impl Hosts {
         Some(self.lines[at].1.clone())
     }
 
-    /// The address of a name, or the name.
+    /// Looks up an address, falling back to the name.
     pub fn address_or_name(&mut self, name: &str) -> String {
         self.address(name).unwrap_or_else(|| name.to_owned())
     }
 
-    /// Tells what became of the lines.
+    /// Records the outcome of each line.
     pub fn settle(&self, ledger: &mut Ledger) {
         for (at, (directive, address, _)) in self.lines.iter().enumerate() {
             match self.used.get(&at) {

@@ -1,54 +1,51 @@
-//! The old files as text, and which kind each is. Its content tells, not its name.
+//! Decodes input files and detects their format from the content.
 
 use std::net::IpAddr;
 
 use crate::ledger::File;
 
-/// A file that was given.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Input {
     /// Its path as the user typed it.
     pub path: String,
-    /// The node that it was on.
+    /// The node that the file comes from.
     pub node: Option<String>,
     /// Its text; see [`decode`].
     pub text: String,
-    /// Which reading of the same file this is, from 1.
+    /// Counts from 1 if the same file is read for several nodes.
     pub reading: usize,
 }
 
 impl Input {
-    /// What the ledger needs to know of it.
+    /// Identifies this file for the ledger.
     pub fn file(&self) -> File<'_> {
         File { name: &self.path, reading: self.reading }
     }
 }
 
-/// Why nothing is imported.
+/// An error that aborts the import.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{file}{}: {why}", line.map(|line| format!(":{line}")).unwrap_or_default())]
 pub struct Refusal {
-    /// The file.
     pub file: String,
-    /// Line in it, from 1.
+    /// Counted from 1.
     pub line: Option<usize>,
     /// What is wrong, and what to do.
     pub why: String,
 }
 
 impl Refusal {
-    /// A refusal with its place.
     pub fn at(file: &File<'_>, line: usize, why: impl Into<String>) -> Refusal {
         Refusal { file: file.name.to_owned(), line: Some(line), why: why.into() }
     }
 
-    /// A refusal of a whole file.
+    /// An error without a line number.
     pub fn whole(file: &str, why: impl Into<String>) -> Refusal {
         Refusal { file: file.to_owned(), line: None, why: why.into() }
     }
 }
 
-/// What a file is.
+/// The format of an input file.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Kind {
     /// `cluster.conf` of cman.
@@ -69,7 +66,7 @@ pub enum Kind {
     Haresources,
     /// Text for the crm shell.
     Crm,
-    /// Addresses and names.
+    /// A `hosts` file.
     Hosts,
 }
 
@@ -148,7 +145,8 @@ const KEEPALIVED: &[&str] = &[
     "SSL",
 ];
 
-/// Definitions that only the crm shell has. (`master` and `group` are names of hosts, too.)
+/// Keywords unique to the crm shell. `master` and `group` are omitted because they may be host
+/// names.
 const CRM: &[&str] = &[
     "primitive",
     "property",
@@ -162,7 +160,7 @@ const CRM: &[&str] = &[
     "fencing_topology",
 ];
 
-/// Which kind a text is. `None`: none that is known, or only comments.
+/// Detects the format. Returns `None` if it is unknown or the text has only comments.
 pub fn kind(text: &str) -> Option<Kind> {
     let trimmed = text.trim_start();
     if trimmed.starts_with('<') {
@@ -174,7 +172,7 @@ pub fn kind(text: &str) -> Option<Kind> {
         .filter(|line| !line.is_empty() && !line.starts_with(['#', '!']))
         .collect();
     let first = lines.first()?;
-    // XML has other comments; what is wrong there, its parser says.
+    // `#` lines are invalid in XML, but leave that error to the XML parser.
     if first.starts_with('<') {
         return xml_kind(&text[text.find(first)?..]);
     }
@@ -182,7 +180,7 @@ pub fn kind(text: &str) -> Option<Kind> {
     if stanza(first) && lines.iter().any(|line| line.contains('=')) {
         return Some(Kind::O2cb);
     }
-    // A misspelt line may stand before the first section.
+    // A misspelt line may precede the first section.
     let section = |line: &&&str| {
         let name = line.split('{').next().unwrap_or("").trim();
         line.contains('{')
@@ -220,7 +218,7 @@ pub fn kind(text: &str) -> Option<Kind> {
     let begins = |words: &[&str], line: &&str| {
         line.split_whitespace().next().is_some_and(|word| words.contains(&word))
     };
-    // `node` begins lines of both: only ha.cf has nothing else on them, and other directives.
+    // Both ha.cf and crm text have `node` lines, so other keywords must decide.
     let is_crm = |line: &&&str| begins(CRM, line) || line.starts_with("crm configure ");
     let of_crm = lines.iter().filter(is_crm).count();
     let of_heartbeat = lines.iter().filter(|line| begins(HA_CF, line)).count();
@@ -240,7 +238,7 @@ pub fn kind(text: &str) -> Option<Kind> {
     Some(Kind::Haresources)
 }
 
-/// The root element tells, behind a declaration and comments.
+/// Detects the format from the root element, skipping declarations and comments.
 fn xml_kind(mut text: &str) -> Option<Kind> {
     loop {
         text = text.trim_start();
@@ -260,14 +258,14 @@ fn xml_kind(mut text: &str) -> Option<Kind> {
     }
 }
 
-/// Bytes of a file as text with `\n` at the ends of lines. In comments any bytes are fine.
+/// Decodes a file and normalizes line endings to `\n`. Comments may contain invalid UTF-8.
 ///
 /// # Errors
-/// What cannot be read, with its line.
+/// Invalid encoding, with the line number.
 pub fn decode(file: &str, bytes: Vec<u8>) -> Result<String, Refusal> {
     let is_xml = bytes.trim_ascii_start().starts_with(b"<");
     let bytes = match bytes.as_slice() {
-        // Two bytes a character, without the mark that says so.
+        // UTF-16 without a byte order mark.
         [first, 0, ..] if *first != 0 && *first != 0xff => {
             [&[0xff, 0xfe], bytes.as_slice()].concat()
         }
@@ -315,7 +313,7 @@ fn without_foreign_comments(file: &str, bytes: &[u8]) -> Result<String, Refusal>
     Ok(out)
 }
 
-/// Why a value is a template that was never filled in.
+/// Returns an error message if the value is an unfilled template placeholder.
 pub fn placeholder(value: &str) -> Option<String> {
     let is_word = |text: &str| {
         !text.is_empty() && text.chars().all(|c| c.is_alphanumeric() || "_- .".contains(c))
@@ -343,7 +341,7 @@ pub fn placeholder(value: &str) -> Option<String> {
     })
 }
 
-/// `VIRTUAL_IP`, `YOUR_INTERFACE`: capitals that name what belongs there.
+/// Detects upper-case placeholders such as `VIRTUAL_IP` and `YOUR_INTERFACE`.
 fn is_shouted(word: &str) -> bool {
     const WHAT: &[&str] = &[
         "IP",
@@ -365,8 +363,7 @@ fn is_shouted(word: &str) -> bool {
             .any(|part| WHAT.contains(&part.trim_end_matches(|c: char| c.is_ascii_digit())))
 }
 
-/// What stands in brackets where a value belongs: some people mark what is to be filled in this
-/// way, but a value may look like this.
+/// Detects a value in brackets, which may be either a placeholder or a real value.
 pub fn is_bracketed(value: &str) -> bool {
     let inner = value.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
     inner.is_some_and(|inner| {

@@ -1,71 +1,67 @@
-//! What became of every directive of the old files.
+//! Tracks the outcome of every directive in the input files.
 //!
-//! A parser enters each directive as it reads it and gets a [`Directive`] for it; the import gives
-//! each its [`Fate`]. A directive has one place for a fate, and the report goes through the
-//! directives, not through the fates: none can be missing, and none is there twice. A directive
-//! that no rule took says so.
+//! Parsers register each directive and get a [`Directive`] handle. The conversion then assigns it
+//! an [`Outcome`]. The report iterates over directives, so each appears exactly once, even if no
+//! rule handled it.
 
 use std::collections::HashMap;
 
-/// A directive that was read. Only [`Ledger::read`] makes one.
+/// A handle to a registered directive, created by [`Ledger::read`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Directive(usize);
 
-/// The lists of the report.
+/// The sections of the report.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum List {
-    /// It does something else now.
+    /// Converted, but the behaviour differs.
     Different,
-    /// Nothing in the new cluster does it.
+    /// Not converted.
     Dropped,
-    /// The administrator has to do it.
+    /// Requires manual work.
     ByHand,
-    /// It does the same now.
+    /// Converted with the same behaviour.
     Carried,
-    /// It did nothing in the old cluster either.
+    /// Had no effect in the old cluster either.
     Useless,
 }
 
-/// What can happen to a user who does not read a line. The order is that of the report.
+/// The consequence of ignoring a report entry. The report is sorted in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Risk {
     /// Data can be lost.
     Data,
     /// A service can stop, or not start.
     Service,
-    /// Nothing that hurts.
+    /// Harmless.
     Low,
 }
 
-/// What became of a directive.
+/// How a directive was handled.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Fate {
-    /// The list it is in.
     pub list: List,
-    /// What can go wrong.
     pub risk: Risk,
-    /// What it is now, or why it is gone and what to do.
+    /// The replacement, or the reason for dropping the directive and what to do.
     pub what: String,
 }
 
-/// A directive with its fate.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Entry {
     /// The file, as the user gave it.
     pub file: String,
-    /// Line in it, from 1.
+    /// Counted from 1.
     pub line: usize,
-    /// What it belongs to: an element of XML. Parts with one fate are shown together.
+    /// The enclosing XML element. Its attributes with the same outcome are reported together.
     pub head: String,
     /// The directive itself, without secrets.
     pub text: String,
-    /// `None`: no rule took it.
+    /// `None` if no rule handled the directive.
     pub fate: Option<Fate>,
     /// How often it was read.
     reads: usize,
 }
 
-/// All directives, and what else the user must know.
+/// All directives, plus general notes for the user.
 #[derive(Clone, Default, Debug)]
 pub struct Ledger {
     entries: Vec<Entry>,
@@ -75,12 +71,11 @@ pub struct Ledger {
 }
 
 impl Ledger {
-    /// Enters a directive. A file that is read once for each of several nodes has its directives
-    /// once.
+    /// Registers a directive. Reading the same file for several nodes creates no duplicates.
     pub fn read(&mut self, file: &File<'_>, line: usize, head: &str, text: &str) -> Directive {
         let key = (file.name.to_owned(), line, head.to_owned(), text.to_owned());
         let same = self.places.entry(key).or_default();
-        // The same text may stand on one line twice.
+        // The same text may occur twice on one line.
         let again = same.iter().find(|at| {
             let entry: &Entry = &self.entries[**at];
             entry.reads < file.reading
@@ -103,41 +98,41 @@ impl Ledger {
     }
 
     fn settle(&mut self, directive: Directive, list: List, risk: Risk, what: String) {
-        // A definition that several services use is settled by the first of them.
+        // The first outcome wins, for example if several services share a definition.
         self.entries[directive.0].fate.get_or_insert(Fate { list, risk, what });
     }
 
-    /// It does the same now.
+    /// Records a directive as converted with the same behaviour.
     pub fn carried(&mut self, directive: Directive, what: impl Into<String>) {
         self.settle(directive, List::Carried, Risk::Low, what.into());
     }
 
-    /// It does something else now.
+    /// Records a directive as converted with different behaviour.
     pub fn different(&mut self, directive: Directive, risk: Risk, what: impl Into<String>) {
         self.settle(directive, List::Different, risk, what.into());
     }
 
-    /// Nothing does it now; the text has the reason and advice.
+    /// Records a directive as dropped, with the reason and advice.
     pub fn dropped(&mut self, directive: Directive, risk: Risk, why: impl Into<String>) {
         self.settle(directive, List::Dropped, risk, why.into());
     }
 
-    /// Nothing does it now, and nothing has to.
+    /// Records a directive as unnecessary in the new cluster.
     pub fn not_needed(&mut self, directive: Directive, why: &str) {
         self.settle(directive, List::Dropped, Risk::Low, format!("not needed: {why}"));
     }
 
-    /// The administrator has to do it.
+    /// Records a directive as requiring manual work.
     pub fn by_hand(&mut self, directive: Directive, risk: Risk, what: impl Into<String>) {
         self.settle(directive, List::ByHand, risk, what.into());
     }
 
-    /// It had no effect in the old cluster either.
+    /// Records a directive as having had no effect in the old cluster.
     pub fn useless(&mut self, directive: Directive, why: impl Into<String>) {
         self.settle(directive, List::Useless, Risk::Low, why.into());
     }
 
-    /// A line of the report that belongs to no directive. The same is said once.
+    /// Adds a note that belongs to no directive. Duplicates are ignored.
     pub fn note(&mut self, list: List, risk: Risk, what: impl Into<String>) {
         let note = Fate { list, risk, what: what.into() };
         if !self.notes.contains(&note) {
@@ -145,19 +140,19 @@ impl Ledger {
         }
     }
 
-    /// What the user must read before all else.
+    /// Adds a warning at the top of the report.
     pub fn headline(&mut self, risk: Risk, what: impl Into<String>) {
         self.headlines.push(Fate { list: List::Different, risk, what: what.into() });
     }
 
-    /// What the user must read before all else, the worst first.
+    /// The warnings for the top of the report, highest risk first.
     pub fn headlines(&self) -> Vec<&Fate> {
         let mut all: Vec<&Fate> = self.headlines.iter().collect();
         all.sort_by_key(|fate| fate.risk);
         all
     }
 
-    /// Something to do that belongs to no directive.
+    /// Adds a manual task that belongs to no directive.
     pub fn to_do(&mut self, risk: Risk, what: impl Into<String>) {
         self.note(List::ByHand, risk, what);
     }
@@ -167,12 +162,12 @@ impl Ledger {
         &self.entries
     }
 
-    /// What belongs to no directive.
+    /// The notes that belong to no directive.
     pub fn notes(&self) -> &[Fate] {
         &self.notes
     }
 
-    /// Whether a directive has its fate.
+    /// Whether a directive has an outcome.
     pub fn is_settled(&self, directive: Directive) -> bool {
         self.entries[directive.0].fate.is_some()
     }
@@ -183,11 +178,11 @@ impl Ledger {
 pub struct File<'a> {
     /// Its name for the report.
     pub name: &'a str,
-    /// Which reading of the same file this is, from 1.
+    /// Counts from 1 if the same file is read for several nodes.
     pub reading: usize,
 }
 
-/// A value as the report may show it.
+/// Masks a value if it is a secret.
 pub fn shown<'a>(name: &str, value: &'a str) -> &'a str {
     let name = name.to_ascii_lowercase();
     let is_secret = ["pass", "secret", "community", "auth_key", "snmp_priv"]

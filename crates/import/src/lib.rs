@@ -1,10 +1,10 @@
-//! `quorate import`: the files of Heartbeat, cman with rgmanager, keepalived and Corosync 1 become
-//! a `corosync.conf`, definitions for the crm shell, and a report.
+//! `quorate import` converts the configuration of Heartbeat, cman with rgmanager, keepalived or
+//! Corosync 1 into a `corosync.conf`, crm shell definitions, and a report.
 //!
-//! A pure core: texts go in, texts come out, and names are not resolved, so the result does not
-//! depend on the machine. [`input`] says what a file is. A module for each format reads it and
-//! fills in the [`model`], with what they share in [`rules`]; [`texts`] and [`report`] write what
-//! came out. The [`ledger`] has each directive that was read, and what became of it.
+//! The conversion does no I/O and resolves no names, so its result is the same on every machine.
+//! [`input`] detects each file's format. One module per format fills in the [`model`], using the
+//! shared [`rules`]. [`texts`] and [`report`] render the result. The [`ledger`] tracks the outcome
+//! of every directive.
 //!
 //! Only [`command`] touches files.
 
@@ -34,27 +34,28 @@ pub fn applets() -> Vec<Applet> {
     vec![Applet { name: "import", dir: "", run: command::run }]
 }
 
-/// What comes out of an import.
+/// The result of an import.
 #[derive(Clone, Debug)]
 pub struct Imported {
     /// The cluster's name, if it had one.
     pub name: Option<String>,
-    /// `corosync.conf`; `None` when the files do not say which nodes there are.
+    /// `None` if the input does not identify the nodes.
     pub corosync_conf: Option<String>,
     /// Definitions for the crm shell.
     pub definitions: String,
-    /// What became of everything, and how to change over.
+    /// The outcome of each directive, and migration instructions.
     pub report: String,
     /// Other files: name and text.
     pub files: Vec<(String, String)>,
-    /// What the report is made of.
+    /// The data behind the report.
     pub ledger: Ledger,
 }
 
-/// Imports files, whatever they are. `include` gives the files that a `keepalived.conf` includes.
+/// Imports files of any supported format. `include` reads the files that a `keepalived.conf`
+/// includes.
 ///
 /// # Errors
-/// What cannot be read, with file and line where there is one.
+/// Invalid input, with the file and, if known, the line.
 pub fn import(inputs: Vec<Input>, include: Include<'_>) -> Result<Imported, Refusal> {
     let inputs = recognized(inputs)?;
     let mut draft = Draft::default();
@@ -131,7 +132,7 @@ fn recognized(inputs: Vec<Input>) -> Result<Vec<(Kind, Input)>, Refusal> {
     Ok(found)
 }
 
-/// Which of the old systems it is. Files of two are two clusters.
+/// Determines the source system. Files from different systems are an error.
 fn system(inputs: &[(Kind, Input)]) -> Result<System, Refusal> {
     let mut found: Option<(System, &str)> = None;
     for (kind, input) in inputs {

@@ -1,21 +1,18 @@
-//! The new cluster, between the old files and the texts that are written.
+//! A model of the new cluster, independent of the input format.
 
 use std::collections::BTreeSet;
 
 /// Names with their values, in order.
 pub type Settings = Vec<(String, String)>;
 
-/// A setting.
 pub fn pair(name: &str, value: impl ToString) -> (String, String) {
     (name.to_owned(), value.to_string())
 }
 
-/// A node.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Node {
     /// The name that constraints use.
     pub name: String,
-    /// Its number.
     pub id: u32,
     /// An address for each link; a name where the old files have no address.
     pub addresses: Vec<String>,
@@ -23,14 +20,12 @@ pub struct Node {
     pub votes: Option<u32>,
 }
 
-/// All of it.
 #[derive(Clone, Debug, Default)]
 pub struct Cluster {
     /// The name, if it had one.
     pub name: Option<String>,
-    /// The nodes.
     pub nodes: Vec<Node>,
-    /// Whether the files named all nodes. Without them there is no `corosync.conf`.
+    /// The input does not name all nodes, so no `corosync.conf` is written.
     pub lacks_nodes: bool,
     /// Keys of the section `totem`.
     pub totem: Settings,
@@ -38,7 +33,7 @@ pub struct Cluster {
     pub is_encrypted: bool,
     /// Keys of `totem.interface`, by the link's number.
     pub links: Vec<(u8, Settings)>,
-    /// Keys of `quorum` besides the provider and what two nodes need.
+    /// Keys of `quorum`, except the provider and the two-node settings.
     pub quorum: Settings,
     /// Keys of `logging`.
     pub logging: Settings,
@@ -46,7 +41,6 @@ pub struct Cluster {
     pub subsystems: Vec<Settings>,
     /// Other sections, by name.
     pub sections: Vec<(String, Settings)>,
-    /// The resources.
     pub resources: Resources,
     /// Ids that are taken.
     pub names: Names,
@@ -63,49 +57,42 @@ pub struct Resources {
     pub groups: Vec<Container>,
     /// Clones: one member each.
     pub clones: Vec<Container>,
-    /// Where and when.
     pub constraints: Vec<Constraint>,
     /// Fencing levels: a node, and the devices of each level.
     pub topology: Vec<(String, Vec<Vec<String>>)>,
     /// Recipients of mail about events.
     pub alerts: Vec<Alert>,
-    /// How many services a node can hold beside an exclusive one.
+    /// Each node's capacity, if there are exclusive services.
     pub capacity: Option<u32>,
-    /// Options of the cluster.
+    /// Cluster properties.
     pub properties: Settings,
-    /// Defaults of resources.
+    /// Resource defaults.
     pub defaults: Settings,
-    /// Defaults of operations.
+    /// Operation defaults.
     pub operations: Settings,
-    /// Services, for rules that concern all.
+    /// All services, for rules that apply to each of them.
     pub services: Vec<Placed>,
-    /// A configuration that the old cluster had in this language already.
+    /// Ready-made crm shell text, if the old cluster ran Pacemaker.
     pub text: Option<String>,
 }
 
-/// An alert: a program and who gets its messages.
+/// An alert agent and its recipients.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Alert {
-    /// Its id.
     pub id: String,
-    /// The program.
+    /// Path of the agent.
     pub path: String,
-    /// What it is given.
+    /// Parameters of the agent.
     pub attributes: Settings,
-    /// Recipients.
     pub recipients: Vec<String>,
 }
 
-/// A resource.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Primitive {
-    /// Its id.
     pub id: String,
     /// The agent, as the crm shell names it.
     pub agent: String,
-    /// Parameters.
     pub params: Settings,
-    /// Meta attributes.
     pub meta: Settings,
     /// Operations: a name and its settings.
     pub ops: Vec<(String, Settings)>,
@@ -119,7 +106,7 @@ impl Primitive {
         Primitive { agent: agent.to_owned(), ..Primitive::default() }
     }
 
-    /// With a parameter, unless its value is empty.
+    /// Adds a parameter, unless its value is empty.
     #[must_use]
     pub fn param(mut self, name: &str, value: impl ToString) -> Primitive {
         let value = value.to_string();
@@ -129,13 +116,13 @@ impl Primitive {
         self
     }
 
-    /// Watched at an interval.
+    /// Adds a recurring monitor.
     #[must_use]
     pub fn monitor(self, interval: &str) -> Primitive {
         self.op("monitor", &[("interval", interval)])
     }
 
-    /// With an operation.
+    /// Adds an operation.
     #[must_use]
     pub fn op(mut self, name: &str, settings: &[(&str, &str)]) -> Primitive {
         let settings = settings.iter().map(|(name, value)| pair(name, value)).collect();
@@ -158,7 +145,7 @@ impl Primitive {
         }
     }
 
-    /// Whether its start and stop can take as long as a user's program likes.
+    /// Whether its start or stop may take arbitrarily long.
     pub fn can_be_slow(&self) -> bool {
         const QUICK: &[&str] =
             &["IPaddr2", "ethmonitor", "ocf:quorate:Check", "ocf:pacemaker:ping", "Route"];
@@ -169,91 +156,65 @@ impl Primitive {
 /// A group or a clone.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Container {
-    /// Its id.
     pub id: String,
-    /// What is in it.
     pub members: Vec<String>,
-    /// Meta attributes.
     pub meta: Settings,
 }
 
-/// A score.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Score {
-    /// So many points.
     Points(i64),
-    /// Always.
+    /// `INFINITY`.
     Always,
-    /// Never.
+    /// `-INFINITY`.
     Never,
     /// The value of a node attribute.
     Attribute(String),
 }
 
-/// What a rule asks of a node.
+/// The condition of a location rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Test {
     /// Attribute, comparison (`eq`, `ne`, `gt`), value.
     Is(String, &'static str, String),
-    /// The attribute is there.
+    /// The attribute is defined.
     Defined(String),
 }
 
-/// A constraint.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Constraint {
     /// A preference for a node.
-    Place {
-        /// Its id.
-        id: String,
-        /// The resource.
-        resource: String,
-        /// How much.
-        score: Score,
-        /// The node.
-        node: String,
-    },
-    /// A preference for nodes that fit.
-    Rule {
-        /// Its id.
-        id: String,
-        /// The resource.
-        resource: String,
-        /// How much.
-        score: Score,
-        /// Which nodes.
-        test: Test,
-    },
+    Place { id: String, resource: String, score: Score, node: String },
+    /// A preference for the nodes that match a condition.
+    Rule { id: String, resource: String, score: Score, test: Test },
     /// A resource runs only where the other one does.
     With {
-        /// Its id.
         id: String,
         /// The dependent resource.
         resource: String,
-        /// The other one, with a role.
+        /// The primary resource, optionally with a role.
         other: String,
     },
     /// One starts after the other.
     After {
-        /// Its id.
         id: String,
-        /// What starts first, perhaps with an action.
+        /// The first resource, optionally with an action.
         first: String,
-        /// What starts then.
+        /// The resource that starts after it.
         then: String,
-        /// Whether stops are in order, too.
+        /// Whether they also stop in reverse order.
         is_symmetrical: bool,
     },
 }
 
-/// How a service treats the return of a better node.
+/// What a service does when a more preferred node returns.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Stay {
-    /// It goes back.
+    /// It fails back.
     GoesHome,
     /// It stays until its node fails.
     Stays,
-    /// It stays against any weight.
+    /// It stays, regardless of the weights of tracked checks.
     AtAnyPrice,
 }
 
@@ -268,18 +229,18 @@ pub struct Placed {
     pub stay: Stay,
 }
 
-/// Ids that are taken. Resources, constraints and nodes share one space in the crm shell.
+/// IDs in use. Resources, constraints and nodes share one namespace in the crm shell.
 #[derive(Clone, Debug, Default)]
 pub struct Names(BTreeSet<String>);
 
 impl Names {
-    /// Takes a name that others refer to, as it is.
+    /// Reserves a name unchanged, because other objects refer to it.
     pub fn reserve(&mut self, name: &str) {
         self.0.insert(name.to_owned());
     }
 
-    /// Makes an id of a wish: without characters that an id cannot have; with its kind in front
-    /// when it begins with a digit or is taken.
+    /// Derives a valid, unique ID from a preferred name. Prefixes the kind if the name is taken or
+    /// starts with a digit.
     pub fn claim(&mut self, wish: &str, kind: &str) -> String {
         let mut id = fit(wish, kind);
         if self.0.contains(&id) && !id.starts_with(&format!("{kind}-")) {
@@ -288,7 +249,7 @@ impl Names {
         self.numbered(id)
     }
 
-    /// As [`claim`](Self::claim), with a number behind it when it is taken.
+    /// Like [`claim`](Self::claim), but appends a number if the name is taken.
     pub fn claim_numbered(&mut self, wish: &str, kind: &str) -> String {
         let id = fit(wish, kind);
         self.numbered(id)
@@ -305,7 +266,7 @@ impl Names {
     }
 }
 
-/// A wish without what an id cannot have.
+/// Sanitizes a name for use as an ID.
 fn fit(wish: &str, kind: &str) -> String {
     let is_fit = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_' | '.');
     let id: String = wish.trim().chars().map(|c| if is_fit(c) { c } else { '-' }).collect();
@@ -317,7 +278,7 @@ fn fit(wish: &str, kind: &str) -> String {
 }
 
 impl Cluster {
-    /// Adds a resource; gives its id.
+    /// Adds a resource and returns its ID.
     pub fn add(&mut self, mut primitive: Primitive, wish: &str, kind: &str) -> String {
         let id = self.names.claim(wish, kind);
         primitive.id.clone_from(&id);
@@ -333,7 +294,7 @@ impl Cluster {
         id
     }
 
-    /// Adds a service: a group under its own id, or the only member; gives what constraints name.
+    /// Adds a service, as a group unless it has one member. Returns the ID to use in constraints.
     pub fn add_service(
         &mut self,
         group: String,
@@ -378,7 +339,7 @@ impl Cluster {
         containers.chain(primitives).find(|(known, _)| *known == id).map(|(_, meta)| meta)
     }
 
-    /// A preference for a node.
+    /// Adds a location constraint for a node.
     pub fn prefer(&mut self, wish: &str, resource: &str, score: Score, node: &str) {
         if score == Score::Points(0) {
             return;
@@ -388,21 +349,21 @@ impl Cluster {
         self.resources.constraints.push(Constraint::Place { id, resource, score, node });
     }
 
-    /// A preference for nodes that fit.
+    /// Adds a location constraint with a rule.
     pub fn rule(&mut self, wish: &str, resource: &str, score: Score, test: Test) {
         let id = self.names.claim(wish, "location");
         let resource = resource.to_owned();
         self.resources.constraints.push(Constraint::Rule { id, resource, score, test });
     }
 
-    /// One resource runs only where another does.
+    /// Adds a mandatory colocation.
     pub fn with(&mut self, wish: &str, resource: &str, other: &str) {
         let id = self.names.claim(wish, "colocation");
         let (resource, other) = (resource.to_owned(), other.to_owned());
         self.resources.constraints.push(Constraint::With { id, resource, other });
     }
 
-    /// One resource starts after another.
+    /// Adds an order constraint.
     pub fn after(&mut self, wish: &str, first: &str, then: &str, is_symmetrical: bool) {
         let id = self.names.claim(wish, "order");
         let (first, then) = (first.to_owned(), then.to_owned());
@@ -417,7 +378,6 @@ impl Cluster {
         self.nodes.push(Node { name: name.to_owned(), id, addresses, votes: None });
     }
 
-    /// Whether there is such a node.
     pub fn has_node(&self, name: &str) -> bool {
         self.nodes.iter().any(|node| node.name == name)
     }

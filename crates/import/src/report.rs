@@ -1,4 +1,4 @@
-//! `report.txt`: what became of everything, and how to change over.
+//! Renders `report.txt`: the outcome of each directive, and migration instructions.
 
 use std::fmt::{self, Write as _};
 
@@ -8,11 +8,9 @@ use crate::model::Cluster;
 /// The old system.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum System {
-    /// Heartbeat.
     Heartbeat,
     /// cman with rgmanager.
     Cman,
-    /// keepalived.
     Keepalived,
     /// Pacemaker as a plug-in of Corosync 1.
     Plugin,
@@ -29,7 +27,7 @@ impl fmt::Display for System {
     }
 }
 
-/// Columns of a line.
+/// Maximum line width.
 const WIDTH: usize = 100;
 
 const LISTS: &[(List, &str)] = &[
@@ -40,11 +38,11 @@ const LISTS: &[(List, &str)] = &[
     (List::Useless, "Had no effect in the old cluster either"),
 ];
 
-/// What is said of a directive that no rule took.
+/// Reported for a directive that no rule handled.
 const UNKNOWN: &str =
     "the import does not know it. Find out what it did, and whether the new cluster needs it";
 
-/// A line of a list: places with what stands there, and what became of it.
+/// A report entry: source locations, their text, and their outcome.
 struct Line<'a> {
     risk: Risk,
     place: String,
@@ -103,8 +101,8 @@ fn name_of(node: &crate::model::Node) -> &str {
     }
 }
 
-/// The lines of one list: what belongs to no directive, then the directives in their order. Parts
-/// of an element with the same fate are one line.
+/// The entries of one section: general notes first, then directives in input order. An element's
+/// attributes with the same outcome share an entry.
 fn of_list(ledger: &Ledger, list: List) -> Vec<Line<'_>> {
     let notes = ledger.notes().iter().filter(|fate| fate.list == list);
     let mut lines: Vec<Line<'_>> = notes
@@ -140,7 +138,7 @@ fn of_list(ledger: &Ledger, list: List) -> Vec<Line<'_>> {
     lines
 }
 
-/// A text in lines; all but the first are indented.
+/// Wraps text with a hanging indent.
 fn wrap(out: &mut String, mark: &str, text: &str) {
     let indent = " ".repeat(mark.chars().count());
     let mut line = mark.to_owned();
@@ -162,7 +160,7 @@ fn wrap(out: &mut String, mark: &str, text: &str) {
     out.push('\n');
 }
 
-/// The change-over, with this cluster's names.
+/// The migration instructions, with this cluster's node names.
 fn change_over(out: &mut String, system: System, cluster: &Cluster) {
     let nodes: Vec<&str> = cluster.nodes.iter().map(name_of).collect();
     let all = if nodes.is_empty() { "all nodes".to_owned() } else { nodes.join(", ") };

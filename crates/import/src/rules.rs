@@ -1,33 +1,33 @@
-//! Numbers and rules that all imports share.
+//! Constants and conversion rules shared by all input formats.
 
 use crate::ledger::{Ledger, List, Risk};
 use crate::model::{Cluster, Primitive, Stay, pair};
 
-/// A preference, per rank.
+/// Location score per rank.
 pub const RANK: i64 = 100;
-/// Members of a group beyond which stickiness outweighs a ping node.
+/// In larger groups, the summed stickiness outweighs a ping node.
 const MEMBERS_MAX: usize = 99;
 const GOES_HOME: &str = "1";
 const STAYS: &str = "1000";
-/// Ping nodes that stay below infinity together.
+/// With more ping nodes, the summed score reaches `INFINITY`.
 pub const PINGS_MAX: usize = 9;
-/// The score of each.
+/// Score per ping node.
 pub const PING: &str = "100000";
 
-/// The shortest token that does not end rings under load, in milliseconds.
+/// The shortest token timeout that is stable under load, in milliseconds.
 const TOKEN_MIN: u64 = 1000;
-/// What the engine adds for each node beyond the second.
+/// Milliseconds that the engine adds to the token timeout for each node beyond the second.
 const TOKEN_PER_NODE: u64 = 650;
 
-/// `token` for a silence that makes a node count as dead (in milliseconds): token and consensus,
-/// which is 1.2 of it, are the whole time. Second: whether it is the minimum.
+/// Computes `token` so that token plus consensus (1.2 × token) equals the old failure detection
+/// time, in milliseconds. Also returns whether it was raised to the minimum.
 pub fn token(silence: u64, nodes: usize) -> (u64, bool) {
     let more = u64::try_from(nodes.saturating_sub(2)).unwrap_or(0).saturating_mul(TOKEN_PER_NODE);
     let token = (silence.saturating_mul(5) / 11).saturating_sub(more) / 10 * 10;
     if token < TOKEN_MIN { (TOKEN_MIN, true) } else { (token, false) }
 }
 
-/// Seconds, or milliseconds with `ms`, as the old files have times; in milliseconds.
+/// Parses seconds, or milliseconds with the suffix `ms`, into milliseconds.
 pub fn milliseconds(text: &str) -> Option<u64> {
     let text = text.trim().to_ascii_lowercase();
     let (number, unit) = match text.find(|c: char| !c.is_ascii_digit() && c != '.') {
@@ -42,11 +42,11 @@ pub fn milliseconds(text: &str) -> Option<u64> {
         _ => return None,
     };
     let value = number.parse::<f64>().ok()? * factor;
-    // Longer than a year is a mistake.
+    // Reject durations over a year.
     (value.is_finite() && (0.0..3.2e10).contains(&value)).then(|| value.round() as u64)
 }
 
-/// A time as the configuration has it.
+/// Formats milliseconds as a CIB duration.
 pub fn interval(milliseconds: u64) -> String {
     if milliseconds.is_multiple_of(1000) {
         format!("{}s", milliseconds / 1000)
@@ -55,7 +55,7 @@ pub fn interval(milliseconds: u64) -> String {
     }
 }
 
-/// A yes or no of the old files.
+/// Parses a boolean of the old formats.
 pub fn boolean(text: &str) -> Option<bool> {
     match text.trim().to_ascii_lowercase().as_str() {
         "true" | "on" | "yes" | "y" | "1" => Some(true),
@@ -64,7 +64,7 @@ pub fn boolean(text: &str) -> Option<bool> {
     }
 }
 
-/// An init script or another one as a resource. Second: the name of its service.
+/// Converts an init script or custom script to a resource. Also returns its service name.
 pub fn script(path: &str) -> (Primitive, Option<String>) {
     for folder in ["/etc/init.d/", "/etc/rc.d/init.d/"] {
         if let Some(name) = path.strip_prefix(folder).filter(|name| !name.contains('/')) {
@@ -77,12 +77,12 @@ pub fn script(path: &str) -> (Primitive, Option<String>) {
     (service(path), Some(path.to_owned()))
 }
 
-/// A service of the machine as a resource.
+/// A resource for a system service.
 pub fn service(name: &str) -> Primitive {
     Primitive::new(&format!("service:{name}")).monitor("30s")
 }
 
-/// What an administrator must look at before a script is a resource.
+/// Adds a task to verify that a script is LSB-compliant.
 pub fn check_script(ledger: &mut Ledger, name: &str) {
     ledger.to_do(
         Risk::Service,
@@ -95,7 +95,7 @@ pub fn check_script(ledger: &mut Ledger, name: &str) {
     );
 }
 
-/// Watches a network card on every node; gives the attribute that is 0 when its link is down.
+/// Monitors an interface on every node. Returns the attribute that is 0 while its link is down.
 pub fn watch_link(cluster: &mut Cluster, interface: &str) -> String {
     let name = format!("link-{interface}");
     let is_there = |one: &Primitive| one.agent == "ethmonitor" && one.get("name") == Some(&name);
@@ -112,7 +112,7 @@ pub fn watch_link(cluster: &mut Cluster, interface: &str) -> String {
     name
 }
 
-/// A DRBD device that runs on all nodes, with a service where it is promoted; gives the clone.
+/// Adds a promotable clone for a DRBD device and returns its ID.
 pub fn drbd(cluster: &mut Cluster, ledger: &mut Ledger, resource: &str) -> String {
     let is_it = |one: &&Primitive| {
         one.agent == "ocf:linbit:drbd" && one.get("drbd_resource") == Some(resource)
@@ -141,14 +141,14 @@ pub fn drbd(cluster: &mut Cluster, ledger: &mut Ledger, resource: &str) -> Strin
     cluster.add_clone(&id, vec![pair("promotable", "true"), pair("notify", "true")])
 }
 
-/// Binds a service to the place where its DRBD device is promoted.
+/// Constrains a service to the node where its DRBD device is promoted.
 pub fn follow_drbd(cluster: &mut Cluster, service: &str, resource: &str, clone: &str) {
     cluster.with(&format!("{service}-with-{resource}"), service, &format!("{clone}:Promoted"));
     let (first, then) = (format!("{clone}:promote"), format!("{service}:start"));
     cluster.after(&format!("{resource}-before-{service}"), &first, &then, true);
 }
 
-/// A new key for the ring.
+/// Adds a task to generate a new authkey.
 pub fn new_key(ledger: &mut Ledger) {
     ledger.to_do(
         Risk::Service,
@@ -158,7 +158,7 @@ pub fn new_key(ledger: &mut Ledger) {
     );
 }
 
-/// The engine does not start when the folder of its log is missing.
+/// Adds a task to create the log directory, without which the engine does not start.
 pub fn log_folder(cluster: &Cluster, ledger: &mut Ledger) {
     let file = cluster.logging.iter().find(|(name, _)| name == "logfile");
     let folder = file.and_then(|(_, file)| file.rsplit_once('/')).map(|(folder, _)| folder);
@@ -170,7 +170,7 @@ pub fn log_folder(cluster: &Cluster, ledger: &mut Ledger) {
     }
 }
 
-/// What follows from all that was read: stickiness, fencing, quorum, the time of operations.
+/// Derives the cluster-wide settings: stickiness, fencing, quorum and operation timeouts.
 pub fn finish(cluster: &mut Cluster, ledger: &mut Ledger, had_no_timeouts: bool) {
     stickiness(cluster, ledger);
     fencing(cluster, ledger);
@@ -275,7 +275,7 @@ fn fencing(cluster: &mut Cluster, ledger: &mut Ledger) {
     );
 }
 
-/// What two nodes need.
+/// Adds the quorum settings for a two-node cluster.
 pub fn quorum(cluster: &mut Cluster, ledger: &mut Ledger) {
     if cluster.nodes.len() != 2 || cluster.lacks_nodes {
         return;

@@ -1,4 +1,4 @@
-//! The new cluster as `corosync.conf` and as definitions for the crm shell.
+//! Renders the new cluster as `corosync.conf` and as crm shell definitions.
 
 use std::fmt::Write as _;
 
@@ -18,7 +18,6 @@ fn section(out: &mut String, indent: usize, name: &str, settings: &Settings) {
     let _ = writeln!(out, "{tabs}}}");
 }
 
-/// `corosync.conf`.
 pub fn corosync_conf(cluster: &Cluster) -> String {
     let mut out = String::from("totem {\n\tversion: 2\n");
     if let Some(name) = &cluster.name {
@@ -145,8 +144,7 @@ fn primitive(one: &Primitive) -> String {
     out
 }
 
-/// The agent in full: a short name means what is installed where it is read. Only what a shell
-/// would split is quoted.
+/// The qualified agent name, quoted only if needed. A short name would depend on what is installed.
 fn full(agent: &str) -> String {
     if !agent.contains(':') {
         return format!("ocf:heartbeat:{agent}");

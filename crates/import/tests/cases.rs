@@ -1,4 +1,5 @@
-//! Real configurations: what comes out, and that the report has every directive.
+//! Imports real configurations, checks the results, and checks that the report covers every
+//! directive.
 #![allow(clippy::unwrap_used, reason = "a test that cannot read its cases must stop")]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +14,7 @@ use import::input::decode;
 use import::{Imported, Input, import};
 use xml::Element;
 
-/// Agents without a provider are of the provider heartbeat.
+/// Resolves unqualified agents to `ocf:heartbeat`.
 struct Heartbeat;
 
 impl World for Heartbeat {
@@ -22,7 +23,7 @@ impl World for Heartbeat {
     }
 }
 
-/// The files of a folder. Those of keepalived, which are many, are first the better node's.
+/// Reads the files of a case. For keepalived, the preferred node's file comes first.
 fn inputs(folder: &Path) -> Vec<Input> {
     let mut paths: Vec<_> =
         std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
@@ -41,7 +42,7 @@ fn imported(folder: &Path) -> Imported {
         .unwrap_or_else(|error| panic!("{}: {error}", folder.display()))
 }
 
-/// A text of the crm shell as a document.
+/// Parses crm shell text into a CIB.
 fn document(text: &str) -> Element {
     let joined = text.replace("\\\n", " ");
     let lines = joined.lines().filter(|line| !line.trim().is_empty() && !line.starts_with('#'));
@@ -60,8 +61,8 @@ fn document(text: &str) -> Element {
     document
 }
 
-/// What a document says, without ids: each object in a line, with what it refers to in place of the
-/// id.
+/// Renders a CIB without IDs, one object per line. References are replaced by their target's
+/// content.
 fn content(document: &Element) -> BTreeSet<String> {
     fn say(element: &Element, names: &BTreeMap<String, String>) -> String {
         const REFERENCES: &[&str] = &["rsc", "with-rsc", "first", "then"];
@@ -75,7 +76,7 @@ fn content(document: &Element) -> BTreeSet<String> {
             .collect();
         parts.sort();
         let mut children: Vec<String> = element.children().map(|child| say(child, names)).collect();
-        // The order counts in groups alone.
+        // Order matters only in groups.
         if element.name() != "group" {
             children.sort();
         }
@@ -105,7 +106,7 @@ fn keys(text: &str) -> Vec<String> {
     found
 }
 
-/// A machine that is the first node of a file: all names are known, and there is a key.
+/// A mock host for the first node: all names resolve, and the key exists.
 struct FirstNode {
     own: IpAddr,
     names: Vec<String>,
@@ -150,13 +151,13 @@ impl Accounts for FirstNode {
     }
 }
 
-/// What `corosync -t` says on the first node.
+/// Validates the file as `corosync -t` would on the first node.
 fn engine_takes(conf: &str) -> Result<(), String> {
     let nodes = corosync_conf::text::Conf::parse(conf.as_bytes()).unwrap().nodes();
     let names: Vec<String> = nodes.iter().map(|node| node.addresses[0].1.clone()).collect();
     let own = names[0].parse().unwrap_or("10.77.0.1".parse().unwrap());
     let host = FirstNode { own, names };
-    // Where logs go is this machine's matter.
+    // Ignore log destinations, which depend on the machine.
     let conf: String = conf
         .lines()
         .filter(|line| !line.contains("logfile:"))
@@ -234,7 +235,7 @@ fn all_load_and_every_directive_is_in_the_report() {
                 wrong.push(format!("{name}: the report lacks {place}"));
             }
         }
-        // What is in the files without their comments is in the ledger.
+        // Every significant input line must be in the ledger.
         for input in inputs(&folder) {
             for (line, text) in said(&input.text) {
                 let is_there = imported.ledger.entries().iter().any(|entry| {
@@ -250,8 +251,7 @@ fn all_load_and_every_directive_is_in_the_report() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// Lines that say something, in any of the formats: not comments, and not only the begin or end of
-/// a section.
+/// The lines that are neither comments nor section delimiters, in any format.
 fn said(text: &str) -> Vec<(usize, &str)> {
     let mut found = Vec::new();
     let mut in_comment = false;
@@ -271,7 +271,7 @@ fn said(text: &str) -> Vec<(usize, &str)> {
             || line.starts_with("</")
             || line.starts_with("<?");
         let is_container = line.starts_with('<') && !line.contains('=') && !line.ends_with("/>");
-        // Definitions of the crm shell go on in lines that the first one stands for.
+        // A multi-line crm definition is registered under its first line.
         let goes_on = line.ends_with('\\') || line.contains("=\"") && !line.starts_with('<');
         if !(line.is_empty() || is_mark || is_container || goes_on || matches!(line, "}" | "{")) {
             found.push((n + 1, line));

@@ -1,4 +1,4 @@
-//! Small old clusters, each with a rule that the import has to keep.
+//! Tests individual conversion rules with minimal configurations.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
 use import::{Imported, Input, Refusal};
@@ -21,7 +21,7 @@ fn import(files: &[(&str, &str)]) -> Result<Imported, Refusal> {
     import::import(files.iter().map(input).collect(), &include)
 }
 
-/// All that came out, with lines joined and blanks in a row made one.
+/// All output as one line, with whitespace collapsed.
 fn made(files: &[(&str, &str)]) -> String {
     let imported = import(files).unwrap_or_else(|refusal| panic!("{refusal}"));
     for entry in imported.ledger.entries() {
@@ -487,7 +487,7 @@ fn refusals_name_their_place() {
     }
 }
 
-/// No text makes it panic: cut and mixed pieces of real ones.
+/// Truncated and spliced input must never cause a panic.
 #[test]
 fn any_text_is_read_or_refused() {
     let files: [(&str, String); 6] = [

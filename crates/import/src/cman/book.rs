@@ -1,4 +1,4 @@
-//! Attributes of the file with their directives.
+//! Maps the attributes of `cluster.conf` to their ledger entries.
 
 use std::collections::BTreeMap;
 
@@ -7,10 +7,10 @@ use xml::Element;
 use crate::input::{Input, Refusal, placeholder};
 use crate::ledger::{Directive, Ledger, shown};
 
-/// Where an attribute is: line, column, name. An element without any has an empty name.
+/// Line, column and name of an attribute. The name is empty for an element without attributes.
 type Place = (u32, u32, String);
 
-/// Names that people give: they may look like anything.
+/// Attributes with user-chosen values, which are exempt from placeholder detection.
 const FREE: &[&str] = &["name", "domain", "ref", "label", "passwd", "login", "alias"];
 
 /// All directives of the file.
@@ -24,7 +24,7 @@ fn place(element: &Element, name: &str) -> Place {
 }
 
 impl Book {
-    /// Enters each attribute, and each element that has neither attributes nor children.
+    /// Registers each attribute, and each element that has neither attributes nor children.
     pub(super) fn new(input: &Input, root: &Element, ledger: &mut Ledger) -> Result<Book, Refusal> {
         let mut book = Book { path: input.path.clone(), ids: BTreeMap::new() };
         for element in root.descendants() {
@@ -47,13 +47,13 @@ impl Book {
         Ok(book)
     }
 
-    /// A refusal at an element.
+    /// Builds an error located at an element.
     pub(super) fn refusal(&self, element: &Element, why: impl Into<String>) -> Refusal {
         let line = element.line().and_then(|line| usize::try_from(line).ok());
         Refusal { file: self.path.clone(), line, why: why.into() }
     }
 
-    /// Settles an attribute, if it is there.
+    /// Records the outcome of an attribute, if present.
     pub(super) fn one(
         &self,
         ledger: &mut Ledger,
@@ -66,7 +66,7 @@ impl Book {
         }
     }
 
-    /// Settles attributes as carried over.
+    /// Records attributes as carried over.
     pub(super) fn carried(
         &self,
         ledger: &mut Ledger,
@@ -79,7 +79,7 @@ impl Book {
         }
     }
 
-    /// Settles what is not settled yet of an element.
+    /// Records the outcome of an element's remaining attributes.
     pub(super) fn rest(
         &self,
         ledger: &mut Ledger,
@@ -98,7 +98,7 @@ impl Book {
         }
     }
 
-    /// Settles what is not settled yet of an element and all below it.
+    /// Like [`rest`](Self::rest), including all descendants.
     pub(super) fn below(
         &self,
         ledger: &mut Ledger,
@@ -110,7 +110,7 @@ impl Book {
         }
     }
 
-    /// Settles all.
+    /// Records the outcome of all remaining directives.
     pub(super) fn all(&self, ledger: &mut Ledger, say: impl Fn(&mut Ledger, Directive)) {
         for id in self.ids.values() {
             if !ledger.is_settled(*id) {

@@ -1,4 +1,5 @@
-//! Failover domains: which nodes a service prefers, and which it may use.
+//! Converts failover domains, which list a service's allowed and preferred nodes, to location
+//! constraints.
 
 use xml::Element;
 
@@ -9,11 +10,10 @@ use crate::ledger::Risk;
 use crate::model::{Cluster, Score, Stay};
 use crate::rules::RANK;
 
-/// A failover domain.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Domain {
     pub name: String,
-    /// Members that are nodes, with their ranks from 0, the best.
+    /// Member nodes with their ranks; 0 is the most preferred.
     pub members: Vec<(String, i64)>,
     /// Number of ranks.
     ranks: i64,
@@ -102,7 +102,7 @@ pub(super) fn read(
 }
 
 impl Domain {
-    /// Whether it holds a service on one node.
+    /// The single node that this domain restricts its services to, if any.
     pub(super) fn only_node(&self) -> Option<&str> {
         match self.members.as_slice() {
             [(only, _)] if self.is_restricted => Some(only),

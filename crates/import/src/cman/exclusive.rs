@@ -1,11 +1,11 @@
-//! Exclusive services run on a node that has no other. A colocation cannot say that: it always
-//! favours one side. Capacity can.
+//! Converts exclusive services, which need a node to themselves. This uses utilization, because a
+//! colocation always favours one of its two resources.
 
 use crate::draft::Draft;
 use crate::ledger::{List, Risk};
 use crate::model::pair;
 
-/// Gives services their share of a node: a target, and whether it is exclusive.
+/// Sets the utilization of each service, given its resource ID and whether it is exclusive.
 pub(super) fn import(draft: &mut Draft, services: &[(&str, bool)]) {
     if !services.iter().any(|(_, is_exclusive)| *is_exclusive) || services.len() < 2 {
         return;

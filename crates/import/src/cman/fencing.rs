@@ -1,4 +1,4 @@
-//! Fence devices, and which of them each node has.
+//! Converts fence devices and each node's fence methods.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use crate::input::Refusal;
 use crate::ledger::Risk;
 use crate::model::{Primitive, Settings, pair};
 
-/// Parameters that have another name now.
+/// Renamed parameters: old name, new name.
 const RENAMED: &[(&str, &str)] = &[
     ("ipaddr", "ip"),
     ("login", "username"),
@@ -24,13 +24,13 @@ const RENAMED: &[(&str, &str)] = &[
     ("ribcl", "ribcl_version"),
 ];
 
-/// What a device is told is not a parameter of it.
+/// Attributes that do not become device parameters.
 const NO_PARAMETERS: &[&str] = &["name", "agent", "option", "action"];
 
 /// A node's use of a device.
 struct Use {
     node: String,
-    /// Parameters of the device and of this use, by their new names, without the plug.
+    /// Parameters of the device and of this reference, under their new names, excluding the plug.
     params: Settings,
     plugs: Vec<String>,
 }
@@ -98,7 +98,7 @@ pub(super) fn import(draft: &mut Draft, book: &mut Book, root: &Element) -> Resu
     Ok(())
 }
 
-/// Adds what a node gives a device.
+/// Adds a node's reference to a device.
 fn take(uses: &mut Vec<Use>, node: &str, device: &Element, used: &Element) {
     let mut params: Settings = Vec::new();
     let mut plugs = Vec::new();
@@ -110,15 +110,15 @@ fn take(uses: &mut Vec<Use>, node: &str, device: &Element, used: &Element) {
         }
         let name = RENAMED.iter().find(|(old, _)| *old == name).map_or(name, |(_, new)| new);
         if name == "plug" {
-            // People wrote the command of the host here, which never worked.
+            // Some files have a whole host command here, which never worked. Use its last word.
             plugs.push(value.rsplit(' ').next().unwrap_or(value).to_owned());
         } else {
-            // An attribute without a value was a yes.
+            // An empty value means true.
             params.push(pair(name, if value.is_empty() { "1" } else { value }));
         }
     }
     match uses.iter_mut().find(|known| known.node == node) {
-        // The usual off, off, on, on of two power supplies names each plug twice.
+        // Dual power supplies use the sequence off, off, on, on, which names each plug twice.
         Some(known) => {
             plugs.retain(|plug| !known.plugs.contains(plug));
             known.plugs.extend(plugs);
@@ -203,7 +203,7 @@ fn make(
     }
 }
 
-/// `post_fail_delay`: how long a node that failed has to come back.
+/// Converts `post_fail_delay`, the time a failed node has to rejoin before it is fenced.
 fn delay(draft: &mut Draft, book: &Book, root: &Element) {
     let Draft { cluster, ledger, .. } = draft;
     let Some(daemon) = root.child("fence_daemon") else { return };

@@ -1,4 +1,4 @@
-//! Elements of a service as resources.
+//! Converts the elements of an rgmanager service to resources.
 
 use xml::Element;
 
@@ -7,7 +7,7 @@ use crate::ledger::{Ledger, Risk};
 use crate::model::Primitive;
 use crate::rules;
 
-/// An element of a service: what stands there, what it refers to, and what is below it.
+/// An element of a service, with the definition it references and its children.
 #[derive(Clone, Debug)]
 pub(super) struct Branch<'a> {
     pub element: &'a Element,
@@ -16,7 +16,7 @@ pub(super) struct Branch<'a> {
 }
 
 impl<'a> Branch<'a> {
-    /// An attribute, here or in the definition.
+    /// Looks up an attribute in the element or its definition.
     pub(super) fn get(&self, name: &str) -> Option<&'a str> {
         self.element.get(name).or_else(|| self.definition?.get(name))
     }
@@ -34,33 +34,32 @@ impl<'a> Branch<'a> {
         self.element.name()
     }
 
-    /// What it is called.
     pub(super) fn name(&self) -> &'a str {
         self.get("name").or(self.element.get("ref")).unwrap_or(self.kind())
     }
 
-    /// The elements that say something of it.
+    /// The element and its definition.
     pub(super) fn parts(&self) -> impl Iterator<Item = &'a Element> {
         std::iter::once(self.element).chain(self.definition)
     }
 }
 
-/// What an element takes from those above it.
+/// Values that an element inherits from its ancestors.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Above {
     /// Mount point of the nearest file system.
     pub path: String,
-    /// Its number in exports.
+    /// That file system's ID in NFS exports.
     pub fsid: String,
     /// An address of the service.
     pub address: String,
-    /// Locks are taken over with exports.
+    /// Whether NFS locks fail over with the exports.
     pub has_locks: bool,
 }
 
-/// What an element becomes.
+/// The result of converting an element.
 pub(super) enum Made {
-    /// Resources in their order: agent, wish for an id, kind.
+    /// Resources in start order: primitive, preferred ID, kind.
     Resources(Vec<(Primitive, String, &'static str)>),
     /// The service runs where this DRBD device is promoted.
     Drbd(String),
@@ -72,7 +71,7 @@ pub(super) enum Made {
     Unknown,
 }
 
-/// Elements with an agent of their own: the agent, and parameters that have another name now.
+/// Elements that map directly to an agent, with their renamed parameters.
 const PLAIN: &[(&str, &str, &[(&str, &str)])] = &[
     ("apache", "apache", &[("httpd_options", "options")]),
     ("mysql", "mysql", &[("config_file", "config"), ("mysqld_options", "additional_parameters")]),
@@ -94,7 +93,7 @@ const PLAIN: &[(&str, &str, &[(&str, &str)])] = &[
     ("SAPDatabase", "SAPDatabase", &[]),
 ];
 
-/// Attributes that are rgmanager's own, or that are dealt with elsewhere.
+/// Attributes that are internal to rgmanager or handled elsewhere.
 const OWN: &[&str] = &[
     "name",
     "ref",
@@ -306,7 +305,7 @@ pub(super) fn made(
     }
 }
 
-/// rgmanager looked whether it is mounted, and unless told otherwise wrote a file to it.
+/// Adds monitoring like rgmanager's, which checked the mount and by default also wrote a test file.
 fn watched(agent: Primitive, is_thorough: bool) -> Primitive {
     if is_thorough {
         agent.op("monitor", &[("interval", "60s"), ("OCF_CHECK_LEVEL", "20")])

@@ -1,4 +1,4 @@
-//! cman with rgmanager: `cluster.conf`.
+//! Imports the `cluster.conf` of cman and rgmanager.
 
 mod book;
 mod domains;
@@ -17,10 +17,10 @@ use crate::model::Primitive;
 use crate::rules;
 use book::Book;
 
-/// Imports a `cluster.conf`; `others` are the same file of other nodes.
+/// Imports a `cluster.conf`; `others` are the copies from other nodes.
 ///
 /// # Errors
-/// What cannot be read, and references that lead nowhere.
+/// Invalid input or dangling references.
 pub fn import(draft: &mut Draft, input: &Input, others: &[&Input]) -> Result<(), Refusal> {
     let root = parse(input)?;
     let mut book = Book::new(input, &root, &mut draft.ledger)?;
@@ -68,7 +68,7 @@ fn parse(input: &Input) -> Result<Element, Refusal> {
     })
 }
 
-/// Parts of the file that other programs read.
+/// Handles the sections that configure other programs.
 fn elsewhere(draft: &mut Draft, book: &Book, part: &Element) {
     let ledger = &mut draft.ledger;
     let text = match part.name() {

@@ -1,4 +1,4 @@
-//! Nodes, the ring, quorum and logs.
+//! Converts cman's node, Totem, quorum and logging settings.
 
 use xml::Element;
 
@@ -12,10 +12,10 @@ use crate::rules::boolean;
 /// cman's default, in milliseconds.
 const TOKEN: u64 = 10_000;
 const LOG: &str = "/var/log/cluster/corosync.log";
-/// What a node that starts waits for others unless `dc-deadtime` says otherwise, in seconds.
+/// Default of `dc-deadtime`, in seconds.
 const DC_DEADTIME: i64 = 20;
 
-/// Whether an attribute says yes. An empty one does.
+/// Whether an attribute is true. An empty value counts as true.
 pub(super) fn is_on(element: &Element, name: &str) -> bool {
     element.get(name).is_some_and(|value| value.is_empty() || boolean(value) == Some(true))
 }
@@ -245,7 +245,7 @@ fn quorum(draft: &mut Draft, book: &Book, cman: &Element, has_disk: bool) {
     }
 }
 
-/// `fence_daemon`, but for the delay of devices.
+/// Converts `fence_daemon`, except for `post_fail_delay`.
 fn daemon(draft: &mut Draft, book: &Book, daemon: &Element) {
     let Draft { cluster, ledger, .. } = draft;
     match daemon.get("post_join_delay").and_then(|delay| delay.parse::<i64>().ok()) {

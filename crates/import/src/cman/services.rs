@@ -1,4 +1,4 @@
-//! Services and virtual machines of rgmanager.
+//! Converts rgmanager's services and virtual machines.
 
 use std::collections::BTreeMap;
 
@@ -15,14 +15,14 @@ use crate::ledger::{List, Risk};
 use crate::model::{Primitive, Score, Settings, Stay, Test, pair};
 use crate::rules;
 
-/// Children of a service start in this order; others after them, as in the file.
+/// These child types start first, in this order. Others follow in file order.
 const FIRST: &[&str] =
     &["lvm", "fs", "clusterfs", "netfs", "nfsexport", "nfsclient", "ip", "smb", "script"];
 
 /// Attributes by which a `ref` finds its definition.
 const PRIMARY: &[&str] = &["name", "address", "InstanceName", "SID"];
 
-/// A service while it is built.
+/// A service under construction.
 #[derive(Default)]
 struct Build {
     members: Vec<String>,
@@ -31,19 +31,19 @@ struct Build {
     /// Clones that must run where the service does.
     bases: Vec<String>,
     interfaces: Vec<String>,
-    /// Parts that may fail alone.
+    /// Non-critical subtrees, whose failure does not affect the service.
     loose: Vec<(String, Vec<String>)>,
 }
 
-/// What all services share.
+/// State shared by all services.
 struct Shared<'a> {
     definitions: Vec<&'a Element>,
     domains: Vec<Domain>,
-    /// What is started already: agent and parameters, and the service.
+    /// Resources already converted: agent, parameters, owning service.
     started: Vec<(String, Settings, String)>,
     /// File systems that several nodes mount: their clones, by mount point.
     mounted: BTreeMap<String, String>,
-    /// How many services have such a file system.
+    /// Number of services that use each of these file systems.
     mounts: BTreeMap<String, usize>,
 }
 
@@ -102,7 +102,7 @@ pub(super) fn import(draft: &mut Draft, book: &mut Book, root: &Element) -> Resu
     Ok(())
 }
 
-/// A service that ran DRBD's own script on a node: the agent does that now, if there is one.
+/// Detects a service that only runs DRBD's init script, which the DRBD agent makes redundant.
 fn only_starts_drbd(
     draft: &mut Draft,
     book: &Book,
@@ -134,7 +134,7 @@ fn mount_points(branch: &Branch<'_>) -> Vec<String> {
 }
 
 impl<'a> Shared<'a> {
-    /// Follows the references of an element and all below it.
+    /// Resolves the references of an element and its descendants.
     fn resolve(&self, book: &Book, element: &'a Element) -> Result<Branch<'a>, Refusal> {
         let definition = match element.get("ref") {
             None => None,
@@ -158,8 +158,8 @@ impl<'a> Shared<'a> {
     }
 }
 
-/// Services that each run on one node of their own and start the same are rgmanager's way to say
-/// clone. Gives the groups that are done by it.
+/// Merges identical services that are each pinned to a different node, rgmanager's idiom for a
+/// clone. Returns the services that it handled.
 fn clones(
     draft: &mut Draft,
     book: &Book,
@@ -227,7 +227,7 @@ fn clones(
     Ok(done)
 }
 
-/// What an element starts, without names.
+/// Describes an element without its names, for comparison.
 fn fingerprint(branch: &Branch<'_>) -> String {
     let mut attributes: Vec<String> = branch
         .parts()
@@ -343,7 +343,7 @@ fn recovery(branch: &Branch<'_>) -> Settings {
     }
 }
 
-/// So many restarts are tolerated; the next failure moves it.
+/// Allows `restarts` local restarts; the next failure moves the resource.
 fn threshold(restarts: u64, expires: Option<&str>) -> Settings {
     let mut meta = vec![pair("migration-threshold", restarts.saturating_add(1))];
     if let Some(time) = expires.and_then(rules::milliseconds).filter(|time| *time > 0) {
@@ -384,7 +384,7 @@ fn stop_on_fail(member: &mut Primitive, operations: &[&str]) {
     }
 }
 
-/// Adds an element and all below it, depth first.
+/// Adds an element and its descendants, depth first.
 fn take(
     draft: &mut Draft,
     book: &Book,
@@ -394,13 +394,13 @@ fn take(
     above: &Above,
     build: &mut Build,
 ) -> Result<(), Refusal> {
-    // A critical part of a service and one that may fail alone.
+    // The value 2 marks a non-critical subtree.
     if branch.get("__independent_subtree") == Some("2") && branch.kind() != "vm" {
         let mut own = Build::default();
         let mut plain = branch.clone();
         let mut without = plain.element.clone();
         without.unset("__independent_subtree");
-        // The place of the element stays, so its directives are found.
+        // The copy keeps its source position, so its directives can still be looked up.
         plain.element = &without;
         let definition = plain.definition.cloned().map(|mut definition| {
             definition.unset("__independent_subtree");
@@ -480,7 +480,7 @@ fn take(
                 link(draft, book, branch, build, &id);
                 for part in branch.parts() {
                     not_needed(draft, book, part);
-                    // A virtual machine is a service, too: the rest is told with it.
+                    // A virtual machine is also a service; its other attributes are reported there.
                     if branch.kind() != "vm" {
                         let what = format!("{id} ({name})");
                         book.rest(&mut draft.ledger, part, |ledger, id| {
@@ -507,7 +507,7 @@ fn take(
     Ok(())
 }
 
-/// Attributes that had a meaning for rgmanager alone.
+/// Reports the attributes that only rgmanager needed.
 fn not_needed(draft: &mut Draft, book: &Book, part: &Element) {
     const NOT_NEEDED: &[&str] = &[
         "service_name",
@@ -543,7 +543,7 @@ fn not_needed(draft: &mut Draft, book: &Book, part: &Element) {
     });
 }
 
-/// Whether the cable of an address is plugged in.
+/// Converts the link monitoring of an IP address.
 fn link(draft: &mut Draft, book: &Book, branch: &Branch<'_>, build: &mut Build, id: &str) {
     if branch.kind() != "ip" {
         return;
@@ -580,7 +580,7 @@ fn link(draft: &mut Draft, book: &Book, branch: &Branch<'_>, build: &mut Build, 
     }
 }
 
-/// Settings of one element: its checks and its restarts.
+/// Converts an element's monitor and restart settings.
 fn own_settings(agent: &mut Primitive, branch: &Branch<'_>) {
     let restarts =
         branch.get("__max_restarts").and_then(|text| text.parse::<u64>().ok()).filter(|n| *n > 0);
@@ -629,7 +629,7 @@ fn own_settings(agent: &mut Primitive, branch: &Branch<'_>) {
     }
 }
 
-/// A cluster file system: behind dlm; a clone when several services use it.
+/// Adds a cluster file system, ordered after dlm. It is cloned if several services use it.
 fn mount(
     draft: &mut Draft,
     book: &Book,
@@ -698,7 +698,7 @@ fn depend(draft: &mut Draft, book: &Book, branch: &Branch<'_>, targets: &BTreeMa
     }
 }
 
-/// Programs that a node had to pass to keep its votes of the quorum disk.
+/// Converts quorum disk heuristics: checks that a node had to pass to keep the disk's votes.
 fn heuristics(draft: &mut Draft, book: &Book, root: &Element) {
     let Draft { cluster, ledger, .. } = draft;
     let targets: Vec<String> =
@@ -741,7 +741,7 @@ fn heuristics(draft: &mut Draft, book: &Book, root: &Element) {
     }
 }
 
-/// Tells what became of a service's own attributes.
+/// Records the outcome of a service's own attributes.
 fn report(
     draft: &mut Draft,
     book: &Book,

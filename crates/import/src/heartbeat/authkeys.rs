@@ -1,4 +1,4 @@
-//! `authkeys`: how packets were signed. Secrets are never shown.
+//! Converts `authkeys`, Heartbeat's packet authentication. Secrets never appear in the report.
 
 use crate::draft::Draft;
 use crate::input::{Input, Refusal};

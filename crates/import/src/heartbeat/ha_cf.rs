@@ -1,4 +1,4 @@
-//! `ha.cf`: nodes, networks, times.
+//! Converts `ha.cf`: nodes, networks and timeouts.
 
 use super::{Line, Node, boolean, lines, stonith, time};
 use crate::draft::Draft;
@@ -9,14 +9,14 @@ use crate::rules;
 
 /// Heartbeat's default, in milliseconds.
 const DEADTIME: u64 = 30_000;
-/// What a node that starts waits for others unless `dc-deadtime` says otherwise.
+/// Default of `dc-deadtime`, in milliseconds.
 const DC_DEADTIME: u64 = 20_000;
 
-/// A network card that heartbeats went over.
+/// A network interface that carried heartbeats.
 struct Medium {
     directives: Vec<Directive>,
     interface: String,
-    /// Addresses of other nodes on it, and on which node the file was that has them.
+    /// Peer addresses on this interface, each with the node whose file lists it.
     peers: Vec<(Option<String>, String)>,
 }
 
@@ -77,7 +77,7 @@ pub(super) fn import(draft: &mut Draft, inputs: &[&Input], has_cib: bool) -> Res
     Ok(node)
 }
 
-/// `node` may have several names, and people put commas between them.
+/// A `node` line may list several names, sometimes separated by commas.
 fn names(draft: &mut Draft, own: &[Line]) {
     let Draft { cluster, ledger, hosts } = draft;
     for line in own.iter().filter(|line| line.name == "node") {
@@ -122,7 +122,7 @@ fn take_medium(media: &mut Vec<Medium>, input: &Input, line: &Line) {
     }
 }
 
-/// A file of another node: the same, but for the addresses that nodes have of each other.
+/// Compares another node's file, which should differ only in the peer addresses.
 fn compare(
     draft: &mut Draft,
     media: &mut Vec<Medium>,
@@ -212,7 +212,8 @@ fn addresses(draft: &mut Draft, media: &[Medium]) {
     }
 }
 
-/// `deadtime` and `warntime` belong together.
+/// Converts `deadtime` and `warntime` together, since the warning is a percentage of the token
+/// timeout.
 fn times(draft: &mut Draft, file: &File<'_>, own: &[Line]) -> Result<(), Refusal> {
     let Draft { cluster, ledger, .. } = draft;
     let last = |name: &str| own.iter().rev().find(|line| line.name == name);
@@ -302,7 +303,7 @@ fn directive(
             ledger.carried(id, stickiness(node.goes_home));
         }
         "nice_failback" => {
-            // The word is the other way round.
+            // This directive is the inverse of `auto_failback`.
             node.goes_home = !boolean(file, line)?;
             ledger.carried(id, stickiness(node.goes_home));
         }
@@ -450,7 +451,7 @@ fn respawn(draft: &mut Draft, node: &mut Node, line: &Line) {
     }
 }
 
-/// Keys of the log in the usual order.
+/// Converts the logging directives, emitting the keys in their customary order.
 fn logging(draft: &mut Draft, own: &[Line]) {
     let Draft { cluster, ledger, .. } = draft;
     let mut keys = Vec::new();

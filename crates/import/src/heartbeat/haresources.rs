@@ -1,4 +1,4 @@
-//! `haresources`: each line is a node and the resources that move together.
+//! Converts `haresources`. Each line names a preferred node and resources that move together.
 
 use super::scripts::{Made, made};
 use super::{Node, refuse_templates};
@@ -41,7 +41,7 @@ fn read(draft: &mut Draft, input: &Input) -> Result<Vec<Line>, Refusal> {
     Ok(lines)
 }
 
-/// The resources are in a CIB: the file had no effect.
+/// Reports the file as having had no effect, because the resources were in a CIB.
 pub(super) fn unused(draft: &mut Draft, inputs: &[&Input]) {
     for input in inputs {
         for line in read(draft, input).unwrap_or_default() {
@@ -63,7 +63,7 @@ pub(super) fn import(draft: &mut Draft, inputs: &[&Input], node: &Node) -> Resul
     };
     let lines = read(draft, first)?;
     if draft.cluster.lacks_nodes {
-        // The owners are all that is known of the nodes.
+        // The owners are the only known node names.
         lines.iter().for_each(|line| draft.cluster.names.reserve(&line.owner.1));
     }
     let homeless = compare(draft, first, &lines, others)?;
@@ -78,7 +78,8 @@ pub(super) fn import(draft: &mut Draft, inputs: &[&Input], node: &Node) -> Resul
     Ok(())
 }
 
-/// The file must be the same on all nodes. Gives the lines where each node names itself.
+/// Checks that all nodes have the same file. Returns the lines where each node names itself as the
+/// owner.
 fn compare(
     draft: &mut Draft,
     first: &Input,
@@ -224,7 +225,7 @@ fn place(
     let stay = if node.goes_home { Stay::GoesHome } else { Stay::Stays };
     let name = group.clone();
     let target = cluster.add_service(group, members, stay, Vec::new());
-    // A line may have a DRBD device alone.
+    // A line may contain only a DRBD device.
     let target = match (&target, devices) {
         (Some(target), devices) => {
             for (resource, clone) in devices {

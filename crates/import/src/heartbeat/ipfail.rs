@@ -1,4 +1,4 @@
-//! ipfail moved everything to the node that reached more ping nodes.
+//! Converts ipfail, which moved all resources to the node that reached the most ping nodes.
 
 use super::Node;
 use crate::draft::Draft;
@@ -92,7 +92,7 @@ fn add(cluster: &mut Cluster, mut agent: Primitive, name: &str, patience: Option
         let attempts = if seconds >= 6 { 3 } else { seconds };
         agent.params.push(pair("attempts", attempts));
         agent.params.push(pair("timeout", seconds / attempts));
-        // The hosts are asked one after the other.
+        // The agent pings the hosts sequentially.
         monitor.push(pair("timeout", format!("{}s", 20 + seconds * PINGS_MAX as u64)));
     }
     agent.ops.push(("monitor".to_owned(), monitor));
@@ -100,7 +100,7 @@ fn add(cluster: &mut Cluster, mut agent: Primitive, name: &str, patience: Option
     cluster.add_clone(&id, Vec::new());
 }
 
-/// Says the same of several directives.
+/// Records the same outcome for several directives.
 fn all(ledger: &mut Ledger, directives: &[Directive], say: impl Fn(&mut Ledger, Directive)) {
     directives.iter().for_each(|directive| say(ledger, *directive));
 }

@@ -1,4 +1,4 @@
-//! Heartbeat: `ha.cf`, `authkeys`, `haresources`.
+//! Imports Heartbeat's `ha.cf`, `authkeys` and `haresources`.
 
 mod authkeys;
 mod ha_cf;
@@ -13,7 +13,7 @@ use crate::input::{Input, Kind, Refusal, placeholder};
 use crate::ledger::{Directive, File, Risk};
 use crate::rules;
 
-/// A line of directives: words, with comments gone.
+/// A directive, split into words, without comments.
 #[derive(Clone, Debug)]
 struct Line {
     directive: Directive,
@@ -28,11 +28,10 @@ impl Line {
     }
 }
 
-/// Imports the files of a cluster of Heartbeat; `has_cib` when its resources are in a CIB that was
-/// given, too.
+/// Imports a Heartbeat cluster. `has_cib` is true if the input also includes a CIB.
 ///
 /// # Errors
-/// What cannot be read.
+/// Invalid input.
 pub fn import(draft: &mut Draft, inputs: &[(Kind, Input)], has_cib: bool) -> Result<(), Refusal> {
     let of = |wanted: Kind| -> Vec<&Input> {
         inputs.iter().filter(|(kind, _)| *kind == wanted).map(|(_, input)| input).collect()
@@ -80,24 +79,24 @@ fn refuse_templates(file: &File<'_>, line: usize, words: &[String]) -> Result<()
     }
 }
 
-/// What the rest of the import needs of `ha.cf`.
+/// The `ha.cf` settings that later steps need.
 #[derive(Default, Debug)]
 struct Node {
     /// Resources are in a CIB.
     has_manager: bool,
-    /// Services go back when their node does.
+    /// Services fail back when their preferred node returns.
     goes_home: bool,
-    /// ipfail runs.
+    /// The directive that starts ipfail.
     ipfail: Option<Directive>,
     /// Ping nodes.
     pings: Vec<(Directive, Vec<String>)>,
-    /// Groups of them: the name, and its members.
+    /// Ping groups, with name and members.
     ping_groups: Vec<(Directive, String, Vec<String>)>,
-    /// Seconds until one counts as dead.
+    /// Time until a ping node counts as dead.
     deadping: Option<(Directive, u64)>,
 }
 
-/// A time of a directive.
+/// Parses a directive's duration argument.
 fn time(file: &File<'_>, line: &Line) -> Result<u64, Refusal> {
     rules::milliseconds(&line.args.concat()).ok_or_else(|| {
         let what = line.args.join(" ");
@@ -107,7 +106,7 @@ fn time(file: &File<'_>, line: &Line) -> Result<u64, Refusal> {
     })
 }
 
-/// A yes or no of a directive.
+/// Parses a directive's boolean argument.
 fn boolean(file: &File<'_>, line: &Line) -> Result<bool, Refusal> {
     rules::boolean(line.arg(0)).ok_or_else(|| {
         let why = format!("{} wants `on` or `off`, not `{}`", line.name, line.arg(0));

@@ -1,24 +1,25 @@
-//! Scripts of `haresources` as resources. Which argument is which parameter was tried with the
-//! scripts.
+//! Converts the scripts named in `haresources` to resources. The mapping of arguments to parameters
+//! was determined by running the scripts.
 
 use std::net::IpAddr;
 
 use crate::model::Primitive;
 use crate::rules;
 
-/// What a script becomes.
+/// The result of converting a script.
 pub(super) enum Made {
-    /// A resource: its agent, a wish for its id, and its kind.
+    /// A resource, its preferred ID, and its kind.
     Resource(Primitive, String, &'static str),
     /// The service runs where this DRBD device is promoted.
     Drbd(String),
-    /// Nothing in the new cluster does it.
+    /// The new cluster has no equivalent.
     Nothing(&'static str),
-    /// A resource that needs a look or more settings.
+    /// A resource that the administrator must review or complete.
     Unsure(Primitive, String, &'static str, String),
 }
 
-/// Scripts with one agent of nearly the same name: parameters in order, and the monitor's interval.
+/// Scripts that map directly to an agent, with parameter names in argument order and the monitor
+/// interval.
 const PLAIN: &[(&str, &str, &[&str], Option<&str>)] = &[
     ("MailTo", "MailTo", &["email", "subject"], None),
     ("apache", "apache", &["configfile"], Some("30s")),
@@ -36,20 +37,20 @@ const PLAIN: &[(&str, &str, &[&str], Option<&str>)] = &[
     ("Delay", "Delay", &["startdelay", "stopdelay"], None),
 ];
 
-/// Own scripts that are frequent, and the agents that may do the same.
+/// Common custom scripts, and agents that may replace them.
 const OWN: &[(&str, &str)] = &[
     ("IProute", "ocf:heartbeat:Route"),
     ("arp_check", "ocf:heartbeat:IPaddr2, which announces its address itself"),
     ("drbd_primary", "ocf:linbit:drbd"),
 ];
 
-/// Turns one word of a line into a resource. An error: an address that is not valid.
+/// Converts one `haresources` entry. Fails on an invalid address.
 pub(super) fn made(word: &str, has_ldirectord: bool) -> Result<Made, String> {
     if word.split(['/', ':']).next().is_some_and(|first| first.parse::<IpAddr>().is_ok()) {
         return address(word, false);
     }
     let (name, rest) = word.split_once("::").unwrap_or((word, ""));
-    // Addresses of IPv6 have the separator in them.
+    // IPv6 addresses contain the separator `::`.
     if name == "IPv6addr" {
         return address(rest, false);
     }
@@ -61,7 +62,7 @@ pub(super) fn made(word: &str, has_ldirectord: bool) -> Result<Made, String> {
         let params = names.iter().enumerate();
         let is_last = |at: usize| at + 1 == names.len();
         let mut made = params.fold(Primitive::new(agent), |made, (at, name)| {
-            // `LinuxSCSI::0:1:2` has one argument; a subject may have the separator in it.
+            // `LinuxSCSI::0:1:2` has one argument, and a mail subject may contain the separator.
             let value = if is_last(at) {
                 args.get(at..).unwrap_or_default().join("::")
             } else {
@@ -204,15 +205,15 @@ fn address(text: &str, is_balanced: bool) -> Result<Made, String> {
     Ok(Made::Resource(made.monitor("10s"), format!("ip-{ip}"), "ip"))
 }
 
-/// A script of Heartbeat that a CIB names.
+/// The result of converting a Heartbeat script named in a CIB.
 pub enum Script {
-    /// Its agent, and what to look at.
+    /// The equivalent agent, with an optional note for the administrator.
     Agent(Primitive, Option<String>),
-    /// No agent does it.
+    /// There is no equivalent agent.
     None,
 }
 
-/// A script with its arguments, as a resource of class `heartbeat` has them.
+/// Converts a resource of class `heartbeat`, given its script and arguments.
 pub fn script(words: &[String]) -> Script {
     match made(&words.join("::"), false) {
         Ok(Made::Resource(agent, ..)) => Script::Agent(agent, None),
@@ -221,7 +222,7 @@ pub fn script(words: &[String]) -> Script {
     }
 }
 
-/// The length of a mask: `24`, or `255.255.255.0`.
+/// Parses `24` or `255.255.255.0` as a prefix length.
 pub fn netmask(text: &str) -> Option<u32> {
     if let Ok(length) = text.parse::<u32>() {
         return (length <= 128).then_some(length);

@@ -1,11 +1,11 @@
-//! Devices that Heartbeat fenced with. Their arguments are given by position.
+//! Converts Heartbeat's fence devices, which take positional arguments.
 
 use super::Line;
 use crate::draft::Draft;
 use crate::ledger::Risk;
 use crate::model::{Primitive, Score, Test, pair};
 
-/// A type of device: names of its arguments, and the fence agent for the same device.
+/// A device type, its argument names, and the equivalent fence agent.
 struct Device(&'static str, &'static [&'static str], Option<&'static str>);
 
 const DEVICES: &[Device] = &[

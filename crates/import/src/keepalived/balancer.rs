@@ -1,4 +1,5 @@
-//! Virtual servers: the load balancer stays with keepalived, or goes to ldirectord.
+//! Converts virtual servers. The user can keep keepalived as the load balancer or switch to
+//! ldirectord.
 
 use std::fmt::Write as _;
 
@@ -7,7 +8,7 @@ use super::{Host, below};
 use crate::draft::Draft;
 use crate::ledger::Risk;
 
-/// What the cluster does now, and keepalived must not do, too.
+/// Whether the cluster takes over this block, so that it must be removed from `keepalived.conf`.
 fn is_gone(name: &str) -> bool {
     name.starts_with("vrrp_") || matches!(name, "track_file" | "bfd_instance" | "garp_group")
 }
@@ -64,7 +65,7 @@ pub(super) fn import(draft: &mut Draft, hosts: &[Host], targets: &[(String, Vec<
     }
 }
 
-/// The file without the blocks that the cluster replaces, to the letter.
+/// The original text without the blocks that the cluster replaces.
 fn kept(host: &Host) -> String {
     let gone: Vec<(usize, usize)> = host
         .top
@@ -82,7 +83,7 @@ fn kept(host: &Host) -> String {
     out
 }
 
-/// The same table for ldirectord.
+/// Generates the equivalent `ldirectord.cf`.
 fn ldirectord(draft: &mut Draft, host: &Host) -> String {
     let mut out = String::new();
     for server in host.all("virtual_server") {
@@ -107,7 +108,7 @@ fn head(first: &str, second: &str) -> String {
     if first == "fwmark" { second.to_owned() } else { at(first, second) }
 }
 
-/// An address with a port; those of IPv6 need brackets.
+/// Formats an address and port, with brackets for IPv6.
 fn at(ip: &str, port: &str) -> String {
     if ip.contains(':') { format!("[{ip}]:{port}") } else { format!("{ip}:{port}") }
 }

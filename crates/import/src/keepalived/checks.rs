@@ -1,4 +1,4 @@
-//! What instances track: programs, processes, files, network cards.
+//! Converts the scripts, processes, files and interfaces that VRRP instances track.
 
 use super::grammar::Statement;
 use super::{Host, below};
@@ -11,17 +11,17 @@ use crate::rules;
 /// What a failed check does to an instance.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Track {
-    /// The node attribute: 1 is good.
+    /// The node attribute, which is 1 while the check passes.
     pub attribute: String,
-    /// Added to the priority; 0 takes the addresses away.
+    /// Added to the priority. With 0, a failed check bans the node.
     pub weight: i64,
     pub is_reversed: bool,
-    /// A word for the constraint's id.
+    /// Used in the constraint's ID.
     pub name: String,
 }
 
 impl Track {
-    /// The score, and the nodes that get it.
+    /// The score and condition of the location rule.
     pub(super) fn rule(&self) -> (Score, Test) {
         let (score, value) = match self.weight {
             0 => (Score::Never, "0"),
@@ -47,7 +47,7 @@ fn weight(statement: &Statement, from: &[String]) -> Result<Option<(i64, bool)>,
     Ok(Some((weight.clamp(-254, 254), is_reversed)))
 }
 
-/// What an instance or its group tracks; the agents for it are added.
+/// Reads the checks of an instance or sync group and adds resources for them.
 pub(super) fn read(
     draft: &mut Draft,
     hosts: &[Host],
@@ -114,7 +114,7 @@ pub(super) fn read(
     Ok(tracks)
 }
 
-/// Adds the agent of a definition, once; gives its attribute.
+/// Adds the resource for a check unless it exists, and returns its node attribute.
 fn agent(
     draft: &mut Draft,
     host: &Host,
@@ -201,7 +201,7 @@ fn agent(
     Ok(Some(name.to_owned()))
 }
 
-/// Half of all checks only ask whether a service runs.
+/// Many checks only test whether a service runs. Suggests letting the cluster manage that service.
 fn advise(draft: &mut Draft, name: &str, command: &str) {
     let words: Vec<&str> = command.split_whitespace().collect();
     let program = |word: &&str| word.rsplit('/').next().unwrap_or("").to_owned();

@@ -1,5 +1,4 @@
-//! The language of `keepalived.conf`: statements, blocks, definitions, lines for one node, files
-//! that are included.
+//! Parses `keepalived.conf`: statements, blocks, variable definitions, per-node lines and includes.
 
 use std::collections::BTreeMap;
 
@@ -29,29 +28,29 @@ impl Statement {
         self.words.get(at + 1).map_or("", String::as_str)
     }
 
-    /// All behind the name.
+    /// Everything after the name.
     pub(super) fn rest(&self) -> String {
         self.words.get(1..).unwrap_or_default().join(" ")
     }
 
-    /// The last statement of that name in the block: it is the one that counts.
+    /// The last statement with this name in the block, which overrides earlier ones.
     pub(super) fn get(&self, name: &str) -> Option<&Statement> {
         self.block.iter().rev().find(|one| one.name() == name)
     }
 
-    /// The statement and all in its block.
+    /// The statement and its descendants.
     pub(super) fn all(&self) -> Vec<&Statement> {
         let mut found = vec![self];
         self.block.iter().for_each(|one| found.extend(one.all()));
         found
     }
 
-    /// A refusal at this place.
+    /// Builds an error located at this statement.
     pub(super) fn refusal(&self, why: impl Into<String>) -> Refusal {
         Refusal { file: self.path.clone(), line: Some(self.line), why: why.into() }
     }
 
-    /// A number behind the name.
+    /// Parses the argument as a number.
     pub(super) fn number<N: std::str::FromStr>(&self) -> Result<N, Refusal> {
         let text = self.arg(0);
         text.parse()
@@ -59,13 +58,13 @@ impl Statement {
     }
 }
 
-/// Gives the files that a pattern stands for, beside the file that includes them.
+/// Reads the files that match a pattern, relative to the including file.
 pub type Include<'a> = &'a dyn Fn(&str, &str) -> Result<Vec<Input>, Refusal>;
 
-/// A file that includes itself would never end.
+/// Limits recursive includes.
 const DEPTH_MAX: usize = 10;
 
-/// Statements whose words are names, which may look like anything.
+/// Statements with user-chosen names, which are exempt from placeholder detection.
 const NAMES: &[&str] = &[
     "vrrp_instance",
     "vrrp_script",
@@ -81,17 +80,17 @@ const NAMES: &[&str] = &[
 const BLOCKS_OF_NAMES: &[&str] =
     &["group", "track_script", "track_process", "track_file", "track_bfd", "authentication"];
 
-/// What goes through the whole reading of a node's configuration.
+/// Parser state for one node's configuration.
 struct Reader<'a> {
     include: Include<'a>,
-    /// The node's name up to its first dot, if the user gave it.
+    /// The node's short name, if the user gave it.
     id: Option<String>,
     values: BTreeMap<String, String>,
     /// Lines for other nodes.
     excluded: Vec<(Directive, String)>,
 }
 
-/// Reads a node's file; also the lines that count on other nodes only.
+/// Parses a node's file. Also returns the lines that apply only to other nodes.
 pub(super) fn read(
     draft: &mut Draft,
     input: &Input,
@@ -112,7 +111,6 @@ pub(super) fn read(
     Ok((top, reader.excluded))
 }
 
-/// A piece of a line.
 #[derive(Debug, PartialEq)]
 enum Token {
     Word(String),
@@ -201,7 +199,7 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Puts in definitions; a line may repeat itself, or count on some nodes only.
+    /// Expands variables, repetitions (`~SEQ`, `~LST`) and `@node` conditions.
     fn expand(
         &mut self,
         draft: &mut Draft,
@@ -335,7 +333,7 @@ impl Reader<'_> {
             match token {
                 Token::Word(word) => words.push(word),
                 Token::Open if words.is_empty() => {
-                    // The brace may stand on a line of its own.
+                    // The brace may be on a line of its own.
                     let list = open.last_mut().map_or(&mut *top, |outer| &mut outer.block);
                     let Some(statement) = list.pop() else {
                         return Err(at("`{` without a word before it"));
@@ -409,7 +407,7 @@ fn sequence(args: &[&str]) -> Option<Vec<String>> {
         .then(|| (0..=count).map(|n| (from + n * step).to_string()).collect())
 }
 
-/// Makes a statement of words.
+/// Builds a statement and registers it in the ledger.
 fn enter(
     draft: &mut Draft,
     input: &Input,

@@ -1,4 +1,4 @@
-//! Instances of VRRP: what the files of all nodes say of one.
+//! Collects each VRRP instance from the files of all nodes.
 
 use super::Host;
 use super::grammar::Statement;
@@ -7,7 +7,7 @@ use crate::rules::milliseconds;
 
 /// An instance in the file of one node.
 pub(super) struct Instance<'a> {
-    /// The node, by its place in the list of files.
+    /// Index of the node's file.
     pub host: usize,
     pub name: &'a str,
     pub tree: &'a Statement,
@@ -25,7 +25,7 @@ pub(super) struct Group<'a> {
 }
 
 impl<'a> Group<'a> {
-    /// The instance on the first node that has it: names are from there.
+    /// The instance on the first node that defines it, which supplies the names.
     pub(super) fn first(&self) -> &Instance<'a> {
         &self.instances[0]
     }
@@ -38,7 +38,7 @@ impl<'a> Group<'a> {
 }
 
 const PRIORITY: i64 = 100;
-/// Adverts that may be missing, in tenths, and the skew.
+/// Tolerated advert loss and skew, both in tenths of the advert interval.
 const ADVERTS: u64 = 30;
 const SKEW: u64 = 5;
 
@@ -94,7 +94,7 @@ fn instance(host: usize, tree: &Statement) -> Result<Instance<'_>, Refusal> {
     })
 }
 
-/// The addresses of an instance: statements of their own, or words behind the name of the block.
+/// The addresses of an instance, whether inside the block or directly after its keyword.
 pub(super) fn addresses(tree: &Statement) -> Vec<Vec<&str>> {
     let mut found = Vec::new();
     for name in ["virtual_ipaddress", "virtual_ipaddress_excluded"] {

@@ -1,4 +1,4 @@
-//! keepalived: one file for each node.
+//! Imports keepalived configurations, one file per node.
 
 mod balancer;
 mod checks;
@@ -19,7 +19,7 @@ use instance::Instance;
 /// A node's configuration.
 struct Host {
     name: String,
-    /// The user said so.
+    /// Whether the user named the node with `NODE=`.
     is_named: bool,
     path: String,
     text: String,
@@ -31,7 +31,7 @@ impl Host {
         self.top.iter().filter(move |one| one.name() == name)
     }
 
-    /// A setting of the whole file.
+    /// Looks up a global setting.
     fn global(&self, name: &str) -> Option<&Statement> {
         self.all("global_defs").filter_map(|block| block.get(name)).last()
     }
@@ -40,7 +40,7 @@ impl Host {
 /// Imports the files of all nodes.
 ///
 /// # Errors
-/// What cannot be read.
+/// Invalid input.
 pub fn import(draft: &mut Draft, inputs: &[&Input], include: Include<'_>) -> Result<(), Refusal> {
     let mut hosts = Vec::new();
     let mut excluded = Vec::new();
@@ -77,7 +77,7 @@ pub fn import(draft: &mut Draft, inputs: &[&Input], include: Include<'_>) -> Res
     Ok(())
 }
 
-/// Says something of all in a block that is not settled yet.
+/// Records an outcome for all remaining statements in a block.
 fn below(ledger: &mut Ledger, statement: &Statement, say: impl Fn(&mut Ledger, &Statement)) {
     for one in statement.all() {
         if !ledger.is_settled(one.directive) {
@@ -86,7 +86,7 @@ fn below(ledger: &mut Ledger, statement: &Statement, say: impl Fn(&mut Ledger, &
     }
 }
 
-/// What does not belong to an instance.
+/// Handles the statements outside VRRP instances.
 fn elsewhere(ledger: &mut Ledger, host: &Host, top: &Statement) {
     match top.name() {
         "global_defs" => {
@@ -184,7 +184,7 @@ fn global(ledger: &mut Ledger, one: &Statement) {
     below(ledger, one, |ledger, one| ledger.carried(one.directive, what));
 }
 
-/// An alert that sends mail, if an instance had one.
+/// Adds a mail alert if any instance had `smtp_alert`.
 fn mail(draft: &mut Draft, hosts: &[Host], instances: &[&Instance<'_>]) {
     let is_on = |one: &Statement| rules::boolean(one.arg(0)).unwrap_or(true);
     let wants = instances.iter().any(|one| one.tree.get("smtp_alert").is_some_and(is_on))

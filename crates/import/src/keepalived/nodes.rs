@@ -1,4 +1,4 @@
-//! Names and addresses of the nodes, and how long one may be silent.
+//! Derives node names, addresses and the token timeout.
 
 use std::net::IpAddr;
 
@@ -10,7 +10,7 @@ use crate::ledger::{List, Risk};
 use crate::model::pair;
 use crate::rules;
 
-/// Names for the nodes: as the user said; else the words that tell the files apart.
+/// Uses the node names given by the user, or else the parts of the paths that differ.
 pub(super) fn names(inputs: &[&Input]) -> Vec<String> {
     let words = |path: &str| -> Vec<String> {
         let path = path.strip_suffix(".conf").unwrap_or(path);
@@ -25,7 +25,7 @@ pub(super) fn names(inputs: &[&Input]) -> Vec<String> {
         if let Some(node) = &input.node {
             return node.clone();
         }
-        // The file's own name tells more than its folders.
+        // Prefer the file name over directory names.
         let own: Vec<String> =
             all[at].iter().filter(|word| !word.is_empty() && !is_common(word)).cloned().collect();
         let file = words(input.path.rsplit('/').next().unwrap_or(""));

@@ -1,4 +1,4 @@
-//! Instances as resources: addresses, routes and scripts that move together.
+//! Converts VRRP instances to groups of addresses, routes and scripts.
 
 use std::net::IpAddr;
 
@@ -16,11 +16,11 @@ use crate::rules::{self, RANK};
 struct Unit<'a> {
     name: String,
     groups: Vec<&'a Group<'a>>,
-    /// What the files say of them as a whole, with the node's place in the list of files.
+    /// The `vrrp_sync_group` statements, each with the index of its node's file.
     sync: Vec<(usize, &'a Statement)>,
 }
 
-/// Adds all services; gives what constraints name, with its addresses.
+/// Adds all services and returns each one's resource ID and addresses.
 pub(super) fn import(
     draft: &mut Draft,
     hosts: &[Host],
@@ -200,7 +200,7 @@ fn address(entry: &Statement) -> Result<(Primitive, String), Refusal> {
     let Ok(parsed) = ip.parse::<IpAddr>() else {
         return Err(entry.refusal(format!("`{text}` is not an IP address")));
     };
-    // Without a mask it was the address alone; the agent would take the interface's.
+    // keepalived defaults to a host mask, whereas the agent defaults to the interface's mask.
     let mask = match (mask, parsed) {
         ("", IpAddr::V4(_)) => 32,
         ("", IpAddr::V6(_)) => 128,
@@ -229,7 +229,7 @@ fn address(entry: &Statement) -> Result<(Primitive, String), Refusal> {
             _ => {}
         }
     }
-    // `brd +` lets the system work it out, as the agent does.
+    // `brd +` means "derive it", which is the agent's default.
     let broadcast = if matches!(broadcast.as_str(), "+" | "-") { String::new() } else { broadcast };
     let mut agent = Primitive::new("IPaddr2")
         .param("ip", ip)
@@ -304,7 +304,7 @@ fn route_resources(
     Ok(())
 }
 
-/// All programs that were called at a change, as one resource.
+/// Converts all notify scripts to one resource.
 fn script(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>, group: &str) -> Option<String> {
     let (mut start, mut stop): (Vec<String>, Vec<String>) = (Vec::new(), Vec::new());
     let mut user = String::new();
@@ -317,7 +317,7 @@ fn script(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>, group: &str) -> Op
     let priority = unit.groups.iter().map(|group| group.best().priority).max().unwrap_or(100);
     for (host, kind, name, tree) in of_sync.into_iter().chain(of_instances) {
         let command = |of: &str| {
-            // Behind the command there may be a user and its group.
+            // A user and group may follow the command.
             let one = tree.get(of)?;
             let words = one.words.get(1..).unwrap_or_default();
             let is_one_word =
@@ -373,14 +373,14 @@ fn script(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>, group: &str) -> Op
     Some(id)
 }
 
-/// All that the instances track, each once.
+/// The instances' checks, without duplicates.
 fn tracks(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>) -> Result<Vec<Track>, Refusal> {
     let mut tracks: Vec<Track> = Vec::new();
     let best = unit.groups.iter().map(|group| group.best().priority).max().unwrap_or(0);
     let mut add = |found: Vec<Track>, has_weights: bool| {
         for track in found {
             let is_known = tracks.iter().any(|known| known.attribute == track.attribute);
-            // Weights change the priority of one instance: that of the group is its highest one.
+            // Weights apply to one instance; a group uses the highest priority of its instances.
             if !is_known && (track.weight == 0 || has_weights) {
                 tracks.push(track);
             }
@@ -395,7 +395,7 @@ fn tracks(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>) -> Result<Vec<Trac
     for (host, sync) in &unit.sync {
         add(checks::read(draft, hosts, sync, *host)?, true);
     }
-    // An instance's own card is always watched.
+    // keepalived implicitly tracks an instance's own interface.
     for one in unit.groups.iter().flat_map(|group| &group.instances) {
         let is_own = one.tree.get("dont_track_primary").is_none();
         if is_own && !one.interface.is_empty() && one.interface != "lo" {
@@ -407,7 +407,7 @@ fn tracks(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>) -> Result<Vec<Trac
     Ok(tracks)
 }
 
-/// `nopreempt` counts on the node with the highest priority, and only with `state BACKUP`.
+/// `nopreempt` applies only on the node with the highest priority, and only with `state BACKUP`.
 fn stay(draft: &mut Draft, group: &Group<'_>, has_weights: bool) -> Stay {
     let best = group.best();
     let mut stay = Stay::GoesHome;
@@ -433,7 +433,7 @@ fn stay(draft: &mut Draft, group: &Group<'_>, has_weights: bool) -> Stay {
     stay
 }
 
-/// Preferences in the order of the priorities.
+/// Converts priorities to location constraints.
 fn place(
     draft: &mut Draft,
     hosts: &[Host],
@@ -448,7 +448,7 @@ fn place(
     for one in &group.instances {
         let rank = ranks.iter().position(|rank| *rank == one.priority).unwrap_or(0);
         let score = match (has_weights, one.priority) {
-            // The owner of the address: no weight changes its priority.
+            // Priority 255 marks the address owner, to which weights do not apply.
             (true, 255) => Score::Always,
             (true, priority) => Score::Points(RANK * priority),
             (false, _) => Score::Points(RANK * i64::try_from(rank).unwrap_or(0)),
@@ -457,7 +457,7 @@ fn place(
     }
 }
 
-/// Says when a weight can never change the order of two nodes.
+/// Reports a weight that is too small to change the order of two nodes.
 fn matters(draft: &mut Draft, group: &Group<'_>, track: &Track) {
     let mut priorities: Vec<i64> = group.instances.iter().map(|one| one.priority).collect();
     priorities.sort_unstable();
@@ -478,7 +478,7 @@ fn matters(draft: &mut Draft, group: &Group<'_>, track: &Track) {
     }
 }
 
-/// What became of an instance's statements.
+/// Records the outcome of an instance's statements.
 fn settle(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, target: &str) {
     let ledger = &mut draft.ledger;
     let name = statement.name();

@@ -1,4 +1,4 @@
-//! A saved CIB, brought up to date.
+//! Upgrades a saved CIB.
 
 use crm::grammar::World;
 use crm::session::Session;
@@ -11,19 +11,18 @@ use crate::input::{Input, Refusal, is_bracketed, placeholder};
 use crate::ledger::{Directive, Risk, shown};
 use crate::model::Cluster;
 
-/// A configuration of resources that the old cluster had in a CIB.
+/// The old cluster's CIB.
 #[derive(Clone, Debug)]
 pub struct Configuration {
-    /// Numbers and names of the nodes.
+    /// IDs and names of the nodes.
     pub nodes: Vec<(String, String)>,
-    /// The document.
     pub document: Element,
-    /// Where it is from.
+    /// The input file.
     pub path: String,
 }
 
-/// Agents without a class or provider are those of the provider heartbeat: the result may not
-/// depend on what is installed here.
+/// Resolves unqualified agents to `ocf:heartbeat`, so that the result does not depend on what is
+/// installed.
 pub(super) struct Heartbeat;
 
 impl World for Heartbeat {
@@ -46,7 +45,7 @@ pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, Re
         let line = usize::try_from(error.line).unwrap_or(1);
         Refusal::at(&input.file(), line, format!("column {}: {}", error.column, error.what))
     })?;
-    // Some people save the configuration alone.
+    // The file may contain only the `configuration` section.
     let document = if parsed.name() == "configuration" {
         Element::new("cib")
             .with("validate-with", "pacemaker-1.0")
@@ -83,7 +82,7 @@ pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, Re
     Ok(Configuration { nodes: nodes(&document), document, path: input.path.clone() })
 }
 
-/// Numbers and names, from the list of nodes and from constraints.
+/// Collects node IDs and names from the node list and the constraints.
 pub(super) fn nodes(document: &Element) -> Vec<(String, String)> {
     let mut found: Vec<(String, String)> = Vec::new();
     let mut add = |id: &str, name: Option<&str>| {
@@ -126,7 +125,7 @@ fn entry(draft: &mut Draft, input: &Input, section: &str, part: &Element) -> Res
     Ok(())
 }
 
-/// Refuses templates, and names values that may be some.
+/// Rejects template placeholders, and warns about values that look like one.
 pub(super) fn value_of(
     draft: &mut Draft,
     input: &Input,
@@ -152,7 +151,7 @@ pub(super) fn value_of(
     Ok(())
 }
 
-/// What becomes of an object, by what it is.
+/// Records the outcome of a CIB object.
 pub(super) fn settle(draft: &mut Draft, id: Directive, section: &str, part: &Element) {
     let ledger = &mut draft.ledger;
     let name = part.get("name").unwrap_or("");
@@ -202,10 +201,10 @@ pub(super) fn settle(draft: &mut Draft, id: Directive, section: &str, part: &Ele
     }
 }
 
-/// The configuration as text, with the nodes' numbers of today.
+/// Renders the configuration as crm shell text, with the new node IDs.
 ///
 /// # Errors
-/// What the grammar of no version allows.
+/// The CIB is not valid under any schema version.
 pub(super) fn text(draft: &mut Draft, configuration: &Configuration) -> Result<String, Refusal> {
     let mut document = configuration.document.clone();
     let refuse = |why: String| Refusal::whole(&configuration.path, why);
@@ -272,8 +271,7 @@ pub(super) fn text(draft: &mut Draft, configuration: &Configuration) -> Result<S
     Ok(text.lines().map(|line| with_provider(line) + "\n").collect())
 }
 
-/// A short name of an agent means what is installed where it is read: the full one means the same
-/// everywhere.
+/// Qualifies agent names, because the meaning of a short name depends on what is installed.
 fn with_provider(line: &str) -> String {
     let mut words = line.splitn(4, ' ');
     let (Some(keyword @ ("primitive" | "rsc_template")), Some(id), Some(agent)) =
@@ -314,7 +312,7 @@ fn update(part: &mut Element, nodes: &[(String, String)], looks: &mut Vec<String
     }
 }
 
-/// Newer versions of the grammar allow one rule in a location constraint.
+/// Newer schemas allow only one rule per location constraint.
 fn one_rule_each(constraints: &mut Element) {
     let mut split = Vec::new();
     for constraint in constraints.shared_children() {
@@ -336,7 +334,7 @@ fn one_rule_each(constraints: &mut Element) {
     split.into_iter().for_each(|one| constraints.push(one));
 }
 
-/// A master is a promotable clone, with today's names of roles and options.
+/// Converts `master` to a promotable clone, with the current role and option names.
 fn promotable(part: &mut Element) {
     let of_today = |word: &str| match word {
         "Master" => Some("Promoted"),
@@ -434,7 +432,7 @@ fn heartbeat(part: &mut Element, looks: &mut Vec<String>) {
     }
 }
 
-/// Numbers of nodes were made of addresses; now they are those of the node list.
+/// Replaces node IDs derived from addresses with those of the node list.
 fn renumber(document: &mut Element, cluster: &Cluster) {
     let Some(nodes) = document.child_mut("configuration").and_then(|all| all.child_mut("nodes"))
     else {

@@ -1,4 +1,4 @@
-//! `corosync.conf` of version 1, brought up to date.
+//! Upgrades a `corosync.conf` from Corosync 1.
 
 use std::net::Ipv4Addr;
 
@@ -23,7 +23,7 @@ struct Key {
     value: String,
 }
 
-/// A section with its keys and those in it.
+/// A section with its keys and subsections.
 #[derive(Clone, Debug, Default)]
 struct Section {
     name: String,
@@ -170,7 +170,7 @@ pub(super) fn import(
     Ok(())
 }
 
-/// What is in no section that counts today.
+/// Reports the keys of obsolete sections.
 fn other(ledger: &mut Ledger, key: &Key) {
     let why = match key.name.as_str() {
         "ver" => "both ways to start Pacemaker are the same cluster; systemd starts it now",
@@ -180,7 +180,7 @@ fn other(ledger: &mut Ledger, key: &Key) {
     ledger.not_needed(key.directive, why);
 }
 
-/// An address as version 1 made a node's number of it.
+/// The node ID that Corosync 1 derived from an address.
 fn id_of(address: &str) -> Option<u32> {
     let address: Ipv4Addr = address.parse().ok()?;
     Some(u32::from_le_bytes(address.octets()))
@@ -197,7 +197,7 @@ fn nodes(
         configuration.map_or(Vec::new(), |found| found.nodes.clone());
     let Draft { cluster, ledger, hosts } = draft;
     let (_, file) = &files[main];
-    // Files of version 2 and later have the list.
+    // Files from version 2 on have a node list.
     for node in file.all("nodelist").flat_map(|list| list.all("node")) {
         let addresses = (0..8)
             .filter_map(|link| node.get(&format!("ring{link}_addr")))

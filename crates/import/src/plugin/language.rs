@@ -1,4 +1,4 @@
-//! Resources as text for the crm shell.
+//! Reads a resource configuration in crm shell syntax.
 
 use crm::grammar::{self, Definition};
 use crm::session::{Scope, Session};
@@ -10,7 +10,7 @@ use crate::draft::Draft;
 use crate::input::{Input, Refusal};
 use crate::ledger::shown;
 
-/// Words that drive the shell and define nothing.
+/// Shell commands that define no objects.
 const SHELL: &[&str] =
     &["commit", "quit", "exit", "bye", "end", "up", "cd", "configure", "verify", "edit", "show"];
 
@@ -27,7 +27,7 @@ pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, Re
             first = n + 1;
         }
         let (text, goes_on) = line.strip_suffix('\\').map_or((line, false), |text| (text, true));
-        // Values are looked at line by line, so that a refusal names the line of its value.
+        // Check values line by line, so that an error has the right line number.
         for word in words::split(text).unwrap_or_default() {
             if let Some((name, value)) = word.split_once('=') {
                 value_of(draft, input, n + 1, name, value)?;
@@ -57,7 +57,7 @@ fn statement(
 ) -> Result<Option<Definition>, Refusal> {
     let refuse = |why: String| Refusal::at(&input.file(), line, why);
     let mut all = words::split(text).map_err(|error| refuse(error.to_string()))?;
-    // Guides have whole commands: `crm configure primitive …`.
+    // Text copied from guides has whole commands: `crm configure primitive …`.
     if all.first().is_some_and(|word| word == "crm") {
         all.remove(0);
         if all.first().is_some_and(|word| word == "configure") {
@@ -78,7 +78,7 @@ fn statement(
     match &definition {
         Definition::Object { element, .. } => settle(draft, id, "", element),
         Definition::Defaults { set, kind } => {
-            // One line has several options: the one that says most is told.
+            // If a line sets several options, report the most important one.
             let telling = |name: &str| matches!(name, "no-quorum-policy" | "stonith-enabled");
             let of_cluster = kind.section() == "crm_config";
             let told =

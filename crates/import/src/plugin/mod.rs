@@ -1,5 +1,5 @@
-//! Pacemaker as a plug-in of Corosync 1; also configurations of Pacemaker that come with a cluster
-//! of Heartbeat.
+//! Imports clusters that ran Pacemaker as a Corosync 1 plug-in, and the CIB of those that ran it on
+//! Heartbeat.
 
 mod cib;
 mod conf;
@@ -13,7 +13,7 @@ pub use cib::Configuration;
 /// Reads the resources, if a CIB or a text of the crm shell is among the files.
 ///
 /// # Errors
-/// What cannot be read.
+/// Invalid input.
 pub fn configuration(
     draft: &mut Draft,
     inputs: &[(Kind, Input)],
@@ -36,7 +36,7 @@ pub fn configuration(
 /// Imports a `corosync.conf` of any version, with files of `service.d`.
 ///
 /// # Errors
-/// What cannot be read.
+/// Invalid input.
 pub fn import(
     draft: &mut Draft,
     inputs: &[&Input],
@@ -58,7 +58,7 @@ pub fn import(
 /// The resources of a cluster that had them in a CIB, as text for the crm shell.
 ///
 /// # Errors
-/// What the grammar of no version allows.
+/// The CIB is not valid under any schema version.
 pub fn resources(draft: &mut Draft, configuration: &Configuration) -> Result<(), Refusal> {
     draft.cluster.resources.text = Some(cib::text(draft, configuration)?);
     Ok(())
