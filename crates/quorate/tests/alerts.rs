@@ -1,11 +1,11 @@
-//! The samples of alert agents, with a stand-in for the program that they send by.
+//! Tests the sample alert agents with a mock `snmptrap`.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 
-/// What `snmptrap` is called with for an event, one word a line.
+/// Returns the arguments of `snmptrap` for an event, one per line.
 fn trap(event: &[(&str, &str)]) -> String {
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("alerts");
     std::fs::create_dir_all(&dir).unwrap();

@@ -1,7 +1,6 @@
-//! What the tools answer in XML fits the RELAX NG files of `quorate schemas`: every expected
-//! answer of the conformance cases, and what the executable says to many command lines on a state
-//! of its own. What has an attribute or element too much does not fit. The judge is `xmllint`
-//! (libxml2-utils).
+//! Validates the tools' XML output against the RELAX NG files of `quorate schemas`, using `xmllint`
+//! (libxml2-utils). Covers the expected output of the conformance cases and actual output for a
+//! sample CIB. Output with an extra attribute or element must be rejected.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -19,7 +18,7 @@ fn folder(name: &str) -> PathBuf {
     folder
 }
 
-/// Whether each of the answers fits a schema, in their order.
+/// Validates each output against a schema and returns the results in order.
 fn judge(folder: &Path, schema: &str, answers: &[&str]) -> Vec<(bool, String)> {
     let mut names = Vec::new();
     for (number, answer) in answers.iter().enumerate() {
@@ -53,15 +52,14 @@ fn judge(folder: &Path, schema: &str, answers: &[&str]) -> Vec<(bool, String)> {
     names.iter().map(verdict).collect()
 }
 
-/// The tool an answer is of: the first word of its request.
+/// The tool that produced an output: the first word of its `request`.
 fn tool(answer: &Element) -> String {
     let request = answer.get("request").unwrap_or("");
     let path = request.split_whitespace().next().unwrap_or("");
     path.rsplit('/').next().unwrap_or(path).to_owned()
 }
 
-/// Judges answers by their tool's schema and by the one for all; the texts of those that do not
-/// fit.
+/// Validates outputs against their tool's schema and the combined schema. Returns the failures.
 fn misfits(folder: &Path, answers: &[Element]) -> Vec<String> {
     let mut by_tool: BTreeMap<String, Vec<&Element>> = BTreeMap::new();
     for answer in answers {
@@ -102,7 +100,7 @@ fn expected(cases: &Path) -> Vec<Element> {
     found
 }
 
-/// The strings of a JSON array of strings, which begins behind the bracket.
+/// Parses a JSON array of strings, starting after the opening bracket.
 fn strings(json: &str) -> Vec<String> {
     let mut found = Vec::new();
     let mut rest = json.trim_start();
@@ -132,15 +130,15 @@ fn strings(json: &str) -> Vec<String> {
     found
 }
 
-/// The answer in an output, if it is one.
+/// Extracts the XML result from an output, if there is one.
 fn answer(output: &str) -> Option<Element> {
     let start = output.find("<pacemaker-result")?;
     let end = output.rfind("</pacemaker-result>")? + "</pacemaker-result>".len();
     xml::parse(&output[start..end]).ok()
 }
 
-/// All ways to put something into an answer that does not belong there, one for each name of an
-/// element. What may hold anything is left out.
+/// Returns invalid variants of an output by adding content to each kind of element. Skips elements
+/// that allow any content.
 fn with_too_much(answer: &Element, seen: &mut BTreeSet<String>) -> Vec<Element> {
     const OPEN: [&str; 3] = ["utilization", "capacity", "resource_set"];
     let mut all = Vec::new();
@@ -193,7 +191,7 @@ fn the_answers_of_the_cases_fit_and_nothing_more_does() {
     let spoilt: Vec<Element> =
         answers.iter().flat_map(|answer| with_too_much(answer, &mut seen)).collect();
     assert!(spoilt.len() > 200, "only {} spoilt answers", spoilt.len());
-    // Each is refused by its tool's schema and by the one for all.
+    // Both the tool's schema and the combined schema must reject each variant.
     let wrong = misfits(&folder, &spoilt);
     assert_eq!(wrong.len(), 2 * spoilt.len(), "some spoilt answers fit");
 }

@@ -1,13 +1,13 @@
 //! The conformance cases of the command line tools, run with the real executable.
 //!
-//! The cases and their runner are shared by several projects and lie outside this one (see the crate
-//! `needs`). All of them pass; one that does not fails the test.
+//! The cases and their runner are kept outside this repository (see the crate `needs`). All must
+//! pass.
 
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// A directory in which every applet has its name.
+/// Creates a directory with a symlink for every applet.
 fn links() -> PathBuf {
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("cli-cases-bin");
     if dir.exists() {
@@ -43,7 +43,7 @@ fn all_cases_pass() {
     let output = String::from_utf8_lossy(&run.stdout);
     let errors = String::from_utf8_lossy(&run.stderr);
     assert!(run.status.success(), "{output}{errors}");
-    // A runner that finds no cases is content with none.
+    // The runner also succeeds if it finds no cases.
     let passed = output.lines().last().and_then(|line| line.split_once(" passed, 0 failed"));
     let count: usize = passed.and_then(|(count, _)| count.parse().ok()).unwrap_or(0);
     assert!(count >= 725, "only {count} cases were run: {output}");

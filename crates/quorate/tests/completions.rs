@@ -1,5 +1,5 @@
-//! The completions that `quorate docs` writes, in the shells they are for: each file is read by its
-//! shell, and each shell is asked what could come next on a command line.
+//! Tests the completions from `quorate docs` in the real shells: each file must parse, and must
+//! complete sample command lines.
 //!
 //! The test of a shell that is not installed is skipped.
 
@@ -15,7 +15,7 @@ impl Drop for Scratch {
     }
 }
 
-/// A directory with what would be `/usr/share`, if the shell is there to read it.
+/// Writes the completions to a temporary directory, if the shell is installed.
 fn written_for(shell: &str) -> Option<Scratch> {
     if !needs::program(shell) {
         return None;
@@ -28,7 +28,7 @@ fn written_for(shell: &str) -> Option<Scratch> {
     Some(scratch)
 }
 
-/// Runs a shell on a script; what it says.
+/// Runs a script in a shell and returns its output.
 fn said(shell: &str, args: &[&str], home: &Path) -> String {
     let mut command = Command::new(shell);
     command.args(args).env("HOME", home).env("TERM", "dumb").env_remove("ZDOTDIR");
@@ -38,7 +38,7 @@ fn said(shell: &str, args: &[&str], home: &Path) -> String {
     text
 }
 
-/// Every file of a directory is read without complaint; how many there are.
+/// Checks that every file in a directory parses, and returns their number.
 fn check(shell: &str, dir: &Path, home: &Path) {
     let mut count = 0;
     for entry in std::fs::read_dir(dir).expect("completions were written") {
@@ -49,7 +49,7 @@ fn check(shell: &str, dir: &Path, home: &Path) {
     assert!(count >= 21, "{count} files in {}", dir.display());
 }
 
-/// Command lines, and words that must be among what can come next (and one that must not).
+/// A command line, completions that must be offered, and one that must not.
 const QUESTIONS: [(&str, &[&str], &str); 5] = [
     ("crm_mon --output-", &["--output-as", "--output-to"], "--version"),
     ("crm_resource --list-opt", &["--list-options"], "--version"),
@@ -118,15 +118,15 @@ fn fish_completes() {
         let file = dir.join(format!("{tool}.fish"));
         let script = format!("source {}; complete -C '{line}'", file.display());
         let text = said("fish", &["-N", "-c", &script], &scratch.0);
-        // A word and a tab and what it does; a value comes with its option before it.
+        // Each line is `WORD<tab>DESCRIPTION`. Values are prefixed with their option.
         let word = |line: &str| line.split('\t').next().unwrap_or("").to_owned();
         let words = text.lines().map(word).map(|w| w.trim_end_matches('=').to_owned()).collect();
         judge(line, &words, wanted, other);
     }
 }
 
-/// Completion in zsh happens only while a line is edited: another zsh is given a terminal, the
-/// line and a tab. What is offered is told by the builtin that offers it.
+/// zsh completes only in its line editor, so this types the line and a tab into a second zsh on a
+/// pseudo-terminal. It captures the candidates from the completion builtin.
 const ASK_ZSH: &str = r#"
 zmodload zsh/zpty || exit 2
 zpty z zsh -f -i
@@ -153,7 +153,7 @@ fn zsh_completes() {
     let dir = scratch.0.join("zsh/site-functions");
     check("zsh", &dir, &scratch.0);
     for (line, wanted, other) in QUESTIONS {
-        // It waits for an answer on the terminal: none must not mean to wait for ever.
+        // Use a timeout, because the script blocks if the terminal prints nothing.
         let place = dir.display().to_string();
         let args = ["120", "zsh", "-f", "-c", ASK_ZSH, "ask", &place, line];
         let text = said("timeout", &args, &scratch.0);

@@ -1,4 +1,4 @@
-//! What `quorate --help` lists tells about itself, and does nothing else then.
+//! Every command listed by `quorate --help` must support `--help` without side effects.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
 use std::path::Path;
@@ -20,7 +20,7 @@ fn quorate(words: &[&str]) -> Output {
 #[test]
 fn every_command_of_our_own_has_help() {
     let listed = String::from_utf8(quorate(&["--help"]).stdout).unwrap();
-    // Commands with a line about each; the others stand several in a line.
+    // Our own commands have one line each; the others are listed several per line.
     let names: Vec<&str> = listed
         .lines()
         .filter_map(|line| line.strip_prefix("  "))

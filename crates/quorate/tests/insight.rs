@@ -1,8 +1,8 @@
 //! `quorate explain`, `whatif` and `survive` through the real executable: golden outputs, exit
 //! statuses, sources of input, JSON.
 //!
-//! The goldens lie in `tests/insight/`; `QUORATE_BLESS=1` writes them anew. Those that
-//! `docs/explain.md` shows must be there to the letter, so the documentation is real output.
+//! The golden files are in `tests/insight/`; `QUORATE_BLESS=1` regenerates them. The examples in
+//! `docs/explain.md` must match them exactly.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};

@@ -1,5 +1,5 @@
-//! What scripts, exporters and plug-ins read from the tools, for a cluster of Pacemaker 2.1.5's
-//! feature set, which ours are. The expected lines are those of Debian's 2.1.5.
+//! Tests the output that scripts, exporters and monitoring plug-ins parse. The CIB has the feature
+//! set of Pacemaker 2.1.5, and the expected lines come from Debian's 2.1.5.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
 use std::os::unix::process::CommandExt;
@@ -21,7 +21,7 @@ impl Cib {
         Cib(file)
     }
 
-    /// Runs a command line on it: exit status, and what it printed.
+    /// Runs a command on this CIB and returns its exit status and output.
     fn run(&self, line: &str) -> (i32, String) {
         let mut words = line.split(' ');
         let output = Command::new(env!("CARGO_BIN_EXE_quorate"))
@@ -40,7 +40,7 @@ impl Cib {
         (output.status.code().unwrap(), text)
     }
 
-    /// Runs a command line that succeeds; every part is in what it printed.
+    /// Asserts that a command succeeds and prints all the given fragments.
     fn has(&self, line: &str, parts: &[&str]) {
         let (status, text) = self.run(line);
         assert_eq!(status, 0, "{line}: {text}");

@@ -1,10 +1,10 @@
-//! Every path that the product uses by itself is a row of `base::paths`: otherwise a node that has a
-//! folder of its own would use the machine's files.
+//! Checks that all built-in paths are defined in `base::paths`. Otherwise a node under
+//! `QUORATE_ROOT` would use the machine's files.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
 use std::path::{Path, PathBuf};
 
-/// Where else such a path may stand, and why.
+/// Exempt files, with the reason.
 const OTHERS: &[(&str, &str)] = &[
     ("base/src/paths.rs", "the table"),
     ("admin/src/source.rs", "the user's folder for temporary files"),
@@ -13,7 +13,7 @@ const OTHERS: &[(&str, &str)] = &[
     ("scheduler/src/bundle.rs", "paths in containers"),
     ("tools/src/crm_report/collect.rs", "the machine's distribution"),
 ];
-/// What is no part of a node: it installs, plays a machine, or writes about others.
+/// Exempt crates, which do not run as part of a node.
 const CRATES: [&str; 5] = ["import", "install", "lab", "packages", "sim"];
 /// Folders of a host.
 const FOLDERS: [&str; 5] = ["/etc/", "/var/", "/run/", "/tmp/", "/dev/shm/"];
@@ -31,7 +31,7 @@ fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
     }
 }
 
-/// The texts in a line that are nothing but a path in such a folder.
+/// Returns the string literals in a line that are paths under [`FOLDERS`].
 fn paths_in(line: &str) -> impl Iterator<Item = &str> {
     let is_path = |text: &&str| {
         let is_plain = text.chars().all(|c| c.is_alphanumeric() || "/._-".contains(c));

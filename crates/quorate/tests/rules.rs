@@ -1,12 +1,12 @@
-//! What a cluster does, by small examples: in `rules/`, each state is named for the rule that it shows,
-//! and has the plan beside it that follows from the rule (and that Pacemaker 2.1.5 makes of it).
+//! Tests scheduling rules by example. Each CIB in `rules/` is named after a rule. The `.plan` file
+//! next to it is the expected transition, which Pacemaker 2.1.5 also computes.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
 
-/// What `crm_simulate` plans, without what comes of it.
+/// The output of `crm_simulate`, without the resulting cluster status.
 fn plan(state: &Path) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
     command.arg0("crm_simulate").args(["-S", "-x"]).arg(state).env("TZ", "UTC");

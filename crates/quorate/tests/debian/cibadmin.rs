@@ -1,4 +1,4 @@
-//! `cibadmin`, mostly with what it refuses.
+//! Compares our `cibadmin` with Debian's, mostly on invalid input.
 
 use crate::side::{Dice, End, Reason, Sides, Verdict};
 
@@ -304,7 +304,7 @@ const FLAGS: &[&[&str]] = &[
     &["-U", "nosuchuser"],
 ];
 
-/// What the document may be like before.
+/// The initial CIBs to test with.
 fn documents() -> Vec<(&'static str, String)> {
     let schema = |name: &str| DOCUMENT.replace("pacemaker-3.9", name);
     vec![
@@ -327,7 +327,7 @@ fn documents() -> Vec<(&'static str, String)> {
     ]
 }
 
-/// A command line.
+/// Generates a random command line.
 fn line(dice: &mut Dice) -> Vec<String> {
     let mut line = vec!["cibadmin"];
     let command = *dice.pick(&[
@@ -360,7 +360,7 @@ fn line(dice: &mut Dice) -> Vec<String> {
     line.into_iter().map(str::to_owned).collect()
 }
 
-/// Why the two may differ, in words of `docs/compatibility.md`.
+/// Returns the documented reason for a difference, if there is one.
 fn reason(line: &[String], theirs: &End, ours: &End) -> Option<Reason> {
     let has = |option: &str| line.iter().any(|word| word == option);
     let both = |in_theirs: &str, in_ours: &str| {
@@ -400,7 +400,7 @@ fn reason(line: &[String], theirs: &End, ours: &End) -> Option<Reason> {
 }
 
 fn judge(state: &str, line: &[String], theirs: &End, ours: &End) -> Verdict {
-    // Usage pages are each version's own.
+    // Usage texts differ between versions.
     let is_usage = theirs.code == 64 && ours.code == 64;
     let what = if theirs.code != ours.code {
         format!("{state}: exit status")
@@ -420,8 +420,7 @@ fn judge(state: &str, line: &[String], theirs: &End, ours: &End) -> Verdict {
     }
 }
 
-/// Documents without what differs from write to write and from version to version; other text as
-/// it is.
+/// Removes the parts of a CIB that vary between writes and versions. Other text is unchanged.
 pub fn plain(text: &str) -> String {
     let Ok(mut document) = xml::parse(text.trim_end()) else { return text.to_owned() };
     for name in ["cib-last-written", "update-origin", "update-client", "update-user"] {

@@ -1,5 +1,5 @@
-//! `corosync -t` of Debian's 3.1.7 and ours on the same files: every key with good and bad values,
-//! and lines that are no lines. The exit status and the complaint must be the same.
+//! Compares our `corosync -t` with Debian's 3.1.7 on valid and invalid values for every key, and on
+//! malformed lines. Exit status and error message must match.
 
 use crate::side::{End, Reason, Sides, Verdict};
 
@@ -81,13 +81,12 @@ const LINES: &[&str] = &[
     "uidgid {\n foo: 1\n}",
 ];
 
-/// A line that is longer than lines may be.
+/// A line that exceeds the length limit.
 fn long_line() -> String {
     format!("abc: {}", "x".repeat(600))
 }
 
-/// A file that both take, with this host as one of two nodes. The name is the host's, so that
-/// nobody asks a name server.
+/// A valid two-node configuration. It uses this host's name to avoid DNS lookups.
 fn good_file() -> String {
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
     format!(
@@ -104,8 +103,7 @@ fn in_section(section: &str, line: &str) -> String {
     section.rsplit('.').fold(line.to_owned(), |inner, name| format!("{name} {{\n{inner}\n}}"))
 }
 
-/// What is compared of a complaint: no time, no place in a source, no debug output, and not what
-/// ours adds.
+/// Strips timestamps, source locations, debug output and our additional advice from a message.
 fn plain(text: &str) -> Vec<String> {
     let advice = ["has no effect", "is obsolete and ignored", "debug   ["];
     let lines = text.lines().filter(|line| !advice.iter().any(|words| line.contains(words)));
@@ -122,7 +120,7 @@ fn plain(text: &str) -> Vec<String> {
         .collect()
 }
 
-/// What differs on purpose: what Debian's says, what ours says, and how the document tells it.
+/// Intended differences: Debian's message, ours, and the documented reason.
 const REASONS: &[(&str, &str, Reason)] = &[
     ("Invalid compression model", "exiting normally", "`knet_compression_model: none`"),
     ("exiting normally", "Invalid secauth value", "`secauth` with another word than on and off"),
@@ -148,7 +146,7 @@ fn files_are_refused_alike() {
     let good = good_file();
     let line: Vec<String> =
         ["corosync", "-t", "-c", "cib.work"].iter().map(|word| (*word).to_owned()).collect();
-    // Debian's takes its time to end: a quarter of the values, others for each key.
+    // Debian's engine exits slowly, so test a different quarter of the values for each key.
     let step =
         if std::env::var_os("QUORATE_ROUNDS").is_some_and(|text| !text.is_empty()) { 1 } else { 4 };
     for (section, keys) in KEYS {

@@ -1,11 +1,10 @@
-//! Side by side with Debian's Pacemaker 2.1.5: its commands and ours get the same command lines,
-//! most of them wrong in some way, on the same files, and must end alike: exit status, what is
-//! printed, and what becomes of the file. What differs for a reason is told in
-//! `docs/compatibility.md`; every reason has a name here and is looked for there.
+//! Differential tests against Debian's Pacemaker 2.1.5. Both implementations run the same, mostly
+//! invalid, command lines on the same files. Exit status, output and resulting file must match.
+//! Each intended difference has a reason here that must appear in the compatibility documentation.
 //!
-//! It wants Debian's commands in `/usr/sbin` (or where `QUORATE_DEBIAN` says), so it is asked for:
-//! `cargo test -p quorate --test debian -- --ignored`. `QUORATE_SHOW=1` prints all differences,
-//! also the explained ones; `QUORATE_ROUNDS` makes the runs longer.
+//! The tests need Debian's commands in `/usr/sbin` (or `QUORATE_DEBIAN`), so they run only on
+//! request: `cargo test -p quorate --test debian -- --ignored`. `QUORATE_SHOW=1` also prints the
+//! intended differences; `QUORATE_ROUNDS` makes the runs longer.
 
 #![allow(clippy::unwrap_used)]
 

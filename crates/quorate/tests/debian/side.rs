@@ -1,4 +1,4 @@
-//! Running a command of each side on its own copy of a document, and judging the difference.
+//! Runs our command and Debian's on separate copies of a file, and compares the results.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -17,13 +17,13 @@ impl Dice {
         (self.0 % bound.max(1) as u64) as usize
     }
 
-    /// One of several.
+    /// Picks a random element.
     pub fn pick<'a, T>(&mut self, from: &'a [T]) -> &'a T {
         &from[self.roll(from.len())]
     }
 }
 
-/// How a command ended.
+/// The result of a command.
 #[derive(Clone, Debug)]
 pub struct End {
     pub code: i32,
@@ -33,7 +33,7 @@ pub struct End {
     pub file: String,
 }
 
-/// A reason for a difference: the words that tell it in the document of differences.
+/// The reason for a difference, quoted from the compatibility documentation.
 pub type Reason = &'static str;
 
 /// Where commands are run.
@@ -92,7 +92,7 @@ impl Sides {
         }
     }
 
-    /// Runs a command line on both sides; `judge` says what differs, or why it may.
+    /// Runs a command line on both sides and classifies the results with a callback.
     pub fn compare(
         &mut self,
         document: &str,
@@ -145,7 +145,7 @@ impl Sides {
     }
 }
 
-/// What is to be thought of two ends.
+/// The result of comparing both sides.
 pub enum Verdict {
     Same,
     Explained(Reason),

@@ -1,4 +1,4 @@
-//! The other commands that work on a file, with good and bad arguments.
+//! Compares the other file-based tools with Debian's, on valid and invalid arguments.
 
 use xml::Element;
 
@@ -7,7 +7,7 @@ use crate::side::{Dice, End, Reason, Sides, Verdict};
 
 const DOCUMENT: &str = include_str!("cluster.xml");
 
-/// Words that stand for one of several in a template.
+/// Placeholders and their possible values.
 const WORDS: &[(&str, &[&str])] = &[
     (
         "RSC",
@@ -308,7 +308,7 @@ fn fill(dice: &mut Dice, template: &str) -> Vec<String> {
         word
     };
     let mut line: Vec<String> = template.split(' ').map(|part| word(dice, part)).collect();
-    // XML is asked for of those that have it on both sides.
+    // Request XML only from tools that support it on both sides.
     let formats =
         ["crm_attribute", "crm_resource", "crm_verify", "crm_rule", "crm_error", "crmadmin"];
     let is_free = !line.iter().any(|word| word == "--");
@@ -318,7 +318,7 @@ fn fill(dice: &mut Dice, template: &str) -> Vec<String> {
     line
 }
 
-/// Why the two may differ, in words of `docs/compatibility.md`.
+/// Returns the documented reason for a difference, if there is one.
 fn reason(line: &[String], theirs: &End, ours: &End) -> Option<Reason> {
     let tool = line[0].as_str();
     let has = |option: &str| line.iter().any(|word| word == option);
@@ -365,7 +365,7 @@ fn reason(line: &[String], theirs: &End, ours: &End) -> Option<Reason> {
     cases.into_iter().find_map(|(fits, reason)| fits.then_some(reason))
 }
 
-/// What their answer in XML says and ours does not, if anything.
+/// Returns what Debian's XML output contains and ours lacks, if anything.
 fn missing_in_xml(theirs: &End, ours: &End) -> Option<String> {
     let answer = |end: &End| xml::parse(end.out.trim()).ok();
     let theirs = answer(theirs).filter(|answer| answer.name() == "pacemaker-result")?;
@@ -379,7 +379,7 @@ fn missing_in_xml(theirs: &End, ours: &End) -> Option<String> {
 }
 
 fn missing(theirs: &Element, ours: &Element) -> Option<String> {
-    // Versions and times are of each run, texts for codes of each version.
+    // These attributes vary between runs or versions.
     const FREE: &[&str] = &[
         "api-version",
         "request",
@@ -403,7 +403,7 @@ fn missing(theirs: &Element, ours: &Element) -> Option<String> {
     if name == "status" {
         return None;
     }
-    // Later versions say more, and sort some things.
+    // Later versions add elements and reorder some.
     let mut left: Vec<&Element> = ours.children().collect();
     let mut seen: Vec<&Element> = Vec::new();
     for child in theirs.children() {
@@ -424,7 +424,7 @@ fn missing(theirs: &Element, ours: &Element) -> Option<String> {
 }
 
 fn judge(line: &[String], theirs: &End, ours: &End) -> Verdict {
-    // Usage pages are each version's own.
+    // Usage texts differ between versions.
     let is_usage = theirs.code == 64 && ours.code == 64;
     let what = if theirs.code != ours.code {
         "exit status".to_owned()
