@@ -50,7 +50,7 @@ pub fn verify(mut cib: Element, words: Words) -> Findings {
         text: permission.to_string(),
     });
     let broken: Vec<Message> = broken.collect();
-    let mut found = scheduler::schedule(&Arc::new(cib), options).sched.messages;
+    let mut found = scheduler::schedule(&Arc::new(cib), options).state.messages;
     found.extend(broken);
     let messages = match words {
         Words::Pacemaker2 => found,

@@ -1,5 +1,4 @@
-//! Semantic checks: what the schema allows and is a mistake all the same (`spec/crmsh.md` §7,
-//! `verify`).
+//! Semantic checks for mistakes that the schema does not catch (`spec/crmsh.md` §7, `verify`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -9,16 +8,16 @@ use agents::meta::{Metadata, Parameter};
 use base::interval;
 use xml::Element;
 
-use crate::ra::Installed;
-use crate::say;
+use crate::console;
+use crate::ra::InstalledAgents;
 use crate::session::{REFERENCES, Session, dangling};
 use crate::show;
 use crate::spelling;
 
-/// What pacemaker takes when nothing is configured.
+/// Pacemaker's default operation timeout.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// `class:provider:type` of a primitive that does not take them from a template.
+/// `class:provider:type` of a primitive, or `None` if it uses a template.
 pub(crate) fn agent_of(primitive: &Element) -> Option<String> {
     let (class, kind) = (primitive.get("class")?, primitive.get("type")?);
     Some(match primitive.get("provider") {
@@ -27,18 +26,18 @@ pub(crate) fn agent_of(primitive: &Element) -> Option<String> {
     })
 }
 
-fn is_installed(agent: &str, agents: &Installed) -> bool {
+fn is_installed(agent: &str, agents: &InstalledAgents) -> bool {
     agents.name(agent).is_some_and(|name| agents.places().exists(&name))
 }
 
-/// Warnings at the moment a definition is typed.
+/// Prints the warnings that are due as soon as a definition is entered.
 pub(crate) fn warn_about(element: &Element, members: &[String], session: &Session) {
     if element.name() == "master" {
         let sets = element.children_named("meta_attributes");
         let pairs = sets.flat_map(|set| set.children_named("nvpair")).filter_map(|pair| {
             Some(format!("{}={} ", pair.get("name")?, crate::words::quote(pair.get("value")?)))
         });
-        say::warning(&format!(
+        console::warning(&format!(
             "\"ms\" is deprecated. Please use \"clone {} {} meta {}promotable=true\"",
             element.id().unwrap_or("ID"),
             members.join(" "),
@@ -50,20 +49,20 @@ pub(crate) fn warn_about(element: &Element, members: &[String], session: &Sessio
         && !session.node_names().contains(&node)
     {
         let id = element.id().unwrap_or("");
-        say::warning(&format!("{id}: referenced node {node} does not exist"));
+        console::warning(&format!("{id}: referenced node {node} does not exist"));
     }
 }
 
-/// Checks the whole edited configuration. `false` when something is an error.
-pub(crate) fn semantic(session: &Session, agents: &Installed) -> bool {
+/// Checks the whole edited configuration. Returns `false` if it has errors.
+pub(crate) fn semantic(session: &Session, agents: &InstalledAgents) -> bool {
     let Some(configuration) = session.configuration() else { return true };
-    let mut sound = true;
+    let mut valid = true;
     let targets = Targets::of(session);
     for constraint in configuration.child("constraints").into_iter().flat_map(Element::children) {
-        references(constraint, &targets);
+        check_references(constraint, &targets);
     }
-    fencing_levels(session, &targets);
-    sound &= shared_parts(session, configuration);
+    check_fencing_levels(session, &targets);
+    valid &= check_id_refs(session, configuration);
     let before = session.original().at(&["configuration", "resources"]);
     let before: BTreeMap<&str, &Element> = before
         .into_iter()
@@ -74,18 +73,18 @@ pub(crate) fn semantic(session: &Session, agents: &Installed) -> bool {
     let resources = configuration.child("resources").into_iter().flat_map(Element::descendants);
     let before_all = session.original().child("configuration");
     for warning in spelling::unknown_names(before_all, configuration) {
-        say::warning(&warning);
+        console::warning(&warning);
     }
-    // What runs in a container has its agent there.
+    // The agent of a bundled primitive is installed in the container, not on this host.
     let in_bundles: BTreeSet<&str> = (configuration.child("resources").into_iter())
         .flat_map(|all| all.children_named("bundle"))
         .flat_map(Element::children)
         .filter_map(Element::id)
         .collect();
-    // Agents are programs: each is asked once.
-    let mut known = BTreeMap::new();
+    // Reading metadata runs the agent, so cache the result.
+    let mut cache = BTreeMap::new();
     for primitive in resources.filter(|element| element.name() == "primitive") {
-        // What was there before was checked when it came in.
+        // Unchanged primitives were checked when they were added.
         if primitive.id().is_some_and(|id| before.get(id) == Some(&primitive)) {
             continue;
         }
@@ -94,29 +93,33 @@ pub(crate) fn semantic(session: &Session, agents: &Installed) -> bool {
             && !is_installed(&agent, agents)
         {
             let id = primitive.id().unwrap_or("");
-            say::error(&format!("{id}: {agent}: no such resource agent on this node"));
-            sound = false;
+            console::error(&format!("{id}: {agent}: no such resource agent on this node"));
+            valid = false;
         }
-        monitors(primitive);
-        sound &= parameters(primitive, configuration, agents, &mut known);
+        check_monitors(primitive);
+        valid &= check_parameters(primitive, configuration, agents, &mut cache);
     }
-    sound & uniqueness(session, agents, &mut known)
+    valid & check_uniqueness(session, agents, &mut cache)
 }
 
-/// What an agent says of itself, as far as it was asked.
-type Known = BTreeMap<String, Option<Metadata>>;
+/// Metadata by agent name; `None` if it could not be read.
+type MetadataCache = BTreeMap<String, Option<Metadata>>;
 
-/// Asks an agent about itself, once.
-fn metadata_of<'a>(text: &str, agents: &Installed, known: &'a mut Known) -> Option<&'a Metadata> {
-    let ask = || {
+/// Returns an agent's metadata, running the agent only on the first call.
+fn metadata_of<'a>(
+    text: &str,
+    agents: &InstalledAgents,
+    cache: &'a mut MetadataCache,
+) -> Option<&'a Metadata> {
+    let read = || {
         let name = agents.name(text).filter(|name| agents.places().exists(name))?;
         agents.metadata(&name)
     };
-    known.entry(text.to_owned()).or_insert_with(ask).as_ref()
+    cache.entry(text.to_owned()).or_insert_with(read).as_ref()
 }
 
-/// Warns of levels for nodes that are not there, and with devices that are not there.
-fn fencing_levels(session: &Session, targets: &Targets<'_>) {
+/// Warns about fencing levels that refer to unknown nodes or devices.
+fn check_fencing_levels(session: &Session, targets: &Targets<'_>) {
     let levels = |cib: &Element| -> Vec<Element> {
         let all = cib.at(&["configuration", "fencing-topology"]);
         all.into_iter().flat_map(Element::children).cloned().collect()
@@ -127,40 +130,45 @@ fn fencing_levels(session: &Session, targets: &Targets<'_>) {
     }
     let names: BTreeSet<&str> = now.iter().filter_map(|level| level.get("target")).collect();
     for target in names.into_iter().filter(|name| !session.node_names().contains(name)) {
-        say::warning(&format!("fencing_topology: target {target} not a node"));
+        console::warning(&format!("fencing_topology: target {target} not a node"));
     }
     let devices = now.iter().filter_map(|level| level.get("devices"));
     let devices: BTreeSet<&str> = devices.flat_map(|all| all.split(',')).map(str::trim).collect();
     for device in devices.into_iter().filter(|device| !targets.all.contains(device)) {
-        say::warning(&format!("fencing_topology: resource {device} does not exist"));
+        console::warning(&format!("fencing_topology: resource {device} does not exist"));
     }
 }
 
-/// Parts that objects take from others must be there.
-fn shared_parts(session: &Session, configuration: &Element) -> bool {
+/// Reports new `id-ref` references whose target does not exist.
+fn check_id_refs(session: &Session, configuration: &Element) -> bool {
     let before = session.original().child("configuration");
     let old = before.map(|before| dangling(before, before)).unwrap_or_default();
-    let mut sound = true;
+    let mut valid = true;
     for section in configuration.children() {
         for object in section.children() {
             for missing in dangling(object, configuration) {
                 if !old.contains(&missing) {
                     let id = object.id().unwrap_or("");
                     let (kind, reference) = missing;
-                    say::error(&format!(
-                        "{id}: Reference not found: {reference} (no {kind} has that id, and \
-                         nothing of that name has any)"
+                    console::error(&format!(
+                        "{id}: Reference not found: {reference} (expected the id of a {kind} \
+                         element, or of an object that has one)"
                     ));
-                    sound = false;
+                    valid = false;
                 }
             }
         }
     }
-    sound
+    valid
 }
 
-/// Values that an agent wants to be the only ones of their kind: an address is one resource's.
-fn uniqueness(session: &Session, agents: &Installed, known: &mut Known) -> bool {
+/// Checks that no two primitives share a value that their agent declares unique, such as an IP
+/// address.
+fn check_uniqueness(
+    session: &Session,
+    agents: &InstalledAgents,
+    cache: &mut MetadataCache,
+) -> bool {
     let (before, now) = (primitives(session.original()), primitives(session.cib()));
     let mut by_agent: BTreeMap<String, Vec<&Element>> = BTreeMap::new();
     for primitive in now.values() {
@@ -172,13 +180,13 @@ fn uniqueness(session: &Session, agents: &Installed, known: &mut Known) -> bool 
         }
     }
     let is_new = |one: &&Element| one.id().is_none_or(|id| before.get(id) != Some(one));
-    let mut sound = true;
+    let mut valid = true;
     for (agent, all) in by_agent {
         if all.len() < 2 || !all.iter().any(is_new) {
             continue;
         }
-        let Some(metadata) = metadata_of(&agent, agents, known) else { continue };
-        // Parameters of a group are unique together.
+        let Some(metadata) = metadata_of(&agent, agents, cache) else { continue };
+        // For a `unique-group`, only the combination of values must be unique.
         let mut groups: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         for parameter in &metadata.parameters {
             let own = parameter.unique.then_some(parameter.name.as_str());
@@ -204,16 +212,16 @@ fn uniqueness(session: &Session, agents: &Installed, known: &mut Known) -> bool 
                 let of =
                     names.iter().zip(&values).filter_map(|(name, value)| Some((name, (*value)?)));
                 for (name, value) in of {
-                    say::warning(&format!(
+                    console::warning(&format!(
                         "Resources {} violate uniqueness for parameter \"{name}\": \"{value}\"",
                         ids.join(",")
                     ));
                 }
-                sound = false;
+                valid = false;
             }
         }
     }
-    sound
+    valid
 }
 
 /// All primitives of a document by id.
@@ -223,41 +231,41 @@ pub(crate) fn primitives(cib: &Element) -> BTreeMap<&str, &Element> {
     all.filter(|one| one.name() == "primitive").filter_map(|one| Some((one.id()?, one))).collect()
 }
 
-/// The template that a primitive is made after.
+/// The template that a primitive uses.
 pub(crate) fn template_of<'a>(primitive: &Element, cib: &'a Element) -> Option<&'a Element> {
     let template = primitive.get("template")?;
     cib.at(&["configuration", "resources"])?.child_with_id("template", template)
 }
 
-/// The parameters that a primitive is configured with, its template's and shared ones included.
+/// A primitive's parameters, including those from its template and from referenced sets.
 pub(crate) fn parameters_of<'a>(
     primitive: &'a Element,
     cib: &'a Element,
 ) -> BTreeSet<(&'a str, &'a str)> {
     let mut found: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    // What is the primitive's own goes before what the template says.
+    // The primitive's own values override the template's.
     for one in [Some(primitive), template_of(primitive, cib)].into_iter().flatten() {
-        let mut of_one: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+        let mut own_values: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
         for set in one.children_named("instance_attributes") {
             let shared = set.get("id-ref").and_then(|id| cib.child("configuration")?.find_id(id));
             for pair in shared.unwrap_or(set).children_named("nvpair") {
                 if let (Some(name), Some(value)) = (pair.get("name"), pair.get("value")) {
-                    of_one.entry(name).or_default().insert(value);
+                    own_values.entry(name).or_default().insert(value);
                 }
             }
         }
-        for (name, values) in of_one {
+        for (name, values) in own_values {
             found.entry(name).or_insert(values);
         }
     }
     found.into_iter().flat_map(|(name, all)| all.into_iter().map(move |v| (name, v))).collect()
 }
 
-/// What constraints may refer to.
+/// The ids that constraints may refer to.
 struct Targets<'a> {
     all: BTreeSet<&'a str>,
     grouped: BTreeSet<&'a str>,
-    /// The constraints as they were.
+    /// The constraints before the edit.
     before: BTreeMap<&'a str, &'a Element>,
 }
 
@@ -285,8 +293,8 @@ impl<'a> Targets<'a> {
     }
 }
 
-/// Warns of references to nothing, and of those to a member where the group is meant.
-fn references(constraint: &Element, targets: &Targets<'_>) {
+/// Warns about references to unknown resources, and to a group member instead of its group.
+fn check_references(constraint: &Element, targets: &Targets<'_>) {
     let id = constraint.id().unwrap_or("");
     let named: Vec<&str> = REFERENCES.iter().filter_map(|name| constraint.get(name)).collect();
     let in_sets = constraint
@@ -295,21 +303,22 @@ fn references(constraint: &Element, targets: &Targets<'_>) {
         .filter_map(Element::id);
     let all: BTreeSet<&str> = named.iter().copied().chain(in_sets).collect();
     for rsc in all.iter().filter(|rsc| !targets.all.contains(*rsc)) {
-        say::warning(&format!("{id}: resource {rsc} does not exist"));
+        console::warning(&format!("{id}: resource {rsc} does not exist"));
     }
-    // What was there before was said when it came in.
+    // Do not repeat the warning for unchanged constraints.
     let is_new = targets.before.get(id) != Some(&constraint);
     if is_new && constraint.name() != "rsc_ticket" {
         for rsc in all.iter().filter(|rsc| targets.grouped.contains(*rsc)) {
-            say::warning(&format!(
+            console::warning(&format!(
                 "{id}: resource {rsc} is grouped, constraints should apply to the group"
             ));
         }
     }
 }
 
-/// The cluster tells recurring operations apart by their interval alone, and repeats none without.
-fn monitors(primitive: &Element) {
+/// Warns about duplicate or zero monitor intervals. The cluster identifies a monitor by its
+/// interval, and does not repeat one whose interval is 0.
+fn check_monitors(primitive: &Element) {
     let id = primitive.id().unwrap_or("");
     let mut seen = BTreeSet::new();
     for op in primitive.children_named("operations").flat_map(Element::children) {
@@ -319,22 +328,23 @@ fn monitors(primitive: &Element) {
             continue;
         }
         if ms == 0 {
-            say::warning(&format!("{id}: interval in monitor should be larger than 0"));
+            console::warning(&format!("{id}: interval in monitor should be larger than 0"));
         }
         if !seen.insert(ms) {
-            say::warning(&format!(
-                "{id}: monitor interval {interval} is used twice, the second is ignored: give each its own"
+            console::warning(&format!(
+                "{id}: monitor interval {interval} is used twice; the second monitor is ignored. \
+                 Use different intervals"
             ));
         }
     }
 }
 
-/// Required and unknown parameters, and timeouts below the agent's advice.
-fn parameters(
+/// Checks for missing and unknown parameters, and for timeouts below the advised ones.
+fn check_parameters(
     primitive: &Element,
     configuration: &Element,
-    agents: &Installed,
-    known: &mut Known,
+    agents: &InstalledAgents,
+    cache: &mut MetadataCache,
 ) -> bool {
     let (Some(id), Some(class), Some(text)) =
         (primitive.id(), primitive.get("class"), agent_of(primitive))
@@ -344,7 +354,7 @@ fn parameters(
     if !matches!(Class::parse(class), Some(Class::Ocf | Class::Stonith)) {
         return true;
     }
-    let Some(metadata) = metadata_of(&text, agents, known) else { return true };
+    let Some(metadata) = metadata_of(&text, agents, cache) else { return true };
     let sets: Vec<&Element> = primitive.children_named("instance_attributes").collect();
     if sets.iter().any(|set| set.has("id-ref")) {
         return true;
@@ -354,10 +364,10 @@ fn parameters(
         .flat_map(|set| set.children_named("nvpair"))
         .filter_map(|pair| pair.get("name"))
         .collect();
-    let mut sound = true;
+    let mut valid = true;
     for name in missing(metadata, &given, class == "stonith") {
-        say::error(&format!("{id}: required parameter {name} not defined"));
-        sound = false;
+        console::error(&format!("{id}: required parameter {name} not defined"));
+        valid = false;
     }
     for name in given {
         let is_common = name.starts_with("pcmk_")
@@ -366,16 +376,16 @@ fn parameters(
                 "trace_ra" | "trace_dir" | "provides" | "stonith-timeout" | "priority"
             );
         if metadata.parameter(name).is_none() && !is_common {
-            say::error(&format!("{id}: parameter {name} does not exist"));
-            sound = false;
+            console::error(&format!("{id}: parameter {name} does not exist"));
+            valid = false;
         }
     }
-    timeouts(primitive, configuration, metadata);
-    sound
+    check_timeouts(primitive, configuration, metadata);
+    valid
 }
 
-/// Required parameters that were not given under any of their names. A fence device's target is
-/// named by the fencer.
+/// Required parameters that are not set under any of their names. A fence device's target is
+/// exempt, because the fencer supplies it.
 fn missing<'a>(metadata: &'a Metadata, given: &[&str], is_fencing: bool) -> Vec<&'a str> {
     let is_missing = |parameter: &&Parameter| {
         let names = metadata.names_of(&parameter.name);
@@ -388,7 +398,7 @@ fn missing<'a>(metadata: &'a Metadata, given: &[&str], is_fencing: bool) -> Vec<
     missing.map(|parameter| parameter.name.as_str()).collect()
 }
 
-fn timeouts(primitive: &Element, configuration: &Element, metadata: &Metadata) {
+fn check_timeouts(primitive: &Element, configuration: &Element, metadata: &Metadata) {
     let id = primitive.id().unwrap_or("");
     let general = configuration
         .child("op_defaults")
@@ -413,12 +423,12 @@ fn timeouts(primitive: &Element, configuration: &Element, metadata: &Metadata) {
         }
         let own = ops.iter().find_map(|op| op.get("timeout"));
         match own.and_then(|value| interval::parse(value).ok()) {
-            Some(span) if span < advised_span => say::warning(&format!(
+            Some(span) if span < advised_span => console::warning(&format!(
                 "{id}: specified timeout {} for {name} is smaller than the advised {advised}",
                 own.unwrap_or("")
             )),
             None if general.unwrap_or(DEFAULT_TIMEOUT) < advised_span => {
-                say::warning(&format!(
+                console::warning(&format!(
                     "{id}: default timeout {}s for {name} is smaller than the advised {advised}",
                     general.unwrap_or(DEFAULT_TIMEOUT).as_secs()
                 ));
@@ -433,7 +443,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_required_parameter_is_there_under_any_of_its_names() {
+    fn required_parameter_is_accepted_under_any_alias() {
         let metadata = Metadata::parse(
             "<resource-agent><parameters><parameter name='ip' required='1' obsoletes='ipaddr'/>\
              <parameter name='ipaddr' required='1' deprecated='1'/>\

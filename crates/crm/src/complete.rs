@@ -1,5 +1,4 @@
-//! Completion: what the word at the end of a line may become. Pure, for the interactive shell and
-//! for `--compgen`.
+//! Tab completion, for the interactive shell and for `--compgen`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,18 +7,17 @@ use agents::meta::{Action, Parameter};
 use cib::settings::{CLONE, FENCING, GROUP, OPERATION, PRIMITIVE, Setting};
 use xml::Element;
 
-use crate::levels::{self, Command, Completes, Found, Level};
-use crate::ra::Installed;
+use crate::levels::{self, Command, Completion, Found, Level};
+use crate::ra::InstalledAgents;
 use crate::session::Session;
 use crate::show::is_resource;
 use crate::words;
 
-/// What a word may become, and what it is about.
+/// A possible completion.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Candidate {
-    /// The word.
     pub word: String,
-    /// A few words about it, or none.
+    /// A short description; may be empty.
     pub about: String,
 }
 
@@ -29,16 +27,14 @@ impl From<&str> for Candidate {
     }
 }
 
-/// `NAME=`, and once that is typed `NAME=VALUE` for the values that are known.
+/// A setting. It completes to `NAME=` first, and then to `NAME=VALUE` for each known value.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub(crate) struct Key {
-    /// The name.
     pub name: String,
-    /// What it is for, in a line.
+    /// A one-line description.
     pub about: String,
-    /// What holds without it.
     pub default: Option<String>,
-    /// What it may be, if that is known.
+    /// The allowed values, if known.
     pub values: Vec<String>,
 }
 
@@ -88,24 +84,23 @@ impl Key {
     }
 }
 
-/// What an agent takes, by its meta-data.
+/// An agent's parameters and operations, from its metadata.
 #[derive(Debug, Default, Clone)]
-pub(crate) struct Takes {
-    /// Its parameters.
+pub(crate) struct AgentInfo {
     pub parameters: Vec<Key>,
-    /// Its operations, each with the times that it advises.
+    /// Each operation with its advised interval and timeout.
     pub operations: Vec<(String, Vec<(&'static str, String)>)>,
 }
 
-impl Takes {
-    /// Asks an agent, which is a program.
-    pub(crate) fn of(agent: &str, installed: &Installed) -> Takes {
+impl AgentInfo {
+    /// Runs the agent to read its metadata.
+    pub(crate) fn of(agent: &str, installed: &InstalledAgents) -> AgentInfo {
         let metadata = installed
             .name(agent)
             .and_then(|name| agents::run::metadata(&name, installed.places()).ok().zip(Some(name)));
-        let Some((metadata, name)) = metadata else { return Takes::default() };
+        let Some((metadata, name)) = metadata else { return AgentInfo::default() };
         let common: &[Setting] = if name.class == Class::Stonith { FENCING } else { &[] };
-        let is_ours = |action: &Action| {
+        let is_configurable = |action: &Action| {
             !matches!(action.name.as_str(), "meta-data" | "metadata" | "validate-all")
         };
         let operation = |action: Action| {
@@ -113,14 +108,19 @@ impl Takes {
             let times = times.into_iter().filter_map(|(name, time)| Some((name, time?)));
             (action.name, times.collect())
         };
-        Takes {
+        AgentInfo {
             parameters: metadata
                 .parameters
                 .into_iter()
                 .map(Key::from)
                 .chain(common.iter().map(Key::from))
                 .collect(),
-            operations: metadata.actions.into_iter().filter(is_ours).map(operation).collect(),
+            operations: metadata
+                .actions
+                .into_iter()
+                .filter(is_configurable)
+                .map(operation)
+                .collect(),
         }
     }
 }
@@ -130,29 +130,27 @@ impl Takes {
 pub(crate) struct Names {
     /// Ids of resources.
     pub resources: Vec<String>,
-    /// Names of nodes.
     pub nodes: Vec<String>,
-    /// Ids of all objects.
     pub objects: Vec<String>,
     /// Agents: class, provider and type.
     pub agents: Vec<String>,
-    /// Attributes that nodes have.
+    /// Names of node attributes.
     pub attributes: BTreeSet<String>,
-    /// For each resource, the names of what is set for it.
+    /// The names of each resource's configured attributes and parameters.
     pub pairs: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl Names {
-    /// What there is, in a document if there is one.
-    pub(crate) fn of(installed: &Installed, cib: Option<Element>) -> Names {
+    /// Collects the installed agents and, if a CIB is given, the names in it.
+    pub(crate) fn of(installed: &InstalledAgents, cib: Option<Element>) -> Names {
         let mut names = Names { agents: agents_of(installed), ..Names::default() };
         if let Some(cib) = cib {
-            names.take(&Session::new(cib));
+            names.add_configured(&Session::new(cib));
         }
         names
     }
 
-    fn take(&mut self, session: &Session) {
+    fn add_configured(&mut self, session: &Session) {
         self.objects = session.object_ids();
         self.nodes = session.node_names().into_iter().map(str::to_owned).collect();
         let resources = session.cib().at(&["configuration", "resources"]);
@@ -168,14 +166,14 @@ impl Names {
     }
 }
 
-/// The names of what is set in an object, but not in a resource inside of it.
+/// The nvpair names of an object, excluding those of nested resources.
 fn names_in(object: &Element) -> BTreeSet<String> {
     let sets = object.children().filter(|child| !is_resource(child.name()));
     let pairs = sets.flat_map(|set| set.children_named("nvpair"));
     pairs.filter_map(|pair| pair.get("name").map(str::to_owned)).collect()
 }
 
-fn agents_of(installed: &Installed) -> Vec<String> {
+fn agents_of(installed: &InstalledAgents) -> Vec<String> {
     let places = installed.places();
     let mut names: Vec<String> = places
         .providers()
@@ -193,13 +191,13 @@ fn agents_of(installed: &Installed) -> Vec<String> {
     names
 }
 
-/// The words that the last word of `line` (up to the cursor) may become.
-/// `takes` asks the agent that a definition names.
+/// Completions for the last word of `line`, which ends at the cursor. `agent_info` looks up the
+/// agent named in a definition.
 pub(crate) fn candidates(
     level: &'static Level,
     line: &str,
     names: &Names,
-    takes: &dyn Fn(&str) -> Takes,
+    agent_info: &dyn Fn(&str) -> AgentInfo,
 ) -> Vec<Candidate> {
     let ends_blank = line.is_empty() || line.ends_with(char::is_whitespace);
     let mut words: Vec<&str> = line.split_whitespace().collect();
@@ -227,10 +225,10 @@ pub(crate) fn candidates(
         Some((command, _)) if command.name == "help" => all(&[]),
         Some((command, position)) if position >= 2 && has_lists(command.name) => {
             let rest = &words[words.len() - position..];
-            in_definition(command, rest, partial, takes)
+            in_definition(command, rest, partial, agent_info)
         }
         Some((command, position)) => {
-            let kind = command.completes.get(position).or(command.completes.last());
+            let kind = command.completions.get(position).or(command.completions.last());
             let first = words.get(words.len() - position).copied().unwrap_or("");
             kind.map_or_else(Vec::new, |kind| words_of(*kind, names, first, partial))
         }
@@ -241,23 +239,23 @@ pub(crate) fn candidates(
     found
 }
 
-/// Definitions that go on with `params …`, `meta …`, `op …`.
+/// Whether the command accepts lists such as `params …`, `meta …` or `op …`.
 fn has_lists(command: &str) -> bool {
     matches!(command, "primitive" | "rsc_template" | "clone" | "group" | "ms")
 }
 
-/// What may come next in a definition of which `words` are there: its id, an agent (or members), lists.
+/// Completions inside a definition. `words` are its id, its agent or members, and the lists so far.
 fn in_definition(
     command: &Command,
     words: &[&str],
     partial: &str,
-    takes: &dyn Fn(&str) -> Takes,
+    agent_info: &dyn Fn(&str) -> AgentInfo,
 ) -> Vec<Candidate> {
     const LISTS: &[&str] = &["params", "meta", "op", "utilization"];
     let is_primitive = matches!(command.name, "primitive" | "rsc_template");
     let lists = if is_primitive { LISTS } else { &LISTS[..2] };
     let at = words.iter().rposition(|word| lists.contains(word));
-    let behind = at.map_or(0, |at| words.len() - at - 1);
+    let list_len = at.map_or(0, |at| words.len() - at - 1);
     let given = |name: &str| {
         let own = at.map_or(&[][..], |at| &words[at..]);
         own.iter().any(|word| word.strip_prefix(name).is_some_and(|rest| rest.starts_with('=')))
@@ -270,12 +268,12 @@ fn in_definition(
         tables.iter().flat_map(|table| table.iter()).map(Key::from).collect()
     };
     let mut found = match at.and_then(|at| words.get(at).copied()) {
-        Some("params") if is_primitive => pairs(takes(words[1]).parameters),
+        Some("params") if is_primitive => pairs(agent_info(words[1]).parameters),
         Some("meta") if is_primitive => pairs(of(&[PRIMITIVE])),
         Some("meta") if command.name == "group" => pairs(of(&[PRIMITIVE, GROUP])),
         Some("meta") => pairs(of(&[PRIMITIVE, CLONE])),
-        Some("op") if behind == 0 => {
-            let operations = takes(words[1]).operations.into_iter();
+        Some("op") if list_len == 0 => {
+            let operations = agent_info(words[1]).operations.into_iter();
             let about = |times: Vec<(&str, String)>| -> String {
                 let times = times.iter().map(|(name, time)| format!("{name}={time}"));
                 times.collect::<Vec<_>>().join(" ")
@@ -286,7 +284,7 @@ fn in_definition(
         }
         Some("op") => {
             let own = at.and_then(|at| words.get(at + 1)).copied().unwrap_or("");
-            let advised = takes(words[1]).operations.into_iter().find(|(name, _)| name == own);
+            let advised = agent_info(words[1]).operations.into_iter().find(|(name, _)| name == own);
             let advised = advised.map(|(_, times)| times).unwrap_or_default();
             // The first setting is the operation's name.
             let mut keys: Vec<Key> = OPERATION.iter().skip(1).map(Key::from).collect();
@@ -299,8 +297,8 @@ fn in_definition(
         }
         _ => Vec::new(),
     };
-    // A list has one pair at least.
-    if at.is_none() || behind > 0 {
+    // Offer the next list only once the current one has a pair.
+    if at.is_none() || list_len > 0 {
         found.extend(lists.iter().map(|word| Candidate::from(*word)));
     }
     if at.is_none() {
@@ -310,27 +308,29 @@ fn in_definition(
 }
 
 /// `first` is the command's first argument.
-fn words_of(kind: Completes, names: &Names, first: &str, partial: &str) -> Vec<Candidate> {
+fn words_of(kind: Completion, names: &Names, first: &str, partial: &str) -> Vec<Candidate> {
     let plain = |words: &mut dyn Iterator<Item = &str>| words.map(Candidate::from).collect();
     let settings = |table: &[Setting]| -> Vec<Candidate> {
         let known = table.iter().filter(|setting| !setting.generated);
         known.flat_map(|setting| Key::from(setting).candidates(partial)).collect()
     };
     match kind {
-        Completes::Nothing => Vec::new(),
-        Completes::Resource => plain(&mut names.resources.iter().map(String::as_str)),
-        Completes::Node => plain(&mut names.nodes.iter().map(String::as_str)),
-        Completes::Object => plain(&mut names.objects.iter().map(String::as_str)),
-        Completes::Agent => plain(&mut names.agents.iter().map(String::as_str)),
-        Completes::Attribute => plain(&mut names.attributes.iter().map(String::as_str)),
-        Completes::Pair => {
+        Completion::Nothing => Vec::new(),
+        Completion::Resource => plain(&mut names.resources.iter().map(String::as_str)),
+        Completion::Node => plain(&mut names.nodes.iter().map(String::as_str)),
+        Completion::Object => plain(&mut names.objects.iter().map(String::as_str)),
+        Completion::Agent => plain(&mut names.agents.iter().map(String::as_str)),
+        Completion::Attribute => plain(&mut names.attributes.iter().map(String::as_str)),
+        Completion::Pair => {
             plain(&mut names.pairs.get(first).into_iter().flatten().map(String::as_str))
         }
-        Completes::Class => plain(&mut ["lsb", "ocf", "service", "stonith", "systemd"].into_iter()),
-        Completes::Property => settings(cib::settings::CLUSTER),
-        Completes::ResourceDefault => settings(PRIMITIVE),
-        Completes::OperationDefault => settings(&OPERATION[1..]),
-        Completes::Words(words) => plain(&mut words.iter().copied()),
+        Completion::Class => {
+            plain(&mut ["lsb", "ocf", "service", "stonith", "systemd"].into_iter())
+        }
+        Completion::Property => settings(cib::settings::CLUSTER),
+        Completion::ResourceDefault => settings(PRIMITIVE),
+        Completion::OperationDefault => settings(&OPERATION[1..]),
+        Completion::Words(words) => plain(&mut words.iter().copied()),
     }
 }
 
@@ -371,7 +371,7 @@ mod tests {
             (&levels::ROOT, "nosuch x", vec![]),
         ] {
             assert_eq!(
-                words(candidates(level, line, &names, &|_| Takes::default())),
+                words(candidates(level, line, &names, &|_| AgentInfo::default())),
                 found,
                 "{line}"
             );
@@ -379,8 +379,8 @@ mod tests {
     }
 
     #[test]
-    fn a_definition_goes_on_with_what_its_agent_takes() {
-        let takes = |agent: &str| {
+    fn definitions_are_completed_from_agent_metadata() {
+        let agent_info = |agent: &str| {
             assert_eq!(agent, "ocf:heartbeat:IPaddr2");
             let key = |name: &str, default: Option<&str>| Key {
                 name: name.into(),
@@ -388,7 +388,7 @@ mod tests {
                 ..Key::default()
             };
             let operation = |name: &str| (name.to_owned(), vec![("timeout", "20s".to_owned())]);
-            Takes {
+            AgentInfo {
                 parameters: vec![
                     key("ip", None),
                     key("iflabel", None),
@@ -411,11 +411,15 @@ mod tests {
             ("meta target-role=Sta", &["target-role=Started"]),
         ] {
             let line = format!("configure primitive x ocf:heartbeat:IPaddr2 {rest}");
-            assert_eq!(words(candidates(&levels::ROOT, &line, &names, &takes)), found, "{line}");
+            assert_eq!(
+                words(candidates(&levels::ROOT, &line, &names, &agent_info)),
+                found,
+                "{line}"
+            );
         }
         let line = "configure clone c x meta interl";
-        assert_eq!(words(candidates(&levels::ROOT, line, &names, &takes)), ["interleave="]);
+        assert_eq!(words(candidates(&levels::ROOT, line, &names, &agent_info)), ["interleave="]);
         let line = "configure primitive x ocf:heartbeat:IPaddr2 params cidr";
-        assert_eq!(candidates(&levels::ROOT, line, &names, &takes)[0].about, "[24]");
+        assert_eq!(candidates(&levels::ROOT, line, &names, &agent_info)[0].about, "[24]");
     }
 }

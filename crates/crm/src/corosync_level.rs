@@ -1,46 +1,66 @@
-//! The level `corosync`: the engine's state and its configuration file.
+//! The `corosync` level: shows corosync's status and manages its configuration file.
 
 use std::io::{IsTerminal, Write};
 use std::process::Command;
 
+use admin::source::CibLocation;
 use corosync_client::cfg::Cfg;
 
+use crate::commands::CorosyncCmd as Cmd;
 use crate::compare;
 use crate::conf_file;
+use crate::console;
 use crate::editor;
 use crate::nodes::{self, Nodes};
+use crate::outcome::Outcome;
 use crate::programs;
-use crate::say;
-use crate::verdict::Verdict;
 use corosync_conf::text::{Conf, EditError};
 
-/// `corosync-quorumtool -s` ends with it when there is no quorum.
+/// Exit status of `corosync-quorumtool -s` without quorum.
 const NO_QUORUM: i32 = 2;
 
-pub(crate) fn run(name: &str, args: &[String], interactive: bool) -> Verdict {
+pub(crate) fn run(
+    location: &CibLocation,
+    cmd: Cmd,
+    name: &str,
+    args: &[String],
+    interactive: bool,
+) -> Outcome {
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
-    let result = match (name, &words[..]) {
-        ("status", []) => status("ring"),
-        ("status", [kind]) => status(kind),
-        ("reload", []) => Ok(programs::page(&["corosync-cfgtool", "-R"]) == 0),
-        ("show", []) => conf_file::read().and_then(|text| print(&text)),
-        ("get", [path]) => get(path),
-        ("set", [path, value]) => set(path, value),
-        ("edit", []) => edit_file(interactive),
-        ("add-node", [address]) => add_node(address, None),
-        ("add-node", [address, name]) => add_node(address, Some(name)),
-        ("del-node", [node]) => delete_node(node),
-        ("log", []) => log(),
-        ("diff", _) => compare::run(&[&[conf_file::PATH.to_owned()], args].concat()),
-        ("pull", [node]) => pull(node),
-        ("push", _) => push(args),
-        _ => return crate::usage("corosync", name),
+    let result = match (cmd, &words[..]) {
+        (Cmd::Status, []) => status(location, "ring"),
+        (Cmd::Status, [kind]) => status(location, kind),
+        (Cmd::Reload, []) => Ok(programs::run_applet(&["corosync-cfgtool", "-R"]) == 0),
+        (Cmd::Show, []) => conf_file::read().and_then(|text| print(&text)),
+        (Cmd::Get, [path]) => get(path),
+        (Cmd::Set, [path, value]) => set(path, value),
+        (Cmd::Edit, []) => edit_file(interactive),
+        (Cmd::AddNode, [address]) => add_node(address, None),
+        (Cmd::AddNode, [address, name]) => add_node(address, Some(name)),
+        (Cmd::DelNode, [node]) => delete_node(node),
+        (Cmd::Log, []) => log(),
+        (Cmd::Diff, _) => compare::run(location, &[&[conf_file::PATH.to_owned()], args].concat()),
+        (Cmd::Pull, [node]) => pull(location, node),
+        (Cmd::Push, _) => push(location, args),
+        (
+            Cmd::AddNode
+            | Cmd::DelNode
+            | Cmd::Edit
+            | Cmd::Get
+            | Cmd::Log
+            | Cmd::Pull
+            | Cmd::Reload
+            | Cmd::Set
+            | Cmd::Show
+            | Cmd::Status,
+            _,
+        ) => return crate::usage("corosync", name),
     };
     match result {
-        Ok(well) => Verdict::of(well),
+        Ok(ok) => Outcome::of(ok),
         Err(why) => {
-            say::error(&format!("corosync.{name}: {why}"));
-            Verdict::Failed
+            console::error(&format!("corosync.{name}: {why}"));
+            Outcome::Failed
         }
     }
 }
@@ -61,12 +81,12 @@ fn set(path: &str, value: &str) -> Result<bool, String> {
 
 fn print(text: &[u8]) -> Result<bool, String> {
     let mut stdout = std::io::stdout().lock();
-    // Nobody reads any more, as for `crm corosync show | head`.
+    // The pipe may be closed, as in `crm corosync show | head`.
     let _ = stdout.write_all(text).and_then(|()| stdout.flush());
     Ok(true)
 }
 
-fn status(kind: &str) -> Result<bool, String> {
+fn status(location: &CibLocation, kind: &str) -> Result<bool, String> {
     if !matches!(kind, "ring" | "quorum" | "qdevice" | "qnetd") {
         return Err(format!(
             "Wrong type \"{kind}\" to query status; expected ring, quorum, qdevice or qnetd"
@@ -76,25 +96,25 @@ fn status(kind: &str) -> Result<bool, String> {
         format!("corosync.service is not running! ({error}); `crm cluster start` starts it")
     })?;
     match kind {
-        "ring" => Ok(programs::page(&["corosync-cfgtool", "-s"]) == 0),
+        "ring" => Ok(programs::run_applet(&["corosync-cfgtool", "-s"]) == 0),
         "quorum" => {
-            programs::page(&["crm_node", "-l"]);
-            say::out("\n");
-            // A partition without quorum is an answer, no failure of the question.
-            Ok(matches!(programs::page(&["corosync-quorumtool", "-s"]), 0 | NO_QUORUM))
+            programs::run_tool(location, &["crm_node", "-l"]);
+            console::out("\n");
+            // The query succeeded even if the partition has no quorum.
+            Ok(matches!(programs::run_applet(&["corosync-quorumtool", "-s"]), 0 | NO_QUORUM))
         }
-        _ => device_status(kind),
+        _ => device_status(location, kind),
     }
 }
 
-/// The quorum device's side, or that of the server it asks.
-fn device_status(kind: &str) -> Result<bool, String> {
+/// Prints the status of the quorum device (`qdevice`) or of its server (`qnetd`).
+fn device_status(location: &CibLocation, kind: &str) -> Result<bool, String> {
     let conf = conf()?;
     let value = |path| in_file(conf.get(path)).map(|mut values| values.pop());
     let Some(host) = value("quorum.device.net.host")? else {
         return Err("QDevice/QNetd not configured!".into());
     };
-    let cluster = Nodes::new();
+    let cluster = Nodes::new(location);
     let (node, line) = if kind == "qdevice" {
         (cluster.here.clone(), "corosync-qdevice-tool -sv".to_owned())
     } else {
@@ -103,19 +123,19 @@ fn device_status(kind: &str) -> Result<bool, String> {
     };
     let output = cluster.run(&node, &line);
     if !output.is_ok() {
-        return Err(format!("`{line}` failed on {node}: {}", nodes::failure(&output)));
+        return Err(format!("`{line}` failed on {node}: {}", nodes::describe_failure(&output)));
     }
-    say::out(&output.stdout);
+    console::out(&output.stdout);
     Ok(true)
 }
 
 fn get(path: &str) -> Result<bool, String> {
-    // The name of a section has no value; crmsh says nothing, too.
+    // A section has no value. Print nothing, as crmsh does.
     if !path.contains('.') {
         return Ok(true);
     }
     for value in in_file(conf()?.get(path))? {
-        say::out(&format!("{value}\n"));
+        console::out(&format!("{value}\n"));
     }
     Ok(true)
 }
@@ -133,25 +153,25 @@ fn edit_file(interactive: bool) -> Result<bool, String> {
         if !interactive && !std::io::stdin().is_terminal() {
             return Err(why);
         }
-        say::error(&why);
-        if !say::ask("Edit again", true) {
+        console::error(&why);
+        if !console::confirm("Edit again", true) {
             return Ok(false);
         }
     }
 }
 
-/// A node that is there already is no failure, as with crmsh: automation says it again and again.
+/// As in crmsh, adding an existing node succeeds, so that automation can repeat the command.
 fn add_node(address: &str, name: Option<&str>) -> Result<bool, String> {
     let mut conf = conf()?;
     let id = match conf.add_node(address, name) {
         Err(EditError::Known(word, _)) if word == address => {
-            say::warning(&format!("{address} already in corosync.conf"));
+            console::warning(&format!("{address} already in corosync.conf"));
             return Ok(true);
         }
         result => in_file(result)?,
     };
     conf_file::replace(&conf.text())?;
-    say::info(&format!(
+    console::info(&format!(
         "{} has node id {id}; next: crm corosync push, crm corosync reload, then crm cluster start \
          there",
         name.unwrap_or(address)
@@ -159,20 +179,20 @@ fn add_node(address: &str, name: Option<&str>) -> Result<bool, String> {
     Ok(true)
 }
 
-/// A node that is not there is no failure either.
+/// Deleting an unknown node only prints a warning.
 fn delete_node(node: &str) -> Result<bool, String> {
     let mut conf = conf()?;
     match conf.delete_node(node) {
         Err(error @ EditError::NoNode(..)) => {
-            say::warning(&error.to_string());
+            console::warning(&error.to_string());
             return Ok(true);
         }
         result => in_file(result)?,
     }
     conf_file::replace(&conf.text())?;
-    say::info(&format!(
-        "{node} is out of the file; next: crm corosync push, crm corosync reload, then crm_node \
-         --remove NAME"
+    console::info(&format!(
+        "{node} was removed from corosync.conf; next: crm corosync push, crm corosync reload, \
+         then crm_node --remove NAME"
     ));
     Ok(true)
 }
@@ -190,42 +210,42 @@ fn log() -> Result<bool, String> {
     }
     let mut file =
         std::fs::File::open(&path).map_err(|error| format!("cannot read {path}: {error}"))?;
-    // Nobody may read any more, as for `crm corosync log | head`.
+    // The pipe may be closed, as in `crm corosync log | head`.
     let _ = std::io::copy(&mut file, &mut std::io::stdout().lock());
     Ok(true)
 }
 
-fn pull(node: &str) -> Result<bool, String> {
-    nodes::checked(&[node.to_owned()])?;
+fn pull(location: &CibLocation, node: &str) -> Result<bool, String> {
+    nodes::validate_names(&[node.to_owned()])?;
     let path = &*conf_file::PATH;
-    say::out(&format!("Retrieving {node}:{path}...\n"));
-    let text = Nodes::new()
+    console::out(&format!("Retrieving {node}:{path}...\n"));
+    let text = Nodes::new(location)
         .fetch(node, path)
         .map_err(|why| format!("Failed to retrieve {path} from {node}: {why}"))?;
     if conf_file::read().is_ok_and(|old| old == text) {
-        say::out("No change.\n");
+        console::out("No change.\n");
     } else {
         conf_file::replace(&text)?;
     }
     Ok(true)
 }
 
-/// As [`pull`], to other nodes.
-fn push(named: &[String]) -> Result<bool, String> {
+/// Copies the local file to other nodes.
+fn push(location: &CibLocation, named: &[String]) -> Result<bool, String> {
     let text = conf_file::read()?;
     conf_file::check(conf_file::PATH.path())
-        .map_err(|why| format!("nothing was sent, the engine would not start with it: {why}"))?;
-    let cluster = Nodes::new();
+        .map_err(|why| format!("nothing was sent, because corosync.conf is invalid: {why}"))?;
+    let cluster = Nodes::new(location);
     let nodes = cluster.named_or_others(named)?;
-    let mut well = true;
+    let mut ok = true;
     for (node, done) in nodes::on_each(&nodes, |node| cluster.put(node, &conf_file::PATH, &text)) {
         match done {
-            Ok(()) => say::answer(node),
+            Ok(()) => console::info_stdout(node),
             Err(why) => {
-                say::error(&format!("Failed to push {} to {node}: {why}", conf_file::PATH));
-                well = false;
+                console::error(&format!("Failed to push {} to {node}: {why}", conf_file::PATH));
+                ok = false;
             }
         }
     }
-    Ok(well)
+    Ok(ok)
 }

@@ -1,11 +1,11 @@
-//! The user's editor.
+//! Runs the user's editor.
 
 use std::process::Command;
 
 use crate::preferences;
 use corosync_conf::scratch::Scratch;
 
-/// Runs `$EDITOR` on a temporary file with `text`; gives what is in it afterwards.
+/// Opens `text` in the editor as a temporary file and returns the edited contents.
 pub(crate) fn change(text: &str) -> Result<String, String> {
     let named = ["VISUAL", "EDITOR"].iter().map(|name| std::env::var(name).ok());
     let editor = [preferences::value("core.editor")]
@@ -23,6 +23,6 @@ pub(crate) fn change(text: &str) -> Result<String, String> {
     match status {
         Err(error) => Err(format!("cannot run the editor `{editor}`: {error}; set EDITOR")),
         Ok(status) if !status.success() => Err(format!("the editor `{editor}` failed: {status}")),
-        Ok(_) => edited.map_err(|error| format!("cannot read what the editor left: {error}")),
+        Ok(_) => edited.map_err(|error| format!("cannot read the edited file: {error}")),
     }
 }

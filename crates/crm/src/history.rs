@@ -1,4 +1,5 @@
-//! The level `history`: what happened, from what the nodes kept, or from a report.
+//! The `history` level: examines past events, using the nodes' logs and scheduler inputs, or a
+//! report.
 //! Source: `spec/crmsh-more.md` §4.4.
 
 mod lines;
@@ -8,11 +9,12 @@ mod sessions;
 
 use std::path::{Path, PathBuf};
 
-use admin::history::incident::{self, Edit, Past};
-use admin::history::kept::{self, Clock, Line, Node, Span};
+use admin::history::incident::{self, Edit, Evidence};
+use admin::history::records::{self, Clock, Line, Node, Span};
 use admin::history::transitions::{self, Transition};
 use admin::history::{archive, times};
-use admin::past;
+use admin::source::CibLocation;
+use admin::undo;
 use cib::CibVersion;
 use cib::store::{DIRECTORY, Store};
 use jiff::tz::TimeZone;
@@ -20,64 +22,81 @@ use status::clock;
 use xml::Element;
 
 use crate::cib_level;
+use crate::commands::HistoryCmd as Cmd;
+use crate::console;
 use crate::live;
-use crate::say;
-use crate::verdict::Verdict;
+use crate::outcome::Outcome;
 
-/// A running cluster is looked at for so long back, in seconds, unless told otherwise.
-const USUAL: i64 = 86_400;
+/// The default period to examine on a live cluster, in seconds.
+const DEFAULT_PERIOD: i64 = 86_400;
 
-/// So many failures are listed where there is no story.
-const WRONG_MAX: usize = 6;
+/// Maximum number of failures to list when no incident is found.
+const MAX_FAILURES: usize = 6;
 
-/// Where it is read from.
+/// Where the history is read from.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 enum Source {
     /// The nodes of this cluster.
     #[default]
     Live,
-    /// A report: what was named, and the folder that it lies in.
+    /// A report: the path as given, and the directory with its unpacked contents.
     Report(String, PathBuf),
 }
 
-/// What is looked at, and how.
+/// The level's state: the source, the filters and the cached data.
 #[derive(Debug, Default)]
 pub struct History {
     source: Source,
-    /// From when and until when, if it was said.
+    /// The period set with `limit`.
     from: Option<i64>,
     to: Option<i64>,
-    /// Lines that match are left out.
+    /// Patterns of log lines to hide.
     excludes: Vec<String>,
-    /// Only these nodes.
+    /// The nodes set with `setnodes`; empty for all.
     nodes: Vec<String>,
     /// Whether less important lines are shown, too.
     detail: bool,
     session: Option<String>,
-    /// What was read, for as long as nobody asks for it anew.
-    record: Option<Record>,
+    /// Cached until `refresh`, or until the source, period or nodes change.
+    record: Option<HistoryData>,
 }
 
-/// Everything that is kept.
+/// The data read from a source.
 #[derive(Debug)]
-struct Record {
-    /// They are the nodes of this cluster.
+struct HistoryData {
+    /// Whether the source is this cluster rather than a report.
     is_live: bool,
+    /// The CIB that the shell uses.
+    location: CibLocation,
     nodes: Vec<Node>,
     span: Span,
     clock: Clock,
     transitions: Vec<Transition>,
     /// Members that did not answer.
-    silent: Vec<String>,
+    unresponsive: Vec<String>,
 }
 
-impl Record {
-    fn new(is_live: bool, nodes: Vec<Node>, span: Span, clock: Clock) -> Record {
+impl HistoryData {
+    fn new(
+        location: &CibLocation,
+        is_live: bool,
+        nodes: Vec<Node>,
+        span: Span,
+        clock: Clock,
+    ) -> HistoryData {
         let transitions = transitions::of_all(&nodes, span, &clock);
-        Record { is_live, nodes, span, clock, transitions, silent: Vec::new() }
+        HistoryData {
+            is_live,
+            location: location.clone(),
+            nodes,
+            span,
+            clock,
+            transitions,
+            unresponsive: Vec::new(),
+        }
     }
 
-    /// The lines of all nodes, by time.
+    /// The log lines of all nodes, sorted by time.
     fn lines(&self, span: Span) -> Vec<Line> {
         let mut lines: Vec<Line> =
             self.nodes.iter().flat_map(|node| node.lines(span, &self.clock)).collect();
@@ -85,10 +104,10 @@ impl Record {
         lines
     }
 
-    /// The document that the cluster has, or had when the report was made.
+    /// The current CIB, or the one stored in the report.
     fn document(&self) -> Option<Element> {
         if self.is_live {
-            return live::read().ok();
+            return live::read(&self.location).ok();
         }
         let mut documents = self.nodes.iter().filter_map(|node| node.document.as_deref());
         documents.find_map(|path| cib_level::read_input(path).ok())
@@ -107,28 +126,28 @@ impl Record {
         transition
             .file
             .as_deref()
-            .ok_or_else(|| format!("the input of {} is not kept any more", transition.title()))
+            .ok_or_else(|| format!("the input of {} is no longer stored", transition.title()))
     }
 }
 
-impl Past for Record {
+impl Evidence for HistoryData {
     fn last_change(&self, cib: &Element) -> Option<Edit> {
-        // A report has no journal, and a file is no cluster's.
+        // The local journal applies neither to a report nor to a CIB file.
         let store = Store::new(DIRECTORY.path(), None);
-        let journal = store.journal().filter(|_| self.is_live && live::is_live())?;
+        let journal = store.journal().filter(|_| self.is_live && live::is_live(&self.location))?;
         let number = |version: CibVersion| (version.admin_epoch, version.epoch);
         let until = number(CibVersion::of(cib));
-        let now = live::read().ok()?;
+        let now = live::read(&self.location).ok()?;
         let mut steps = journal.walk(&now).ok()?;
         let step = steps.find(|step| {
-            past::is_by_hand(&step.change.client) && number(step.change.version) <= until
+            undo::is_manual(&step.change.client) && number(step.change.version) <= until
         })?;
         Some(Edit {
             written: clock::from_ctime(&step.change.written)?,
             user: step.change.user.clone(),
             client: step.change.client.clone(),
             origin: step.change.origin.clone(),
-            what: past::told(&step.before, &step.after),
+            what: undo::summarize(&step.before, &step.after),
         })
     }
 
@@ -137,7 +156,7 @@ impl Past for Record {
     }
 
     fn lines(&self, from: i64, to: i64) -> Vec<Line> {
-        Record::lines(self, Span { from: from.div_euclid(1000), to: to.div_euclid(1000) + 1 })
+        HistoryData::lines(self, Span { from: from.div_euclid(1000), to: to.div_euclid(1000) + 1 })
     }
 
     fn present(&self) -> Option<Element> {
@@ -146,80 +165,100 @@ impl Past for Record {
 }
 
 impl History {
-    /// Looks at a report from now on, or at the cluster (`live`).
-    ///
-    /// # Errors
-    /// It is no report.
-    pub fn look_at(&mut self, source: &str) -> Result<(), String> {
+    /// Selects the source: the path of a report, or `live`.
+    pub fn set_source(&mut self, source: &str) -> Result<(), String> {
         self.source = match source {
             "live" => Source::Live,
-            path => Source::Report(path.to_owned(), opened(Path::new(path))?),
+            path => Source::Report(path.to_owned(), open_report(Path::new(path))?),
         };
         self.record = None;
         Ok(())
     }
 
-    /// Tells the last incident.
-    pub fn incident(&mut self) -> Verdict {
-        self.run("incident", &[])
+    /// Prints the last incident.
+    pub fn incident(&mut self, location: &CibLocation) -> Outcome {
+        self.run(location, Cmd::Incident, "incident", &[])
     }
 
-    /// Runs a command.
-    pub fn run(&mut self, name: &str, args: &[String]) -> Verdict {
-        match self.command(name, args) {
-            Ok(Some(well)) => Verdict::of(well),
+    pub fn run(
+        &mut self,
+        location: &CibLocation,
+        cmd: Cmd,
+        name: &str,
+        args: &[String],
+    ) -> Outcome {
+        match self.command(location, cmd, args) {
+            Ok(Some(ok)) => Outcome::of(ok),
             Ok(None) => crate::usage("history", name),
             Err(why) => {
-                say::error(&format!("history.{name}: {why}"));
-                Verdict::Failed
+                console::error(&format!("history.{name}: {why}"));
+                Outcome::Failed
             }
         }
     }
 
-    fn command(&mut self, name: &str, args: &[String]) -> Result<Option<bool>, String> {
+    fn command(
+        &mut self,
+        location: &CibLocation,
+        cmd: Cmd,
+        args: &[String],
+    ) -> Result<Option<bool>, String> {
         let words: Vec<&str> = args.iter().map(String::as_str).collect();
-        match (name, &words[..]) {
-            ("incident", []) => self.tell_incident()?,
-            ("source", []) => say::out(&format!("Current source: {}\n", self.source_name())),
-            ("source", [source]) => self.look_at(source)?,
-            ("limit", []) => (self.from, self.to, self.record) = (None, None, None),
-            ("limit", [from]) => self.limit(from, None)?,
-            ("limit", [from, to]) => self.limit(from, Some(to))?,
-            ("refresh", [] | ["force"]) => {
+        match (cmd, &words[..]) {
+            (Cmd::Incident, []) => self.print_incident(location)?,
+            (Cmd::Source, []) => console::out(&format!("Current source: {}\n", self.source_name())),
+            (Cmd::Source, [source]) => self.set_source(source)?,
+            (Cmd::Limit, []) => (self.from, self.to, self.record) = (None, None, None),
+            (Cmd::Limit, [from]) => self.limit(from, None)?,
+            (Cmd::Limit, [from, to]) => self.limit(from, Some(to))?,
+            (Cmd::Refresh, [] | ["force"]) => {
                 self.record = None;
-                others::forget();
-                self.record()?;
+                others::clear_cache();
+                self.record(location)?;
             }
-            ("setnodes", [_, ..]) => {
+            (Cmd::Setnodes, [_, ..]) => {
                 self.nodes.clone_from(&args.to_vec());
                 self.record = None;
             }
-            ("detail", [level]) => {
+            (Cmd::Detail, [level]) => {
                 let level: u32 =
                     level.parse().map_err(|_| format!("expected 0 or 1, found `{level}`"))?;
                 self.detail = level > 0;
             }
-            ("exclude", []) => {
-                self.excludes.iter().for_each(|one| say::out(&format!("{one}\n")));
+            (Cmd::Exclude, []) => {
+                self.excludes.iter().for_each(|one| console::out(&format!("{one}\n")));
             }
-            ("exclude", ["clear"]) => self.excludes.clear(),
-            ("exclude", [pattern]) => {
+            (Cmd::Exclude, ["clear"]) => self.excludes.clear(),
+            (Cmd::Exclude, [pattern]) => {
                 lines::pattern(pattern)?;
                 self.excludes.push((*pattern).to_owned());
             }
-            ("session", _) => return self.keep_session(&words),
-            ("events", []) => self.log(&lines::Wanted::Events)?,
-            ("log", nodes) => {
+            (Cmd::Session, _) => return self.run_session(&words),
+            (Cmd::Events, []) => self.log(location, &lines::Filter::Events)?,
+            (Cmd::Log, nodes) => {
                 let nodes = nodes.iter().map(|node| (*node).to_owned()).collect();
-                self.log(&lines::Wanted::All(nodes))?;
+                self.log(location, &lines::Filter::All(nodes))?;
             }
-            ("resource", [_, ..]) => self.log(&lines::Wanted::resources(&words)?)?,
-            ("node", [_, ..]) => self.log(&lines::Wanted::nodes(&words)?)?,
-            _ => {
+            (Cmd::Resource, [_, ..]) => self.log(location, &lines::Filter::resources(&words)?)?,
+            (Cmd::Node, [_, ..]) => self.log(location, &lines::Filter::nodes(&words)?)?,
+            (
+                Cmd::Detail
+                | Cmd::Events
+                | Cmd::Exclude
+                | Cmd::Incident
+                | Cmd::Limit
+                | Cmd::Node
+                | Cmd::Refresh
+                | Cmd::Resource
+                | Cmd::Setnodes
+                | Cmd::Source,
+                _,
+            ) => return Ok(None),
+            (Cmd::Page(page), _) => {
                 let (detail, excludes) = (self.detail, self.excludes.clone());
                 let source = self.source_name();
-                let record = self.record()?;
-                return pages::show(record, name, &words, &source, &|line| {
+                let record = self.record(location)?;
+                return pages::show(record, page, &words, &source, &|line| {
                     lines::is_shown(line, detail, &excludes)
                 });
             }
@@ -237,80 +276,87 @@ impl History {
     fn limit(&mut self, from: &str, to: Option<&str>) -> Result<(), String> {
         let (now, zone) = (clock::now(), TimeZone::system());
         let time = |text: &str| {
-            times::typed(text, now, &zone).ok_or_else(|| {
-                format!("`{text}` is no time: write \"2026-12-22 13:05\", 13:05, 2pm or -3H")
+            times::parse_argument(text, now, &zone).ok_or_else(|| {
+                format!("`{text}` is not a valid time; use \"2026-12-22 13:05\", 13:05, 2pm or -3H")
             })
         };
         let (from, to) = (time(from)?, to.map(time).transpose()?);
         if to.is_some_and(|to| to < from) {
-            return Err("it would end before it begins".into());
+            return Err("invalid period: the end is before the start".into());
         }
         (self.from, self.to, self.record) = (Some(from), to, None);
         Ok(())
     }
 
-    fn log(&mut self, wanted: &lines::Wanted) -> Result<(), String> {
+    fn log(&mut self, location: &CibLocation, wanted: &lines::Filter) -> Result<(), String> {
         let (detail, excludes) = (self.detail, self.excludes.clone());
-        let record = self.record()?;
+        let record = self.record(location)?;
         for line in record.lines(record.span) {
             if wanted.has(&line, detail) && !lines::is_excluded(&line, &excludes) {
-                say::out(&format!("{}\n", line.text));
+                console::out(&format!("{}\n", line.text));
+            }
+        }
+        // Warn last, so that the warning does not scroll away.
+        for node in &record.nodes {
+            for warning in node.truncation_warnings(record.span, &record.clock) {
+                console::warning(&warning);
             }
         }
         Ok(())
     }
 
-    fn tell_incident(&mut self) -> Result<(), String> {
+    fn print_incident(&mut self, location: &CibLocation) -> Result<(), String> {
         let is_limited = self.from.is_some();
         let now = clock::now() * 1000;
-        let record = self.record()?;
+        let record = self.record(location)?;
         let mut found = incident::last(&record.transitions, record);
         if found.is_none() && !is_limited {
-            // Inputs are kept for longer than anybody wants to read logs.
+            // Scheduler inputs go back beyond the default period. Search all of them, without logs.
             let all = Span { from: 0, to: record.span.to };
             let inputs = record.nodes.iter().map(|node| Node { logs: Vec::new(), ..node.clone() });
             let inputs: Vec<Node> = inputs.collect();
             let transitions = transitions::of_all(&inputs, all, &record.clock);
             found = incident::last(&transitions, record);
         }
-        let told = match found {
-            Some(incident) => incident.story(now),
-            None => nothing_told(record),
+        let text = match found {
+            Some(incident) => incident.report(now),
+            None => no_incident_text(record),
         };
-        say::page(&format!("{}\n", told.join("\n")));
+        console::out_escaped(&format!("{}\n", text.join("\n")));
         Ok(())
     }
 
-    /// Everything that is kept; read when it is first wanted.
-    fn record(&mut self) -> Result<&Record, String> {
-        if self.record.is_none() {
-            let record = self.read()?;
-            self.record = Some(record);
-        }
-        self.record.as_ref().ok_or_else(|| "nothing is kept".into())
+    /// The source's data, read on first use.
+    fn record(&mut self, location: &CibLocation) -> Result<&HistoryData, String> {
+        let record = match self.record.take() {
+            Some(cached) => HistoryData { location: location.clone(), ..cached },
+            None => self.read(location)?,
+        };
+        Ok(self.record.insert(record))
     }
 
-    fn read(&self) -> Result<Record, String> {
+    fn read(&self, location: &CibLocation) -> Result<HistoryData, String> {
         let now = clock::now();
         let zone = TimeZone::system();
         let is_wanted = |node: &Node| self.nodes.is_empty() || self.nodes.contains(&node.name);
         match &self.source {
             Source::Live => {
                 let to = self.to.unwrap_or(now);
-                let span = Span { from: self.from.unwrap_or(to - USUAL), to };
+                let span = Span { from: self.from.unwrap_or(to - DEFAULT_PERIOD), to };
                 let here = crate::local_node();
                 let clock = Clock { now, zone };
                 let mut nodes = vec![Node::of_host(base::paths::root(), &here)];
-                let others = others::nodes(&here, &self.nodes, span, &clock);
+                let others = others::nodes(location, &here, &self.nodes, span, &clock);
                 nodes.extend(others.nodes);
                 nodes.retain(is_wanted);
-                let record = Record::new(true, nodes, span, clock);
-                Ok(Record { silent: others.silent, ..record })
+                let record = HistoryData::new(location, true, nodes, span, clock);
+                Ok(HistoryData { unresponsive: others.unresponsive, ..record })
             }
             Source::Report(_, folder) => {
-                let mut nodes = kept::nodes_of_report(folder)?;
+                let mut nodes = records::nodes_of_report(folder)?;
                 nodes.retain(is_wanted);
-                // Logs do not say of which year they are: of the last one before the report.
+                // Log timestamps have no year. Infer it from the time when the logs were last
+                // written.
                 let written = nodes.iter().flat_map(|node| &node.logs).filter_map(|log| {
                     let time = std::fs::metadata(log).ok()?.modified().ok()?;
                     let since = time.duration_since(std::time::UNIX_EPOCH).ok()?;
@@ -318,46 +364,46 @@ impl History {
                 });
                 let now = written.max().unwrap_or(now);
                 let span = Span { from: self.from.unwrap_or(0), to: self.to.unwrap_or(i64::MAX) };
-                Ok(Record::new(false, nodes, span, Clock { now, zone }))
+                Ok(HistoryData::new(location, false, nodes, span, Clock { now, zone }))
             }
         }
     }
 }
 
-/// What to say where no transition tells of a failure. That nothing failed is only said when the state
-/// says so, too, and all nodes were asked.
-fn nothing_told(record: &Record) -> Vec<String> {
-    let wrong = record.document().map(incident::wrong_now).unwrap_or_default();
-    let silent = record.silent.join(", ");
-    let mut told = match (&wrong[..], &silent[..], record.transitions.first()) {
+/// The text to print when no transition shows a failure. It claims that nothing failed only if the
+/// CIB agrees and all nodes responded.
+fn no_incident_text(record: &HistoryData) -> Vec<String> {
+    let problems = record.document().map(incident::current_problems).unwrap_or_default();
+    let unresponsive = record.unresponsive.join(", ");
+    let mut text = match (&problems[..], &unresponsive[..], record.transitions.first()) {
         ([], "", Some(first)) => vec![format!(
-            "Nothing has failed since {}, when the oldest transition was decided that is looked at.",
+            "Nothing has failed since {}, the time of the oldest transition examined.",
             clock::iso_local(first.begun / 1000)
         )],
         ([], "", None) => vec!["No transition is kept: the cluster was idle.".to_owned()],
-        ([], silent, _) => vec![format!(
-            "No failure is known here, but {silent} did not answer, and may know of one."
+        ([], unresponsive, _) => vec![format!(
+            "No failure is known here, but {unresponsive} did not answer, so the history may be \
+             incomplete."
         )],
         _ => vec![
-            "These failures are recorded, and no transition that is looked at tells more:"
-                .to_owned(),
+            "These failures are recorded, but the transitions examined have no details:".to_owned(),
         ],
     };
-    told.extend(wrong.iter().take(WRONG_MAX).map(|line| format!("  {line}")));
-    if wrong.len() > WRONG_MAX {
-        told.push(format!("  and {} more: crm status", wrong.len() - WRONG_MAX));
+    text.extend(problems.iter().take(MAX_FAILURES).map(|line| format!("  {line}")));
+    if problems.len() > MAX_FAILURES {
+        text.push(format!("  and {} more: crm status", problems.len() - MAX_FAILURES));
     }
-    if !wrong.is_empty() && !silent.is_empty() {
-        told.push(format!("{silent} did not answer, and may know more."));
+    if !problems.is_empty() && !unresponsive.is_empty() {
+        text.push(format!("{unresponsive} did not answer, so the history may be incomplete."));
     }
-    told
+    text
 }
 
-/// The folder that a report lies in; an archive is unpacked first.
-fn opened(path: &Path) -> Result<PathBuf, String> {
+/// Returns a report's directory, unpacking it first if it is an archive.
+fn open_report(path: &Path) -> Result<PathBuf, String> {
     let path = std::path::absolute(path).map_err(|error| format!("{}: {error}", path.display()))?;
     if path.is_dir() {
-        kept::nodes_of_report(&path)?;
+        records::nodes_of_report(&path)?;
         return Ok(path);
     }
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -365,16 +411,16 @@ fn opened(path: &Path) -> Result<PathBuf, String> {
         return Err(format!("{}: there is no such report", path.display()));
     }
     let folder = others::cache()?.join("reports").join(&name);
-    // It may be another one of the same name.
+    // The cache may hold a different report with the same name.
     match std::fs::remove_dir_all(&folder) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             return Err(format!("{}: {error}", folder.display()));
         }
         _ => {}
     }
-    others::make_private(&folder)?;
+    others::create_private_dir(&folder)?;
     archive::unpack_report(&path, &folder)
         .map_err(|error| format!("{} cannot be unpacked: {error}", path.display()))?;
-    kept::nodes_of_report(&folder)?;
+    records::nodes_of_report(&folder)?;
     Ok(folder)
 }

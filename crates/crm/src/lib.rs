@@ -1,24 +1,27 @@
-//! The crm shell: one command line for the whole cluster (`crm status`, `crm configure …`).
+//! The crm shell (`crm status`, `crm configure …`).
 //!
-//! A line goes through these rooms: [`words`] splits it, [`levels`] finds the command, [`shell`]
-//! keeps the level and the pending configuration, [`grammar`] turns definitions into CIB elements,
-//! [`session`] edits the document, [`show`] turns it back into text, and `admin` does the talking to
-//! the cluster.
+//! [`words`] splits a line and [`levels`] finds the command. [`shell`] holds the current level, the
+//! CIB in use and the pending changes. [`grammar`] parses definitions into CIB elements,
+//! [`session`] edits the document, and [`show`] turns it back into text. The `admin` crate
+//! communicates with the cluster.
 //!
 //! Source: `spec/crmsh.md`.
 
 mod assist;
-mod by_hand;
 mod checks;
 mod cib_level;
+mod cibstatus;
 mod cluster;
+mod commands;
 mod compare;
 mod complete;
 mod conf_file;
 mod configure;
+mod console;
 mod corosync_level;
 mod edit;
 mod editor;
+mod equivalence;
 pub mod examples;
 pub mod grammar;
 mod graph;
@@ -30,19 +33,19 @@ mod interactive;
 pub mod levels;
 mod live;
 mod maintenance;
+mod modify;
 mod node;
 mod nodes;
+mod outcome;
 mod preferences;
 mod programs;
 mod ra;
 mod ra_commands;
 mod report;
 mod resource;
-mod rework;
 mod rsctest;
+mod run_agent;
 mod running;
-mod same;
-mod say;
 mod script;
 mod secrets;
 mod services;
@@ -52,29 +55,32 @@ pub mod show;
 mod simulate;
 mod site;
 mod spelling;
-mod stage;
 mod status;
 mod template;
 mod text;
 mod topics;
 mod trace;
-mod verdict;
 pub mod words;
 
 use std::io::IsTerminal;
 
+use admin::source::CibLocation;
 use base::Applet;
 
-pub use programs::know;
+use outcome::Outcome;
+pub use programs::register_commands;
 use shell::{Options, Shell};
-use verdict::Verdict;
 
 /// The commands this crate contributes to the `quorate` executable.
 pub fn applets() -> Vec<Applet> {
-    vec![Applet { name: "crm", dir: "sbin", run: main }]
+    vec![Applet {
+        name: "crm",
+        dir: "sbin",
+        run: |args| run(&CibLocation::from_environment(), args),
+    }]
 }
 
-/// This host's name, as the cluster knows it.
+/// The local node's name, or the host name if the cluster is not running.
 pub(crate) fn local_node() -> String {
     if let Ok(name) = admin::nodes::local_name() {
         return name;
@@ -82,42 +88,42 @@ pub(crate) fn local_node() -> String {
     base::paths::host_name()
 }
 
-/// Columns of the terminal, 80 when there is none.
+/// The terminal width from `COLUMNS`; 80 by default.
 pub(crate) fn terminal_width() -> usize {
     std::env::var("COLUMNS").ok().and_then(|text| text.parse().ok()).unwrap_or(80)
 }
 
-/// Tells how a command is used; a failure.
-pub(crate) fn usage(level: &str, name: &str) -> Verdict {
+/// Reports invalid arguments and prints the command's usage.
+pub(crate) fn usage(level: &str, name: &str) -> Outcome {
     let command = levels::level(level)
         .and_then(|level| level.commands.iter().find(|command| command.name == name));
-    say::error(&format!("{level}.{name}: wrong number or kind of arguments"));
+    console::error(&format!("{level}.{name}: wrong number or kind of arguments"));
     if let Some(command) = command {
-        say::info(&format!("usage: {} {}", command.name, command.usage));
+        console::info(&format!("usage: {} {}", command.name, command.usage));
     }
-    Verdict::Failed
+    Outcome::Failed
 }
 
-/// With `-w`: waits until the cluster has done what the change asks for.
-pub(crate) fn wait_if_wanted(shell: &Shell, verdict: Verdict) -> Verdict {
-    if verdict == Verdict::Done && shell.options.wait && live::is_live() {
-        return Verdict::of(resource::wait());
+/// With `-w`, waits after a successful change until the cluster is idle.
+pub(crate) fn wait_if_requested(shell: &Shell, outcome: Outcome) -> Outcome {
+    if outcome == Outcome::Done && shell.options.wait && live::is_live(&shell.location) {
+        return Outcome::of(resource::wait(&shell.location));
     }
-    verdict
+    outcome
 }
 
-/// The options of the command line, each with what it does.
+/// The command-line options and their descriptions.
 pub const OPTIONS: &[(&str, &str)] = &[
     ("-f, --file=FILE", "read commands from FILE (- is standard input)"),
     ("-c, --cib=CIB", "work on this shadow CIB"),
-    ("-F, --force", "no questions, semantic errors are only warnings"),
-    ("-w, --wait", "after a change wait until the cluster has settled"),
+    ("-F, --force", "skip confirmations and treat semantic errors as warnings"),
+    ("-w, --wait", "after a change, wait until the cluster is idle"),
     ("-n, --no", "answer every question with no"),
-    ("-H, --history=REPORT", "look at this report in the level history"),
-    ("--scriptdir=DIRS", "look for scripts here first (`;` between folders)"),
-    ("-d, --debug", "accepted"),
-    ("-D, --display=TYPE", "plain, color, color-always, uppercase: accepted"),
-    ("--plan", "(first) say what would change and what the cluster would do, and do nothing"),
+    ("-H, --history=REPORT", "use this report as the source for the history level"),
+    ("--scriptdir=DIRS", "look for scripts here first (separate directories with `;`)"),
+    ("-d, --debug", "ignored"),
+    ("-D, --display=TYPE", "plain, color, color-always, uppercase (ignored)"),
+    ("--plan", "preview the change and its effects without applying it (must be first)"),
     ("--version", "print the version"),
 ];
 
@@ -133,7 +139,13 @@ fn usage_text() -> String {
     )
 }
 
-fn main(args: &[String]) -> i32 {
+/// Runs the `crm` command line, starting on the given CIB. Returns the exit status.
+pub fn run(location: &CibLocation, args: &[String]) -> i32 {
+    let is_dry_run = admin::plan::is_dry_run(location);
+    console::set_quiet(is_dry_run);
+    let mut location = location.clone();
+    // The first `-c` wins, and none may redirect `--plan` from its private copy.
+    let mut is_cib_chosen = is_dry_run;
     admin::log::start(0);
     let wait = preferences::is_on("core.wait");
     let mut options = Options { wait, ..Options::default() };
@@ -150,28 +162,32 @@ fn main(args: &[String]) -> i32 {
         let mut take = || value.clone().or_else(|| rest.next().cloned());
         match name {
             "-h" | "--help" => {
-                say::out(&usage_text());
+                console::out(&usage_text());
                 return 0;
             }
             "--version" => {
-                say::out(&format!("crm {} (Quorate)\n", env!("CARGO_PKG_VERSION")));
+                console::out(&format!("crm {} (Quorate)\n", env!("CARGO_PKG_VERSION")));
                 return 0;
             }
             "-f" | "--file" => file = take(),
             "-c" | "--cib" => match take() {
-                Some(cib) => admin::source::use_shadow(&cib),
-                None => say::error("--cib wants the name of a shadow CIB"),
+                Some(_) if is_cib_chosen => {}
+                Some(cib) => {
+                    location.shadow = Some(cib);
+                    is_cib_chosen = true;
+                }
+                None => console::error("--cib requires the name of a shadow CIB"),
             },
             "-F" | "--force" => options.force = true,
             "-w" | "--wait" => options.wait = true,
-            "-n" | "--no" => options.never = true,
+            "-n" | "--no" => options.assume_no = true,
             "-d" | "--debug" | "-R" | "--regression-tests" => {}
             "-H" | "--history" => report = take(),
             "--scriptdir" => folders = take(),
             "-D" | "--display" | "-X" | "--profile" | "-o" | "--opt" => {
                 take();
             }
-            "--compgen" => return compgen(rest.as_slice()),
+            "--compgen" => return compgen(&location, rest.as_slice()),
             _ if arg.starts_with("--") => {}
             _ => {
                 words.push(arg.clone());
@@ -188,37 +204,37 @@ fn main(args: &[String]) -> i32 {
     }
     let on_terminal = std::io::stdin().is_terminal();
     let interactive = words.is_empty() && file.is_none() && on_terminal;
-    let mut shell = Shell::new(options, interactive);
-    shell.scripts = folders.as_deref().map(script::named).unwrap_or_default();
-    if let Some(Err(why)) = report.map(|report| shell.history.look_at(&report)) {
-        say::error(&why);
+    let mut shell = Shell::new(&location, options, interactive);
+    shell.scripts = folders.as_deref().map(script::parse_search_path).unwrap_or_default();
+    if let Some(Err(why)) = report.map(|report| shell.history.set_source(&report)) {
+        console::error(&why);
         return 1;
     }
-    let well = if !words.is_empty() {
-        let verdict = shell.words(&words);
-        if verdict == Verdict::Misused {
+    let ok = if !words.is_empty() {
+        let outcome = shell.words(&words);
+        if outcome == Outcome::UsageError {
             return 2;
         }
-        // A line that only names a level opens the shell there, for whoever types or for a pipe.
-        let is_open = verdict == Verdict::Done && !shell.level().name.is_empty();
-        let tells = is_open && shell.level().name == levels::HISTORY_NAME;
+        // If the arguments only name a level, read commands for that level from stdin.
+        let is_open = outcome == Outcome::Done && !shell.level().name.is_empty();
+        let shows_incident = is_open && shell.level().name == levels::HISTORY_NAME;
         if is_open && on_terminal {
-            let told = !tells || shell.history.incident() == Verdict::Done;
-            // Who sends the story somewhere else has no use for a prompt.
-            if tells && !std::io::stdout().is_terminal() {
-                return i32::from(!told);
+            let shown = !shows_incident || shell.history.incident(&shell.location) == Outcome::Done;
+            // Do not open a prompt if the output is redirected.
+            if shows_incident && !std::io::stdout().is_terminal() {
+                return i32::from(!shown);
             }
             shell.interactive = true;
             interactive::run(&mut shell)
         } else if is_open {
             let mut lines = input::lines(std::io::stdin().lock()).peekable();
-            if tells && lines.peek().is_none() {
-                shell.history.incident() == Verdict::Done
+            if shows_incident && lines.peek().is_none() {
+                shell.history.incident(&shell.location) == Outcome::Done
             } else {
                 shell.script(lines)
             }
         } else {
-            verdict != Verdict::Failed && shell.leave() != Verdict::Failed
+            outcome != Outcome::Failed && shell.leave() != Outcome::Failed
         }
     } else if interactive {
         interactive::run(&mut shell)
@@ -228,18 +244,18 @@ fn main(args: &[String]) -> i32 {
             Some(path) => match std::fs::File::open(path).and_then(xml::read) {
                 Ok(text) => shell.script(text::lines(&text).map(|line| Ok(line.to_owned()))),
                 Err(error) => {
-                    say::error(&format!("cannot read {path}: {error}"));
-                    say::out(&usage_text());
+                    console::error(&format!("cannot read {path}: {error}"));
+                    console::out(&usage_text());
                     return 2;
                 }
             },
         }
     };
-    i32::from(!well)
+    i32::from(!ok)
 }
 
-/// `--compgen POINT LINE`: candidates for the shell's own completion, one a line.
-fn compgen(args: &[String]) -> i32 {
+/// `--compgen POINT LINE`: prints candidates for bash completion, one per line.
+fn compgen(location: &CibLocation, args: &[String]) -> i32 {
     let Some(line) = args.get(1) else { return 1 };
     let point = args[0].parse().unwrap_or(line.len()).min(line.len());
     let Some(line) = line.get(..point) else { return 1 };
@@ -249,12 +265,12 @@ fn compgen(args: &[String]) -> i32 {
         Some(levels::Found::Level(level)) => level,
         _ => &levels::ROOT,
     };
-    let agents = ra::Installed::system();
-    let cib = live::read().ok().filter(|_| !matches!(level.name, "" | "ra"));
+    let agents = ra::InstalledAgents::system();
+    let cib = live::read(location).ok().filter(|_| !matches!(level.name, "" | "ra"));
     let names = complete::Names::of(&agents, cib);
-    let takes = |agent: &str| complete::Takes::of(agent, &agents);
-    for candidate in complete::candidates(&levels::ROOT, line, &names, &takes) {
-        say::out(&format!("{}\n", candidate.word));
+    let agent_info = |agent: &str| complete::AgentInfo::of(agent, &agents);
+    for candidate in complete::candidates(&levels::ROOT, line, &names, &agent_info) {
+        console::out(&format!("{}\n", candidate.word));
     }
     0
 }

@@ -1,8 +1,8 @@
-//! The nodes of the cluster and commands on them: here at once, elsewhere over `ssh`.
+//! Lists the cluster's nodes and runs commands on them, locally or over `ssh`.
 
 use std::process::Command;
 
-use admin::source::Source;
+use admin::source::{CibLocation, Source};
 use xml::Element;
 
 use crate::conf_file;
@@ -10,40 +10,41 @@ use crate::live;
 use crate::programs::{self, Output};
 use corosync_conf::text::Conf;
 
-/// Nobody is asked anything: several nodes are spoken to at once. A node whose key changed is
-/// refused, a new one is welcome.
+/// Never prompt, because several nodes are contacted in parallel. New host keys are accepted;
+/// changed ones are rejected.
 pub(crate) const SSH_OPTIONS: [&str; 6] =
     ["-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=accept-new", "-o", "ConnectTimeout=10"];
 
-/// What `ssh` ends with when it did not get there.
+/// Exit status of `ssh` when the connection fails.
 pub(crate) const UNREACHABLE: i32 = 255;
 
-/// The nodes, seen from this one.
+/// Runs commands on cluster nodes.
 #[derive(Debug)]
 pub(crate) struct Nodes {
     /// This node's name.
     pub(crate) here: String,
+    /// The CIB that lists the nodes.
+    location: CibLocation,
 }
 
 impl Nodes {
-    /// Seen from this host.
-    pub(crate) fn new() -> Nodes {
-        Nodes { here: crate::local_node() }
+    pub(crate) fn new(location: &CibLocation) -> Nodes {
+        Nodes { here: crate::local_node(), location: location.clone() }
     }
 
-    /// All cluster nodes: from the CIB, or the copy on disk when the cluster is down, and what
-    /// `corosync.conf` has beyond that.
+    /// All cluster nodes: those in the CIB (read from disk if the cluster is down), plus any others
+    /// in `corosync.conf`.
     pub(crate) fn all(&self) -> Result<Vec<String>, String> {
         let stored = || {
             let file = cib::store::DIRECTORY.path().join("cib.xml");
             Source::open_file(&file.to_string_lossy(), None).ok()?.document().ok()
         };
-        let cib = live::read().ok().or_else(stored);
+        let cib = live::read(&self.location).ok().or_else(stored);
         let conf = conf_file::read().ok().and_then(|text| Conf::parse(&text).ok());
-        let all = united(cib.as_ref(), conf.as_ref());
+        let all = merge_node_lists(cib.as_ref(), conf.as_ref());
         if all.is_empty() {
             return Err("no node list: the cluster is down, no CIB is stored on this node and \
-                        corosync.conf names no nodes; name the nodes"
+                 corosync.conf names no nodes; specify the nodes as arguments"
                 .into());
         }
         Ok(all)
@@ -51,55 +52,55 @@ impl Nodes {
 
     /// The nodes that were named, or all.
     pub(crate) fn named_or_all(&self, named: &[String]) -> Result<Vec<String>, String> {
-        if named.is_empty() { self.all() } else { checked(named) }
+        if named.is_empty() { self.all() } else { validate_names(named) }
     }
 
     /// The nodes that were named, or all but this one.
     pub(crate) fn named_or_others(&self, named: &[String]) -> Result<Vec<String>, String> {
         if !named.is_empty() {
-            return checked(named);
+            return validate_names(named);
         }
         Ok(self.all()?.into_iter().filter(|name| *name != self.here).collect())
     }
 
-    /// Runs a shell's command line on a node.
+    /// Runs a shell command on a node.
     pub(crate) fn run(&self, node: &str, line: &str) -> Output {
-        programs::said("ssh", programs::gather(self.command(node, line), None))
+        programs::decode("ssh", programs::capture(self.command(node, line), None))
     }
 
-    /// As [`Nodes::run`], with something to read for the command.
+    /// Like [`Nodes::run`], with `input` on the command's stdin.
     pub(crate) fn feed(&self, node: &str, line: &str, input: &[u8]) -> Output {
-        programs::said("ssh", programs::gather(self.command(node, line), Some(input)))
+        programs::decode("ssh", programs::capture(self.command(node, line), Some(input)))
     }
 
-    /// A file of a node. `Err` says what went wrong, without the node's name.
+    /// Reads a file from a node. Errors do not include the node's name.
     pub(crate) fn fetch(&self, node: &str, path: &str) -> Result<Vec<u8>, String> {
         self.read(node, &format!("cat -- {}", quoted(path)))
     }
 
-    /// What a shell's command line says on a node. `Err` as for [`Nodes::fetch`].
+    /// Returns the stdout of a shell command on a node. Errors do not include the node's name.
     pub(crate) fn read(&self, node: &str, line: &str) -> Result<Vec<u8>, String> {
-        let result = programs::gather(self.command(node, line), None);
+        let result = programs::capture(self.command(node, line), None);
         match result {
             Ok(output) if output.status.success() => Ok(output.stdout),
-            result => Err(failure(&programs::said("ssh", result))),
+            result => Err(describe_failure(&programs::decode("ssh", result))),
         }
     }
 
-    /// Replaces a file of a node at once, and only by a whole one: the shell there counts the bytes.
-    /// The old one's owner and mode stay. `Err` as for [`Nodes::fetch`].
+    /// Atomically replaces a file on a node, keeping its owner and mode. An incomplete transfer
+    /// leaves the old file in place. Errors do not include the node's name.
     pub(crate) fn put(&self, node: &str, path: &str, bytes: &[u8]) -> Result<(), String> {
-        self.send(node, &receiver(path, bytes.len(), false), bytes)
+        self.send(node, &receive_script(path, bytes.len(), false), bytes)
     }
 
-    /// As [`Nodes::put`]; only root can read it there, whoever could read the old one.
+    /// Like [`Nodes::put`], but the new file always has mode 0600.
     pub(crate) fn put_secret(&self, node: &str, path: &str, bytes: &[u8]) -> Result<(), String> {
-        self.send(node, &receiver(path, bytes.len(), true), bytes)
+        self.send(node, &receive_script(path, bytes.len(), true), bytes)
     }
 
     fn send(&self, node: &str, line: &str, bytes: &[u8]) -> Result<(), String> {
         let output = self.feed(node, line, bytes);
-        if output.is_ok() { Ok(()) } else { Err(failure(&output)) }
+        if output.is_ok() { Ok(()) } else { Err(describe_failure(&output)) }
     }
 
     fn command(&self, node: &str, line: &str) -> Command {
@@ -114,7 +115,7 @@ impl Nodes {
     }
 }
 
-/// Does something on several nodes at once; the results are in the order of the nodes.
+/// Runs `work` for all nodes in parallel. The results are in the order of `nodes`.
 pub(crate) fn on_each<T: Send>(
     nodes: &[String],
     work: impl Fn(&str) -> T + Sync,
@@ -132,22 +133,22 @@ pub(crate) fn on_each<T: Send>(
     })
 }
 
-/// How a command failed, in crmsh's words.
-pub(crate) fn failure(output: &Output) -> String {
-    let said = output.stderr.trim();
-    match (output.status, said) {
+/// Describes a failed command in crmsh's wording.
+pub(crate) fn describe_failure(output: &Output) -> String {
+    let stderr = output.stderr.trim();
+    match (output.status, stderr) {
         (status, "") => format!("Exited with error code {status}"),
-        (UNREACHABLE, said) => format!(
-            "Exited with error code {UNREACHABLE}, Error output: {said} (ssh must get there \
-             without a password)"
+        (UNREACHABLE, stderr) => format!(
+            "Exited with error code {UNREACHABLE}, Error output: {stderr} (passwordless ssh is \
+             required)"
         ),
-        (status, said) => format!("Exited with error code {status}, Error output: {said}"),
+        (status, stderr) => format!("Exited with error code {status}, Error output: {stderr}"),
     }
 }
 
-/// A shell's line that takes `size` bytes for a file.
-fn receiver(path: &str, size: usize, is_secret: bool) -> String {
-    let (umask, like_the_old) = if is_secret {
+/// A shell command that replaces `path` with its stdin, provided that exactly `size` bytes arrive.
+fn receive_script(path: &str, size: usize, is_secret: bool) -> String {
+    let (umask, copy_permissions) = if is_secret {
         ("077", "")
     } else {
         (
@@ -159,28 +160,28 @@ fn receiver(path: &str, size: usize, is_secret: bool) -> String {
     format!(
         "f=$(readlink -f {path}) && n=$f.crm-$$ && trap 'rm -f \"$n\"' EXIT && umask {umask} && \
          cat >\"$n\" && if [ \"$(wc -c <\"$n\")\" -ne {size} ]; then \
-         echo 'the file arrived incomplete, the old one stays' >&2; exit 1; fi && \
-         {like_the_old}sync \"$n\" && mv -f \"$n\" \"$f\"",
+         echo 'incomplete transfer; the old file was kept' >&2; exit 1; fi && \
+         {copy_permissions}sync \"$n\" && mv -f \"$n\" \"$f\"",
         path = quoted(path)
     )
 }
 
-/// A word for a shell that leaves it as it is.
+/// Quotes a word for a POSIX shell.
 pub(crate) fn quoted(word: &str) -> String {
     format!("'{}'", word.replace('\'', "'\\''"))
 }
 
-/// `ssh` would take a name that begins with a dash for an option.
-pub(crate) fn checked(named: &[String]) -> Result<Vec<String>, String> {
+/// Rejects empty names, and names that `ssh` would parse as options.
+pub(crate) fn validate_names(named: &[String]) -> Result<Vec<String>, String> {
     match named.iter().find(|name| name.starts_with('-') || name.is_empty()) {
         Some(wrong) => Err(format!("expected the name of a node, found `{wrong}`")),
         None => Ok(named.to_vec()),
     }
 }
 
-/// Cluster nodes of the CIB (remote nodes run no cluster services), then those of the node list
-/// that are new: with another id and another name.
-fn united(cib: Option<&Element>, conf: Option<&Conf>) -> Vec<String> {
+/// The cluster nodes in the CIB, followed by those in `corosync.conf` whose id and name are both
+/// new. Remote nodes are skipped, because they run no cluster services.
+fn merge_node_lists(cib: Option<&Element>, conf: Option<&Conf>) -> Vec<String> {
     let nodes = cib.and_then(|cib| cib.at(&["configuration", "nodes"]));
     let known: Vec<&Element> =
         nodes.into_iter().flat_map(|nodes| nodes.children_named("node")).collect();
@@ -216,33 +217,35 @@ mod tests {
               name: c\nnodeid: 3\n}\nnode {\nring0_addr: x\n}\n}\n",
         )
         .unwrap();
-        assert_eq!(united(Some(&cib), Some(&conf)), ["a", "b", "c"]);
-        assert_eq!(united(None, Some(&conf)), ["a.example", "b", "c"]);
-        assert!(united(None, None).is_empty());
+        assert_eq!(merge_node_lists(Some(&cib), Some(&conf)), ["a", "b", "c"]);
+        assert_eq!(merge_node_lists(None, Some(&conf)), ["a.example", "b", "c"]);
+        assert!(merge_node_lists(None, None).is_empty());
     }
 
     #[test]
     fn names_that_ssh_would_take_for_options_are_refused() {
-        assert!(checked(&["-oProxyCommand=x".into()]).is_err());
-        assert_eq!(checked(&["a".into()]).unwrap(), ["a"]);
+        assert!(validate_names(&["-oProxyCommand=x".into()]).is_err());
+        assert_eq!(validate_names(&["a".into()]).unwrap(), ["a"]);
     }
 
     #[test]
     fn a_shell_leaves_quoted_words_alone() {
         let word = "a'b $c `d`";
-        let output = Nodes { here: "x".into() }.run("x", &format!("printf %s {}", quoted(word)));
+        let output = Nodes { here: "x".into(), location: CibLocation::local() }
+            .run("x", &format!("printf %s {}", quoted(word)));
         assert_eq!(output.stdout, word);
     }
 
     #[test]
-    fn only_a_whole_file_replaces_that_of_another_node() {
+    fn incomplete_upload_keeps_the_old_file() {
         let path = std::env::temp_dir().join(format!("crm-push-{}", std::process::id()));
         let mode = || std::os::unix::fs::MetadataExt::mode(&path.metadata().unwrap()) & 0o777;
         std::fs::write(&path, "old").unwrap();
         std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o640))
             .unwrap();
-        let (here, text) = (Nodes { here: "x".into() }, path.to_str().unwrap());
-        let why = here.send("x", &receiver(text, 5, false), b"new!").unwrap_err();
+        let (here, text) =
+            (Nodes { here: "x".into(), location: CibLocation::local() }, path.to_str().unwrap());
+        let why = here.send("x", &receive_script(text, 5, false), b"new!").unwrap_err();
         assert!(why.contains("incomplete"), "{why}");
         assert_eq!(std::fs::read(&path).unwrap(), b"old");
         here.put("x", text, b"new!").unwrap();

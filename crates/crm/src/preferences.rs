@@ -1,86 +1,69 @@
-//! The level `options`: what a user wants of the shell, kept in `crm.conf`, which crmsh reads, too.
+//! The `options` level: user preferences. They are stored in `crm.conf`, which crmsh also reads.
 //! Source: `spec/crmsh-more.md` §4.8, `spec/crmsh.md` §11.
 
 use std::path::{Path, PathBuf};
 
-use crate::say;
-use crate::verdict::Verdict;
+use crate::commands::OptionsCmd as Cmd;
+use crate::console;
+use crate::outcome::Outcome;
 
-/// What a value may be.
 #[derive(Debug, Clone, Copy)]
 enum Kind {
     Text,
     Boolean,
-    One(&'static [&'static str]),
+    OneOf(&'static [&'static str]),
 }
 
-/// An option.
 struct Preference {
-    /// `core.editor`
+    /// Section and key, such as `core.editor`.
     name: &'static str,
-    /// The command that sets it.
-    command: &'static str,
     kind: Kind,
     default: &'static str,
-    /// Whether this shell goes by it. The others are kept for crmsh.
-    counts: bool,
+    /// Whether this shell uses the preference. The others are only stored for crmsh.
+    is_used: bool,
 }
 
 const fn preference(
     name: &'static str,
-    command: &'static str,
+
     kind: Kind,
     default: &'static str,
-    counts: bool,
+    is_used: bool,
 ) -> Preference {
-    Preference { name, command, kind, default, counts }
+    Preference { name, kind, default, is_used }
 }
 
-use Kind::{Boolean, One, Text};
+use Kind::{Boolean, OneOf, Text};
 
 const ALL: &[Preference] = &[
-    preference("core.editor", "editor", Text, "", true),
-    preference("core.wait", "wait", Boolean, "no", true),
-    preference("core.obscure_pattern", "", Text, "passw*", true),
-    preference("core.pager", "pager", Text, "", false),
-    preference("core.user", "user", Text, "", false),
+    preference("core.editor", Text, "", true),
+    preference("core.wait", Boolean, "no", true),
+    preference("core.obscure_pattern", Text, "passw*", true),
+    preference("core.pager", Text, "", false),
+    preference("core.user", Text, "", false),
     preference(
         "core.skill_level",
-        "skill-level",
-        One(&["operator", "administrator", "expert"]),
+        OneOf(&["operator", "administrator", "expert"]),
         "expert",
         false,
     ),
-    preference("core.sort_elements", "sort-elements", Boolean, "yes", false),
-    preference("core.add_quotes", "add-quotes", Boolean, "yes", false),
-    preference(
-        "core.check_frequency",
-        "check-frequency",
-        One(&["always", "on-verify", "never"]),
-        "always",
-        false,
-    ),
-    preference("core.check_mode", "check-mode", One(&["strict", "relaxed"]), "strict", false),
-    preference(
-        "core.manage_children",
-        "manage-children",
-        One(&["ask", "never", "always"]),
-        "ask",
-        false,
-    ),
-    preference("core.debug", "", Boolean, "no", false),
-    preference("core.force", "", Boolean, "no", false),
+    preference("core.sort_elements", Boolean, "yes", false),
+    preference("core.add_quotes", Boolean, "yes", false),
+    preference("core.check_frequency", OneOf(&["always", "on-verify", "never"]), "always", false),
+    preference("core.check_mode", OneOf(&["strict", "relaxed"]), "strict", false),
+    preference("core.manage_children", OneOf(&["ask", "never", "always"]), "ask", false),
+    preference("core.debug", Boolean, "no", false),
+    preference("core.force", Boolean, "no", false),
     preference(
         "color.style",
-        "output",
-        One(&["plain", "color", "color-always", "uppercase"]),
+        OneOf(&["plain", "color", "color-always", "uppercase"]),
         "color",
         false,
     ),
-    preference("color.scheme", "colorscheme", Text, "", false),
+    preference("color.scheme", Text, "", false),
 ];
 
-/// Where a user's own files for the shell are.
+/// The user's configuration directory for the shell.
 pub(crate) fn folder() -> Option<PathBuf> {
     let home = std::env::var_os("XDG_CONFIG_HOME")
         .map(PathBuf::from)
@@ -88,25 +71,24 @@ pub(crate) fn folder() -> Option<PathBuf> {
     home.map(|home| home.join("crm"))
 }
 
-/// The user's own file.
-fn own_file() -> Option<PathBuf> {
+fn user_file() -> Option<PathBuf> {
     folder().map(|folder| folder.join("crm.conf"))
 }
 
-/// What a user set, or the host's administrator; `None`: nobody did.
+/// The value from the user's `crm.conf`, or else from the system-wide one.
 pub(crate) fn value(name: &str) -> Option<String> {
-    let files = own_file().into_iter().chain([base::paths::CRM_CONF.path().to_owned()]);
+    let files = user_file().into_iter().chain([base::paths::CRM_CONF.path().to_owned()]);
     files
         .filter_map(|file| std::fs::File::open(file).and_then(xml::read).ok())
         .find_map(|text| read(&text, name))
 }
 
-/// Whether an option that is yes or no was set to yes.
+/// Whether a boolean preference is set to true.
 pub(crate) fn is_on(name: &str) -> bool {
     value(name).is_some_and(|value| scheduler::text::parse_bool(&value) == Some(true))
 }
 
-/// The lines of a file, each with its section, its key and its value if it has these.
+/// Yields `(section, key and value if any, raw line)` for each line.
 fn entries(text: &str) -> impl Iterator<Item = (&str, Option<(&str, &str)>, &str)> {
     let mut section = "";
     text.lines().map(move |line| {
@@ -129,8 +111,8 @@ fn read(text: &str, name: &str) -> Option<String> {
         .map(|(_, value)| value.to_owned())
 }
 
-/// The text with another value, or without one. Everything else stays.
-fn with(text: &str, name: &str, value: Option<&str>) -> String {
+/// Returns `text` with one preference set or removed. All other lines are preserved.
+fn with_value(text: &str, name: &str, value: Option<&str>) -> String {
     let Some((section, key)) = name.split_once('.') else { return text.to_owned() };
     let new = value.map(|value| format!("{key} = {value}"));
     let mut lines: Vec<String> = Vec::new();
@@ -156,7 +138,7 @@ fn with(text: &str, name: &str, value: Option<&str>) -> String {
 }
 
 fn save(change: impl Fn(&str) -> String) -> Result<(), String> {
-    let file = own_file().ok_or("HOME is not set")?;
+    let file = user_file().ok_or("HOME is not set")?;
     let named = |error: std::io::Error| format!("{}: {error}", file.display());
     let text = match std::fs::read_to_string(&file) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
@@ -173,15 +155,18 @@ fn set(preference: &Preference, value: &str) -> Result<(), String> {
                 "Not a boolean: {value} (try one of: yes, true, on, 1, no, false, off, 0)"
             ));
         }
-        One(known) if !known.contains(&value) => {
+        OneOf(known) if !known.contains(&value) => {
             return Err(format!("{value} not in {}", known.join(", ")));
         }
-        _ if value.contains('\n') => return Err("a value has one line".into()),
+        _ if value.contains('\n') => return Err("the value must not contain a line break".into()),
         _ => {}
     }
-    save(|text| with(text, preference.name, Some(value)))?;
-    if !preference.counts {
-        say::info(&format!("{} is kept for crmsh; this shell does not need it", preference.name));
+    save(|text| with_value(text, preference.name, Some(value)))?;
+    if !preference.is_used {
+        console::info(&format!(
+            "{} is stored for crmsh; it has no effect on this shell",
+            preference.name
+        ));
     }
     Ok(())
 }
@@ -193,38 +178,37 @@ fn named(name: &str) -> Result<&'static Preference, String> {
 
 fn show(preference: &Preference) {
     let value = value(preference.name).unwrap_or_else(|| preference.default.to_owned());
-    say::out(&format!("{} = {value}\n", preference.name));
+    console::out(&format!("{} = {value}\n", preference.name));
 }
 
-pub(crate) fn run(name: &str, args: &[String]) -> Verdict {
+pub(crate) fn run(cmd: Cmd, name: &str, args: &[String]) -> Outcome {
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
-    let done = match (name, &words[..]) {
-        ("show", []) => {
+    let done = match (cmd, &words[..]) {
+        (Cmd::Show, []) => {
             ALL.iter().filter(|one| value(one.name).is_some()).for_each(show);
             Ok(())
         }
-        ("show", ["all"]) => {
+        (Cmd::Show, ["all"]) => {
             ALL.iter().for_each(show);
             Ok(())
         }
-        ("show", [name]) => named(name).map(show),
-        ("set", [name, value]) => named(name).and_then(|one| set(one, value)),
+        (Cmd::Show, [name]) => named(name).map(show),
+        (Cmd::Set, [name, value]) => named(name).and_then(|one| set(one, value)),
         // Each change was saved when it was made.
-        ("save", []) => Ok(()),
-        ("reset", []) => {
-            save(|text| ALL.iter().fold(text.to_owned(), |text, one| with(&text, one.name, None)))
+        (Cmd::Save, []) => Ok(()),
+        (Cmd::Reset, []) => save(|text| {
+            ALL.iter().fold(text.to_owned(), |text, one| with_value(&text, one.name, None))
+        }),
+        (Cmd::Shortcut(name), [value]) => named(name).and_then(|one| set(one, value)),
+        (Cmd::Reset | Cmd::Save | Cmd::Set | Cmd::Shortcut(_) | Cmd::Show, _) => {
+            return crate::usage("options", name);
         }
-        (command, [value]) => match ALL.iter().find(|one| one.command == command) {
-            Some(one) => set(one, value),
-            None => return crate::usage("options", name),
-        },
-        _ => return crate::usage("options", name),
     };
     if let Err(why) = done {
-        say::error(&format!("options.{name}: {why}"));
-        return Verdict::Failed;
+        console::error(&format!("options.{name}: {why}"));
+        return Outcome::Failed;
     }
-    Verdict::Done
+    Outcome::Done
 }
 
 #[cfg(test)]
@@ -232,22 +216,34 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_keeps_what_is_not_changed() {
+    fn every_shortcut_sets_a_known_preference() {
+        for command in crate::levels::level("options").unwrap().commands {
+            if let crate::commands::Action::Options(Cmd::Shortcut(name)) = command.action {
+                assert!(named(name).is_ok(), "{name}");
+            }
+        }
+    }
+
+    #[test]
+    fn setting_a_value_preserves_other_lines() {
         let text = "; mine\n[core]\neditor = vi\n\n[color]\nstyle: plain\n";
         assert_eq!(read(text, "core.editor").as_deref(), Some("vi"));
         assert_eq!(read(text, "color.style").as_deref(), Some("plain"));
         assert_eq!(read(text, "color.editor"), None);
-        let changed = with(text, "core.editor", Some("nano"));
+        let changed = with_value(text, "core.editor", Some("nano"));
         assert_eq!(changed, text.replace("vi", "nano"));
-        let added = with(text, "color.x", Some("1"));
+        let added = with_value(text, "color.x", Some("1"));
         assert_eq!(added, format!("{text}x = 1\n"));
-        assert_eq!(with("", "core.wait", Some("yes")), "[core]\nwait = yes\n");
-        assert_eq!(with(text, "core.editor", None), "; mine\n[core]\n\n[color]\nstyle: plain\n");
-        assert_eq!(with(text, "core.nosuch", None), text);
+        assert_eq!(with_value("", "core.wait", Some("yes")), "[core]\nwait = yes\n");
+        assert_eq!(
+            with_value(text, "core.editor", None),
+            "; mine\n[core]\n\n[color]\nstyle: plain\n"
+        );
+        assert_eq!(with_value(text, "core.nosuch", None), text);
     }
 
     #[test]
-    fn an_empty_value_is_one() {
+    fn empty_value_differs_from_unset() {
         assert_eq!(read("[core]\n; obscure_pattern = ip\n", "core.obscure_pattern"), None);
         assert_eq!(
             read("[core]\nobscure_pattern =\n", "core.obscure_pattern").as_deref(),

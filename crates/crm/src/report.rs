@@ -1,146 +1,137 @@
-//! `crm report`: everything that one needs to look into a problem. `crm_report` makes it; here are the
-//! options that people know from crmsh. Source: `spec/crmsh-more.md` §4.3.
+//! `crm report`: translates crmsh's options and runs `crm_report` to collect diagnostic data.
+//! Source: `spec/crmsh-more.md` §4.3.
 
 use std::path::{Path, PathBuf};
 
+use base::options::{self, Arg, Opt, UsageError, flag, old, value};
 use jiff::Zoned;
 
+use crate::console;
+use crate::outcome::Outcome;
 use crate::preferences;
 use crate::programs;
-use crate::say;
-use crate::verdict::Verdict;
 
-/// From when on, unless somebody says it.
-const USUAL: &str = "-12H";
+/// The default start of the report period.
+const DEFAULT_FROM: &str = "-12H";
 
-/// An option that takes a value: its letter, and what `crm_report` calls it. Nothing: it is not needed.
-const VALUES: &[(char, &str)] = &[
-    ('f', "from"),
-    ('t', "to"),
-    ('n', "nodes"),
-    ('u', "user"),
-    ('X', "ssh-options"),
-    ('l', "logfile"),
-    ('E', "logfile"),
-    ('p', "mask"),
-    ('L', "log-pattern"),
-    // An editor for the description: it can be edited afterwards.
-    ('e', ""),
+/// crmsh's letters. Options that are passed on have `crm_report`'s long name.
+const OPTIONS: &[Opt] = &[
+    value("from", 'f', "TIME", "", ""),
+    value("to", 't', "TIME", "", ""),
+    value("nodes", 'n', "NODES", "", ""),
+    value("user", 'u', "USER", "", ""),
+    value("ssh-options", 'X', "OPTIONS", "", ""),
+    value("logfile", 'l', "FILE", "", ""),
+    value("logfile", 'E', "FILE", "", ""),
+    value("mask", 'p', "REGEX", "", ""),
+    value("log-pattern", 'L', "REGEX", "", ""),
+    flag("single-node", 'S', "", ""),
+    flag("no-search", 'M', "", ""),
+    flag("as-directory", 'd', "", ""),
+    flag("quick", 'Q', "", ""),
+    flag("overwrite", 'Z', "", ""),
+    flag("help", 'h', "", ""),
+    // The description can be edited in the finished report instead.
+    old("editor", 'e', "ignored", Arg::Yes("")),
+    // Secrets are always masked, there are no prompts, and there is only one cluster stack.
+    old("sanitize", 's', "ignored", Arg::No),
+    old("no-description", 'D', "ignored", Arg::No),
+    old("openais", 'A', "ignored", Arg::No),
+    old("verbose", 'v', "ignored", Arg::No),
 ];
 
-const FLAGS: &[(char, &str)] = &[
-    ('S', "single-node"),
-    ('M', "no-search"),
-    ('d', "as-directory"),
-    ('Q', "quick"),
-    // Secrets are always masked, nobody is asked, and there is one kind of cluster.
-    ('s', ""),
-    ('D', ""),
-    ('A', ""),
-    ('v', ""),
-];
-
-/// What was typed.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Wish {
+struct Args {
     /// Options of `crm_report`.
     options: Vec<String>,
     from: Option<String>,
     dest: Option<String>,
     as_directory: bool,
-    overwrites: bool,
-    helps: bool,
+    overwrite: bool,
+    help: bool,
 }
 
-fn parse(args: &[String]) -> Result<Wish, String> {
-    let mut wish = Wish::default();
-    let mut rest = args.iter();
-    while let Some(arg) = rest.next() {
-        let Some(letters) = arg.strip_prefix('-').filter(|letters| !letters.is_empty()) else {
-            if let Some(other) = wish.dest.replace(arg.clone()) {
-                return Err(format!("one name for the report: {other} or {arg}?"));
-            }
-            continue;
-        };
-        if matches!(letters, "h" | "-help") {
-            wish.helps = true;
-            continue;
-        }
-        for (at, letter) in letters.char_indices() {
-            if letter == 'Z' {
-                wish.overwrites = true;
-            } else if let Some((_, name)) = FLAGS.iter().find(|(known, _)| *known == letter) {
-                wish.as_directory |= letter == 'd';
-                wish.options.extend((!name.is_empty()).then(|| format!("--{name}")));
-            } else if let Some((_, name)) = VALUES.iter().find(|(known, _)| *known == letter) {
-                let joined = &letters[at + letter.len_utf8()..];
-                let value =
-                    if joined.is_empty() { rest.next().cloned() } else { Some(joined.into()) };
-                let value = value.ok_or_else(|| format!("-{letter} wants a value"))?;
-                match (letter, value.strip_prefix("cts:")) {
-                    ('f', Some(test)) => wish.options.push(format!("--cts={test}")),
-                    ('f', None) => wish.from = Some(value),
-                    _ if name.is_empty() => {}
-                    _ => wish.options.push(format!("--{name}={value}")),
-                }
-                break;
-            } else {
-                return Err(format!("there is no option -{letter}; `help report` has them all"));
-            }
+fn parse(words: &[String]) -> Result<Args, String> {
+    let mut parsed = options::parse(OPTIONS, words).map_err(|error| match error {
+        UsageError::Unknown(option) => format!("unknown option {option}; see `crm help report`"),
+        error => error.to_string(),
+    })?;
+    if let [first, second, ..] = &parsed.rest[..] {
+        return Err(format!("expected one report name, found {first} and {second}"));
+    }
+    let mut args = Args {
+        dest: parsed.rest.pop(),
+        as_directory: parsed.has("as-directory"),
+        overwrite: parsed.has("overwrite"),
+        help: parsed.has("help"),
+        ..Args::default()
+    };
+    for item in parsed.items {
+        match (item.name, item.value) {
+            ("ignored" | "overwrite" | "help", _) => {}
+            ("from", Some(time)) => match time.strip_prefix("cts:") {
+                Some(test) => args.options.push(format!("--cts={test}")),
+                None => args.from = Some(time),
+            },
+            (name, Some(value)) => args.options.push(format!("--{name}={value}")),
+            (name, None) => args.options.push(format!("--{name}")),
         }
     }
-    Ok(wish)
+    Ok(args)
 }
 
-pub(crate) fn run(args: &[String]) -> Verdict {
-    match parse(args) {
-        Ok(Wish { helps: true, .. }) => {
+pub(crate) fn run(words: &[String]) -> Outcome {
+    match parse(words) {
+        Ok(Args { help: true, .. }) => {
             let topic = ["report".to_owned()];
-            say::out(&crate::help::topic(&crate::levels::ROOT, &topic).unwrap_or_default());
-            Verdict::Done
+            console::out(&crate::help::topic(&crate::levels::ROOT, &topic).unwrap_or_default());
+            Outcome::Done
         }
-        Ok(wish) => match make(wish) {
-            Ok(well) => Verdict::of(well),
+        Ok(args) => match create(args) {
+            Ok(ok) => Outcome::of(ok),
             Err(why) => {
-                say::error(&format!("report: {why}"));
-                Verdict::Failed
+                console::error(&format!("report: {why}"));
+                Outcome::Failed
             }
         },
         Err(why) => {
-            say::error(&format!("report: {why}"));
-            Verdict::Misused
+            console::error(&format!("report: {why}"));
+            Outcome::UsageError
         }
     }
 }
 
-fn make(wish: Wish) -> Result<bool, String> {
+fn create(args: Args) -> Result<bool, String> {
     let now = || Zoned::now().strftime("crm_report-%Y-%m-%d-%H%M%S").to_string();
-    let dest = wish.dest.unwrap_or_else(now);
+    let dest = args.dest.unwrap_or_else(now);
     let packed = format!("{}.tar.bz2", dest.strip_suffix(".tar.bz2").unwrap_or(&dest));
-    let result = PathBuf::from(if wish.as_directory { &dest } else { &packed });
-    if wish.overwrites {
+    let result = PathBuf::from(if args.as_directory { &dest } else { &packed });
+    if args.overwrite {
         remove(&result)?;
     }
     let mut line = vec!["crm_report".to_owned(), format!("--dest={dest}")];
-    if !wish.options.iter().any(|option| option.starts_with("--cts=")) {
-        let from = wish.from.or_else(|| preferences::value("report.from_time"));
-        line.push(format!("--from={}", from.unwrap_or_else(|| USUAL.into())));
+    if !args.options.iter().any(|option| option.starts_with("--cts=")) {
+        let from = args.from.or_else(|| preferences::value("report.from_time"));
+        line.push(format!("--from={}", from.unwrap_or_else(|| DEFAULT_FROM.into())));
     }
-    line.extend(wish.options);
+    line.extend(args.options);
     let words: Vec<&str> = line.iter().map(String::as_str).collect();
-    if programs::page(&words) != 0 {
+    if programs::run_applet(&words) != 0 {
         return Ok(false);
     }
     let path = std::path::absolute(&result).unwrap_or(result);
-    say::out(&format!("The report is saved in {}\n", path.display()));
+    console::out(&format!("The report is saved in {}\n", path.display()));
     Ok(true)
 }
 
-/// Removes an older report, but nothing else that has its name.
+/// Removes an earlier report. Refuses to remove a directory that is not a report.
 fn remove(path: &Path) -> Result<(), String> {
-    let gone = if path.is_dir() {
+    let removed = if path.is_dir() {
         if !path.join("report.out").is_file() {
-            return Err(format!("{} is no report: it stays", path.display()));
+            return Err(format!(
+                "cannot overwrite {}: it is not a report. Choose another name",
+                path.display()
+            ));
         }
         std::fs::remove_dir_all(path)
     } else if path.exists() {
@@ -148,7 +139,7 @@ fn remove(path: &Path) -> Result<(), String> {
     } else {
         Ok(())
     };
-    gone.map_err(|error| format!("{} cannot be removed: {error}", path.display()))
+    removed.map_err(|error| format!("{} cannot be removed: {error}", path.display()))
 }
 
 #[cfg(test)]
@@ -158,14 +149,14 @@ mod tests {
     #[test]
     fn options_are_those_of_crmsh() {
         let parsed = |line: &str| parse(&line.split(' ').map(str::to_owned).collect::<Vec<_>>());
-        let wish = parsed("-f 14:00 -SDd -n n1 -e vi -E/var/log/x /tmp/r").unwrap();
+        let args = parsed("-f 14:00 -SDd -n n1 -e vi -E/var/log/x /tmp/r").unwrap();
         assert_eq!(
-            wish.options,
+            args.options,
             ["--single-node", "--as-directory", "--nodes=n1", "--logfile=/var/log/x"]
         );
-        assert_eq!((wish.from.as_deref(), wish.dest.as_deref()), (Some("14:00"), Some("/tmp/r")));
+        assert_eq!((args.from.as_deref(), args.dest.as_deref()), (Some("14:00"), Some("/tmp/r")));
         assert_eq!(parsed("-f cts:3").unwrap().options, ["--cts=3"]);
-        assert!(parsed("-Z x").unwrap().overwrites && parsed("-h").unwrap().helps);
+        assert!(parsed("-Z x").unwrap().overwrite && parsed("-h").unwrap().help);
         for line in ["-f", "-w", "a b"] {
             assert!(parsed(line).is_err(), "{line}");
         }

@@ -1,93 +1,90 @@
-//! The level `resource`.
+//! The `resource` level: starts, stops, moves and cleans up resources, and changes their
+//! attributes.
 
-use admin::attributes::{Attributes, Until};
+use admin::attributes::{Attributes, Lifetime};
+use admin::cleanup::{self, Cleanup};
 use admin::cluster::Cluster;
-use admin::forget::{self, History};
-use admin::moves::{self, Move, Which};
+use admin::error::AdminError;
+use admin::moves::{self, Clear, Move};
 use admin::params::{self, Kind, Parameter};
-use admin::told::{Tell, Told};
-use admin::trouble::Trouble;
-use admin::{log, settle};
+use admin::progress::{OnProgress, Progress};
+use admin::source::CibLocation;
+use admin::{log, wait_idle};
 use base::dates::Duration;
 
+use crate::commands::ResourceCmd as Cmd;
+use crate::console;
 use crate::live;
+use crate::outcome::Outcome;
 use crate::programs;
-use crate::say;
 use crate::session::Session;
 use crate::shell::Shell;
 use crate::trace;
-use crate::verdict::Verdict;
 
-/// Who changes the cluster, as it is recorded.
+/// The client name that is recorded with changes.
 const TOOL: &str = "crm_resource";
 
-/// Does something to the cluster. What is told goes to `tell`, what goes wrong to the user.
-fn act(
-    tell: Tell<'_>,
-    deed: impl FnOnce(&mut Cluster, Tell<'_>) -> Result<(), Trouble>,
-) -> Verdict {
-    let done = Cluster::open(TOOL).and_then(|mut cluster| deed(&mut cluster, tell));
+/// Opens the CIB, runs `action` and prints any error.
+fn with_cluster(
+    location: &CibLocation,
+    progress: OnProgress<'_>,
+    action: impl FnOnce(&mut Cluster, OnProgress<'_>) -> Result<(), AdminError>,
+) -> Outcome {
+    let done = Cluster::open(location, TOOL).and_then(|mut cluster| action(&mut cluster, progress));
     match done {
-        Ok(()) => Verdict::Done,
-        Err(trouble) => {
-            log::complain(&format!("{TOOL}: {}", trouble.report()));
-            Verdict::Failed
+        Ok(()) => Outcome::Done,
+        Err(error) => {
+            log::print_error(&format!("{TOOL}: {}", error.report()));
+            Outcome::Failed
         }
     }
 }
 
-/// Prints what is told as the cluster's commands do.
-fn aloud(told: Told) {
-    say::page(&format!("{told}\n"));
+/// Prints progress as `crm_resource` does.
+fn print_progress(message: Progress) {
+    console::out_escaped(&format!("{message}\n"));
 }
 
-/// For those who have words of their own for it.
-fn silently(_: Told) {}
+/// For commands that print their own messages.
+fn ignore_progress(_: Progress) {}
 
-pub(crate) fn run(shell: &mut Shell, name: &str, args: &[String]) -> Verdict {
+pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> Outcome {
+    let location = &shell.location.clone();
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
-    let page = |words: &[&str]| Verdict::of(programs::page(words) == 0);
-    match (name, &words[..]) {
-        ("status" | "locate", ids) if !ids.is_empty() => {
-            ids.iter().map(|id| locate(id)).fold(Verdict::Done, worse)
+    let tool = |words: &[&str]| Outcome::of(programs::run_tool(location, words) == 0);
+    let set = |shell: &mut Shell, ids: &[&str], attribute, value| {
+        let outcome = set_meta(shell, name, ids, attribute, value);
+        crate::wait_if_requested(shell, outcome)
+    };
+    match (cmd, &words[..]) {
+        (Cmd::Status | Cmd::Locate, ids) if !ids.is_empty() => {
+            ids.iter().map(|id| locate(location, id)).fold(Outcome::Done, first_failure)
         }
-        ("status" | "locate", _) => page(&["crm_resource", "--list"]),
-        ("start" | "promote" | "demote" | "manage" | "unmanage" | "stop", ids)
-            if !ids.is_empty() =>
-        {
-            let (attribute, value) = match name {
-                "start" => ("target-role", "Started"),
-                "stop" => ("target-role", "Stopped"),
-                "promote" => ("target-role", "Promoted"),
-                "demote" => ("target-role", "Unpromoted"),
-                "manage" => ("is-managed", "true"),
-                _ => ("is-managed", "false"),
-            };
-            let verdict = set_meta(shell, name, ids, attribute, value);
-            crate::wait_if_wanted(shell, verdict)
-        }
-        ("maintenance", [id] | [id, "on" | "true"]) => {
-            let verdict = set_meta(shell, name, &[id], "maintenance", "true");
-            crate::wait_if_wanted(shell, verdict)
-        }
-        ("maintenance", [id, "off" | "false"]) => {
-            let verdict = set_meta(shell, name, &[id], "maintenance", "false");
-            crate::wait_if_wanted(shell, verdict)
-        }
-        ("restart", ids) if !ids.is_empty() => restart(shell, ids),
-        ("trace" | "untrace", [id, rest @ ..]) => trace(shell, name, id, rest),
-        ("move", [id, rest @ ..]) => relocate(shell, id, rest, true),
-        ("ban", [id, rest @ ..]) => relocate(shell, id, rest, false),
-        ("clear", [id, rest @ ..]) => {
+        (Cmd::Status | Cmd::Locate, _) => tool(&["crm_resource", "--list"]),
+        (Cmd::Start, [_, ..]) => set(shell, &words, "target-role", "Started"),
+        (Cmd::Stop, [_, ..]) => set(shell, &words, "target-role", "Stopped"),
+        (Cmd::Promote, [_, ..]) => set(shell, &words, "target-role", "Promoted"),
+        (Cmd::Demote, [_, ..]) => set(shell, &words, "target-role", "Unpromoted"),
+        (Cmd::Manage, [_, ..]) => set(shell, &words, "is-managed", "true"),
+        (Cmd::Unmanage, [_, ..]) => set(shell, &words, "is-managed", "false"),
+        (Cmd::Maintenance, [id] | [id, "on" | "true"]) => set(shell, &[id], "maintenance", "true"),
+        (Cmd::Maintenance, [id, "off" | "false"]) => set(shell, &[id], "maintenance", "false"),
+        (Cmd::Restart, ids) if !ids.is_empty() => restart(shell, ids),
+        (Cmd::Trace | Cmd::Untrace, [id, rest @ ..]) => trace(shell, name, id, rest),
+        (Cmd::Move, [id, rest @ ..]) => relocate(shell, id, rest, true),
+        (Cmd::Ban, [id, rest @ ..]) => relocate(shell, id, rest, false),
+        (Cmd::Clear, [id, rest @ ..]) => {
             let node = rest.iter().copied().find(|word| *word != "force");
-            let which = Which { resource: Some(id), node, ..Which::default() };
-            let verdict = act(&mut silently, |cluster, tell| moves::clear(cluster, &which, tell));
-            if verdict == Verdict::Done {
-                say::info(&format!("Removed migration constraints for {id}"));
+            let which = Clear { resource: Some(id), node, ..Clear::default() };
+            let outcome = with_cluster(location, &mut ignore_progress, |cluster, progress| {
+                moves::clear(cluster, &which, progress)
+            });
+            if outcome == Outcome::Done {
+                console::info(&format!("Removed migration constraints for {id}"));
             }
-            crate::wait_if_wanted(shell, verdict)
+            crate::wait_if_requested(shell, outcome)
         }
-        ("cleanup" | "refresh", rest) => {
+        (Cmd::Cleanup | Cmd::Refresh, rest) => {
             let (rest, force) = match rest {
                 [rest @ .., "force"] => (rest, true),
                 rest => (rest, false),
@@ -95,61 +92,111 @@ pub(crate) fn run(shell: &mut Shell, name: &str, args: &[String]) -> Verdict {
             if rest.len() > 2 {
                 return crate::usage("resource", name);
             }
-            forget(&History {
-                resource: rest.first().copied(),
-                node: rest.get(1).copied(),
-                failures_only: name == "cleanup",
-                force,
-                ..History::default()
-            })
+            clear_history(
+                location,
+                &Cleanup {
+                    resource: rest.first().copied(),
+                    node: rest.get(1).copied(),
+                    failures_only: cmd == Cmd::Cleanup,
+                    force,
+                    ..Cleanup::default()
+                },
+            )
         }
-        ("failcount", [id, "show", node]) => page(&["crm_failcount", "-G", "-r", id, "-N", node]),
-        ("failcount", [id, "delete", node]) => forget(&History {
-            resource: Some(id),
-            node: Some(node),
-            failures_only: true,
-            ..History::default()
-        }),
-        ("failcount", [id, "set", node, value]) => {
+        (Cmd::Failcount, [id, "show", node]) => {
+            tool(&["crm_failcount", "-G", "-r", id, "-N", node])
+        }
+        (Cmd::Failcount, [id, "delete", node]) => clear_history(
+            location,
+            &Cleanup {
+                resource: Some(id),
+                node: Some(node),
+                failures_only: true,
+                ..Cleanup::default()
+            },
+        ),
+        (Cmd::Failcount, [id, "set", node, value]) => {
             let name = format!("fail-count-{id}");
-            crate::node::with_attributes(node, Until::Reboot, false, |all: &mut Attributes| {
-                all.set(&name, value)
-            })
+            crate::node::with_attributes(
+                location,
+                node,
+                Lifetime::Reboot,
+                false,
+                |all: &mut Attributes| all.set(&name, value),
+            )
         }
-        ("constraints", [id]) => page(&["crm_resource", "-a", "-r", id]),
-        ("operations", []) => page(&["crm_resource", "-O"]),
-        ("operations", [id]) => page(&["crm_resource", "-O", "-r", id]),
-        ("operations", [id, node]) => page(&["crm_resource", "-O", "-r", id, "-N", node]),
-        ("scores", _) => page(&["crm_simulate", "-sUL"]),
-        ("secret", [id, "set", parameter, value]) => {
-            page(&["cibsecret", "set", id, parameter, value])
+        (Cmd::Constraints, [id]) => tool(&["crm_resource", "-a", "-r", id]),
+        (Cmd::Operations, []) => tool(&["crm_resource", "-O"]),
+        (Cmd::Operations, [id]) => tool(&["crm_resource", "-O", "-r", id]),
+        (Cmd::Operations, [id, node]) => tool(&["crm_resource", "-O", "-r", id, "-N", node]),
+        (Cmd::Scores, _) => tool(&["crm_simulate", "-sUL"]),
+        (Cmd::Secret, [id, "set", parameter, value]) => {
+            tool(&["cibsecret", "set", id, parameter, value])
         }
-        ("secret", [id, what @ ("stash" | "unstash" | "delete" | "show" | "check"), parameter]) => {
+        (
+            Cmd::Secret,
+            [id, what @ ("stash" | "unstash" | "delete" | "show" | "check"), parameter],
+        ) => {
             let what = if *what == "show" { "get" } else { what };
-            page(&["cibsecret", what, id, parameter])
+            tool(&["cibsecret", what, id, parameter])
         }
-        ("param" | "meta" | "utilization", [id, what, parameter, value @ ..]) => {
-            let kind = match name {
-                "meta" => Kind::Meta,
-                "utilization" => Kind::Utilization,
+        (Cmd::Param | Cmd::Meta | Cmd::Utilization, [id, what, parameter, value @ ..]) => {
+            let kind = match cmd {
+                Cmd::Meta => Kind::Meta,
+                Cmd::Utilization => Kind::Utilization,
                 _ => Kind::Instance,
             };
             let wanted = Parameter { resource: id, kind, name: parameter, ..Parameter::default() };
             match (*what, value) {
-                ("set", [value]) => act(&mut aloud, |c, tell| params::set(c, &wanted, value, tell)),
-                ("delete", []) => act(&mut aloud, |c, tell| params::delete(c, &wanted, tell)),
-                ("show", []) => act(&mut aloud, |c, _| show(c, &wanted)),
+                ("set", [value]) => with_cluster(location, &mut print_progress, |c, progress| {
+                    params::set(c, &wanted, value, progress).map(|()| announce_restarts(c, kind))
+                }),
+                ("delete", []) => with_cluster(location, &mut print_progress, |c, progress| {
+                    params::delete(c, &wanted, progress).map(|()| announce_restarts(c, kind))
+                }),
+                ("show", []) => {
+                    with_cluster(location, &mut print_progress, |c, _| show(c, &wanted))
+                }
                 _ => crate::usage("resource", name),
             }
         }
-        _ => crate::usage("resource", name),
+        (
+            Cmd::Ban
+            | Cmd::Clear
+            | Cmd::Constraints
+            | Cmd::Demote
+            | Cmd::Failcount
+            | Cmd::Maintenance
+            | Cmd::Manage
+            | Cmd::Meta
+            | Cmd::Move
+            | Cmd::Operations
+            | Cmd::Param
+            | Cmd::Promote
+            | Cmd::Restart
+            | Cmd::Secret
+            | Cmd::Start
+            | Cmd::Stop
+            | Cmd::Trace
+            | Cmd::Unmanage
+            | Cmd::Untrace
+            | Cmd::Utilization,
+            _,
+        ) => crate::usage("resource", name),
     }
 }
 
-fn show(cluster: &Cluster, wanted: &Parameter<'_>) -> Result<(), Trouble> {
+/// Prints which running resources will restart because a parameter has just changed.
+fn announce_restarts(cluster: &mut Cluster, kind: Kind) {
+    if kind == Kind::Instance && cluster.source.is_live() {
+        admin::restart::warnings(cluster).iter().for_each(|text| console::info(text));
+    }
+}
+
+fn show(cluster: &Cluster, wanted: &Parameter<'_>) -> Result<(), AdminError> {
     match params::get(cluster, wanted)? {
-        Some(value) => say::out(&format!("{value}\n")),
-        None => log::complain(&format!(
+        Some(value) => console::out(&format!("{value}\n")),
+        None => log::print_error(&format!(
             "Attribute '{}' not found for '{}'",
             wanted.name, wanted.resource
         )),
@@ -157,120 +204,139 @@ fn show(cluster: &Cluster, wanted: &Parameter<'_>) -> Result<(), Trouble> {
     Ok(())
 }
 
-fn locate(id: &str) -> Verdict {
-    act(&mut silently, |cluster, _| {
-        let places = cluster.whereabouts(id)?;
+fn locate(location: &CibLocation, id: &str) -> Outcome {
+    with_cluster(location, &mut ignore_progress, |cluster, _| {
+        let places = cluster.running_on(id)?;
         if places.is_empty() {
-            log::complain(&format!("resource {id} is NOT running"));
+            log::print_error(&format!("resource {id} is NOT running"));
         }
         for place in places {
-            say::page(&format!("resource {id} is running on: {place}\n"));
+            console::out_escaped(&format!("resource {id} is running on: {place}\n"));
         }
         Ok(())
     })
 }
 
-/// Has failures or histories forgotten.
-fn forget(what: &History<'_>) -> Verdict {
-    act(&mut aloud, |cluster, tell| forget::forget(cluster, what, tell))
+/// Clears failures or operation history.
+fn clear_history(location: &CibLocation, what: &Cleanup<'_>) -> Outcome {
+    with_cluster(location, &mut print_progress, |cluster, progress| {
+        cleanup::clear_history(cluster, what, progress)
+    })
 }
 
-fn worse(a: Verdict, b: Verdict) -> Verdict {
-    if a == Verdict::Done { b } else { a }
+fn first_failure(a: Outcome, b: Outcome) -> Outcome {
+    if a == Outcome::Done { b } else { a }
+}
+
+/// Commits `change` alone, so that edits pending in `configure` stay pending. If it depends on such
+/// edits, it becomes pending too.
+fn commit_change<T>(
+    shell: &mut Shell,
+    change: impl Fn(&mut Session) -> Result<T, String>,
+) -> Result<T, String> {
+    let location = shell.location.clone();
+    let mut current = Session::new(live::read(&location)?);
+    let Some(session) = shell.pending_session() else {
+        shell.discard_session();
+        let value = change(&mut current)?;
+        return live::commit(&location, &mut current).map(|()| value);
+    };
+    let mut edited = session.clone();
+    let value = change(&mut edited)?;
+    if change(&mut current).is_ok() {
+        live::commit(&location, &mut current)?;
+        // On conflict the edits are kept, and `commit` reports it.
+        let _ = edited.rebase(current.cib().clone());
+    } else {
+        console::info("this change depends on uncommitted edits; it takes effect with `commit`");
+    }
+    *session = edited;
+    Ok(value)
 }
 
 /// Sets a meta-attribute of resources in one commit.
-fn set_meta(shell: &mut Shell, command: &str, ids: &[&str], name: &str, value: &str) -> Verdict {
-    let Some(session) = shell.session() else { return Verdict::Failed };
-    let mut problem = None;
-    for id in ids {
-        if session.resource(id).is_none() {
-            problem = Some(format!("resource {id} does not exist"));
-        } else if matches!(command, "promote" | "demote") && !is_promotable(session, id) {
-            problem = Some(format!("{id} is not a promotable resource"));
-        } else if let Err(error) = session.set_meta(id, name, value) {
-            problem = Some(error.to_string());
+fn set_meta(shell: &mut Shell, command: &str, ids: &[&str], name: &str, value: &str) -> Outcome {
+    let result = commit_change(shell, |session| {
+        for id in ids {
+            if session.resource(id).is_none() {
+                return Err(format!("resource {id} does not exist"));
+            }
+            if matches!(command, "promote" | "demote") && !is_promotable(session, id) {
+                return Err(format!("{id} is not a promotable resource"));
+            }
+            session.set_meta(id, name, value).map_err(|error| error.to_string())?;
         }
-    }
-    let problem = match problem {
-        Some(problem) => Err(problem),
-        None => live::commit(session),
-    };
-    shell.forget_session();
-    match problem {
-        Ok(()) => Verdict::Done,
+        Ok(())
+    });
+    match result {
+        Ok(()) => Outcome::Done,
         Err(problem) => {
-            say::error(&format!("resource.{command}: {problem}"));
-            Verdict::Failed
+            console::error(&format!("resource.{command}: {problem}"));
+            Outcome::Failed
         }
     }
 }
 
-/// Whether a resource can be promoted: only a clone that says so.
+/// Whether the resource is itself a promotable clone.
 fn is_promotable(session: &Session, id: &str) -> bool {
     session.promotable(id).is_some_and(|clone| clone.id() == Some(id))
 }
 
-/// Has an agent write down what it does, or no longer.
-fn trace(shell: &mut Shell, name: &str, id: &str, words: &[&str]) -> Verdict {
-    let Some(session) = shell.session() else { return Verdict::Failed };
+/// Enables or disables agent tracing.
+fn trace(shell: &mut Shell, name: &str, id: &str, words: &[&str]) -> Outcome {
     let change = if name == "trace" { trace::trace } else { trace::untrace };
-    let done = match change(session, id, words) {
-        Ok(Some(told)) => live::commit(session).map(|()| told),
-        Ok(None) => {
-            shell.forget_session();
-            return crate::usage("resource", name);
-        }
-        Err(why) => Err(why),
-    };
-    shell.forget_session();
-    match done {
-        Ok(told) => {
-            told.iter().for_each(|line| say::info(line));
-            Verdict::Done
+    match commit_change(shell, |session| change(session, id, words)) {
+        Ok(None) => crate::usage("resource", name),
+        Ok(Some(messages)) => {
+            messages.iter().for_each(|line| console::info(line));
+            Outcome::Done
         }
         Err(why) => {
-            say::error(&format!("resource.{name}: {why}"));
-            Verdict::Failed
+            console::error(&format!("resource.{name}: {why}"));
+            Outcome::Failed
         }
     }
 }
 
-/// Waits until the cluster has nothing left to do; says why when it does not get there.
-pub(crate) fn wait() -> bool {
-    let Err(trouble) = settle::settle(TOOL, settle::USUAL) else { return true };
-    if let Trouble::Unsettled(pending) = &trouble
+/// Waits until the cluster is idle. On timeout, prints the pending actions.
+pub(crate) fn wait(location: &CibLocation) -> bool {
+    let Err(error) = wait_idle::wait(location, TOOL, wait_idle::DEFAULT_TIMEOUT) else {
+        return true;
+    };
+    if let AdminError::Unsettled(pending) = &error
         && !pending.is_empty()
     {
-        say::page(&format!("Pending actions:\n{}\n", pending.join("\n")));
+        console::out_escaped(&format!("Pending actions:\n{}\n", pending.join("\n")));
     }
-    log::complain(&format!("{TOOL}: {}", trouble.report()));
+    log::print_error(&format!("{TOOL}: {}", error.report()));
     false
 }
 
-fn restart(shell: &mut Shell, ids: &[&str]) -> Verdict {
-    say::info(&format!("ordering {} to stop", ids.join(", ")));
-    if set_meta(shell, "restart", ids, "target-role", "Stopped") != Verdict::Done {
-        return Verdict::Failed;
+fn restart(shell: &mut Shell, ids: &[&str]) -> Outcome {
+    console::info(&format!("ordering {} to stop", ids.join(", ")));
+    if set_meta(shell, "restart", ids, "target-role", "Stopped") != Outcome::Done {
+        return Outcome::Failed;
     }
-    let stopped = !live::is_live() || wait();
+    let stopped = !live::is_live(&shell.location) || wait(&shell.location);
     if !stopped {
-        say::error("resource.restart: the cluster did not settle after the stop; starting again");
+        console::error(
+            "resource.restart: the cluster did not settle after the stop; starting again",
+        );
     }
-    say::info(&format!("ordering {} to start", ids.join(", ")));
+    console::info(&format!("ordering {} to start", ids.join(", ")));
     let started = set_meta(shell, "restart", ids, "target-role", "Started");
-    if started == Verdict::Done && stopped && live::is_live() {
-        return Verdict::of(wait());
+    if started == Outcome::Done && stopped && live::is_live(&shell.location) {
+        return Outcome::of(wait(&shell.location));
     }
-    worse(started, Verdict::of(stopped))
+    first_failure(started, Outcome::of(stopped))
 }
 
-/// Moves a resource, or keeps it off a node.
-fn relocate(shell: &mut Shell, id: &str, rest: &[&str], moves: bool) -> Verdict {
+/// Moves a resource, or bans it from a node.
+fn relocate(shell: &mut Shell, id: &str, rest: &[&str], moves: bool) -> Outcome {
     let force = rest.contains(&"force") || shell.options.force && moves && rest.is_empty();
     let rest: Vec<&str> = rest.iter().copied().filter(|word| *word != "force").collect();
     let is_lifetime = |word: &str| word.starts_with('P') && Duration::parse(word).is_some();
-    // The node may be left out in the middle.
+    // A lifetime may be given without a node.
     let (node, lifetime) = match rest[..] {
         [] => (None, None),
         [lifetime] if is_lifetime(lifetime) => (None, Some(lifetime)),
@@ -279,19 +345,22 @@ fn relocate(shell: &mut Shell, id: &str, rest: &[&str], moves: bool) -> Verdict 
         _ => return crate::usage("resource", if moves { "move" } else { "ban" }),
     };
     if moves && node.is_none() && !force {
-        say::error("resource.move: No target node: Move requires either a target node or 'force'");
-        return Verdict::Failed;
+        console::error(
+            "resource.move: No target node: Move requires either a target node or 'force'",
+        );
+        return Outcome::Failed;
     }
-    let wish = Move { resource: id, node, lifetime, force, promoted: false };
-    let verdict = act(&mut silently, |cluster, tell| match moves {
-        true => moves::relocate(cluster, &wish, tell),
-        false => moves::ban(cluster, &wish, tell),
-    });
-    if verdict == Verdict::Done {
+    let request = Move { resource: id, node, lifetime, force, promoted: false };
+    let outcome =
+        with_cluster(&shell.location, &mut ignore_progress, |cluster, progress| match moves {
+            true => moves::relocate(cluster, &request, progress),
+            false => moves::ban(cluster, &request, progress),
+        });
+    if outcome == Outcome::Done {
         let (what, to) = if moves { ("Move", "to") } else { ("Ban", "on") };
         let target = node.map_or(String::new(), |node| format!(" {to} {node}"));
-        say::info(&format!("{what} constraint created for {id}{target}"));
-        say::info(&format!("Use `crm resource clear {id}` to remove this constraint"));
+        console::info(&format!("{what} constraint created for {id}{target}"));
+        console::info(&format!("Use `crm resource clear {id}` to remove this constraint"));
     }
-    crate::wait_if_wanted(shell, verdict)
+    crate::wait_if_requested(shell, outcome)
 }

@@ -1,27 +1,33 @@
-//! `configure rsctest`: resources are started and stopped by hand, node after node.
+//! `configure rsctest`: starts and stops resources on each node in turn, bypassing the cluster.
 //! Source: `spec/crmsh-more.md` §2.3.
 
+use admin::source::CibLocation;
 use status::{View, clock};
 
-use crate::by_hand;
+use crate::console;
 use crate::live;
 use crate::nodes::{self, Nodes};
-use crate::ra::Installed;
-use crate::say;
+use crate::ra::InstalledAgents;
+use crate::run_agent;
 use crate::session::Session;
 
-/// What is done with each resource, and what `crm_resource` calls it.
-const UP: [&str; 2] = ["--force-start", "--force-check"];
-const DOWN: &str = "--force-stop";
+/// The `crm_resource` options that start and then check a resource.
+const START_OPTIONS: [&str; 2] = ["--force-start", "--force-check"];
+const STOP_OPTION: &str = "--force-stop";
 
-/// Tries resources in the given order, and stops them in the other one.
-pub(crate) fn run(session: &Session, agents: &Installed, words: &[String]) -> Result<(), String> {
+/// Starts the resources in the given order and stops them in reverse.
+pub(crate) fn run(
+    location: &CibLocation,
+    session: &Session,
+    agents: &InstalledAgents,
+    words: &[String],
+) -> Result<(), String> {
     let (ids, named): (Vec<String>, Vec<String>) =
         words.iter().cloned().partition(|word| session.node(word).is_none());
     let view = View::new(session.original().clone(), clock::now(), None);
     let mut running = Vec::new();
     for id in &ids {
-        let primitive = by_hand::primitive(session.original(), id)?;
+        let primitive = run_agent::primitive(location, session.original(), id)?;
         if !agents.places().exists(&primitive.agent) {
             return Err(format!("{id}: {}: no such resource agent on this node", primitive.agent));
         }
@@ -33,28 +39,34 @@ pub(crate) fn run(session: &Session, agents: &Installed, words: &[String]) -> Re
     if !running.is_empty() {
         return Err(format!("Stop all resources before testing! ({})", running.join(", ")));
     }
-    if !live::is_live() {
-        return Err("resources are tried on the nodes of a running cluster, not on a copy".into());
+    if !live::is_live(location) {
+        return Err(
+            "this test requires the nodes of a running cluster, not a CIB file or shadow CIB"
+                .into(),
+        );
     }
-    let cluster = Nodes::new();
+    let cluster = Nodes::new(location);
     let all = cluster.named_or_all(&named)?;
     let mut failures = Vec::new();
     for node in &all {
-        say::info(&format!("testing on {node}: {}", ids.join(" ")));
+        console::info(&format!("testing on {node}: {}", ids.join(" ")));
         let mut act = |id: &str, option: &str| {
             let output =
                 cluster.run(node, &format!("crm_resource {option} -r {}", nodes::quoted(id)));
             if !output.is_ok() {
-                let deed = option.trim_start_matches("--force-");
-                failures.push(format!("{deed} of {id} on {node} ended with {}", output.status));
+                let action = option.trim_start_matches("--force-");
+                failures.push(format!(
+                    "{action} of {id} on {node} exited with status {}",
+                    output.status
+                ));
             }
             output.is_ok()
         };
-        // What did not start is stopped all the same: it may have come half the way.
-        let tried = ids.iter().position(|id| !UP.iter().all(|option| act(id, option)));
+        // Also stop a resource that failed to start, since it may be partly running.
+        let tried = ids.iter().position(|id| !START_OPTIONS.iter().all(|option| act(id, option)));
         let until = tried.map_or(ids.len(), |at| at + 1);
         for id in ids[..until].iter().rev() {
-            act(id, DOWN);
+            act(id, STOP_OPTION);
         }
     }
     if failures.is_empty() { Ok(()) } else { Err(failures.join("; ")) }

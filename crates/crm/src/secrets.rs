@@ -1,5 +1,5 @@
-//! Values that are not shown: `configure show` has `******` in their place, `save` and `edit` have
-//! the values. Taken back, the stars stand for the value that is there (`spec/crmsh.md` §6).
+//! Masks secret values. `configure show` prints `******` for them, while `save` and `edit` use the
+//! real values. Loading a masked value keeps the existing one (`spec/crmsh.md` §6).
 
 use xml::Element;
 
@@ -7,47 +7,47 @@ use crate::preferences;
 use crate::session::{EditError, Session, section_of};
 use crate::show::is_resource;
 
-/// What is shown instead.
 const MASK: &str = "******";
-/// Which names are meant where nothing is configured.
-const USUAL: &str = "passw*";
+/// The attribute names to mask by default.
+const DEFAULT_PATTERN: &str = "passw*";
 
-/// The names whose values are not shown: of the words `obscure:NAME`, and as `crm.conf` has them.
+/// The name patterns to mask: from `obscure:NAME` arguments, or else from `crm.conf`.
 pub(crate) fn patterns(words: &[String]) -> Vec<String> {
     let typed: Vec<String> =
         words.iter().filter_map(|word| word.strip_prefix("obscure:")).map(str::to_owned).collect();
     if !typed.is_empty() {
         return typed;
     }
-    // An empty one: everything is shown.
-    let list = preferences::value("core.obscure_pattern").unwrap_or_else(|| USUAL.to_owned());
+    // An empty pattern disables masking.
+    let list =
+        preferences::value("core.obscure_pattern").unwrap_or_else(|| DEFAULT_PATTERN.to_owned());
     list.split('|').map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect()
 }
 
-/// Whether a name fits a pattern with `*` and `?`.
-pub(crate) fn fits(pattern: &str, name: &str) -> bool {
+/// Whether a name matches a pattern with the wildcards `*` and `?`.
+pub(crate) fn glob_matches(pattern: &str, name: &str) -> bool {
     let mut rest = pattern.chars();
     match rest.next() {
         None => name.is_empty(),
         Some('*') => {
             let rest = rest.as_str();
             let ends = name.char_indices().map(|(at, _)| at).chain([name.len()]);
-            ends.into_iter().any(|at| fits(rest, &name[at..]))
+            ends.into_iter().any(|at| glob_matches(rest, &name[at..]))
         }
         Some(wanted) => {
             let mut name = name.chars();
             name.next().is_some_and(|c| wanted == '?' || wanted == c)
-                && fits(rest.as_str(), name.as_str())
+                && glob_matches(rest.as_str(), name.as_str())
         }
     }
 }
 
-/// The configuration as it is shown.
+/// A copy of the configuration with secret values masked.
 pub(crate) fn masked(session: &Session, patterns: &[String]) -> Session {
     let is_secret = |pair: &Element| {
         pair.name() == "nvpair"
             && pair.get("value").is_some_and(|value| !value.is_empty())
-            && pair.get("name").is_some_and(|name| patterns.iter().any(|p| fits(p, name)))
+            && pair.get("name").is_some_and(|name| patterns.iter().any(|p| glob_matches(p, name)))
     };
     let mut cib = session.cib().clone();
     if let Some(configuration) = cib.child_mut("configuration")
@@ -62,10 +62,7 @@ pub(crate) fn masked(session: &Session, patterns: &[String]) -> Session {
     Session::new(cib)
 }
 
-/// Puts the values of the objects that `session` has in the place of stars.
-///
-/// # Errors
-/// There is no such value.
+/// Replaces each mask with the existing value from `session`. Fails if there is none.
 pub(crate) fn restore(element: &mut Element, session: &Session) -> Result<(), EditError> {
     let has_mask = |element: &Element| element.get("value") == Some(MASK);
     if !element.descendants().any(has_mask) {
@@ -80,7 +77,7 @@ fn restore_below(element: &mut Element, owner: &str, session: &Session) -> Resul
         if child.name() == "nvpair" && child.get("value") == Some(MASK) {
             let name = child.get("name").unwrap_or("").to_owned();
             let Some(value) = session.object(owner).and_then(|owner| value_in(owner, &name)) else {
-                return Err(EditError::Hidden { id: owner.to_owned(), name });
+                return Err(EditError::Masked { id: owner.to_owned(), name });
             };
             child.set("value", value);
             continue;
@@ -92,11 +89,11 @@ fn restore_below(element: &mut Element, owner: &str, session: &Session) -> Resul
     Ok(())
 }
 
-/// The value of that name in an object, but not in a resource inside of it.
+/// Finds an attribute's value in an object, ignoring nested resources.
 fn value_in<'a>(element: &'a Element, name: &str) -> Option<&'a str> {
     element.children().filter(|child| !is_resource(child.name())).find_map(|child| {
-        let is_it = child.name() == "nvpair" && child.get("name") == Some(name);
-        if is_it { child.get("value") } else { value_in(child, name) }
+        let is_match = child.name() == "nvpair" && child.get("name") == Some(name);
+        if is_match { child.get("value") } else { value_in(child, name) }
     })
 }
 
@@ -105,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_fit_patterns() {
+    fn wildcards_match() {
         for (pattern, name, expected) in [
             ("passw*", "password", true),
             ("passw*", "passwd", true),
@@ -115,12 +112,12 @@ mod tests {
             ("i?", "ipaddr", false),
             ("", "", true),
         ] {
-            assert_eq!(fits(pattern, name), expected, "{pattern} {name}");
+            assert_eq!(glob_matches(pattern, name), expected, "{pattern} {name}");
         }
     }
 
     #[test]
-    fn stars_stand_for_the_value_that_is_there() {
+    fn masked_values_are_restored() {
         let cib = xml::parse(
             "<cib><configuration><resources><group id='g'><primitive id='f'>\
              <instance_attributes id='f-i'><nvpair id='f-p' name='password' value='x y'/>\

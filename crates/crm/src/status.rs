@@ -1,28 +1,29 @@
 //! The root level's own commands: `status` and `verify`.
 
-use admin::{log, look};
+use admin::source::CibLocation;
+use admin::{log, query};
 use status::html::{self, Page};
 use status::{OneLine, Sections, Show, document, text};
 
+use crate::console;
+use crate::outcome::Outcome;
 use crate::programs;
-use crate::say;
-use crate::verdict::Verdict;
 
-/// In which form the status is wanted.
+/// The output format.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Form {
+enum Format {
     Text,
     Html,
     Xml,
     OneLine,
 }
 
-/// What a word of the command means.
+/// The effect of an argument of `status`.
 #[derive(Clone, Copy)]
 enum Word {
-    Form(Form),
+    Format(Format),
     Show(fn(&mut Show)),
-    /// What the scheduler finds is said, too.
+    /// Also print the scheduler's messages.
     Verbose,
 }
 
@@ -33,11 +34,11 @@ const STATUS: &[(&str, Word)] = &[
     ("timing", Word::Show(timing)),
     ("failcounts", Word::Show(|show| add(show, Sections::FAILCOUNTS))),
     ("verbose", Word::Verbose),
-    // There is nothing in a status that the quiet would miss.
+    // Accepted for compatibility; has no effect.
     ("quiet", Word::Show(|_| {})),
-    ("html", Word::Form(Form::Html)),
-    ("xml", Word::Form(Form::Xml)),
-    ("simple", Word::Form(Form::OneLine)),
+    ("html", Word::Format(Format::Html)),
+    ("xml", Word::Format(Format::Xml)),
+    ("simple", Word::Format(Format::OneLine)),
     ("tickets", Word::Show(|show| add(show, Sections::TICKETS))),
     ("noheaders", Word::Show(|show| show.sections = show.sections.without(Sections::SUMMARY))),
     ("detail", Word::Show(|show| show.detail = true)),
@@ -62,80 +63,78 @@ fn full(show: &mut Show) {
     timing(show);
 }
 
-pub(crate) fn run(name: &str, args: &[String]) -> Verdict {
-    match name {
-        "verify" => return verify(args),
-        "report" => return crate::report::run(args),
-        _ => {}
-    }
+pub(crate) fn run(location: &CibLocation, args: &[String]) -> Outcome {
     let mut words = Vec::new();
     for arg in args {
         match STATUS.iter().find(|(word, _)| word.starts_with(arg.as_str())) {
             Some((_, word)) => words.push(*word),
             None => {
                 let known: Vec<&str> = STATUS.iter().map(|(word, _)| *word).collect();
-                say::error(&format!("status: expected one of {}, found `{arg}`", known.join(", ")));
-                return Verdict::Failed;
+                console::error(&format!(
+                    "status: expected one of {}, found `{arg}`",
+                    known.join(", ")
+                ));
+                return Outcome::Failed;
             }
         }
     }
-    let form = |word: &Word| match word {
-        Word::Form(form) => Some(*form),
+    let output_format = |word: &Word| match word {
+        Word::Format(output_format) => Some(*output_format),
         Word::Show(_) | Word::Verbose => None,
     };
-    let form = words.iter().rev().find_map(form).unwrap_or(Form::Text);
-    let mut show = if form == Form::Xml { Show::everything() } else { Show::default() };
-    // Who asks for something in particular gets that, and what is stopped if he asks for it.
-    show.inactive = words.is_empty() || form != Form::Text;
+    let output_format = words.iter().rev().find_map(output_format).unwrap_or(Format::Text);
+    let mut show = if output_format == Format::Xml { Show::everything() } else { Show::default() };
+    // Text output with arguments lists inactive resources only on request.
+    show.inactive = words.is_empty() || output_format != Format::Text;
     for word in &words {
         if let Word::Show(change) = word {
             change(&mut show);
         }
     }
     log::start(words.iter().filter(|word| matches!(word, Word::Verbose)).count());
-    Verdict::of(print(form, &show))
+    Outcome::of(print(location, output_format, &show))
 }
 
-/// Prints the state as text; `false` when nobody tells it.
-pub(crate) fn print_text(show: &Show) -> bool {
-    print(Form::Text, show)
+/// Prints the status as text. Returns `false` if the cluster is unreachable.
+pub(crate) fn print_text(location: &CibLocation, show: &Show) -> bool {
+    print(location, Format::Text, show)
 }
 
-fn print(form: Form, show: &Show) -> bool {
-    let view = look::look("crm_mon");
-    if form == Form::OneLine {
+fn print(location: &CibLocation, output_format: Format, show: &Show) -> bool {
+    let view = query::cluster_state(location, "crm_mon");
+    if output_format == Format::OneLine {
         let line = view.map_or_else(|rc| OneLine::unreachable(&rc), |view| view.one_line());
-        say::page(&format!("{line}\n"));
+        console::out_escaped(&format!("{line}\n"));
         return matches!(line, OneLine::Ok(_));
     }
     let mut view = match view {
         Ok(view) => view,
         Err(rc) => {
             let why = format!("crm_mon: Connection to cluster failed: {rc}");
-            if form == Form::Xml {
+            if output_format == Format::Xml {
                 let request = "crm_mon -1 -r --as-xml --output-as=xml";
-                say::out(&document::result(request, &[], rc.exit(), &[why]));
+                console::out(&document::result(request, &[], rc.exit(), &[why]));
             } else {
-                log::complain(&why);
+                log::print_error(&why);
             }
             return false;
         }
     };
     log::scheduler_messages(&view);
-    match form {
-        Form::Html => say::out(&html::page(&mut view, show, &Page::default())),
-        Form::Xml => say::out(&document::old_status(view.elements(show))),
-        Form::Text | Form::OneLine => say::page(&text::render(&view.blocks(show))),
+    match output_format {
+        Format::Html => console::out(&html::page(&mut view, show, &Page::default())),
+        Format::Xml => console::out(&document::old_status(view.elements(show))),
+        Format::Text | Format::OneLine => console::out_escaped(&text::render(&view.blocks(show))),
     }
     true
 }
 
-fn verify(args: &[String]) -> Verdict {
-    let verified = programs::page(&["crm_verify", "-LVVV"]);
+pub(crate) fn verify(location: &CibLocation, args: &[String]) -> Outcome {
+    let verified = programs::run_tool(location, &["crm_verify", "-LVVV"]);
     let mut simulate = vec!["crm_simulate", "-L", "-S"];
     if args.iter().any(|arg| arg == "scores") {
         simulate.push("-s");
     }
-    let simulated = programs::page(&simulate);
-    Verdict::of(verified == 0 && simulated == 0)
+    let simulated = programs::run_tool(location, &simulate);
+    Outcome::of(verified == 0 && simulated == 0)
 }

@@ -1,89 +1,105 @@
-//! What every daemon does first: options, logging, working directory.
+//! Startup code shared by all daemons: options, logging and the working directory.
 //!
 //! Source: `spec/pacemaker-cluster.md` §20, `spec/cli-pacemaker.md` §5, §10.3.
 
 use base::CrmExit;
+use base::options::{self, VERSION, Opt, Parsed, UsageError, flag, value};
 use cib::settings::{self, Daemon};
 use rustix::fs::Mode;
 
-/// The release whose interfaces we speak; tools and shells compare it.
-pub const VERSION: &str = "2.1.5";
-/// Its build, as `crm` prints it.
+/// The build name shown after the version.
 pub const BUILD: &str = "quorate";
-/// The feature set of that release.
+/// The feature set of the Pacemaker release that we are compatible with.
 pub const FEATURE_SET: &str = "3.16.1";
 
-/// What was asked for on the command line.
+/// The command line options common to all daemons.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Options {
-    /// `-V`, as often as it was given.
+    /// The number of `-V` options.
     pub verbose: u8,
     /// `-l`: log to this file.
     pub logfile: Option<String>,
-    /// Any other word, for the daemon itself.
+    /// Positional arguments.
     pub words: Vec<String>,
 }
 
-/// An option, and what it does.
-pub type Told = (&'static str, &'static str);
+/// An option or variable and its description, for help pages.
+pub type HelpEntry = (&'static str, &'static str);
 
 /// The options that all daemons have.
-pub const OPTIONS: [Told; 4] = [
+pub const OPTIONS: [HelpEntry; 4] = [
     ("-?, --help", "This text"),
     ("-$, --version", "Version information"),
     ("-V, --verbose", "Increase debug output"),
     ("-l, --logfile=value", "Send logs to the additional named logfile"),
 ];
 
-/// Reads a daemon's options; an `Err` is the exit status to end with at once.
+/// Parses a daemon's options. `Err` is the status to exit with immediately.
 pub fn parse_options(name: &str, args: &[String]) -> Result<Options, i32> {
     parse_options_with(name, args, &[])
 }
 
-/// As [`parse_options`], for a daemon that has taken out options of its own before, which its help
-/// has to tell of.
-pub fn parse_options_with(name: &str, args: &[String], own: &[Told]) -> Result<Options, i32> {
-    let mut options = Options::default();
-    let mut rest = args.iter().skip(1);
-    while let Some(arg) = rest.next() {
-        match arg.as_str() {
-            "-V" | "--verbose" => options.verbose = options.verbose.saturating_add(1),
-            "-$" | "--version" => {
-                println!("Pacemaker {VERSION}");
-                println!("Quorate {}", env!("CARGO_PKG_VERSION"));
-                return Err(CrmExit::Ok.code());
-            }
-            "-?" | "-h" | "--help" => {
-                println!("Usage: {name} [options]");
-                println!("Options:");
-                for (option, what) in OPTIONS.iter().chain(own) {
-                    let tabs = if option.len() < 14 { "\t\t" } else { "\t" };
-                    println!(" {option}{tabs}{what}");
+/// Extracts the options in `table` from a command line, and returns them with the remaining words.
+/// A daemon uses this for its own options and passes the rest to [`parse_options`].
+///
+/// An option at the very end that lacks its argument is returned without a value.
+pub(crate) fn extract_options(table: &[Opt], args: &[String]) -> (Parsed, Vec<String>) {
+    let mut extracted = Parsed::default();
+    let mut rest = Vec::new();
+    let mut words = args.iter();
+    while let Some(word) = words.next() {
+        let items = match options::parse(table, &[word]) {
+            Err(UsageError::MissingArgument(_)) => {
+                let mut items =
+                    options::parse(table, &[word.as_str(), ""]).unwrap_or_default().items;
+                if let Some(last) = items.last_mut() {
+                    last.value = words.next().cloned();
                 }
-                return Err(CrmExit::Ok.code());
+                items
             }
-            // `-VV` is two of them.
-            many if many.len() > 2
-                && many.strip_prefix('-').is_some_and(|v| v.trim_start_matches('V').is_empty()) =>
-            {
-                let count = u8::try_from(many.len() - 1).unwrap_or(u8::MAX);
-                options.verbose = options.verbose.saturating_add(count);
-            }
-            "-l" | "--logfile" => options.logfile = rest.next().cloned(),
-            other => match other.strip_prefix("--logfile=") {
-                Some(file) => options.logfile = Some(file.to_owned()),
-                None if other.starts_with('-') => {
-                    eprintln!("{name}: unrecognized option '{other}'");
-                    return Err(CrmExit::Usage.code());
-                }
-                None => options.words.push(other.to_owned()),
-            },
+            result => result.unwrap_or_default().items,
+        };
+        if items.is_empty() {
+            rest.push(word.clone());
         }
+        extracted.items.extend(items);
     }
-    Ok(options)
+    (extracted, rest)
 }
 
-/// What a daemon prints when asked for its `metadata`: the cluster options it obeys.
+/// Like [`parse_options`], but `--help` also lists `own`, the options that the daemon has already
+/// extracted.
+pub fn parse_options_with(name: &str, args: &[String], own: &[HelpEntry]) -> Result<Options, i32> {
+    const TABLE: &[Opt] = &[flag("verbose", 'V', "", ""), value("logfile", 'l', "FILE", "", "")];
+    let (parsed, words) = extract_options(TABLE, args.get(1..).unwrap_or_default());
+    match words.iter().map(String::as_str).find(|word| word.starts_with('-')) {
+        Some("-$" | "--version") => {
+            println!("Pacemaker {VERSION}");
+            println!("Quorate {}", env!("CARGO_PKG_VERSION"));
+            Err(CrmExit::Ok.code())
+        }
+        Some("-?" | "-h" | "--help") => {
+            println!("Usage: {name} [options]");
+            println!("Options:");
+            for (option, what) in OPTIONS.iter().chain(own) {
+                let tabs = if option.len() < 14 { "\t\t" } else { "\t" };
+                println!(" {option}{tabs}{what}");
+            }
+            Err(CrmExit::Ok.code())
+        }
+        Some(other) => {
+            eprintln!("{name}: unrecognized option '{other}'");
+            Err(CrmExit::Usage.code())
+        }
+        None => Ok(Options {
+            verbose: u8::try_from(parsed.count("verbose")).unwrap_or(u8::MAX),
+            logfile: parsed.value("logfile").map(str::to_owned),
+            words,
+        }),
+    }
+}
+
+/// The output of a daemon's `metadata` command: the cluster options that it uses.
 pub fn metadata(daemon: Daemon) -> String {
     let (name, title, description) = match daemon {
         Daemon::Based => (
@@ -118,24 +134,24 @@ pub fn fencer_metadata() -> String {
     )
 }
 
-/// What is made from now on, by this daemon or by agents that it runs, is not for everybody, whoever
-/// started us: files 0640, directories 0751.
+/// Sets the umask of this daemon and its agents, regardless of the inherited one: files are created
+/// with mode 0640, directories with 0751.
 pub(crate) fn restrict_files() {
     rustix::process::umask(Mode::from_raw_mode(0o026));
 }
 
-/// Reads the options, opens the log, goes to the working directory.
+/// Parses the options, opens the log and changes to the working directory.
 pub fn start(name: &str, args: &[String]) -> Result<Options, i32> {
     let options = parse_options(name, args)?;
     restrict_files();
     if let Some(word) = options.words.first() {
-        // Running as a daemon is not what somebody wanted who asks for something.
+        // Probably a mistyped command, so do not start the daemon.
         eprintln!("{name}: unexpected argument '{word}'");
         return Err(CrmExit::Usage.code());
     }
     crate::logging::open(name, &options, &|name| std::env::var(name).ok());
     if let Err(error) = qb::progress::open() {
-        base::info!("pacemakerd cannot see how busy this daemon is: {error}");
+        base::info!("Cannot publish the progress counter for pacemakerd's health checks: {error}");
     }
     let cores = base::paths::CORES.path();
     if let Err(error) = std::env::set_current_dir(cores) {
@@ -162,5 +178,7 @@ mod tests {
         assert_eq!(parse(&["metadata"]).unwrap().words, ["metadata"]);
         assert_eq!(parse(&["--odd"]), Err(64));
         assert_eq!(parse(&["-$"]), Err(0));
+        assert_eq!(parse(&["-$", "--odd"]), Err(0));
+        assert_eq!(parse(&["-l"]), Ok(Options::default()));
     }
 }

@@ -1,12 +1,12 @@
-//! The daemons' log: where it goes is told by the environment (`spec/cli-pacemaker.md` §5).
+//! Sets up a daemon's logging from the environment (`spec/cli-pacemaker.md` §5).
 
 use pacemaker_client::account;
 use qb::log::{Config, Logger};
 
 use crate::daemon::Options;
 
-/// Opens the log of this process, and has the flight recorder obey signals. `env` looks up
-/// variables. To be called before anything starts a thread.
+/// Opens the log and starts the flight recorder's signal thread. `env` looks up variables. Call
+/// before any other thread is started.
 pub(crate) fn open(
     daemon: &str,
     options: &Options,
@@ -21,7 +21,7 @@ pub(crate) fn open(
     for error in errors {
         base::warning!("Cannot log to {}: {}", error.path.display(), error.source);
     }
-    let is_wanted = env("PCMK_blackbox").or_else(|| env("HA_blackbox"));
-    crate::flight::start(daemon, &logger, qb::log::is_enabled(is_wanted, daemon));
+    let is_enabled = env("PCMK_blackbox").or_else(|| env("HA_blackbox"));
+    crate::flight::start(daemon, &logger, qb::log::is_enabled(is_enabled, daemon));
     logger
 }

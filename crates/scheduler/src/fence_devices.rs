@@ -1,9 +1,9 @@
-//! Which fence devices a node may use, and with which parameters: the first stages of the pipeline,
-//! from the configuration alone. The fencer asks this, so that templates, references, rules,
-//! defaults, groups, clones, tags and constraints mean for it what they mean for placement.
+//! Determines from the configuration which fence devices a node may use, and their parameters.
 //!
-//! Source: `spec/pacemaker-cluster.md` §15.6; what counts and what does not (colocations, failures
-//! and transient attributes) is what Pacemaker 2.1.5 shows in `stonith_admin -L` on each node.
+//! The fencer reuses the first scheduler stages so that templates, references, rules, defaults,
+//! groups, clones, tags and constraints mean the same as in placement. Colocations, failures and
+//! transient attributes are ignored, as in `stonith_admin -L` of Pacemaker 2.1.5.
+//! Source: `spec/pacemaker-cluster.md` §15.6.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -14,14 +14,14 @@ use hashbrown::HashSet;
 use xml::{Element, Node};
 
 use crate::ids::{NodeIx, RscIx};
-use crate::model::{Attrs, Sched, Variant};
+use crate::model::{Attrs, Variant};
 use crate::unpack::is_resource;
-use crate::{Input, upgrade};
+use crate::{Input, Scheduler};
 
-/// A fence device as a node sees it.
+/// A fence device, evaluated for one node.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FenceDevice {
-    /// The resource's id; without number for a clone's instance.
+    /// The resource id, without a clone instance number.
     pub id: EcoString,
     /// The agent (`type` in the configuration).
     pub agent: EcoString,
@@ -34,62 +34,60 @@ pub struct FenceDevice {
 /// The fence devices of a node.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct FenceDevices {
-    /// Each once, in the order of the configuration.
+    /// In configuration order, without duplicates.
     pub devices: Vec<FenceDevice>,
-    /// When rules on dates may give another answer, in seconds since the epoch.
+    /// When a date rule may next change the result, in seconds since the epoch.
     pub changes_at: Option<i64>,
 }
 
-/// The fence devices that the node named `node` may use. Its work grows with the number of
-/// devices and constraints, not with that of other resources.
+/// Returns the fence devices that `node` may use. The cost depends on the number of devices and
+/// constraints, not on the number of other resources.
 pub fn fence_devices(cib: &Arc<Element>, node: &str, input: Input) -> FenceDevices {
     let Some(slim) = without_other_resources(cib) else { return FenceDevices::default() };
-    let mut sched = Sched {
-        cib: upgrade::upgrade(&slim),
-        now: input.now,
-        local_offset: input.local_offset,
-        ..Sched::default()
-    };
+    let clock = Input { now: input.now, local_offset: input.local_offset, ..Input::default() };
+    let mut sched = Scheduler::new(&slim, clock);
     sched.unpack_configuration();
-    let is_own = |ix: &NodeIx| sched.nodes[*ix].name.eq_ignore_ascii_case(node);
-    let Some(own) = sched.node_order.iter().copied().find(is_own) else {
+    let is_own = |ix: &NodeIx| sched.state.nodes[*ix].name.eq_ignore_ascii_case(node);
+    let Some(own) = sched.state.node_order.iter().copied().find(is_own) else {
         return FenceDevices::default();
     };
     sched.unpack_constraints();
     sched.apply_locations();
     let mut seen = BTreeSet::new();
     let mut devices = Vec::new();
-    for leaf in sched.top.iter().flat_map(|top| sched.leaves(*top)) {
-        let rsc = &sched.rscs[leaf];
+    for leaf in sched.state.top.iter().flat_map(|top| sched.state.leaves(*top)) {
+        let rsc = &sched.state.rscs[leaf];
         let id = EcoString::from(rsc.xml.id().unwrap_or(&rsc.id));
         if rsc.fence_device
-            && !sched.is_disabled(leaf)
+            && !sched.state.is_disabled(leaf)
             && sched.may_use(leaf, own)
             && seen.insert(id.clone())
         {
             devices.push(FenceDevice {
                 id,
                 agent: rsc.xml.get("type").unwrap_or_default().into(),
-                params: (*sched.params(leaf, Some(own))).clone(),
+                params: (*sched.state.params(leaf, Some(own))).clone(),
                 meta: rsc.meta.clone(),
             });
         }
     }
-    let changes_at = Some(sched.recheck_by.get()).filter(|at| *at != 0);
+    let changes_at = Some(sched.state.recheck_by.get()).filter(|at| *at != 0);
     FenceDevices { devices, changes_at }
 }
 
-impl Sched {
-    /// Members behind a group's first do not repeat the group's score, so the group counts, too.
+impl Scheduler {
+    /// Only the first member of a group inherits the group's score, so the group is checked too.
     fn may_use(&self, rsc: RscIx, node: NodeIx) -> bool {
-        let fits = |rsc: RscIx| self.rscs[rsc].allowed.get(node).is_some_and(|at| at.score >= 0);
-        let parent = self.rscs[rsc].parent;
-        fits(rsc) && parent.is_none_or(|up| self.rscs[up].variant != Variant::Group || fits(up))
+        let fits =
+            |rsc: RscIx| self.state.rscs[rsc].allowed.get(node).is_some_and(|at| at.score >= 0);
+        let parent = self.state.rscs[rsc].parent;
+        fits(rsc)
+            && parent.is_none_or(|up| self.state.rscs[up].variant != Variant::Group || fits(up))
     }
 }
 
-/// The document with only those resources that are fence devices, or have some in them; `None` if
-/// there are none. References are resolved first: they may lead into what is left out.
+/// Removes resources that contain no fence device. Returns `None` if the CIB has no device. Nothing
+/// is removed if `id-ref` is used, because it might refer to a removed resource.
 fn without_other_resources(cib: &Arc<Element>) -> Option<Arc<Element>> {
     let resources = cib.at(&["configuration", "resources"])?;
     let templates: HashSet<&str> = resources
@@ -130,7 +128,7 @@ mod tests {
     const NODES: &str = "<nodes><node id='1' uname='n1'><instance_attributes id='a1'><nvpair id='r1' name='rack' value='r1'/></instance_attributes></node>
         <node id='2' uname='n2'><instance_attributes id='a2'><nvpair id='r2' name='rack' value='r2'/></instance_attributes></node></nodes>";
 
-    /// A cluster of two nodes with these options, resources, and whatever else.
+    /// A two-node CIB. `rest` is appended to the configuration section.
     fn cib(options: &str, resources: &str, rest: &str) -> Arc<Element> {
         let text = format!(
             "<cib validate-with='pacemaker-3.9' epoch='1' num_updates='0' admin_epoch='0'><configuration>
@@ -157,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn constraints_of_every_form_keep_a_device_away() {
+    fn every_form_of_location_can_ban_a_device() {
         let f = device("f");
         let group = format!("<group id='g'>{}{f}</group>", device("first"));
         let clone = format!("<clone id='c'>{f}</clone>");
@@ -225,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn an_opt_in_cluster_names_the_nodes() {
+    fn opt_in_cluster_requires_a_location() {
         let options = "<nvpair id='s' name='symmetric-cluster' value='false'/>";
         let rest = constraints("<rsc_location id='l' rsc='f' node='n2' score='0'/>");
         assert_eq!(of(&cib(options, &device("f"), &rest)), ["", "f"]);
@@ -233,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn disabled_devices_are_left_out_wherever_it_is_said() {
+    fn disabled_devices_are_omitted() {
         let stopped = |tag: &str| {
             format!("<{tag} id='m'><nvpair id='t' name='target-role' value='Stopped'/></{tag}>")
         };
@@ -284,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rule_on_dates_says_when_to_ask_again() {
+    fn date_rule_sets_next_change() {
         let until = "<rule id='r' score='0'><date_expression id='d' operation='lt' end='1970-01-02'/></rule>";
         let resources = format!(
             "<primitive id='f' class='stonith' type='fence_x'><instance_attributes id='i'>{until}<nvpair id='n' name='tag' value='x'/></instance_attributes></primitive>"
@@ -293,7 +291,7 @@ mod tests {
         let at = |now: i64| fence_devices(&cib, "n1", Input { now, ..Input::default() });
         let first = at(1000);
         assert!(first.devices[0].params.contains_key("tag"));
-        let change = first.changes_at.expect("a time to look again");
+        let change = first.changes_at.expect("the rule sets a change time");
         assert!((86_400..=86_401).contains(&change), "{change}");
         assert!(!at(change + 1).devices[0].params.contains_key("tag"));
     }

@@ -1,21 +1,22 @@
-//! From the state of a cluster to a transition: a function of a CIB and the time.
+//! Computes a transition from a CIB and the current time, without I/O or a clock.
 //!
-//! The pipeline, one module (or folder) a stage:
+//! [`status`] returns the [`ClusterState`], and [`schedule`] returns a [`Plan`]. The stages are:
 //!
-//! 1. [`upgrade`]: old syntax becomes new syntax.
-//! 2. [`unpack`], [`resource`], [`bundle`], [`options`]: the configuration becomes the [`model`].
-//! 3. [`state`], [`history`], [`operation`], [`failcount`]: the status section says what runs where.
-//! 4. [`constraints`]: what resources want of nodes and of each other.
-//! 5. [`placement`]: every resource gets a node (or none) and a role.
-//! 6. [`actions`] on top of [`obtain`]: what has to be done to get there.
-//! 7. [`orderings`]: what has to wait for what, and what that makes impossible or necessary.
-//! 8. [`graph`]: the transition as XML and as dot; [`summary`] says it to people.
+//! 1. [`upgrade`] converts old syntax.
+//! 2. `unpack`, `resource`, `bundle` and [`options`] build the [`model`] from the configuration.
+//! 3. `node_state`, `history`, `operation` and [`ClusterState::failcount`] read the status section.
+//! 4. [`constraints`] unpacks explicit and implicit constraints.
+//! 5. `placement` assigns a node and a role to each resource.
+//! 6. `actions` and `new_action` create the actions that lead there.
+//! 7. `orderings` orders the actions and determines which are required and runnable.
+//! 8. `graph` builds the transition graph, and [`summary`] describes it.
 //!
-//! [`present`] shows a state, [`simulate`] executes a transition on paper. [`trace`] records why,
-//! [`explain`] says it in words; [`whatif`] and [`survive`] try things out. Ids are small integers
-//! ([`ids`]); nothing here does I/O or looks at a clock. The rules are those of
-//! `spec/scheduler*.md`, to the letter: action ids, their order and the order of inputs are part of
-//! the result. A first change you could make here: another line in [`present`].
+//! [`status_text`] displays a state, and [`simulate`] applies a transition to a CIB. [`trace`]
+//! records the reasons for decisions, which [`explain`] presents. [`whatif`] and [`survive`]
+//! simulate events and node failures.
+//!
+//! The code follows `spec/scheduler*.md` exactly: action ids and the order of actions and inputs
+//! are part of the result.
 
 pub mod action;
 pub mod constraints;
@@ -25,11 +26,11 @@ pub mod fence_devices;
 pub mod ids;
 pub mod model;
 pub mod options;
-pub mod present;
 pub mod rules;
 pub mod score;
 pub mod scores;
 pub mod simulate;
+pub mod status_text;
 pub mod survive;
 pub mod synthetic;
 pub mod text;
@@ -37,33 +38,42 @@ pub mod trace;
 pub mod upgrade;
 pub mod whatif;
 
+mod action_meta;
 mod actions;
 mod attrs;
 mod bundle;
+mod cluster_state;
 mod failcount;
 mod graph;
 mod history;
-mod obtain;
+mod new_action;
+mod node_state;
 mod operation;
 mod orderings;
 mod placement;
 mod resource;
-mod state;
 pub mod summary;
 mod unpack;
 mod values;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use cib::FeatureSet;
-use trace::Origin;
+use ecow::EcoString;
+use hashbrown::{HashMap, HashSet};
 use xml::Element;
 
-pub use graph::Graph;
-pub use model::Sched;
-pub(crate) use orderings::base_task as orderings_base_task;
+use crate::action::{Action, Ordering};
+use crate::constraints::{Colocation, Location};
+use crate::ids::{ActIx, Arena, ColIx, LocIx, NodeIx, RscIx};
+use crate::model::{Matter, Message, Severity};
+use crate::trace::Origin;
 
-/// How to look at an input.
+pub use cluster_state::ClusterState;
+pub use graph::Graph;
+
+/// Settings for evaluating a CIB.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Input {
     /// Effective time, seconds since the epoch.
@@ -76,133 +86,219 @@ pub struct Input {
     pub show_scores: bool,
     /// Collect utilization lines.
     pub show_utilization: bool,
-    /// Record why (see [`trace`]).
+    /// Record the reasons for decisions (see [`trace`]).
     pub trace: bool,
-    /// What the cluster speaks: where releases differ, its DC's way is taken, and graphs name it.
-    /// Without it, the newest way.
+    /// The cluster's feature set. It selects the behaviour where Pacemaker releases differ, and is
+    /// written into the graph. `None` selects the newest behaviour.
     pub feature_set: Option<FeatureSet>,
 }
 
 impl Input {
-    /// The same, as the DC of the cluster that has this document looks at it.
+    /// Uses the CIB's feature set, so that the result matches that of the cluster's DC.
     #[must_use]
     pub fn in_cluster(self, cib: &Element) -> Input {
         Input { feature_set: FeatureSet::of(cib), ..self }
     }
 }
 
-/// Reads a CIB: configuration and status, up to and including the state of every resource. This is
-/// what status displays need.
-pub fn status(cib: &Arc<Element>, input: Input) -> Sched {
-    let mut sched = Sched {
-        cib: upgrade::upgrade(cib),
-        now: input.now,
-        local_offset: input.local_offset,
-        sanitized: input.sanitized,
-        show_scores: input.show_scores,
-        show_utilization: input.show_utilization,
-        trace: input.trace.then(Box::default),
-        feature_set: input.feature_set,
-        ..Sched::default()
-    };
-    let newest = FeatureSet::MAX;
-    if let Some(its) = FeatureSet::of(cib).filter(|its| *its > newest) {
-        let text =
-            format!("Can't process CIB with feature set '{its}' greater than our own '{newest}'");
-        sched.say(model::Severity::ConfigError, "cluster_status", text);
-        return sched;
-    }
-    sched.unpack_configuration();
-    sched.unpack_status();
-    sched.count_instances();
-    sched.have_status = true;
-    sched
+/// Unpacks the configuration and status of a CIB without planning a transition.
+pub fn status(cib: &Arc<Element>, input: Input) -> ClusterState {
+    let mut scheduler = Scheduler::new(cib, input);
+    scheduler.unpack();
+    let state = std::mem::take(&mut scheduler.state);
+    ClusterState { paused: Some(Box::new(scheduler)), ..state }
 }
 
-impl Sched {
-    /// Places everything: stages C to H of the pipeline (`spec/scheduler.md` §3).
-    pub(crate) fn place(&mut self) {
+/// The working data of one run. Each stage of the pipeline is a set of methods on this type.
+///
+/// The stages cannot borrow separate parts of it, because the specification interleaves them:
+/// unpacking a failure creates actions, creating an action can fence a node, and applying an
+/// ordering can unassign a resource. Action ids depend on that order.
+#[derive(Default)]
+struct Scheduler {
+    state: ClusterState,
+    /// The input is a file with sanitized parameters.
+    sanitized: bool,
+    show_scores: bool,
+    show_utilization: bool,
+    unfencing_enabled: bool,
+    have_remote_nodes: bool,
+    actions: Arena<ActIx, Action>,
+    singletons: HashMap<EcoString, ActIx>,
+    /// Pairs of related actions with the flags seen so far.
+    related: HashMap<(ActIx, ActIx), u32>,
+    locations: Arena<LocIx, Location>,
+    colocations: Arena<ColIx, Colocation>,
+    orderings: Vec<Ordering>,
+    templates: BTreeMap<EcoString, Vec<EcoString>>,
+    template_xml: HashMap<EcoString, Arc<Element>>,
+    /// Bundle containers that must stop because of `on-fail=restart-container`.
+    stop_needed: Vec<RscIx>,
+    /// History entries whose recurring operation must be rescheduled.
+    force_reschedule: HashSet<(NodeIx, EcoString)>,
+    /// Deferred parameter checks of bundle connections: resource, node, history entry, and whether
+    /// the entry is a failure.
+    param_checks: Vec<(RscIx, NodeIx, Arc<Element>, bool)>,
+    /// The current recursion depth of flag propagation.
+    update_depth: u32,
+    /// The number of action updates so far.
+    update_steps: u64,
+    /// Propagation did not converge and was aborted.
+    update_aborted: bool,
+    /// The total number of steps taken by cycle searches.
+    loop_steps: u32,
+    /// Lines of `crm_simulate -s` and `-U`.
+    score_lines: Vec<scores::ScoreLine>,
+    digest_cache: HashMap<digest::Operation, Arc<digest::Parameters>>,
+    rsc_defaults: Option<Arc<Element>>,
+    /// Present if [`Input::trace`] is set.
+    trace: Option<Box<trace::Trace>>,
+}
+
+impl Scheduler {
+    fn new(cib: &Arc<Element>, input: Input) -> Scheduler {
+        let state = ClusterState {
+            cib: upgrade::upgrade(cib),
+            now: input.now,
+            local_offset: input.local_offset,
+            feature_set: input.feature_set,
+            ..ClusterState::default()
+        };
+        Scheduler {
+            state,
+            sanitized: input.sanitized,
+            show_scores: input.show_scores,
+            show_utilization: input.show_utilization,
+            trace: input.trace.then(Box::default),
+            ..Scheduler::default()
+        }
+    }
+
+    fn unpack(&mut self) {
+        let newest = FeatureSet::MAX;
+        if let Some(found) = FeatureSet::of(&self.state.cib).filter(|found| *found > newest) {
+            let text = format!(
+                "Can't process CIB with feature set '{found}' greater than our own '{newest}'"
+            );
+            return self.add_message(Severity::ConfigError, "cluster_status", text);
+        }
+        self.unpack_configuration();
+        self.unpack_status();
+        self.count_instances();
+    }
+
+    /// Assigns all resources: stages C to H of the pipeline (`spec/scheduler.md` §3).
+    fn place(&mut self) {
         self.apply_node_health();
         self.unpack_constraints();
         self.apply_node_criteria();
-        for rsc in self.top.clone() {
+        for rsc in self.state.top.clone() {
             self.internal_constraints(rsc);
         }
-        self.because(|| Origin::Config, Sched::handle_config_changes);
+        self.with_reason(|| Origin::Config, Scheduler::handle_config_changes);
         self.assign_resources();
     }
 
-    /// Everything behind placement: stages I to N.
-    pub(crate) fn plan(&mut self, transition_id: u32, compat_2_1: bool) {
+    /// Runs the stages after placement, I to N.
+    fn plan(mut self, options: PlanOptions) -> Plan {
         self.create_all_actions();
-        self.because(|| Origin::Remote, Sched::order_remote_connections);
-        self.because(|| Origin::Fencing, Sched::schedule_fencing_and_shutdowns);
+        self.with_reason(|| Origin::Remote, Scheduler::order_remote_connections);
+        self.with_reason(|| Origin::Fencing, Scheduler::schedule_fencing_and_shutdowns);
         self.apply_orderings();
-        self.summary = self.transition_summary();
-        self.create_graph(transition_id, compat_2_1)
+        let changes = self.transition_summary();
+        let graph = self.create_graph(options.transition_id, options.compat_2_1);
+        Plan {
+            summary: summary::lines(&changes, 1),
+            changes,
+            graph,
+            state: self.state,
+            actions: self.actions,
+            score_lines: self.score_lines,
+            trace: self.trace,
+            locations: self.locations,
+            colocations: self.colocations,
+            compat_2_1: options.compat_2_1,
+        }
     }
 
     fn count_instances(&mut self) {
         let (mut instances, mut disabled, mut blocked) = (0, 0, 0);
-        for top in &self.top {
-            for leaf in self.leaves(*top) {
-                let r = &self.rscs[leaf];
+        for top in &self.state.top {
+            for leaf in self.state.leaves(*top) {
+                let r = &self.state.rscs[leaf];
                 if r.removed && r.orig_role == model::Role::Stopped {
                     continue;
                 }
                 instances += 1;
-                disabled += usize::from(self.is_disabled(leaf));
+                disabled += usize::from(self.state.is_disabled(leaf));
                 blocked += usize::from(r.blocked);
             }
         }
-        (self.instances, self.disabled, self.blocked) = (instances, disabled, blocked);
+        (self.state.instances, self.state.disabled, self.state.blocked) =
+            (instances, disabled, blocked);
+    }
+
+    /// Records a message.
+    fn add_message(&mut self, severity: Severity, source: &'static str, text: impl Into<String>) {
+        self.state.messages.push(Message {
+            matter: Matter::Other,
+            severity,
+            source,
+            text: text.into(),
+        });
     }
 }
 
-/// A transition, and what led to it.
+/// A transition and the decisions behind it.
 pub struct Plan {
-    /// The transition in words, one line an item.
-    pub summary: Vec<present::Line>,
-    /// The same as facts.
+    /// The transition summary, one line per item of `changes`.
+    pub summary: Vec<status_text::Line>,
+    /// The transition summary as structured data.
     pub changes: Vec<summary::Item>,
-    /// Everything else: the graph, messages, score lines, actions.
-    pub sched: Sched,
+    pub graph: Graph,
+    /// The cluster with the planned assignments, and the messages of all stages.
+    pub state: ClusterState,
+    /// All actions, including optional and blocked ones that are not in the graph.
+    pub actions: Arena<ActIx, Action>,
+    /// Output for `crm_simulate -s` and `-U`.
+    pub score_lines: Vec<scores::ScoreLine>,
+    /// Present if [`Input::trace`] was set.
+    pub trace: Option<Box<trace::Trace>>,
+    locations: Arena<LocIx, Location>,
+    colocations: Arena<ColIx, Colocation>,
+    compat_2_1: bool,
 }
 
-/// What to plan for.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct PlanOptions {
-    /// How to look at the input.
     pub input: Input,
     /// `transition_id` of the graph.
     pub transition_id: u32,
-    /// Names of options as Pacemaker 2.1 writes them into the graph.
+    /// Use the option names of Pacemaker 2.1 in the graph.
     pub compat_2_1: bool,
 }
 
-/// Plans a transition: what has to be done to bring a cluster into the state it should be in.
+/// Plans the transition that brings the cluster into its configured state.
 pub fn schedule(cib: &Arc<Element>, options: PlanOptions) -> Plan {
-    with_room(|| plan_from(status(cib, options.input), options))
+    with_large_stack(|| plan_from(status(cib, options.input), options))
 }
 
-/// [`schedule`] for a state that [`status`] has just read, for the same input: who has looked at
-/// the state need not have it read again. (A trace begins with reading.)
-pub fn schedule_status(mut sched: Sched, options: PlanOptions) -> Plan {
-    sched.show_scores = options.input.show_scores;
-    sched.show_utilization = options.input.show_utilization;
-    with_room(|| plan_from(sched, options))
+/// Like [`schedule`], but reuses a state that [`status`] returned for the same input. A trace is
+/// recorded only if it was enabled for that call.
+pub fn schedule_status(state: ClusterState, options: PlanOptions) -> Plan {
+    with_large_stack(|| plan_from(state, options))
 }
 
-/// Address space, not memory: only what is used costs.
-const STACK: usize = 1 << 30;
+/// This only reserves address space; untouched pages use no memory.
+const STACK_SIZE: usize = 1 << 30;
 
-/// Runs on a thread of its own, because what spreads along relations recurses as deep as the
-/// longest chain of them.
-fn with_room<T: Send>(work: impl FnOnce() -> T + Send) -> T {
-    // Where threads are short, the stack at hand has to do.
+/// Runs `work` on a thread with a large stack, because propagation recurses as deep as the longest
+/// chain of relations.
+fn with_large_stack<T: Send>(work: impl FnOnce() -> T + Send) -> T {
+    // Fall back to the current thread if a new one cannot be created.
     let mut work = Some(work);
     let mut run = || work.take().map(|work| work());
-    let thread = std::thread::Builder::new().name("schedule".into()).stack_size(STACK);
+    let thread = std::thread::Builder::new().name("schedule".into()).stack_size(STACK_SIZE);
     let done = std::thread::scope(|scope| match thread.spawn_scoped(scope, &mut run) {
         Ok(running) => match running.join() {
             Ok(done) => done,
@@ -213,11 +309,10 @@ fn with_room<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     done.or_else(run).expect("the work was either done on the thread or is done here")
 }
 
-fn plan_from(mut sched: Sched, options: PlanOptions) -> Plan {
-    sched.compat_2_1 = options.compat_2_1;
-    sched.place();
-    sched.plan(options.transition_id, options.compat_2_1);
-    let changes = std::mem::take(&mut sched.summary);
-    let summary = summary::lines(&changes, 1);
-    Plan { summary, changes, sched }
+fn plan_from(mut state: ClusterState, options: PlanOptions) -> Plan {
+    let paused = state.paused.take().unwrap_or_default();
+    let Input { show_scores, show_utilization, .. } = options.input;
+    let mut scheduler = Scheduler { state, show_scores, show_utilization, ..*paused };
+    scheduler.place();
+    scheduler.plan(options)
 }

@@ -1,5 +1,6 @@
-//! Orderings become relations between actions, and what is required, possible or superfluous
-//! spreads along them. Source: `spec/scheduler-actions.md` §11.
+//! Turns orderings into relations between actions, then propagates which actions are required and
+//! runnable.
+//! Source: `spec/scheduler-actions.md` §11.
 
 mod collective;
 mod flags;
@@ -8,40 +9,38 @@ mod update;
 
 pub(crate) use flags::base_task;
 
+use crate::Scheduler;
 use crate::action::{End, flag, rel};
 use crate::ids::{ActIx, RscIx};
-use crate::model::{Role, Sched};
+use crate::model::Role;
 use crate::text::{op_key, parse_op_key};
 use crate::trace::Origin;
 
-/// Loops that take longer to find are taken for none.
+/// After this many steps, the cycle search gives up and reports no cycle.
 const LOOP_STEPS_MAX: u32 = 5_000_000;
 
-/// Actions that an end of an ordering means.
+/// The actions to which one side of an ordering refers.
 #[derive(Clone, Copy)]
 enum Ends {
-    /// One.
     One(ActIx),
-    /// Those of a resource that have the key at that place of [`Resource::by_key`].
-    ///
-    /// [`Resource::by_key`]: crate::model::Resource::by_key
+    /// A resource and an index into its [`by_key`](crate::model::Resource::by_key).
     Key(RscIx, usize),
 }
 
-impl Sched {
+impl Scheduler {
     /// Stage L of the pipeline (`spec/scheduler.md` §3).
     pub(crate) fn apply_orderings(&mut self) {
         let orderings = std::mem::take(&mut self.orderings);
         for (at, ordering) in orderings.iter().enumerate() {
-            self.note_applying(Some(at));
+            self.trace_applying(Some(at));
             self.apply_ordering(&ordering.first, &ordering.then, ordering.flags);
         }
-        self.note_applying(None);
+        self.trace_applying(None);
         let all: Vec<ActIx> = self.actions.ids().rev().collect();
         for ix in &all {
             self.block_colocation_dependents(*ix);
         }
-        self.because(|| Origin::Probe, |sched| sched.order_probes(&orderings));
+        self.with_reason(|| Origin::Probe, |sched| sched.order_probes(&orderings));
         self.orderings = orderings;
         for ix in &all {
             self.update_action(*ix);
@@ -49,9 +48,9 @@ impl Sched {
         self.disable_invalid_relations();
     }
 
-    /// Where the actions are that a key of an ordering means.
+    /// Resolves an ordering's key to the resource's actions.
     fn actions_of(&self, rsc: RscIx, key: &str) -> Option<Ends> {
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         let find = |key: &str| {
             let known = r.by_key.iter().position(|same| same.key.eq_ignore_ascii_case(key));
             known.filter(|at| !r.by_key[*at].actions.is_empty()).map(|at| Ends::Key(rsc, at))
@@ -62,7 +61,6 @@ impl Sched {
         })
     }
 
-    /// What an end of an ordering means.
     fn ends(&self, end: &End) -> Option<Ends> {
         match (end.action, end.rsc, &end.key) {
             (Some(action), ..) => Some(Ends::One(action)),
@@ -71,11 +69,11 @@ impl Sched {
         }
     }
 
-    /// One action of several, oldest first.
+    /// The action at index `at`, in creation order.
     fn end_at(&self, ends: &Option<Ends>, at: usize) -> Option<ActIx> {
         match ends.as_ref()? {
             Ends::One(action) => (at == 0).then_some(*action),
-            Ends::Key(rsc, key) => self.rscs[*rsc].by_key[*key].actions.get(at).copied(),
+            Ends::Key(rsc, key) => self.state.rscs[*rsc].by_key[*key].actions.get(at).copied(),
         }
     }
 
@@ -87,14 +85,14 @@ impl Sched {
             firsts = self.create_first(rsc, key).map(Ends::One);
         }
         let thens = firsts.as_ref().and_then(|_| self.ends(then));
-        // Relating actions makes none.
+        // `relate` creates no actions, so the indexes stay valid.
         let mut first_at = 0;
         while let Some(first) = self.end_at(&firsts, first_at) {
             first_at += 1;
             let mut flags = flags;
             let action = &self.actions[first];
             if action.is(flag::MIGRATION_ABORT) && action.rsc.is_some() && action.rsc == then.rsc {
-                flags &= !rel::FIT;
+                flags &= !rel::FIRST_IMPLIES_THEN;
             }
             let mut then_at = 0;
             while let Some(then) = self.end_at(&thens, then_at) {
@@ -104,20 +102,22 @@ impl Sched {
         }
     }
 
-    /// The first action of an ordering, if it should exist at all.
+    /// Creates the missing `first` action of an ordering, unless the resource is already in the
+    /// resulting role.
     fn create_first(&mut self, rsc: RscIx, key: &str) -> Option<ActIx> {
         let (_, task, interval) = parse_op_key(key)?;
-        let role = self.role(rsc, true);
+        let role = self.state.role(rsc, true);
         if (role == Role::Stopped && task == "stop")
             || (role == Role::Unpromoted && task == "demote")
         {
             return None;
         }
-        let key = op_key(&self.rscs[rsc].id, task, interval);
+        let key = op_key(&self.state.rscs[rsc].id, task, interval);
         Some(self.action(Some(rsc), &key, task, None, true))
     }
 
-    /// What cannot start takes its mandatory dependents with it. Source: §11.2.
+    /// If a start or promotion cannot run, blocks the resources that must be colocated with it.
+    /// Source: §11.2.
     pub(crate) fn block_colocation_dependents(&mut self, ix: ActIx) {
         let action = &self.actions[ix];
         let is_promote = action.task == "promote";
@@ -126,16 +126,16 @@ impl Sched {
             return;
         }
         let task = action.task.clone();
-        let uber = self.uber(own);
-        let rsc = self.rscs[uber].parent.unwrap_or(uber);
-        for child in &self.rscs[rsc].children {
-            match self.first_action(*child, None, Some(&task), None) {
+        let outer = self.state.uber(own);
+        let rsc = self.state.rscs[outer].parent.unwrap_or(outer);
+        for child in &self.state.rscs[rsc].children {
+            match self.newest_action(*child, None, Some(&task), None) {
                 Some(other) if self.actions[other].not(flag::RUNNABLE) => {}
                 _ => return,
             }
         }
-        let reason = format!("colocation with {}", self.rscs[own].id);
-        for colocation in self.rscs[rsc].with_this.clone() {
+        let reason = format!("colocation with {}", self.state.rscs[own].id);
+        for colocation in self.state.rscs[rsc].with_this.clone() {
             let c = &self.colocations[colocation];
             if c.score < crate::score::INFINITY || (is_promote && c.primary_role != Role::Promoted)
             {
@@ -148,7 +148,7 @@ impl Sched {
     }
 
     fn block_task(&mut self, rsc: RscIx, task: &str, reason: &str) {
-        for ix in self.rscs[rsc].actions.clone().into_iter().rev() {
+        for ix in self.state.rscs[rsc].actions.clone().into_iter().rev() {
             let action = &self.actions[ix];
             if action.not(flag::RUNNABLE) || action.task != task {
                 continue;
@@ -158,7 +158,7 @@ impl Sched {
             self.block_colocation_dependents(ix);
             self.update_action(ix);
         }
-        for child in self.rscs[rsc].children.clone() {
+        for child in self.state.rscs[rsc].children.clone() {
             self.block_task(child, task, reason);
         }
     }
@@ -181,7 +181,7 @@ impl Sched {
         if input.flags & rel::GUEST_ALLOWED == 0
             && first.rsc.is_some()
             && let (Some(rsc), Some(node)) = (self.actions[ix].rsc, first.node)
-            && self.guest_launcher(node) == Some(rsc)
+            && self.state.guest_launcher(node) == Some(rsc)
         {
             return true;
         }

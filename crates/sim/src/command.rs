@@ -1,12 +1,13 @@
-//! `quorate sim`: runs storms, many seeds or one, and says which promise broke under which seed.
+//! `quorate sim`: runs simulations for one or many seeds and reports violated invariants.
 //!
-//! A seed that fails is printed with the command that replays it. Seeds run side by side on all
-//! cores; each one by itself is a function of its numbers alone.
+//! A failing seed is printed with the command that replays it. Seeds run in parallel, and each run
+//! is deterministic.
 
-use crate::cable::Links;
-use crate::stack::{StackStorm, run_stack_storm};
-use crate::storm::{Outcome, Storm, run_storm};
+use crate::run::{Outcome, RunConfig, run_ring};
+use crate::stack::{StackConfig, run_stack};
+use crate::transport::Links;
 use base::Applet;
+use base::options::{self, Arg, Opt, UsageError, flag, old, value};
 use knet::Policy;
 use std::ops::Range;
 use std::sync::Mutex;
@@ -14,47 +15,62 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 const USAGE: &str = "\
-Usage: quorate sim [OPTIONS]            storms for many seeds
-       quorate sim --seed SEED [...]    one storm again, exactly
+Usage: quorate sim [OPTIONS]            simulate many seeds
+       quorate sim --seed SEED [...]    replay one run exactly
 
-A storm: nodes in one process, on virtual time, over a network that loses, delays, repeats and
-reorders packets; nodes crash, leave, freeze and come back, the network parts and heals. After a
-calm all must be in one ring, and what they delivered is held against the ring's promises.
+Each run (\"storm\") simulates nodes in one process, in virtual time. The network drops, delays,
+duplicates and reorders packets, and it partitions. Nodes crash, leave, freeze and restart. After the
+last fault all nodes must form one ring, and the delivered messages must satisfy its invariants.
 
-  --seed SEED       this seed alone
-  --seeds FROM..TO  these seeds (default 0..200)
-  --seconds S       stop taking new seeds after S seconds
-  --nodes N         nodes, 1 to 64 (default: by the seed, mostly 2 to 5, some 8, 16 and 32)
-  --stack           whole clusters: the daemons above a perfect ring (2 to 5 nodes, 12 faults);
-                    the invariants are looked at after every event
-  --fencing         with --stack: fence devices, and all that goes wrong with them
-  --remotes         with --fencing: a remote node and a guest node in every storm, instead of in
-                    every third and every fourth
-  --knet            over knet: 1 to 3 links, policy and encryption by the seed
-  --faults F        faults in a storm, 50 to 1500 ms apart (default 12)
-  --talk            print what every node's ring says of itself, with the time
-  --threads T       seeds at a time (default: the cores)
-  --help            this text
+  --seed SEED       run only this seed
+  --seeds FROM..TO  run these seeds (default 0..200)
+  --seconds S       start no new runs after S seconds
+  --nodes N         number of nodes, 1 to 64 (default: chosen by the seed; 2 to 5, 8, 16 or 32)
+  --stack           simulate the Pacemaker daemons on an ideal ring (2 to 5 nodes, 12 faults),
+                    and check the invariants after every event
+  --fencing         with --stack: add fence devices and their failures
+  --remotes         with --fencing: add a remote node and a guest node to every run (default: to
+                    every third and every fourth run)
+  --knet            run over knet; the seed chooses 1 to 3 links, the policy and encryption
+  --faults F        number of faults per run, 50 to 1500 ms apart (default 12)
+  --verbose         print every node's log with time stamps (alias: --talk)
+  --threads T       number of parallel runs (default: the number of cores)
+  --help            print this help
 
-Exit status: 0 when every promise held, 1 when one broke, 64 for a wrong command line.
+Exit status: 0 if all invariants held, 1 if one was violated, 64 for an invalid command line.
 ";
 
-/// What the command line asks for.
+/// The help for these options is in [`USAGE`].
+const OPTIONS: &[Opt] = &[
+    value("seed", ' ', "SEED", "", ""),
+    value("seeds", ' ', "FROM..TO", "", ""),
+    value("seconds", ' ', "S", "", ""),
+    value("nodes", ' ', "N", "", ""),
+    value("faults", ' ', "F", "", ""),
+    value("threads", ' ', "T", "", ""),
+    flag("stack", ' ', "", ""),
+    flag("fencing", ' ', "", ""),
+    flag("remotes", ' ', "", ""),
+    flag("knet", ' ', "", ""),
+    flag("verbose", ' ', "", ""),
+    old("talk", ' ', "verbose", Arg::No),
+];
+
 #[derive(Clone, PartialEq, Eq, Debug)]
-struct Wish {
+struct Args {
     seeds: Range<u64>,
     seconds: Option<u64>,
     nodes: Option<usize>,
     faults: Option<usize>,
     threads: usize,
-    talk: bool,
+    verbose: bool,
     knet: bool,
     stack: bool,
     fencing: bool,
     remotes: bool,
 }
 
-/// Nodes for a seed: small rings show most, large ones cost most.
+/// The node count for a seed. Small rings find the most bugs and are the cheapest.
 fn nodes_of(seed: u64) -> usize {
     match seed % 100 {
         99 => 32,
@@ -70,146 +86,137 @@ fn links_of(seed: u64) -> Links {
     Links { count: 1 + (seed % 3) as u8, policy, encrypted: seed.is_multiple_of(5) }
 }
 
-/// Whether the network of a seed has no jitter, and how long its packets take then. A ring that needs
-/// longer for a round would not be done with everything when the storm is judged.
-fn steady_of(seed: u64, nodes: usize) -> Option<Duration> {
+/// The fixed packet latency, for seeds without jitter. With a longer token rotation, the ring would
+/// not have delivered everything by the end of the run.
+fn latency_for(seed: u64, nodes: usize) -> Option<Duration> {
     let round = Duration::from_millis([1, 5, 10, 30][(seed / 6 % 4) as usize]);
     (seed % 6 == 3).then(|| round / nodes as u32)
 }
 
-/// The storm that belongs to a seed.
-fn storm_of(seed: u64, nodes: usize) -> Storm {
-    Storm {
+/// The run parameters for a seed.
+fn config_for(seed: u64, nodes: usize) -> RunConfig {
+    RunConfig {
         seed,
         nodes,
         faults: 12,
         long_messages: !seed.is_multiple_of(2),
-        dialogues: seed % 5 == 1,
-        laggards: seed % 5 == 2,
+        ping_pong: seed % 5 == 1,
+        slow_clients: seed % 5 == 2,
         bad_network: !seed.is_multiple_of(3),
-        steady: steady_of(seed, nodes),
+        fixed_latency: latency_for(seed, nodes),
         links: None,
-        talk: false,
+        verbose: false,
     }
 }
 
-impl Wish {
-    fn parse(args: &[String]) -> Result<Option<Wish>, String> {
+impl Args {
+    fn parse(args: &[String]) -> Result<Option<Args>, String> {
+        let parsed = match options::parse(OPTIONS, args) {
+            Ok(parsed) => parsed,
+            Err(UsageError::Unknown(option)) if option == "--help" || option == "-h" => {
+                return Ok(None);
+            }
+            Err(error) => return Err(format!("{error}; see --help")),
+        };
+        if let Some(word) = parsed.rest.first() {
+            return Err(format!("unexpected argument `{word}`; see --help"));
+        }
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        let mut wish = Wish {
+        let mut settings = Args {
             seeds: 0..200,
             seconds: None,
             nodes: None,
             faults: None,
             threads: cores,
-            talk: false,
-            knet: false,
-            stack: false,
-            fencing: false,
-            remotes: false,
+            verbose: parsed.has("verbose"),
+            knet: parsed.has("knet"),
+            stack: parsed.has("stack"),
+            fencing: parsed.has("fencing"),
+            remotes: parsed.has("remotes"),
         };
-        let mut words = args.iter();
-        while let Some(word) = words.next() {
-            if matches!(word.as_str(), "--help" | "-h") {
-                return Ok(None);
-            }
-            if word == "--knet" {
-                wish.knet = true;
-                continue;
-            }
-            if word == "--stack" {
-                wish.stack = true;
-                continue;
-            }
-            if word == "--fencing" {
-                wish.fencing = true;
-                continue;
-            }
-            if word == "--remotes" {
-                wish.remotes = true;
-                continue;
-            }
-            if word == "--talk" {
-                wish.talk = true;
-                continue;
-            }
-            let value = words.next().ok_or_else(|| format!("`{word}` needs a value"))?;
-            let bad = |what: &str| format!("`{word} {value}`: expected {what}");
+        for item in &parsed.items {
+            let Some(value) = &item.value else { continue };
+            let bad = |what: &str| format!("`{} {value}`: expected {what}", item.typed);
             let number = || value.parse::<u64>().map_err(|_| bad("a number"));
-            match word.as_str() {
-                "--seed" => {
+            match item.name {
+                "seed" => {
                     let seed = number()?;
-                    wish.seeds =
+                    settings.seeds =
                         seed..seed.checked_add(1).ok_or_else(|| bad("a smaller number"))?;
                 }
-                "--seeds" => {
-                    wish.seeds = value
+                "seeds" => {
+                    settings.seeds = value
                         .split_once("..")
                         .and_then(|(from, to)| Some(from.parse().ok()?..to.parse().ok()?))
                         .filter(|seeds: &Range<u64>| !seeds.is_empty())
                         .ok_or_else(|| bad("FROM..TO, as 0..1000"))?;
                 }
-                "--seconds" => wish.seconds = Some(number()?),
-                "--nodes" => {
+                "seconds" => settings.seconds = Some(number()?),
+                "nodes" => {
                     let nodes = usize::try_from(number()?).ok().filter(|n| (1..=64).contains(n));
-                    wish.nodes = Some(nodes.ok_or_else(|| bad("1 to 64 nodes"))?);
+                    settings.nodes = Some(nodes.ok_or_else(|| bad("1 to 64 nodes"))?);
                 }
-                "--faults" => {
-                    wish.faults = Some(usize::try_from(number()?).map_err(|_| bad("a number"))?);
+                "faults" => {
+                    settings.faults =
+                        Some(usize::try_from(number()?).map_err(|_| bad("a number"))?);
                 }
-                "--threads" => {
+                "threads" => {
                     let threads = usize::try_from(number()?).ok().filter(|n| (1..=256).contains(n));
-                    wish.threads = threads.ok_or_else(|| bad("1 to 256"))?;
+                    settings.threads = threads.ok_or_else(|| bad("1 to 256"))?;
                 }
-                _ => return Err(format!("no option `{word}`; --help lists them")),
+                _ => {}
             }
         }
-        if wish.knet && wish.stack {
-            return Err("--stack has a perfect ring: --knet does not go with it".into());
+        if settings.knet && settings.stack {
+            return Err("--knet cannot be combined with --stack".into());
         }
-        if wish.fencing && !wish.stack {
-            return Err("--fencing is for whole clusters: it needs --stack".into());
+        if settings.fencing && !settings.stack {
+            return Err("--fencing requires --stack".into());
         }
-        if wish.remotes && !wish.fencing {
-            return Err("--remotes is for clusters that fence: it needs --fencing".into());
+        if settings.remotes && !settings.fencing {
+            return Err("--remotes requires --fencing".into());
         }
-        Ok(Some(wish))
+        Ok(Some(settings))
     }
 
-    fn stack_storm(&self, seed: u64) -> StackStorm {
-        StackStorm {
+    fn stack_config(&self, seed: u64) -> StackConfig {
+        StackConfig {
             seed,
             nodes: self.nodes.unwrap_or(2 + (seed % 4) as usize),
             faults: self.faults.unwrap_or(12),
             fencing: self.fencing,
             remotes: self.remotes,
-            talk: self.talk,
+            verbose: self.verbose,
         }
     }
 
-    fn storm(&self, seed: u64) -> Storm {
-        let storm = storm_of(seed, self.nodes.unwrap_or_else(|| nodes_of(seed)));
+    fn ring_config(&self, seed: u64) -> RunConfig {
+        let run_config = config_for(seed, self.nodes.unwrap_or_else(|| nodes_of(seed)));
         let links = self.knet.then(|| links_of(seed));
-        Storm { links, faults: self.faults.unwrap_or(storm.faults), talk: self.talk, ..storm }
+        RunConfig {
+            links,
+            faults: self.faults.unwrap_or(run_config.faults),
+            verbose: self.verbose,
+            ..run_config
+        }
     }
 }
 
-/// What is told of one storm.
+/// The result of one run.
 struct Report {
     summary: String,
-    /// What was wrong.
-    wrong: Vec<String>,
+    problems: Vec<String>,
     /// The command that replays it.
-    again: String,
+    replay: String,
     delivered: usize,
     events: u64,
     lasted: Duration,
 }
 
-fn ring(storm: &Storm) -> Report {
-    let Outcome { violations, delivered, configurations, trace, lasted } = run_storm(storm);
-    let Storm { seed, nodes, faults, .. } = storm;
-    let knet = if storm.links.is_some() { " --knet" } else { "" };
+fn ring(run_config: &RunConfig) -> Report {
+    let Outcome { violations, delivered, configurations, trace, lasted } = run_ring(run_config);
+    let RunConfig { seed, nodes, faults, .. } = run_config;
+    let knet = if run_config.links.is_some() { " --knet" } else { "" };
     Report {
         summary: format!(
             "seed {seed}, {nodes} nodes, {faults} faults: {delivered} deliveries, \
@@ -218,17 +225,17 @@ fn ring(storm: &Storm) -> Report {
             lasted.as_secs(),
             trace.1
         ),
-        wrong: violations.iter().map(|violation| format!("{violation:?}")).collect(),
-        again: format!("quorate sim{knet} --seed {seed} --nodes {nodes} --faults {faults}"),
+        problems: violations.iter().map(|violation| format!("{violation:?}")).collect(),
+        replay: format!("quorate sim{knet} --seed {seed} --nodes {nodes} --faults {faults}"),
         delivered,
         events: trace.0,
         lasted,
     }
 }
 
-fn stack(storm: &StackStorm) -> Report {
-    let outcome = run_stack_storm(storm);
-    let StackStorm { seed, nodes, faults, fencing, remotes, .. } = storm;
+fn stack(run_config: &StackConfig) -> Report {
+    let outcome = run_stack(run_config);
+    let StackConfig { seed, nodes, faults, fencing, remotes, .. } = run_config;
     let options = match (fencing, remotes) {
         (true, true) => "--stack --fencing --remotes",
         (true, false) => "--stack --fencing",
@@ -242,57 +249,60 @@ fn stack(storm: &StackStorm) -> Report {
             outcome.lasted.as_secs(),
             outcome.trace.1
         ),
-        wrong: outcome.wrong,
-        again: format!("quorate sim {options} --seed {seed} --nodes {nodes} --faults {faults}"),
+        problems: outcome.problems,
+        replay: format!("quorate sim {options} --seed {seed} --nodes {nodes} --faults {faults}"),
         delivered: 0,
         events: outcome.trace.0,
         lasted: outcome.lasted,
     }
 }
 
-/// What came of many storms.
+/// Totals over all runs.
 #[derive(Default)]
-struct Sum {
-    storms: u64,
+struct Totals {
+    runs: u64,
     failed: u64,
     delivered: usize,
     events: u64,
     lasted: Duration,
 }
 
-fn run(wish: &Wish) -> Sum {
+fn run(settings: &Args) -> Totals {
     let start = Instant::now();
-    let one = wish.seeds.end - wish.seeds.start == 1;
-    let next = AtomicU64::new(wish.seeds.start);
-    let sum = Mutex::new(Sum::default());
+    let one = settings.seeds.end - settings.seeds.start == 1;
+    let next = AtomicU64::new(settings.seeds.start);
+    let sum = Mutex::new(Totals::default());
     let worker = || {
         loop {
-            let late = wish.seconds.is_some_and(|seconds| start.elapsed().as_secs() >= seconds);
+            let late = settings.seconds.is_some_and(|seconds| start.elapsed().as_secs() >= seconds);
             let seed = next.fetch_add(1, Ordering::Relaxed);
-            if late || seed >= wish.seeds.end {
+            if late || seed >= settings.seeds.end {
                 return;
             }
-            let report =
-                if wish.stack { stack(&wish.stack_storm(seed)) } else { ring(&wish.storm(seed)) };
+            let report = if settings.stack {
+                stack(&settings.stack_config(seed))
+            } else {
+                ring(&settings.ring_config(seed))
+            };
             let Ok(mut sum) = sum.lock() else { return };
-            sum.storms += 1;
+            sum.runs += 1;
             sum.delivered += report.delivered;
             sum.events += report.events;
             sum.lasted += report.lasted;
-            if one || !report.wrong.is_empty() {
+            if one || !report.problems.is_empty() {
                 println!("{}", report.summary);
             }
-            if !report.wrong.is_empty() {
+            if !report.problems.is_empty() {
                 sum.failed += 1;
-                for wrong in &report.wrong {
-                    println!("  {wrong}");
+                for problems in &report.problems {
+                    println!("  {problems}");
                 }
-                println!("  again: {}", report.again);
+                println!("  again: {}", report.replay);
             }
         }
     };
     std::thread::scope(|scope| {
-        for _ in 0..wish.threads {
+        for _ in 0..settings.threads {
             scope.spawn(worker);
         }
     });
@@ -300,8 +310,8 @@ fn run(wish: &Wish) -> Sum {
 }
 
 fn sim(args: &[String]) -> i32 {
-    let wish = match Wish::parse(args.get(1..).unwrap_or_default()) {
-        Ok(Some(wish)) => wish,
+    let settings = match Args::parse(args.get(1..).unwrap_or_default()) {
+        Ok(Some(settings)) => settings,
         Ok(None) => {
             print!("{USAGE}");
             return 0;
@@ -312,10 +322,10 @@ fn sim(args: &[String]) -> i32 {
         }
     };
     let start = Instant::now();
-    let sum = run(&wish);
+    let sum = run(&settings);
     println!(
         "{} storms, {} failed: {} deliveries, {} events, {} s of cluster time in {} s",
-        sum.storms,
+        sum.runs,
         sum.failed,
         sum.delivered,
         sum.events,
@@ -333,10 +343,10 @@ pub(crate) fn applets() -> Vec<Applet> {
 mod tests {
     use super::*;
 
-    fn storms(seeds: Range<u64>, nodes: impl Fn(u64) -> usize) {
+    fn runs(seeds: Range<u64>, nodes: impl Fn(u64) -> usize) {
         let mut delivered = 0;
         for seed in seeds {
-            let outcome = run_storm(&storm_of(seed, nodes(seed)));
+            let outcome = run_ring(&config_for(seed, nodes(seed)));
             let first = &outcome.violations[..outcome.violations.len().min(4)];
             assert!(
                 first.is_empty(),
@@ -345,28 +355,28 @@ mod tests {
             );
             delivered += outcome.delivered;
         }
-        assert!(delivered > 1000, "a storm without messages tests nothing");
+        assert!(delivered > 1000, "a run without messages tests nothing");
     }
 
-    // The tests run many more seeds with `quorate sim` (`.ci/parts.sh`).
+    // CI runs many more seeds with `quorate sim` (`.ci/parts.sh`).
     #[test]
-    fn promises_hold_in_small_clusters() {
-        storms(0..20, |seed| 2 + (seed % 4) as usize);
-    }
-
-    #[test]
-    fn promises_hold_in_large_clusters() {
-        storms(1000..1002, |_| 16);
-        storms(1002..1003, |_| 32);
+    fn invariants_hold_in_small_clusters() {
+        runs(0..20, |seed| 2 + (seed % 4) as usize);
     }
 
     #[test]
-    fn promises_hold_over_links() {
+    fn invariants_hold_in_large_clusters() {
+        runs(1000..1002, |_| 16);
+        runs(1002..1003, |_| 32);
+    }
+
+    #[test]
+    fn invariants_hold_over_knet() {
         let mut delivered = 0;
         for seed in 0..6 {
             let nodes = 2 + (seed % 4) as usize;
-            let storm = Storm { links: Some(links_of(seed)), ..storm_of(seed, nodes) };
-            let outcome = run_storm(&storm);
+            let run_config = RunConfig { links: Some(links_of(seed)), ..config_for(seed, nodes) };
+            let outcome = run_ring(&run_config);
             let first = &outcome.violations[..outcome.violations.len().min(4)];
             assert!(
                 first.is_empty(),
@@ -374,25 +384,28 @@ mod tests {
             );
             delivered += outcome.delivered;
         }
-        assert!(delivered > 1000, "a storm without messages tests nothing");
+        assert!(delivered > 1000, "a run without messages tests nothing");
     }
 
-    /// Two large rings that formed side by side once threw each other back for ever.
+    /// Regression test: two large rings that formed concurrently kept disrupting each other.
     #[test]
     fn large_rings_merge() {
         for (seed, nodes) in [(1, 16), (173, 16), (14, 32)] {
-            let outcome = run_storm(&storm_of(seed, nodes));
+            let outcome = run_ring(&config_for(seed, nodes));
             let first = &outcome.violations[..outcome.violations.len().min(4)];
             assert!(first.is_empty(), "quorate sim --seed {seed} --nodes {nodes}: {first:#?}");
         }
     }
 
-    /// Seeds under which a cluster once did not recover: a vote read before the membership that
-    /// brings its sender (16), votes that outbid each other (248), actions of a killed controller
-    /// waited for (276, 277, 1039), a result lost between a join and the DC's update for it (331,
-    /// 369), attributes to be written while the CIB manager was away (5016), a failure
-    /// hidden by an older one when a node joined again (5036), or the other way round (6014),
-    /// a copy of the document from a node that had been away (7011).
+    /// Seeds for which a cluster once failed to recover:
+    ///
+    /// - 16: a vote was read before the membership that contained its sender.
+    /// - 248: votes outbid each other.
+    /// - 276, 277, 1039: the DC waited for actions of a killed controller.
+    /// - 331, 369: a result was lost between a join and the DC's update for it.
+    /// - 5016: attributes changed while the CIB manager was down.
+    /// - 5036, 6014: after a rejoin, an older failure hid a newer one, or the reverse.
+    /// - 7011: the CIB was synchronized from a node that had been offline.
     #[test]
     fn whole_clusters_recover() {
         let once_lost = [
@@ -409,58 +422,70 @@ mod tests {
             (7011, 5, 30),
         ];
         for (seed, nodes, faults) in once_lost {
-            let storm =
-                StackStorm { seed, nodes, faults, fencing: false, remotes: false, talk: false };
-            let outcome = run_stack_storm(&storm);
-            let wrong = outcome.wrong;
+            let run_config =
+                StackConfig { seed, nodes, faults, fencing: false, remotes: false, verbose: false };
+            let outcome = run_stack(&run_config);
+            let problems = outcome.problems;
             assert!(
-                wrong.is_empty(),
-                "quorate sim --stack --seed {seed} --nodes {nodes} --faults {faults}: {wrong:#?}"
+                problems.is_empty(),
+                "quorate sim --stack --seed {seed} --nodes {nodes} --faults {faults}: {problems:#?}"
             );
         }
     }
 
     #[test]
     fn a_seed_replays_exactly() {
-        let cluster =
-            StackStorm { seed: 7, nodes: 3, faults: 6, fencing: true, remotes: true, talk: false };
-        assert_eq!(run_stack_storm(&cluster).trace, run_stack_storm(&cluster).trace);
-        let storm = storm_of(7, 4);
-        assert_eq!(run_storm(&storm).trace, run_storm(&storm).trace);
-        assert_ne!(run_storm(&storm).trace, run_storm(&Storm { seed: 8, ..storm }).trace);
+        let cluster = StackConfig {
+            seed: 7,
+            nodes: 3,
+            faults: 6,
+            fencing: true,
+            remotes: true,
+            verbose: false,
+        };
+        assert_eq!(run_stack(&cluster).trace, run_stack(&cluster).trace);
+        let run_config = config_for(7, 4);
+        assert_eq!(run_ring(&run_config).trace, run_ring(&run_config).trace);
+        assert_ne!(
+            run_ring(&run_config).trace,
+            run_ring(&RunConfig { seed: 8, ..run_config }).trace
+        );
     }
 
-    /// A thread that found nothing left to do once kept another one from its seed.
+    /// Regression test: a thread without work prevented another from running its seed.
     #[test]
     fn every_seed_is_run() {
         let words = "--nodes 2 --faults 0 --threads 8 --seed".split(' ').map(str::to_owned);
         for seed in 0..20 {
             let words: Vec<_> = words.clone().chain([seed.to_string()]).collect();
-            let wish = Wish::parse(&words).ok().flatten().expect("a good line");
-            assert_eq!(run(&wish).storms, 1, "seed {seed}");
+            let settings = Args::parse(&words).ok().flatten().expect("a good line");
+            assert_eq!(run(&settings).runs, 1, "seed {seed}");
         }
     }
 
     #[test]
     fn the_command_line_is_checked() {
         let parse = |line: &str| {
-            Wish::parse(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>())
+            Args::parse(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>())
         };
-        let wish = parse("--seeds 5..9 --nodes 64 --faults 3 --threads 1 --seconds 7");
-        let expected = Wish {
+        let settings = parse("--seeds 5..9 --nodes 64 --faults 3 --threads 1 --seconds 7");
+        let expected = Args {
             seeds: 5..9,
             seconds: Some(7),
             nodes: Some(64),
             faults: Some(3),
             threads: 1,
-            talk: false,
+            verbose: false,
             knet: false,
             stack: false,
             fencing: false,
             remotes: false,
         };
-        assert_eq!(wish, Ok(Some(expected)));
-        assert_eq!(parse("--seed 3").map(|wish| wish.map(|wish| wish.seeds)), Ok(Some(3..4)));
+        assert_eq!(settings, Ok(Some(expected)));
+        assert_eq!(
+            parse("--seed 3").map(|settings| settings.map(|settings| settings.seeds)),
+            Ok(Some(3..4))
+        );
         assert_eq!(parse("--help"), Ok(None));
         for bad in [
             "--seed",

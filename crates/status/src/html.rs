@@ -1,6 +1,6 @@
 //! Renders the status as HTML. Source: `spec/cli-pacemaker.md` §2.2.
 
-use scheduler::present::{About, Condition};
+use scheduler::status_text::{About, Condition};
 use xml::{escape_attr, escape_text};
 
 use super::text::Block;
@@ -78,7 +78,7 @@ pub fn page(view: &mut View, show: &Show, page: &Page) -> String {
     out
 }
 
-fn list(items: &[scheduler::present::Line], out: &mut String) {
+fn list(items: &[scheduler::status_text::Line], out: &mut String) {
     let mut depth = 1;
     for (at, line) in items.iter().enumerate() {
         while depth > line.level {

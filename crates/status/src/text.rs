@@ -1,7 +1,7 @@
 //! Renders the status as text. Source: `spec/cli-pacemaker.md` §6.3–6.6.
 
 use base::text::shown_lines;
-use scheduler::present::{About, Line};
+use scheduler::status_text::{About, Line};
 
 use super::facts::Failure;
 use super::{FenceEvent, FenceState, Sections, Show, View, Words};
@@ -29,7 +29,7 @@ pub fn render(blocks: &[Block]) -> String {
             Block::List(title, items) => {
                 out.push_str(title);
                 out.push_str(":\n");
-                out.push_str(&scheduler::present::render(items));
+                out.push_str(&scheduler::status_text::render(items));
             }
             Block::Plain(text) => out.push_str(&shown_lines(text)),
         }

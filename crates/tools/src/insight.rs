@@ -107,7 +107,7 @@ fn placement_json(placement: &scheduler::whatif::Placement) -> base::Json {
 }
 
 /// Finds a node by name or id.
-fn node_named(sched: &scheduler::Sched, word: &str) -> Result<scheduler::ids::NodeIx, Fail> {
+fn node_named(sched: &scheduler::ClusterState, word: &str) -> Result<scheduler::ids::NodeIx, Fail> {
     sched
         .find_node(Some(word), Some(word))
         .ok_or_else(|| Fail::new(CrmExit::Nosuch, format!("there is no node `{word}`")))

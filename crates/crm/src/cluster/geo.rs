@@ -1,122 +1,130 @@
-//! `crm cluster geo_init`, `geo_join` and `geo_init_arbitrator`: clusters at several places, of which
-//! booth grants each ticket to one.
+//! `crm cluster geo_init`, `geo_join` and `geo_init_arbitrator`: set up geo clusters, in which
+//! booth grants each ticket to one site.
 
 use std::io::IsTerminal as _;
 use std::net::IpAddr;
 
+use admin::source::CibLocation;
 use cib::settings::{self, Values};
 use setup::booth::here::{self, Files};
 use setup::booth::{self, CONF, KEY, Members, Site};
 use xml::Element;
 
 use super::join;
-use super::options::Wish;
+use super::options::Args;
 use crate::configure;
+use crate::console;
 use crate::live;
 use crate::nodes::{self, Nodes};
+use crate::outcome::Outcome;
 use crate::programs;
-use crate::say;
 use crate::session::Scope;
 use crate::shell::{Options, Shell};
 use crate::text;
-use crate::verdict::Verdict;
 
 /// The agent that runs booth in a cluster.
 const AGENT: &str = "ocf:pacemaker:booth-site";
-/// What they are called, as crmsh calls them.
+/// The id of booth's resource group, as in crmsh.
 const GROUP: &str = "g-booth";
-/// Prints both files behind what login scripts may have said: neither the first nor that has a NUL.
+/// Prints `booth.conf` and the key, each preceded by a NUL. This separates them from any output of
+/// login scripts; only the key can itself contain NULs.
 const SEND: &str = "if ! [ -e /etc/booth/booth.conf ]; then \
-                    echo 'it has no /etc/booth/booth.conf: crm cluster geo_init makes it' >&2; \
+                    echo 'it has no /etc/booth/booth.conf: crm cluster geo_init creates it' >&2; \
                     exit 1; fi; printf '\\0'; cat /etc/booth/booth.conf && printf '\\0' && \
                     if [ -e /etc/booth/authkey ]; then cat /etc/booth/authkey; fi";
 
-/// `geo_init`. `Err` is about the command line.
-pub(super) fn init(wish: &Wish) -> Result<Result<(), String>, String> {
-    no_words(wish)?;
-    let sites = sites(wish)?;
-    let arbitrator = wish.arbitrator.as_deref().map(booth::address).transpose();
+/// `geo_init`. The outer `Err` is a usage error.
+pub(super) fn init(location: &CibLocation, args: &Args) -> Result<Result<(), String>, String> {
+    reject_positional(args)?;
+    let sites = sites(args)?;
+    let arbitrator = args.arbitrator.as_deref().map(booth::address).transpose();
     let arbitrator = arbitrator.map_err(|why| format!("-a: {why}"))?;
     if let Some(site) = sites.iter().find(|site| Some(site.address) == arbitrator) {
         return Err(format!(
-            "{} is the address of {}: -a names another machine",
+            "{} is the address of {}; the arbitrator (-a) must be a separate host",
             site.address, site.name
         ));
     }
-    let tickets = booth::tickets(wish.tickets.as_deref().unwrap_or(""));
+    let tickets = booth::tickets(args.tickets.as_deref().unwrap_or(""));
     let tickets = tickets.map_err(|why| format!("-t: {why}"))?;
-    Ok(found(wish, &sites, arbitrator, &tickets))
+    Ok(init_site(location, args, &sites, arbitrator, &tickets))
 }
 
-fn found(
-    wish: &Wish,
+fn init_site(
+    location: &CibLocation,
+    args: &Args,
     sites: &[Site],
     arbitrator: Option<IpAddr>,
     tickets: &[String],
 ) -> Result<(), String> {
-    let (mut shell, _) = look(sites)?;
-    may_overwrite(wish, shell.edited())?;
+    let (mut shell, _) = check_prerequisites(location, sites)?;
+    confirm_overwrite(args, shell.edited())?;
     if let Some(weakness) = booth::weakness(sites, arbitrator) {
-        say::warning(&weakness);
+        console::warning(&weakness);
     }
-    say::info("Create authentication key for booth");
+    console::info("Create authentication key for booth");
     let conf = booth::conf(sites, arbitrator, tickets).into_bytes();
     let files = Files { conf, key: Some(here::new_key()?) };
-    say::info("Configure booth");
+    console::info("Configure booth");
     here::with(&files, || configure(&mut shell, sites))?;
-    spread(&files);
+    sync_files(location, &files);
     let own = setup::create::own_address();
-    let all = wish.clusters.as_deref().unwrap_or_default();
-    say::info(&format!(
-        "Done; on the other clusters, `crm cluster geo_join -c {own} -s \"{all}\"` comes next{}",
+    let all = args.clusters.as_deref().unwrap_or_default();
+    console::info(&format!(
+        "Done; on the other clusters, now run `crm cluster geo_join -c {own} -s \"{all}\"`{}",
         match arbitrator {
             Some(ip) => format!(", and on {ip} `crm cluster geo_init_arbitrator -c {own}`"),
             None => String::new(),
         }
     ));
-    starts_with();
+    print_start_hint();
     Ok(())
 }
 
-fn starts_with() {
-    say::info(&format!("`crm resource start {GROUP}` starts booth in this cluster"));
+fn print_start_hint() {
+    console::info(&format!("`crm resource start {GROUP}` starts booth in this cluster"));
 }
 
-/// `geo_join`. `Err` is about the command line.
-pub(super) fn join(wish: &Wish) -> Result<Result<(), String>, String> {
-    no_words(wish)?;
-    let host = host(wish)?;
-    let sites = sites(wish)?;
-    Ok(take_part(wish, host, &sites))
+/// `geo_join`. The outer `Err` is a usage error.
+pub(super) fn join(location: &CibLocation, args: &Args) -> Result<Result<(), String>, String> {
+    reject_positional(args)?;
+    let host = host(args)?;
+    let sites = sites(args)?;
+    Ok(join_site(location, args, host, &sites))
 }
 
-fn take_part(wish: &Wish, host: &str, sites: &[Site]) -> Result<(), String> {
-    let (mut shell, own) = look(sites)?;
-    may_overwrite(wish, shell.edited())?;
+fn join_site(
+    location: &CibLocation,
+    args: &Args,
+    host: &str,
+    sites: &[Site],
+) -> Result<(), String> {
+    let (mut shell, own) = check_prerequisites(location, sites)?;
+    confirm_overwrite(args, shell.edited())?;
     let (files, members) = fetch(host)?;
     members.check_site(own).map_err(|why| format!("{host}: {why}"))?;
     here::with(&files, || configure(&mut shell, sites))?;
-    spread(&files);
-    say::info("Done");
-    starts_with();
+    sync_files(location, &files);
+    console::info("Done");
+    print_start_hint();
     Ok(())
 }
 
-/// `geo_init_arbitrator`. `Err` is about the command line.
-pub(super) fn arbitrate(wish: &Wish) -> Result<Result<(), String>, String> {
-    no_words(wish)?;
-    let host = host(wish)?;
-    Ok(here::check_installed().and_then(|()| may_overwrite(wish, None)).and_then(|()| {
+/// `geo_init_arbitrator`. The outer `Err` is a usage error.
+pub(super) fn init_arbitrator(args: &Args) -> Result<Result<(), String>, String> {
+    reject_positional(args)?;
+    let host = host(args)?;
+    Ok(here::check_installed().and_then(|()| confirm_overwrite(args, None)).and_then(|()| {
         let (files, members) = fetch(host)?;
         let checked = members.check_arbitrator(&here::addresses());
         checked.map_err(|why| format!("{host}: {why}"))?;
-        say::info("Enabling and starting the booth arbitrator service");
+        console::info("Enabling and starting the booth arbitrator service");
         here::with(&files, here::serve)
     }))
 }
 
-fn no_words(wish: &Wish) -> Result<(), String> {
-    match wish.words.first() {
+fn reject_positional(args: &Args) -> Result<(), String> {
+    match args.words.first() {
         Some(word) => {
             Err(format!("unrecognized arguments: {word} (lists are quoted: -s \"A=IP B=IP\")"))
         }
@@ -124,27 +132,33 @@ fn no_words(wish: &Wish) -> Result<(), String> {
     }
 }
 
-fn sites(wish: &Wish) -> Result<Vec<Site>, String> {
-    let text = wish.clusters.as_deref().ok_or("-s \"NAME=IP NAME=IP\" is missing: all clusters")?;
+fn sites(args: &Args) -> Result<Vec<Site>, String> {
+    let text = args
+        .clusters
+        .as_deref()
+        .ok_or("-s \"NAME=IP NAME=IP\" is missing; list the name and address of every site")?;
     booth::sites(text).map_err(|why| format!("-s: {why}"))
 }
 
-fn host(wish: &Wish) -> Result<&str, String> {
-    let host = wish.host.as_deref();
-    let host = host.ok_or("-c IP is missing: a node of a cluster that has done `geo_init`")?;
-    nodes::checked(&[host.to_owned()])?;
+fn host(args: &Args) -> Result<&str, String> {
+    let host = args.host.as_deref();
+    let host =
+        host.ok_or("-c IP is missing; specify a node of the cluster on which `geo_init` was run")?;
+    nodes::validate_names(&[host.to_owned()])?;
     Ok(host)
 }
 
-/// What has to be there before anything is changed: booth, a running cluster, and its own name among
-/// the sites.
-fn look(sites: &[Site]) -> Result<(Shell, &Site), String> {
+/// Checks that booth is installed, and that the cluster is running and is one of `sites`.
+fn check_prerequisites<'a>(
+    location: &CibLocation,
+    sites: &'a [Site],
+) -> Result<(Shell, &'a Site), String> {
     here::check_installed()?;
-    let mut shell = Shell::new(Options::default(), false);
+    let mut shell = Shell::new(location, Options::default(), false);
     if !shell.agents.has(AGENT) {
         return Err(format!("there is no agent {AGENT}: install the package booth-pacemaker"));
     }
-    let cib = live::read()?;
+    let cib = live::read(location)?;
     let name = cluster_name(&cib);
     let own = own_site(sites, name.as_deref())?;
     if shell.session().is_none() {
@@ -153,7 +167,7 @@ fn look(sites: &[Site]) -> Result<(Shell, &Site), String> {
     Ok((shell, own))
 }
 
-/// The name that rules know.
+/// The name that `#cluster-name` evaluates to in rules.
 fn cluster_name(cib: &Element) -> Option<String> {
     Values::of(cib, |_| true).find(&settings::CLUSTER_NAME)
 }
@@ -169,46 +183,44 @@ fn own_site<'a>(sites: &'a [Site], name: Option<&str>) -> Result<&'a Site, Strin
     })
 }
 
-/// Asks before anything that is there is replaced.
-fn may_overwrite(wish: &Wish, cib: Option<&Element>) -> Result<(), String> {
-    let mut there = here::present();
+/// Asks for confirmation before existing files or resources are replaced.
+fn confirm_overwrite(args: &Args, cib: Option<&Element>) -> Result<(), String> {
+    let mut existing = here::present();
     let resources = cib.and_then(|cib| cib.at(&["configuration", "resources"]));
     if resources.is_some_and(|all| all.find_id(GROUP).is_some()) {
-        there.push(GROUP);
+        existing.push(GROUP);
     }
-    if there.is_empty() || wish.yes {
+    if existing.is_empty() || args.yes {
         return Ok(());
     }
-    let there = there.join(", ");
-    if say::ask(&format!("This will overwrite {there} - continue"), false) {
+    let existing = existing.join(", ");
+    if console::confirm(&format!("This will overwrite {existing} - continue"), false) {
         return Ok(());
     }
-    Err(format!(
-        "{there}: there already, and nothing was changed; -y overwrites without a question"
-    ))
+    Err(format!("{existing}: already present; nothing was changed. Use -y to overwrite"))
 }
 
-/// Takes the files of a machine that has them.
+/// Fetches booth's configuration and key from `host`.
 fn fetch(host: &str) -> Result<(Files, Members), String> {
     let asks =
         if std::io::stdin().is_terminal() { " - This may prompt for a password" } else { "" };
-    say::info(&format!("Retrieving configuration from {host}{asks}"));
-    let result = programs::gather(join::command(host, SEND), None);
+    console::info(&format!("Retrieving configuration from {host}{asks}"));
+    let result = programs::capture(join::command(host, SEND), None);
     let bytes = match result {
         Ok(output) if output.status.success() => output.stdout,
         result => {
-            let why = nodes::failure(&programs::said("ssh", result));
-            return Err(format!("no /etc/booth from {host}: {why}"));
+            let why = nodes::describe_failure(&programs::decode("ssh", result));
+            return Err(format!("cannot fetch /etc/booth from {host}: {why}"));
         }
     };
-    received(&bytes).map_err(|why| format!("{host}: {why}"))
+    parse_files(&bytes).map_err(|why| format!("{host}: {why}"))
 }
 
-/// Reads what [`SEND`] prints.
-fn received(bytes: &[u8]) -> Result<(Files, Members), String> {
+/// Parses the output of [`SEND`].
+fn parse_files(bytes: &[u8]) -> Result<(Files, Members), String> {
     let mut parts = bytes.splitn(3, |byte| *byte == 0).skip(1);
     let (Some(conf), Some(key)) = (parts.next(), parts.next()) else {
-        return Err("its files arrived incomplete".into());
+        return Err("the file transfer was incomplete; try again".into());
     };
     let members = Members::of(conf)?;
     members.check_key(!key.is_empty())?;
@@ -216,26 +228,26 @@ fn received(bytes: &[u8]) -> Result<(Files, Members), String> {
     Ok((Files { conf: conf.to_vec(), key }, members))
 }
 
-/// The resources, in one change.
+/// Creates booth's resources in a single commit.
 fn configure(shell: &mut Shell, sites: &[Site]) -> Result<(), String> {
-    say::info("Configure cluster resources for booth");
-    let ip = shell.agents.for_addresses();
+    console::info("Configure cluster resources for booth");
+    let ip = shell.agents.virtual_ip_agent();
     let text = definitions(sites, ip);
     let Some((session, agents)) = shell.session_and_agents() else {
         return Err("the configuration cannot be read".into());
     };
     let definitions = text::definitions(&text, agents)?;
     let taken = session.take(Scope::Update, definitions);
-    live::tell(session);
+    live::print_notes(session);
     taken.map_err(|error| error.to_string())?;
-    // What was there may say the same.
-    if session.is_changed() && configure::commit(shell, false) != Verdict::Done {
-        return Err("the resources were refused, and /etc/booth is as it was".into());
+    // Identical resources may already exist.
+    if session.is_changed() && configure::commit(shell, false) != Outcome::Done {
+        return Err("cannot commit the booth resources; /etc/booth is unchanged".into());
     }
     Ok(())
 }
 
-/// Each cluster has the address of its own name, so that all have the same definitions.
+/// Rules select the address by cluster name, so all sites use the same definitions.
 fn definitions(sites: &[Site], ip: &str) -> String {
     let addresses: String = sites
         .iter()
@@ -249,24 +261,24 @@ fn definitions(sites: &[Site], ip: &str) -> String {
     )
 }
 
-/// Any node of the cluster may have to run booth.
-fn spread(files: &Files) {
-    let cluster = Nodes::new();
+/// Copies the files to all other nodes, because booth may run on any of them.
+fn sync_files(location: &CibLocation, files: &Files) {
+    let cluster = Nodes::new(location);
     let others = match cluster.named_or_others(&[]) {
         Ok(others) if others.is_empty() => return,
         Ok(others) => others,
-        Err(why) => return say::warning(&format!("/etc/booth was not synced: {why}")),
+        Err(why) => return console::warning(&format!("/etc/booth was not synced: {why}")),
     };
-    say::info("Sync booth configuration across cluster");
+    console::info("Sync booth configuration across cluster");
     let put = |node: &str| {
         let key = files.key.as_ref().map(|key| cluster.put_secret(node, &KEY, key));
         key.unwrap_or(Ok(())).and_then(|()| cluster.put(node, &CONF, &files.conf))
     };
     for (node, done) in nodes::on_each(&others, put) {
         if let Err(why) = done {
-            say::warning(&format!(
-                "/etc/booth was not synced to {node}: {why}; `crm cluster copy /etc/booth {node}` \
-                 does it later"
+            console::warning(&format!(
+                "/etc/booth was not synced to {node}: {why}; retry with `crm cluster copy \
+                 /etc/booth {node}`"
             ));
         }
     }
@@ -275,7 +287,7 @@ fn spread(files: &Files) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ra::Installed;
+    use crate::ra::InstalledAgents;
 
     #[test]
     fn a_cluster_has_to_be_one_of_the_sites() {
@@ -291,26 +303,26 @@ mod tests {
     }
 
     #[test]
-    fn files_arrive_whole_or_not_at_all() {
+    fn incomplete_transfers_are_rejected() {
         let conf = "site=\"10.1.0.9\"\nauthfile=\"/etc/booth/authkey\"\n";
         let sent = [b"Welcome!\n\0", conf.as_bytes(), b"\0k\0e\ny"].concat();
-        let (files, _) = received(&sent).unwrap();
+        let (files, _) = parse_files(&sent).unwrap();
         assert_eq!(files, Files { conf: conf.into(), key: Some(b"k\0e\ny".to_vec()) });
         for (sent, why) in [
             (&b""[..], "incomplete"),
             (b"\0site=10.1.0.9\n", "incomplete"),
-            (b"\0\0", "names no site"),
-            (b"\0site=10.1.0.9\nauthfile=/etc/booth/authkey\n\0", "is not there"),
+            (b"\0\0", "lists no site"),
+            (b"\0site=10.1.0.9\nauthfile=/etc/booth/authkey\n\0", "does not exist"),
         ] {
-            let error = received(sent).unwrap_err();
+            let error = parse_files(sent).unwrap_err();
             assert!(error.contains(why), "{error}");
         }
     }
 
     #[test]
-    fn what_is_defined_is_understood() {
+    fn booth_definitions_parse() {
         let sites = booth::sites("paris=10.1.0.9 rome=fd00::9").unwrap();
         let text = definitions(&sites, "ocf:heartbeat:IPaddr2");
-        assert_eq!(text::definitions(&text, &Installed::system()).unwrap().len(), 3);
+        assert_eq!(text::definitions(&text, &InstalledAgents::system()).unwrap().len(), 3);
     }
 }

@@ -1,4 +1,4 @@
-//! `alert ID PATH …`: a program that hears of events, what it wants to hear, and who is told.
+//! Parses `alert ID PATH …`: an alert agent with its event filter and recipients.
 
 use xml::Element;
 
@@ -6,7 +6,7 @@ use super::attrs::{attr_list, description};
 use super::{Cursor, Definition, SyntaxError, object};
 
 pub(super) fn alert(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
-    cursor.need(2)?;
+    cursor.require_args(2)?;
     let id = cursor.expect_id()?;
     let mut element = Element::new("alert").with("id", id);
     element.set("path", cursor.expect("the program's path")?);
@@ -44,7 +44,7 @@ fn attributes(cursor: &mut Cursor<'_>) -> Result<Option<Element>, SyntaxError> {
     })
 }
 
-/// What stands behind `select`: kinds of events, and the names of attributes in braces.
+/// Parses the arguments of `select`: event types, and attribute names in braces.
 fn events(cursor: &mut Cursor<'_>, id: &str, select: &mut Element) -> Result<(), SyntaxError> {
     let mut any = false;
     loop {
@@ -56,7 +56,7 @@ fn events(cursor: &mut Cursor<'_>, id: &str, select: &mut Element) -> Result<(),
             cursor.take();
             let mut names = Element::new("select_attributes");
             while !cursor.eat("}") {
-                let name = cursor.expect("`}` behind the names of attributes")?;
+                let name = cursor.expect("`}` after the attribute names")?;
                 let id = format!("{id}-{}", names.children().count());
                 names.push(Element::new("attribute").with("name", name).with("id", id));
             }
@@ -65,24 +65,24 @@ fn events(cursor: &mut Cursor<'_>, id: &str, select: &mut Element) -> Result<(),
             return Ok(());
         } else {
             return Err(cursor.fail(
-                "Expected nodes, fencing, resources or attributes { NAME… } behind `select`",
+                "Expected nodes, fencing, resources or attributes { NAME… } after `select`",
             ));
         }
         any = true;
     }
 }
 
-/// A recipient, in braces or not.
+/// Parses a recipient, optionally enclosed in braces.
 fn recipient(cursor: &mut Cursor<'_>, id: String) -> Result<Element, SyntaxError> {
     let in_braces = cursor.eat("{");
-    let value = cursor.expect("a recipient behind `to`")?;
+    let value = cursor.expect("a recipient after `to`")?;
     let mut element = Element::new("recipient").with("id", id).with("value", value);
     description(cursor, &mut element);
     while let Some(list) = attributes(cursor)? {
         element.push(list);
     }
     if in_braces && !cursor.eat("}") {
-        return Err(cursor.fail("Expected `}` behind the recipient"));
+        return Err(cursor.fail("Expected `}` after the recipient"));
     }
     Ok(element)
 }

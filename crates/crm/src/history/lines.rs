@@ -1,25 +1,24 @@
-//! Which lines of the logs matter for a question.
+//! Filters log lines for the `history` commands.
 
-use admin::history::kept::Line;
 use admin::history::lines::{self, Event};
+use admin::history::records::Line;
 use base::log::Priority;
 use regex_lite::Regex;
 
-/// What is asked for.
 #[derive(Debug)]
-pub(super) enum Wanted {
-    /// Everything, of these nodes or of all.
+pub(super) enum Filter {
+    /// All lines of these nodes, or of all nodes if the list is empty.
     All(Vec<String>),
-    /// What went wrong.
+    /// Errors.
     Events,
-    /// What was done to resources.
+    /// Actions on matching resources.
     Resources(Regex),
-    /// What became of nodes.
+    /// State changes of matching nodes.
     Nodes(Regex),
 }
 
-/// Words of messages about nodes as a whole.
-const OF_NODES: &[&str] = &[
+/// Substrings that identify messages about a node's state.
+const NODE_PHRASES: &[&str] = &[
     "state is now",
     "encing",
     "targeting",
@@ -33,67 +32,63 @@ const OF_NODES: &[&str] = &[
     "Actions: ",
 ];
 
-/// A regular expression.
-///
-/// # Errors
-/// It is none.
 pub(super) fn pattern(text: &str) -> Result<Regex, String> {
-    Regex::new(text).map_err(|error| format!("`{text}` is no regular expression: {error}"))
+    Regex::new(text).map_err(|error| format!("`{text}` is not a valid regular expression: {error}"))
 }
 
-impl Wanted {
-    /// About resources with these names, which may be regular expressions.
-    pub(super) fn resources(names: &[&str]) -> Result<Wanted, String> {
-        // A name ends with the number of an instance, or an operation's key goes on behind it.
+impl Filter {
+    /// A filter for these resources. The names may be regular expressions.
+    pub(super) fn resources(names: &[&str]) -> Result<Filter, String> {
+        // A name may be followed by a clone instance number or by the rest of an operation key.
         let tail =
             r"(:\d+)?([^\w.:-]|_(start|stop|promote|demote|monitor|notify|migrate_\w+)_\d|$)";
-        pattern(&format!(r"(^|[^\w.-])({}){tail}", names.join("|"))).map(Wanted::Resources)
+        pattern(&format!(r"(^|[^\w.-])({}){tail}", names.join("|"))).map(Filter::Resources)
     }
 
-    /// About nodes with these names, which may be regular expressions.
-    pub(super) fn nodes(names: &[&str]) -> Result<Wanted, String> {
-        pattern(&format!(r"(^|[^\w.-])({})([^\w.-]|$)", names.join("|"))).map(Wanted::Nodes)
+    /// A filter for these nodes. The names may be regular expressions.
+    pub(super) fn nodes(names: &[&str]) -> Result<Filter, String> {
+        pattern(&format!(r"(^|[^\w.-])({})([^\w.-]|$)", names.join("|"))).map(Filter::Nodes)
     }
 
-    /// Whether a line belongs to it. `detail` adds what is less important.
+    /// Whether a line passes the filter. `detail` admits less important lines.
     pub(super) fn has(&self, line: &Line, detail: bool) -> bool {
         let (priority, message) = lines::split(&line.text);
-        let is_loud = |most: Priority| priority.is_some_and(|priority| priority <= most);
+        let is_at_least = |most: Priority| priority.is_some_and(|priority| priority <= most);
         match self {
-            Wanted::All(nodes) => nodes.is_empty() || nodes.contains(&line.node),
-            Wanted::Events => is_loud(if detail { Priority::Warning } else { Priority::Error }),
-            Wanted::Resources(names) => {
+            Filter::All(nodes) => nodes.is_empty() || nodes.contains(&line.node),
+            Filter::Events => is_at_least(if detail { Priority::Warning } else { Priority::Error }),
+            Filter::Resources(names) => {
                 names.is_match(message)
                     && match lines::event(message) {
-                        // That all is well is no event.
+                        // Successful monitors are routine.
                         Some(Event::Operation { task: "monitor", expected: true, .. }) => detail,
                         Some(_) => message.starts_with("Result of ") || detail,
                         None => {
-                            is_loud(if detail { Priority::Info } else { Priority::Warning })
+                            is_at_least(if detail { Priority::Info } else { Priority::Warning })
                                 || message.starts_with("Actions: ")
                         }
                     }
             }
-            Wanted::Nodes(names) => {
+            Filter::Nodes(names) => {
                 let is_own = names.is_match(&line.node)
                     && ["Starting Pacemaker ", "Shutting down Pacemaker", "A processor failed"]
                         .iter()
                         .any(|words| message.contains(words));
                 let is_about = names.is_match(message)
-                    && OF_NODES.iter().any(|words| message.contains(words))
-                    && is_loud(if detail { Priority::Info } else { Priority::Notice });
+                    && NODE_PHRASES.iter().any(|words| message.contains(words))
+                    && is_at_least(if detail { Priority::Info } else { Priority::Notice });
                 is_own || is_about
             }
         }
     }
 }
 
-/// Whether a line is among those that nobody wants to see.
+/// Whether a line matches one of the `exclude` patterns.
 pub(super) fn is_excluded(line: &Line, excludes: &[String]) -> bool {
     excludes.iter().any(|text| pattern(text).is_ok_and(|pattern| pattern.is_match(&line.text)))
 }
 
-/// Whether a line is shown below a transition: what was done, and what went wrong.
+/// Whether a line belongs in a transition's summary, which lists actions, warnings and errors.
 pub(super) fn is_shown(line: &Line, detail: bool, excludes: &[String]) -> bool {
     let (priority, message) = lines::split(&line.text);
     let matters = match lines::event(message) {
@@ -110,9 +105,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_are_found_by_what_they_are_about() {
+    fn lines_are_filtered_by_resource_and_node() {
         let line = |text: &str| Line { at: 0, node: "n2".into(), text: format!("x {text}") };
-        let web = Wanted::resources(&["web"]).unwrap();
+        let web = Filter::resources(&["web"]).unwrap();
         for (text, plain, detailed) in [
             ("notice: Result of start operation for web on n1: ok | x", true, true),
             ("info: Result of monitor operation for web on n1: ok | x", false, true),
@@ -129,7 +124,7 @@ mod tests {
             let line = line(text);
             assert_eq!((web.has(&line, false), web.has(&line, true)), (plain, detailed), "{text}");
         }
-        let node = Wanted::nodes(&["n1"]).unwrap();
+        let node = Filter::nodes(&["n1"]).unwrap();
         for (text, expected) in [
             ("notice: Node n1 state is now lost | nodeid=1", true),
             ("notice: Operation 'reboot' targeting n1 by n2 for x: OK", true),

@@ -1,28 +1,24 @@
-//! What other nodes kept: fetched through the cluster, and looked at for a minute before they are asked
-//! again.
+//! Fetches the history of other nodes through the cluster, and caches it for a minute.
 
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use admin::history::kept::{Clock, Node, Span};
 use admin::history::peers;
-use admin::source;
+use admin::history::records::{Clock, Node, Span};
+use admin::source::CibLocation;
 use xml::Element;
 
+use crate::console;
 use crate::live;
 use crate::nodes;
-use crate::say;
 
-/// What was fetched is looked at for so long.
-const FRESH: Duration = Duration::from_secs(60);
-/// Beside the nodes' parts: what there is to say of them, a line each.
+/// How long fetched data stays valid.
+const CACHE_TTL: Duration = Duration::from_secs(60);
+/// A file next to the nodes' directories, with one warning per line.
 const NOTES: &str = "notes.txt";
 
-/// Where the shell keeps what it can fetch again.
-///
-/// # Errors
-/// There is no such place.
+/// The cache directory.
 pub(super) fn cache() -> Result<PathBuf, String> {
     let home = std::env::var_os("XDG_CACHE_HOME")
         .map(PathBuf::from)
@@ -30,92 +26,100 @@ pub(super) fn cache() -> Result<PathBuf, String> {
     home.map(|home| home.join("crm/history")).ok_or_else(|| "HOME is not set".into())
 }
 
-/// A folder that nobody else looks into: logs tell much about a cluster.
-pub(super) fn make_private(folder: &Path) -> Result<(), String> {
+/// Creates a directory with mode 0700, because logs contain sensitive information.
+pub(super) fn create_private_dir(folder: &Path) -> Result<(), String> {
     std::fs::DirBuilder::new()
         .recursive(true)
         .mode(0o700)
         .create(folder)
-        .map_err(|error| format!("cannot make {}: {error}", folder.display()))
+        .map_err(|error| format!("cannot create {}: {error}", folder.display()))
 }
 
-/// Nodes are asked again next time.
-pub(super) fn forget() {
+/// Clears the cache of fetched data.
+pub(super) fn clear_cache() {
     if let Ok(cache) = cache() {
-        // There may be none.
+        // The directory may not exist.
         let _ = std::fs::remove_dir_all(cache.join("live"));
     }
 }
 
-/// What the other nodes kept.
+/// The history of the other nodes.
 #[derive(Debug, Default)]
-pub(super) struct Others {
-    /// Those that answered.
+pub(super) struct PeerHistory {
+    /// Nodes that responded.
     pub(super) nodes: Vec<Node>,
-    /// Those that did not.
-    pub(super) silent: Vec<String>,
+    /// Nodes that did not respond.
+    pub(super) unresponsive: Vec<String>,
 }
 
-/// What the other members kept of a time. Those that do not answer are named, each time.
-pub(super) fn nodes(here: &str, wanted: &[String], span: Span, clock: &Clock) -> Others {
-    let others: Vec<String> = members()
+/// The other members' history for `span`. Warns about unresponsive nodes, even on a cache hit.
+pub(super) fn nodes(
+    location: &CibLocation,
+    here: &str,
+    wanted: &[String],
+    span: Span,
+    clock: &Clock,
+) -> PeerHistory {
+    let others: Vec<String> = members(location)
         .into_iter()
         .filter(|name| name != here && (wanted.is_empty() || wanted.contains(name)))
         .collect();
     if others.is_empty() {
-        return Others::default();
+        return PeerHistory::default();
     }
-    let folder = match fetched(&others, span, clock) {
+    let folder = match fetch_cached(&others, span, clock) {
         Ok(folder) => folder,
         Err(why) => {
-            say::warning(&format!("only this node is looked at: {why}"));
-            return Others { nodes: Vec::new(), silent: others };
+            console::warning(&format!("showing only this node's history: {why}"));
+            return PeerHistory { nodes: Vec::new(), unresponsive: others };
         }
     };
     let notes = std::fs::read_to_string(folder.join(NOTES)).unwrap_or_default();
-    notes.lines().for_each(say::warning);
-    let (mut nodes, mut silent) = (Vec::new(), Vec::new());
+    notes.lines().for_each(console::warning);
+    let (mut nodes, mut unresponsive) = (Vec::new(), Vec::new());
     for name in others {
         match Node::of_report(&folder.join(&name)) {
             Some(node) => nodes.push(node),
-            None => silent.push(name),
+            None => unresponsive.push(name),
         }
     }
-    Others { nodes, silent }
+    PeerHistory { nodes, unresponsive }
 }
 
-/// The members that are there. A file or a shadow copy has no other nodes to ask.
-fn members() -> Vec<String> {
-    let Some(cib) = live::read().ok().filter(|_| source::is_here()) else { return Vec::new() };
+/// The online cluster nodes. Empty when working on a CIB file or a shadow CIB.
+fn members(location: &CibLocation) -> Vec<String> {
+    let Some(cib) = live::read(location).ok().filter(|_| location.is_local()) else {
+        return Vec::new();
+    };
     let states = cib.child("status").into_iter().flat_map(|all| all.children_named("node_state"));
-    let is_there = |state: &&Element| {
+    let is_present = |state: &&Element| {
         state.get("crmd").is_some_and(|word| !matches!(word, "offline" | "0"))
             && state.get("remote_node").is_none()
     };
-    // Each has a folder of its name.
+    // The names are used as directory names.
     let is_plain = |name: &&str| !name.starts_with('.') && !name.contains('/');
-    let names = states.filter(is_there).filter_map(|state| state.get("uname"));
+    let names = states.filter(is_present).filter_map(|state| state.get("uname"));
     names.filter(is_plain).map(str::to_owned).collect()
 }
 
-/// The folder with the parts of these nodes.
-fn fetched(others: &[String], span: Span, clock: &Clock) -> Result<PathBuf, String> {
-    // A span that ends now moves on all the time.
+/// Fetches these nodes' history unless it is cached, and returns its directory.
+fn fetch_cached(others: &[String], span: Span, clock: &Clock) -> Result<PathBuf, String> {
+    // Round to the hour, or a span that ends now would never hit the cache.
     let place = format!("{}-{}", others.join("-"), span.from / 3600);
     let folder = cache()?.join("live").join(place.replace('/', "_"));
     let is_fresh = std::fs::metadata(folder.join(NOTES))
         .and_then(|meta| meta.modified())
-        .is_ok_and(|made| made.elapsed().is_ok_and(|age| age < FRESH));
+        .is_ok_and(|made| made.elapsed().is_ok_and(|age| age < CACHE_TTL));
     if is_fresh {
         return Ok(folder);
     }
-    forget();
-    make_private(&folder)?;
+    clear_cache();
+    create_private_dir(&folder)?;
     let parts = nodes::on_each(others, |node| {
         let own = folder.join(node);
         let fetched = peers::fetch(node, &own, span, clock);
         if fetched.is_err() {
-            // Half of it would pass for all.
+            // Partial data would be mistaken for complete data.
             let _ = std::fs::remove_dir_all(&own);
         }
         fetched
@@ -124,9 +128,9 @@ fn fetched(others: &[String], span: Span, clock: &Clock) -> Result<PathBuf, Stri
     for (node, part) in parts {
         match part {
             Ok(left_out) => left_out.iter().for_each(|what| {
-                notes.push_str(&format!("too much for all of it: only {what} is looked at\n"));
+                notes.push_str(&format!("the history is too large; using only {what}\n"));
             }),
-            Err(why) => notes.push_str(&format!("{node} is not looked at: {why}\n")),
+            Err(why) => notes.push_str(&format!("skipping {node}: {why}\n")),
         }
     }
     std::fs::write(folder.join(NOTES), notes)

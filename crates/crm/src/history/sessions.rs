@@ -1,13 +1,13 @@
-//! What is looked at, kept under a name: `session save|load|delete|update|list|pack`.
+//! `history session`: saves and restores the source and filters under a name.
 
 use std::path::{Path, PathBuf};
 
 use admin::history::archive;
 
 use super::{History, Source, others};
+use crate::console;
 use crate::programs;
 use crate::ra;
-use crate::say;
 
 fn folder() -> Result<PathBuf, String> {
     Ok(others::cache()?.join("sessions"))
@@ -15,24 +15,24 @@ fn folder() -> Result<PathBuf, String> {
 
 fn file(name: &str) -> Result<PathBuf, String> {
     if name.is_empty() || name.starts_with('.') || name.contains('/') {
-        return Err(format!("`{name}` cannot be the name of a session"));
+        return Err(format!("`{name}` is not a valid session name"));
     }
     Ok(folder()?.join(name))
 }
 
 impl History {
-    /// `None`: these are no words for it.
-    pub(super) fn keep_session(&mut self, words: &[&str]) -> Result<Option<bool>, String> {
+    /// Runs `history session`.
+    pub(super) fn run_session(&mut self, words: &[&str]) -> Result<Option<bool>, String> {
         let current = self.session.clone();
         match (words, current) {
-            ([], Some(name)) => say::out(&format!("current session: {name}\n")),
-            ([], None) => say::out("current session: none\n"),
+            ([], Some(name)) => console::out(&format!("current session: {name}\n")),
+            ([], None) => console::out("current session: none\n"),
             (["list"], _) => {
                 let names = std::fs::read_dir(folder()?).into_iter().flatten().flatten();
                 let mut names: Vec<String> =
                     names.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
                 names.sort();
-                say::out(&ra::columns(&names, crate::terminal_width()));
+                console::out(&ra::columns(&names, crate::terminal_width()));
             }
             (["save", name], _) => self.save_session(name)?,
             (["update"], Some(name)) => self.save_session(&name)?,
@@ -44,7 +44,9 @@ impl History {
             (["pack"], Some(name)) => self.pack(&name)?,
             (["pack", name], _) => self.pack(name)?,
             (["update"] | ["pack"], None) => {
-                return Err("there is no current session: `session save NAME` makes one".into());
+                return Err(
+                    "there is no current session: create one with `session save NAME`".into()
+                );
             }
             _ => return Ok(None),
         }
@@ -68,7 +70,7 @@ impl History {
         if self.detail {
             add("detail", "1".into());
         }
-        others::make_private(&folder()?)?;
+        others::create_private_dir(&folder()?)?;
         std::fs::write(&file, text).map_err(|error| format!("{}: {error}", file.display()))?;
         self.session = Some(name.to_owned());
         Ok(())
@@ -80,7 +82,7 @@ impl History {
         for line in text.lines() {
             let (key, value) = line.split_once(' ').unwrap_or((line, ""));
             match key {
-                "source" => loaded.look_at(value)?,
+                "source" => loaded.set_source(value)?,
                 "from" => loaded.from = value.parse().ok(),
                 "to" => loaded.to = value.parse().ok(),
                 "node" => loaded.nodes.push(value.to_owned()),
@@ -93,7 +95,7 @@ impl History {
         Ok(())
     }
 
-    /// Everything that is looked at, in one file.
+    /// Writes the selected history to `NAME.tar.bz2`.
     fn pack(&self, name: &str) -> Result<(), String> {
         let target = format!("{name}.tar.bz2");
         match &self.source {
@@ -103,20 +105,20 @@ impl History {
             }
             Source::Live => {
                 let time = |at: i64| format!("@{at}");
-                let from = time(self.from.unwrap_or(status::clock::now() - super::USUAL));
+                let from = time(self.from.unwrap_or(status::clock::now() - super::DEFAULT_PERIOD));
                 let mut words = vec!["crm_report", "-f", &from, "--dest", name];
                 let to = self.to.map(time);
                 to.iter().for_each(|to| words.extend(["-t", to]));
-                if programs::page(&words) != 0 {
-                    return Err("no report was made".into());
+                if programs::run_applet(&words) != 0 {
+                    return Err("cannot create the report; see the errors above".into());
                 }
             }
         }
-        say::info(&format!("history.session: everything is in {target}"));
+        console::info(&format!("history.session: saved to {target}"));
         Ok(())
     }
 }
 
 fn no_such(name: &str) -> String {
-    format!("there is no session {name}; `session list` names them")
+    format!("there is no session {name}; see `session list`")
 }

@@ -1,4 +1,4 @@
-//! Connecting to a host without waiting: for its address, or for its answer.
+//! Resolves a host name and connects to it without blocking.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr, TcpStream, ToSocketAddrs};
@@ -10,14 +10,14 @@ use qb::mainloop::Interest;
 use rustix::event::{EventfdFlags, eventfd};
 use socket2::{Domain, Protocol, SockAddr, Socket, TcpKeepalive, Type};
 
-/// A silent host is asked for a sign of life after this much time, then as often as that again.
-const SILENCE: Duration = Duration::from_secs(10);
+/// The idle time before a TCP keepalive probe, and the interval between probes.
+const KEEPALIVE: Duration = Duration::from_secs(10);
 
-/// Why there is no connection.
+/// Why connecting failed.
 #[derive(Debug, thiserror::Error)]
 pub enum DialError {
-    /// The name has no address.
-    #[error("the host's address is not known: {0}")]
+    /// The host name cannot be resolved.
+    #[error("cannot resolve the host name: {0}")]
     Lookup(io::Error),
     /// No address answers.
     #[error(transparent)]
@@ -26,19 +26,19 @@ pub enum DialError {
 
 #[derive(Debug)]
 enum State {
-    /// A thread asks for the addresses, and rings when it has them: the C library knows no other way.
-    Looking { found: Receiver<io::Result<Vec<SocketAddr>>>, bell: OwnedFd },
-    /// The first address is being tried, these are left.
-    Trying { stream: Socket, left: Vec<SocketAddr> },
+    /// A thread runs the C library's blocking resolver and signals `wakeup` when it is done.
+    Resolving { found: Receiver<io::Result<Vec<SocketAddr>>>, wakeup: OwnedFd },
+    /// Connecting to one address; `left` holds the remaining ones.
+    Connecting { stream: Socket, left: Vec<SocketAddr> },
 }
 
-/// An attempt to connect. Watch its descriptor for [`interest`](Self::interest), and call
-/// [`advance`](Self::advance) when it is ready; both may be others after each call.
+/// A connection attempt. Watch its descriptor for [`interest`](Self::interest), and call
+/// [`advance`](Self::advance) when it is ready. Descriptor and interest may change with each call.
 #[derive(Debug)]
 pub struct Dial(State);
 
 impl Dial {
-    /// Begins.
+    /// Starts connecting.
     ///
     /// # Errors
     /// An address cannot be reached at all, or the host is short of threads or descriptors.
@@ -47,59 +47,59 @@ impl Dial {
             return Dial::first(vec![SocketAddr::new(address, port)]);
         }
         let begin = || -> io::Result<Dial> {
-            let bell = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
-            let rope = bell.try_clone()?;
-            let (tell, found) = channel();
+            let wakeup = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
+            let waker = wakeup.try_clone()?;
+            let (sender, found) = channel();
             let host = host.to_owned();
             std::thread::Builder::new().name("lookup".to_owned()).spawn(move || {
                 let addresses = (host.as_str(), port).to_socket_addrs().map(Iterator::collect);
-                // Who gave up meanwhile does not want to know.
-                let _ = tell.send(addresses);
-                let _ = rustix::io::write(&rope, &1_u64.to_ne_bytes());
+                // Fails only if the caller has abandoned the attempt.
+                let _ = sender.send(addresses);
+                let _ = rustix::io::write(&waker, &1_u64.to_ne_bytes());
             })?;
-            Ok(Dial(State::Looking { found, bell }))
+            Ok(Dial(State::Resolving { found, wakeup }))
         };
         begin().map_err(DialError::Connect)
     }
 
-    /// Tries one address after the other until one does not refuse at once.
+    /// Starts connecting to the first address that does not fail immediately.
     fn first(addresses: Vec<SocketAddr>) -> Result<Dial, DialError> {
         let mut left = addresses.into_iter();
         let mut why = io::Error::from(io::ErrorKind::AddrNotAvailable);
         while let Some(address) = left.next() {
             match try_address(address) {
-                Ok(stream) => return Ok(Dial(State::Trying { stream, left: left.collect() })),
+                Ok(stream) => return Ok(Dial(State::Connecting { stream, left: left.collect() })),
                 Err(error) => why = error,
             }
         }
         Err(DialError::Connect(why))
     }
 
-    /// What to wait for.
+    /// The readiness to poll the descriptor for.
     pub fn interest(&self) -> Interest {
         match self.0 {
-            State::Looking { .. } => Interest::READ,
-            State::Trying { .. } => Interest::WRITE,
+            State::Resolving { .. } => Interest::READ,
+            State::Connecting { .. } => Interest::WRITE,
         }
     }
 
-    /// Goes on. Gives the connection when it is there, else itself.
+    /// Continues the attempt. Returns the stream once connected, and otherwise `self`.
     ///
     /// # Errors
-    /// The name has no address, or none of them answers.
+    /// The host name cannot be resolved, or none of its addresses is reachable.
     pub fn advance(self) -> Result<Result<TcpStream, Dial>, DialError> {
         match self.0 {
-            State::Looking { found, bell } => match found.try_recv() {
+            State::Resolving { found, wakeup } => match found.try_recv() {
                 Ok(Ok(addresses)) => Dial::first(addresses).map(Err),
                 Ok(Err(error)) => Err(DialError::Lookup(error)),
-                Err(_) => Ok(Err(Dial(State::Looking { found, bell }))),
+                Err(_) => Ok(Err(Dial(State::Resolving { found, wakeup }))),
             },
-            State::Trying { stream, left } => {
+            State::Connecting { stream, left } => {
                 let failed = match stream.take_error() {
                     Ok(None) => match stream.peer_addr() {
                         Ok(_) => return Ok(Ok(stream.into())),
                         Err(error) if error.kind() == io::ErrorKind::NotConnected => {
-                            return Ok(Err(Dial(State::Trying { stream, left })));
+                            return Ok(Err(Dial(State::Connecting { stream, left })));
                         }
                         Err(error) => error,
                     },
@@ -117,8 +117,8 @@ impl Dial {
 impl AsFd for Dial {
     fn as_fd(&self) -> BorrowedFd<'_> {
         match &self.0 {
-            State::Looking { bell, .. } => bell.as_fd(),
-            State::Trying { stream, .. } => stream.as_fd(),
+            State::Resolving { wakeup, .. } => wakeup.as_fd(),
+            State::Connecting { stream, .. } => stream.as_fd(),
         }
     }
 }
@@ -127,7 +127,7 @@ fn try_address(address: SocketAddr) -> io::Result<Socket> {
     let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
     socket.set_nonblocking(true)?;
     socket.set_tcp_nodelay(true)?;
-    socket.set_tcp_keepalive(&TcpKeepalive::new().with_time(SILENCE).with_interval(SILENCE))?;
+    socket.set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE).with_interval(KEEPALIVE))?;
     match socket.connect(&SockAddr::from(address)) {
         Err(error) if error.raw_os_error() != Some(libc::EINPROGRESS) => Err(error),
         _ => Ok(socket),
@@ -146,7 +146,7 @@ mod tests {
             let lp = Loop::new().unwrap();
             lp.add(&dial, Token(0), dial.interest()).unwrap();
             lp.wait(Some(end), &mut Vec::new()).unwrap();
-            assert!(now() < end, "nothing happens");
+            assert!(now() < end, "timed out");
             match dial.advance()? {
                 Ok(stream) => return Ok(stream),
                 Err(rest) => dial = rest,
@@ -166,13 +166,13 @@ mod tests {
     }
 
     #[test]
-    fn who_does_not_listen_is_told_apart_from_who_has_no_address() {
+    fn connect_and_lookup_errors_differ() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         drop(listener);
         let refused = Dial::begin("127.0.0.1", port).and_then(finish);
         assert!(matches!(refused, Err(DialError::Connect(_))), "{refused:?}");
-        // No name at all: nobody is asked.
+        // An empty name fails without a DNS query.
         let unknown = Dial::begin("", port).and_then(finish);
         assert!(matches!(unknown, Err(DialError::Lookup(_))), "{unknown:?}");
     }

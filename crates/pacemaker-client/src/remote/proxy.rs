@@ -1,5 +1,5 @@
-//! What travels between a remote node and the cluster for tools that run there: a connection to a
-//! daemon is a *session*, which the cluster node at the other end of the line really has.
+//! Messages of the IPC proxy, through which tools on a remote node reach the cluster's daemons.
+//! Each tool connection is a *session*. A cluster node holds the real connection to the daemon.
 //!
 //! A pure codec for both ends. Source: `spec/pacemaker-ipc.md` §10, `spec/remote-and-fencing.md` §5.
 
@@ -7,73 +7,73 @@ use xml::Element;
 
 use crate::frame::flags;
 
-/// The element of all these messages.
+/// The element name of all proxy messages.
 pub const TAG: &str = "lrmd_ipc_proxy";
 
-/// The name under which the cluster's messages are sent.
+/// The executor operation that carries messages from the cluster.
 pub const FORWARD: &str = "ipc_fwd";
 
-/// What the remote node says.
+/// A message from the remote node to the cluster.
 #[derive(Debug, Clone, PartialEq)]
 pub enum ToCluster {
     /// A tool connected.
     New {
-        /// The connection from now on.
+        /// The id of the new session.
         session: String,
         /// What it connected to: `cib_rw`, `crmd`, ….
         service: String,
     },
-    /// A tool asks something.
+    /// A tool sent a request.
     Request {
-        /// Its connection.
+        /// The session id.
         session: String,
-        /// What it is called in logs.
+        /// The tool's name in logs.
         client: String,
-        /// Its user on the remote node, who has no rights by that name in the cluster.
+        /// The tool's user on the remote node. The name grants no rights in the cluster.
         user: String,
-        /// To be repeated in the response.
+        /// Echoed in the response.
         id: i32,
-        /// How the tool sent it.
+        /// The request's IPC flags.
         flags: u32,
         /// The request.
         message: Element,
     },
-    /// A tool went, or never was.
+    /// The tool disconnected, or the session is unknown.
     Destroy {
-        /// Its connection.
+        /// The session id.
         session: String,
     },
     /// The remote node wants to shut down: its resources have to be stopped first.
     ShutdownRequest,
 }
 
-/// What the cluster says.
+/// A message from the cluster to the remote node.
 #[derive(Debug, Clone, PartialEq)]
 pub enum ToRemote {
     /// The answer to a request.
     Response {
-        /// Whose.
+        /// The session id.
         session: String,
-        /// Which request's.
+        /// The id of the request.
         id: i32,
         /// The answer.
         message: Element,
     },
-    /// Anything else that a daemon tells a tool.
+    /// An event from a daemon to a tool.
     Event {
-        /// Whom.
+        /// The session id.
         session: String,
-        /// What.
+        /// The event.
         message: Element,
     },
     /// The daemon ended the connection.
     Destroy {
-        /// Which.
+        /// The session id.
         session: String,
     },
-    /// The remote node's resources are going to be stopped, then the connection.
+    /// The cluster will stop the remote node's resources and then disconnect.
     ShutdownAck,
-    /// They are not: the remote node has to see for itself.
+    /// The cluster will not stop the resources; the remote node shuts down without waiting.
     ShutdownNack,
 }
 
@@ -81,7 +81,7 @@ fn proxy(op: &str) -> Element {
     Element::new(TAG).with("lrmd_ipc_op", op)
 }
 
-fn about(op: &str, session: &str) -> Element {
+fn session_message(op: &str, session: &str) -> Element {
     proxy(op).with("lrmd_ipc_session", session)
 }
 
@@ -99,26 +99,26 @@ fn number<T: std::str::FromStr>(element: &Element, name: &str) -> Option<T> {
 }
 
 impl ToCluster {
-    /// As XML.
+    /// Encodes the message.
     pub fn to_xml(&self) -> Element {
         match self {
             ToCluster::New { session, service } => proxy("new")
                 .with("lrmd_ipc_server", service.as_str())
                 .with("lrmd_ipc_session", session.as_str()),
             ToCluster::Request { session, client, user, id, flags, message } => {
-                about("request", session)
+                session_message("request", session)
                     .with("lrmd_ipc_client", client.as_str())
                     .with("lrmd_ipc_user", user.as_str())
                     .with("lrmd_ipc_msg_id", id.to_string())
                     .with("lrmd_ipc_msg_flags", (flags | flags::PROXIED).to_string())
                     .with_child(wrapped(message))
             }
-            ToCluster::Destroy { session } => about("destroy", session),
-            ToCluster::ShutdownRequest => about("shutdown_req", "0"),
+            ToCluster::Destroy { session } => session_message("destroy", session),
+            ToCluster::ShutdownRequest => session_message("shutdown_req", "0"),
         }
     }
 
-    /// Reads a message; `None` if it is none of these.
+    /// Parses a message; `None` if it is invalid or unknown.
     pub fn parse(element: &Element) -> Option<ToCluster> {
         let text = |name: &str| element.get(name).map(str::to_owned);
         if element.name() != TAG {
@@ -143,22 +143,22 @@ impl ToCluster {
 }
 
 impl ToRemote {
-    /// As XML.
+    /// Encodes the message.
     pub fn to_xml(&self) -> Element {
         match self {
-            ToRemote::Response { session, id, message } => about("response", session)
+            ToRemote::Response { session, id, message } => session_message("response", session)
                 .with("lrmd_ipc_msg_id", id.to_string())
                 .with_child(wrapped(message)),
             ToRemote::Event { session, message } => {
-                about("event", session).with_child(wrapped(message))
+                session_message("event", session).with_child(wrapped(message))
             }
-            ToRemote::Destroy { session } => about("destroy", session),
+            ToRemote::Destroy { session } => session_message("destroy", session),
             ToRemote::ShutdownAck => proxy("shutdown_ack"),
             ToRemote::ShutdownNack => proxy("shutdown_nack"),
         }
     }
 
-    /// Reads a message; `None` if it is none of these.
+    /// Parses a message; `None` if it is invalid or unknown.
     pub fn parse(element: &Element) -> Option<ToRemote> {
         if element.name() != TAG {
             return None;
@@ -184,10 +184,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_ends_understand_each_other() {
+    fn messages_round_trip() {
         let session = || "8d2f".to_owned();
         let message = || xml::parse("<cib_command cib_op='cib_query'/>").unwrap();
-        for said in [
+        for original in [
             ToCluster::New { session: session(), service: "cib_ro".into() },
             ToCluster::Request {
                 session: session(),
@@ -200,21 +200,21 @@ mod tests {
             ToCluster::Destroy { session: session() },
             ToCluster::ShutdownRequest,
         ] {
-            assert_eq!(ToCluster::parse(&said.to_xml()), Some(said));
+            assert_eq!(ToCluster::parse(&original.to_xml()), Some(original));
         }
-        for said in [
+        for original in [
             ToRemote::Response { session: session(), id: 7, message: message() },
             ToRemote::Event { session: session(), message: message() },
             ToRemote::Destroy { session: session() },
             ToRemote::ShutdownAck,
             ToRemote::ShutdownNack,
         ] {
-            assert_eq!(ToRemote::parse(&said.to_xml()), Some(said));
+            assert_eq!(ToRemote::parse(&original.to_xml()), Some(original));
         }
     }
 
     #[test]
-    fn what_is_incomplete_is_nothing() {
+    fn incomplete_messages_are_rejected() {
         for text in [
             "<lrmd_command lrmd_ipc_op='new' lrmd_ipc_session='1' lrmd_ipc_server='crmd'/>",
             "<lrmd_ipc_proxy/>",

@@ -1,7 +1,7 @@
-//! The core: clients' requests in, replies, notifications and messages for peers out.
+//! The CIB manager's state machine, and its handling of client requests.
 //!
-//! Nothing here blocks or waits: a change of the document is sent to the group and forgotten until
-//! the group delivers it ([`super::peers`]), which is also how the client gets its answer.
+//! Nothing here blocks. A change is sent to the group, and is applied and answered only when the
+//! group delivers it (see [`super::peers`]).
 //!
 //! Source: `spec/pacemaker-ipc.md` §4.
 
@@ -11,24 +11,24 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use base::Time;
 use base::log::Priority;
+use base::{Now, Time};
 use cib::operation::call;
 use cib::request::{Outcome, Request, perform};
 use cib::settings::{CLUSTER_IPC_LIMIT, Values};
 use cib::{CibVersion, Op, Rc};
 use xml::Element;
 
-use super::copies::Copies;
+use super::copies::PendingSyncs;
 use super::messages;
 
 /// Patches carry a digest at most this often.
 const DIGEST_EVERY: Duration = Duration::from_secs(60);
 
-/// Problems of a refused document that are logged.
+/// How many validation errors are logged for a rejected CIB.
 const PROBLEMS_MAX: usize = 10;
 
-/// Events a daemon may leave unread, if the option `cluster-ipc-limit` does not say.
+/// The default for `cluster-ipc-limit`.
 const IPC_LIMIT: usize = 500;
 
 /// How many events a daemon may leave unread.
@@ -37,70 +37,69 @@ pub(super) fn event_limit(options: &Values<'_>) -> usize {
     limit.and_then(|limit| limit.0.try_into().ok()).unwrap_or(IPC_LIMIT)
 }
 
-/// The time and what else the core may not know by itself.
-#[derive(Debug, Clone, Copy)]
-pub struct Ctx<'a> {
-    /// Monotonic time.
-    pub now: Time,
-    /// Local wall-clock time in ctime's form.
-    pub date: &'a str,
-    /// Number of nodes in the group, this one included.
-    pub n_active: usize,
+/// An event for the CIB manager.
+#[derive(Debug)]
+pub enum Input<'a> {
+    Connected(u64, NewClient),
+    Disconnected(u64),
+    /// A client's request; `xml` is `None` if it could not be parsed.
+    Request {
+        client: u64,
+        id: i32,
+        flags: u32,
+        xml: Option<Element>,
+    },
+    /// A group message from the named node, which may be the local node.
+    Peer(&'a str, Element),
+    /// The number of nodes in the group, including the local node.
+    ActivePeers(usize),
+    /// The result of [`Output::ReadHistory`].
+    HistoryRead {
+        to: Option<String>,
+        request: Element,
+        result: Result<Element, Rc>,
+    },
+    /// The daemon received SIGTERM or SIGINT.
+    Shutdown,
 }
 
-/// What the core wants done.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Output {
-    /// Answer a client's request.
     Respond {
-        /// The client.
         client: u64,
-        /// Id of its request.
         id: i32,
-        /// Flags of its request.
         flags: u32,
-        /// The answer.
         xml: Element,
     },
-    /// Send an event to clients.
-    Event {
-        /// The clients.
+    Notify {
         clients: Vec<u64>,
-        /// The event.
         xml: Element,
     },
     /// How many events a client may leave unread.
     Limit {
-        /// The client.
         client: u64,
-        /// The number.
         limit: usize,
     },
     /// Close a client's connection.
     Disconnect(u64),
     /// Send a message to the group or one node of it.
-    Peer {
-        /// The node; `None` is everybody, ourselves included.
+    Send {
+        /// `None` sends to all nodes, including this one.
         to: Option<String>,
-        /// The message.
         xml: Element,
     },
     /// Write the document to disk.
     Persist(Arc<Element>),
-    /// Look up what this node kept of its past; then [`Based::kept`].
-    Kept {
-        /// The node that asks; `None`: a client of our own.
+    /// Read this node's logs or scheduler inputs, and report [`Input::HistoryRead`].
+    ReadHistory {
+        /// The requesting node; `None` for a local client.
         to: Option<String>,
-        /// Its request.
         request: Element,
     },
-    /// End the daemon.
     Exit(i32),
-    /// Something to log.
-    Note(Priority, String),
+    Log(Priority, String),
 }
 
-/// A client.
 #[derive(Debug, Clone)]
 pub(super) struct Client {
     pub(super) uuid: String,
@@ -108,7 +107,7 @@ pub(super) struct Client {
     user: String,
     pid: u32,
     privileged: bool,
-    /// It came over TCP ([`super::remote`]), where only operations are answered.
+    /// See [`NewClient::is_remote`].
     pub(super) is_remote: bool,
     is_daemon: bool,
     subscriptions: BTreeSet<String>,
@@ -116,18 +115,16 @@ pub(super) struct Client {
     pub(super) pending: Option<(i32, u32)>,
 }
 
-/// Who a client is, as the shell found out.
+/// The identity of a client, as established by the shell.
 #[derive(Debug, Clone)]
 pub struct NewClient {
-    /// Its token.
+    /// Sent as `cib_clientid`.
     pub uuid: String,
-    /// Its user's name.
     pub user: String,
-    /// Its process.
     pub pid: u32,
     /// Root or hacluster.
     pub privileged: bool,
-    /// Connected over TCP ([`super::remote`]), where only operations are answered.
+    /// Connected over TCP ([`super::remote`]). Registrations and subscriptions get no reply there.
     pub is_remote: bool,
 }
 
@@ -136,17 +133,20 @@ pub struct NewClient {
 pub struct Based {
     pub(super) node: String,
     pub(super) cib: Arc<Element>,
-    /// Why the document cannot be worked with, or OK.
+    /// OK, or the reason why the CIB is unusable.
     pub(super) status: Rc,
     pub(super) primary: bool,
     pub(super) stand_alone: bool,
     pub(super) clients: BTreeMap<u64, Client>,
     /// Groups of a user, for access control.
     groups_of: fn(&str) -> Vec<String>,
+    /// Formats seconds since 1970 for `cib-last-written`.
+    format_date: fn(i64) -> String,
+    pub(super) n_active: usize,
     pub(super) ping: super::peers::Ping,
-    /// A full copy was asked for and has not come yet; this many patches were refused meanwhile.
+    /// Set while a requested full copy is outstanding; counts the patches rejected meanwhile.
     pub(super) waiting_for_copy: Option<u32>,
-    pub(super) copies: Copies,
+    pub(super) copies: PendingSyncs,
     last_digest: Option<Time>,
     pub(super) exit_at: Option<Time>,
     pub(super) stopping: bool,
@@ -154,8 +154,12 @@ pub struct Based {
 }
 
 impl Based {
-    /// The manager of a node with the document it starts from.
-    pub fn new(node: &str, document: Element, groups_of: fn(&str) -> Vec<String>) -> Based {
+    pub fn new(
+        node: &str,
+        document: Element,
+        groups_of: fn(&str) -> Vec<String>,
+        format_date: fn(i64) -> String,
+    ) -> Based {
         let status = cib::store::usable(&document).err().unwrap_or(Rc::OK);
         let mut based = Based {
             node: node.to_owned(),
@@ -165,16 +169,18 @@ impl Based {
             stand_alone: false,
             clients: BTreeMap::new(),
             groups_of,
+            format_date,
+            n_active: 1,
             ping: super::peers::Ping::default(),
             waiting_for_copy: None,
-            copies: Copies::default(),
+            copies: PendingSyncs::default(),
             last_digest: None,
             exit_at: None,
             stopping: false,
             out: VecDeque::new(),
         };
         if !status.is_ok() {
-            based.note(Priority::Error, format!("The loaded configuration is unusable: {status}"));
+            based.log(Priority::Error, format!("The loaded configuration is unusable: {status}"));
         }
         based
     }
@@ -185,12 +191,26 @@ impl Based {
         self.primary = true;
     }
 
-    /// The document.
     pub fn document(&self) -> &Arc<Element> {
         &self.cib
     }
 
-    /// What is to be done next.
+    pub fn handle_input(&mut self, now: Now, input: Input<'_>) {
+        match input {
+            Input::Connected(client, new) => self.on_connected(client, new),
+            Input::Disconnected(client) => self.on_disconnected(now, client),
+            Input::Request { client, id, flags, xml } => {
+                self.on_request(now, client, id, flags, xml)
+            }
+            Input::Peer(from, message) => self.on_peer_message(now, from, message),
+            Input::ActivePeers(count) => self.n_active = count,
+            Input::HistoryRead { to, request, result } => {
+                self.on_history_read(to.as_deref(), &request, result)
+            }
+            Input::Shutdown => self.on_shutdown(now),
+        }
+    }
+
     pub fn poll_output(&mut self) -> Option<Output> {
         self.out.pop_front()
     }
@@ -199,14 +219,13 @@ impl Based {
         self.out.push_back(output);
     }
 
-    pub(super) fn note(&mut self, priority: Priority, text: impl Into<String>) {
-        self.out.push_back(Output::Note(priority, text.into()));
+    pub(super) fn log(&mut self, priority: Priority, text: impl Into<String>) {
+        self.out.push_back(Output::Log(priority, text.into()));
     }
 
     // --- clients ------------------------------------------------------------------------------
 
-    /// A client connected.
-    pub fn client_connected(&mut self, client: u64, new: NewClient) {
+    fn on_connected(&mut self, client: u64, new: NewClient) {
         let client_state = Client {
             uuid: new.uuid,
             name: None,
@@ -221,23 +240,14 @@ impl Based {
         self.clients.insert(client, client_state);
     }
 
-    /// A client is gone.
-    pub fn client_gone(&mut self, ctx: Ctx<'_>, client: u64) {
+    fn on_disconnected(&mut self, now: Now, client: u64) {
         self.clients.remove(&client);
         if self.stopping {
-            self.leave_if_alone(ctx);
+            self.leave_when_idle(now);
         }
     }
 
-    /// A client's request; `xml` is `None` if it could not be read.
-    pub fn client_request(
-        &mut self,
-        ctx: Ctx<'_>,
-        client: u64,
-        id: i32,
-        flags: u32,
-        xml: Option<Element>,
-    ) {
+    fn on_request(&mut self, now: Now, client: u64, id: i32, flags: u32, xml: Option<Element>) {
         let wants_response = flags & pacemaker_client::frame::flags::CLIENT_RESPONSE != 0;
         let Some(state) = self.clients.get_mut(&client) else { return };
         let Some(request) = xml else {
@@ -271,12 +281,12 @@ impl Based {
                     self.push(Output::Respond { client, id, flags, xml: ack });
                 }
             }
-            _ => self.command(ctx, client, id, flags, request),
+            _ => self.command(now, client, id, flags, request),
         }
     }
 
-    /// Upstream's library has two connections over TCP and says its name on the one that it then
-    /// uses for requests that wait; `cib_async_id` is the other one, which is to have it too.
+    /// Upstream's library opens two TCP connections and registers its name only on the synchronous
+    /// one. This copies the name to the other one, which `cib_async_id` identifies.
     fn name_sibling(&mut self, client: u64, request: &Element) {
         let Some(state) = self.clients.get(&client) else { return };
         let (name, user) = (state.name.clone(), state.user.clone());
@@ -323,18 +333,19 @@ impl Based {
         wants.map(|(client, _)| *client).collect()
     }
 
-    fn command(&mut self, ctx: Ctx<'_>, client: u64, id: i32, flags: u32, mut request: Element) {
+    fn command(&mut self, now: Now, client: u64, id: i32, flags: u32, mut request: Element) {
         let Some(op) = request.get("cib_op").and_then(Op::parse) else {
             let op = request.get("cib_op").unwrap_or("").to_owned();
-            return self.note(Priority::Error, format!("Ignoring unknown operation `{op}`"));
+            return self.log(Priority::Error, format!("Ignoring unknown operation `{op}`"));
         };
         if messages::number(&request, "cib_callopt") & call::TRANSACTION != 0 {
-            let text = format!("Ignoring a {} that belongs into a transaction", op.as_str());
-            return self.note(Priority::Error, text);
+            let text =
+                format!("Ignoring a {} that is only valid inside a transaction", op.as_str());
+            return self.log(Priority::Error, text);
         }
         let Some(state) = self.clients.get_mut(&client) else { return };
         if state.is_remote {
-            // Which node does it is for those inside to say.
+            // Remote clients may not choose the node that executes a request.
             request.unset("cib_host");
         } else if messages::number(&request, "cib_callopt") & call::SYNC != 0 {
             state.pending = Some((id, flags));
@@ -348,7 +359,7 @@ impl Based {
         request.set("acl_target", user.as_str());
         request.set("cib_user", user);
         request.set("src", self.node.as_str());
-        // These belong to messages between managers.
+        // Only managers may set these attributes.
         for name in ["cib_delegated_from", "cib_isreplyto", "cib_update"] {
             request.unset(name);
         }
@@ -356,18 +367,19 @@ impl Based {
         let local = host.as_deref().is_none_or(|host| host.eq_ignore_ascii_case(&self.node));
         let changes = op.modifies() && op != Op::Primary;
         if self.stand_alone {
-            return self.execute(ctx, op, &request, true);
+            return self.execute(now, op, &request, true);
         }
         if op == Op::Sync {
-            // All see when it was asked for, and so which changes the copy has (`copies`).
+            // Broadcast it, so that every node knows which changes the copy contains (see
+            // `copies`).
             request.set("cib_host", host.as_deref().unwrap_or(&self.node));
             request.set("cib_delegated_from", self.node.as_str());
-            return self.push(Output::Peer { to: None, xml: request });
+            return self.push(Output::Send { to: None, xml: request });
         }
         if changes || !local {
             request.set("cib_delegated_from", self.node.as_str());
-            return self.push(Output::Peer { to: host, xml: request });
+            return self.push(Output::Send { to: host, xml: request });
         }
-        self.execute(ctx, op, &request, true);
+        self.execute(now, op, &request, true);
     }
 }

@@ -1,11 +1,10 @@
-//! Writing the document beside the daemon's work: a disk may take seconds, requests may not.
+//! Writes the CIB to disk in a background thread, so that a slow disk does not delay requests.
 //!
-//! One thread writes the newest document it was given and skips those that were overtaken. A disk
-//! that is full or out of order is tried again until it takes the document. A file that somebody
-//! else changed is left alone from then on, until a hand-made repair and a restart, as upstream:
-//! writing over it would destroy his work.
+//! The thread writes the newest version and skips superseded ones. It retries while the disk is
+//! full or failing. If another program modified the file, writes stay disabled until the daemon
+//! restarts, as upstream does, so that a manual edit is not overwritten.
 //!
-//! Beside the document it keeps the journal of the last changes, in which none is skipped.
+//! The thread also maintains the journal of recent changes, which skips no version.
 //!
 //! Source: `spec/cib.md` §8.2.
 
@@ -18,16 +17,16 @@ use cib::journal::Journal;
 use cib::store::{Store, Trouble};
 use xml::Element;
 
-/// How long after a failed write the next one is tried.
+/// The delay after a failed write.
 const RETRY: Duration = Duration::from_secs(10);
 
-/// After a write the disk and the processor are left to others for so many times as long as it
-/// took: a large document that changes all the time would be written all the time …
-const REST_TIMES: u32 = 7;
-/// … but what was acknowledged is on the disk after this at the latest, and the time of two writes.
-const REST_MAX: Duration = Duration::from_secs(3);
+/// After a write, pause for this multiple of its duration. Otherwise a large CIB that changes often
+/// would keep the disk and a CPU busy.
+const PAUSE_FACTOR: u32 = 7;
+/// The longest pause. An acknowledged change is on disk within this time plus two writes.
+const PAUSE_MAX: Duration = Duration::from_secs(3);
 
-/// The writer.
+/// A handle to the writer thread.
 #[derive(Debug)]
 pub struct Disk {
     queue: Option<Sender<Arc<Element>>>,
@@ -35,24 +34,26 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// A writer for that store, from which this document was loaded.
+    /// Starts the thread. `loaded` is the CIB that was read from `store`.
     ///
     /// # Errors
-    /// No thread can be started.
+    /// The thread cannot be spawned.
     pub fn new(store: Store, loaded: Arc<Element>) -> std::io::Result<Disk> {
         let (queue, documents) = channel();
         let thread = std::thread::Builder::new()
             .name("disk".into())
-            .spawn(move || write(&store, &documents, Chronicle::new(&store, loaded)))?;
+            .spawn(move || write(&store, &documents, JournalWriter::new(&store, loaded)))?;
         Ok(Disk { queue: Some(queue), thread: Some(thread) })
     }
 
-    /// Has a document written some time soon.
+    /// Queues a version for writing.
     pub fn write(&self, document: Arc<Element>) {
         if let Some(queue) = &self.queue
             && queue.send(document).is_err()
         {
-            base::error!("The CIB is not written to disk any more");
+            base::error!(
+                "Cannot write the CIB to disk: the writer thread has exited. Restart pacemaker-based"
+            );
         }
     }
 }
@@ -64,32 +65,32 @@ impl Drop for Disk {
         if let Some(thread) = self.thread.take()
             && thread.join().is_err()
         {
-            base::error!("The writer of the CIB ended badly");
+            base::error!("The CIB writer thread panicked; recent changes may not be on disk");
         }
     }
 }
 
-/// Follows the document from change to change.
-struct Chronicle {
+/// Records each new version in the journal.
+struct JournalWriter {
     journal: Journal,
     last: Arc<Element>,
-    has_news: bool,
+    is_dirty: bool,
 }
 
-impl Chronicle {
-    fn new(store: &Store, loaded: Arc<Element>) -> Chronicle {
-        // Somebody may have changed the document while no daemon ran: nothing leads back over that.
+impl JournalWriter {
+    fn new(store: &Store, loaded: Arc<Element>) -> JournalWriter {
+        // If the file was edited while the daemon was down, earlier changes cannot be undone.
         let journal = store.journal().and_then(|journal| journal.back_to(&loaded));
-        Chronicle { journal: journal.unwrap_or_default(), last: loaded, has_news: false }
+        JournalWriter { journal: journal.unwrap_or_default(), last: loaded, is_dirty: false }
     }
 
-    fn follow(&mut self, document: &Arc<Element>) {
-        self.has_news |= self.journal.record(&self.last, document);
+    fn record(&mut self, document: &Arc<Element>) {
+        self.is_dirty |= self.journal.record(&self.last, document);
         self.last = document.clone();
     }
 
     fn write(&mut self, store: &Store) {
-        if std::mem::take(&mut self.has_news)
+        if std::mem::take(&mut self.is_dirty)
             && let Err(error) = store.write_journal(&self.journal)
         {
             base::warning!("Cannot write the journal of changes: {error}");
@@ -97,22 +98,23 @@ impl Chronicle {
     }
 }
 
-fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut chronicle: Chronicle) {
-    // Somebody else's changes are not written over any more.
+fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut journal_writer: JournalWriter) {
+    // Set once another program has modified the file.
     let mut disabled = false;
-    // What a disk that is full or out of order has not taken yet.
+    // The version whose write failed.
     let mut pending: Option<Arc<Element>> = None;
-    let mut rest_until = Instant::now();
+    let mut pause_until = Instant::now();
     loop {
         let next = match &pending {
             None => documents.recv().map_err(|_| RecvTimeoutError::Disconnected),
             Some(_) => documents.recv_timeout(RETRY),
         };
-        // At the end, too, what is pending is tried once more.
+        // A pending write is also retried once at shutdown.
         let mut ends = next == Err(RecvTimeoutError::Disconnected);
         let document = match (next, pending.take()) {
             (Ok(first), _) => {
-                let (newest, ended) = newest_after(first, documents, rest_until, &mut chronicle);
+                let (newest, ended) =
+                    newest_after(first, documents, pause_until, &mut journal_writer);
                 ends |= ended;
                 newest
             }
@@ -123,23 +125,23 @@ fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut chronicle: Chron
         if disabled {
             continue;
         }
-        chronicle.write(store);
-        match store.write(&document, &super::shell::date()) {
+        journal_writer.write(store);
+        match store.write(&document, &format_date(jiff::Timestamp::now().as_second())) {
             Ok(()) => base::info!(
                 "Wrote version {} of the CIB to disk (digest: {})",
                 cib::CibVersion::of(&document),
                 cib::digest::v2(&document),
             ),
-            Err(trouble @ Trouble::Modified) => {
+            Err(error @ Trouble::Modified) => {
                 disabled = true;
                 base::crit!(
-                    "Disabling disk writes after a failure to write {}: {trouble}",
+                    "Disabling disk writes after a failure to write {}: {error}",
                     store.path().display(),
                 );
             }
-            Err(trouble) => {
+            Err(error) => {
                 base::crit!(
-                    "Cannot write {}: {trouble}; the configuration is in memory only, trying again in \
+                    "Cannot write {}: {error}; the configuration is in memory only, trying again in \
                      {} seconds",
                     store.path().display(),
                     RETRY.as_secs()
@@ -150,21 +152,21 @@ fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut chronicle: Chron
         if ends {
             return;
         }
-        rest_until = Instant::now() + (began.elapsed() * REST_TIMES).min(REST_MAX);
+        pause_until = Instant::now() + (began.elapsed() * PAUSE_FACTOR).min(PAUSE_MAX);
     }
 }
 
-/// The newest document that has come when the rest is over, and whether none will come any more.
+/// Waits out the pause. Returns the newest version, and whether the channel is closed.
 fn newest_after(
     first: Arc<Element>,
     documents: &Receiver<Arc<Element>>,
-    rest_until: Instant,
-    chronicle: &mut Chronicle,
+    pause_until: Instant,
+    journal_writer: &mut JournalWriter,
 ) -> (Arc<Element>, bool) {
     let mut newest = first;
     loop {
-        chronicle.follow(&newest);
-        match documents.recv_timeout(rest_until.saturating_duration_since(Instant::now())) {
+        journal_writer.record(&newest);
+        match documents.recv_timeout(pause_until.saturating_duration_since(Instant::now())) {
             Ok(document) => newest = document,
             Err(RecvTimeoutError::Timeout) => return (newest, false),
             Err(RecvTimeoutError::Disconnected) => return (newest, true),
@@ -172,12 +174,18 @@ fn newest_after(
     }
 }
 
+/// Formats seconds since 1970 as local time, for `cib-last-written`.
+pub(super) fn format_date(epoch: i64) -> String {
+    let time = jiff::Timestamp::from_second(epoch).unwrap_or_default();
+    time.to_zoned(jiff::tz::TimeZone::system()).strftime("%a %b %e %H:%M:%S %Y").to_string()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn the_newest_document_is_on_disk_at_the_end_and_not_every_one_before() {
+    fn writes_are_coalesced_and_flushed_on_drop() {
         let dir = std::env::temp_dir().join(format!("quorate-disk-{}", std::process::id()));
         std::fs::create_dir_all(&dir).unwrap();
         let document = |epoch: u32| {
@@ -201,7 +209,7 @@ mod tests {
         assert!(last.trim().parse::<u32>().unwrap() < 25, "{last} writes");
         let journal = Store::new(&dir, None).journal().unwrap();
         assert!(journal.is_up_to(&loaded.document));
-        // The nodes came with the first document; after that only the version rose.
+        // The first version added the nodes; later ones only raised the version number.
         assert_eq!(journal.changes().map(|change| change.version.epoch).collect::<Vec<_>>(), [1]);
         std::fs::remove_dir_all(&dir).unwrap();
     }

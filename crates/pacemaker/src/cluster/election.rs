@@ -1,9 +1,9 @@
-//! Elections: the controllers' for the DC, the attribute managers' for the writer.
+//! The election algorithm. Controllers use it to elect the DC, attribute managers to elect the
+//! writer.
 //!
-//! Every candidate broadcasts a vote with its feature set and its age (CPU time used); whoever
-//! beats it votes too, whoever is beaten answers with a no-vote. The last one standing, once all
-//! active peers have answered, has won. The oldest feature set wins, then the greater age, then
-//! the lower name.
+//! A candidate broadcasts a vote with its feature set and age (CPU time used). A better peer
+//! responds with its own vote, a worse one with a no-vote. A candidate wins once all active peers
+//! have conceded. The oldest feature set is best, then the greatest age, then the lowest name.
 //!
 //! Source: `spec/pacemaker-cluster.md` §3.
 
@@ -17,35 +17,34 @@ use xml::Element;
 use super::envelope::{self, References, Request};
 use super::peers::PeerCache;
 
-/// After a loss, wins of the next seconds count as losses (dampening).
+/// After losing, a node concedes to every vote for this long.
 const LOSS_DAMPENING: Duration = Duration::from_secs(2);
 
-/// How long an age that was looked up is used. Looked up for every vote, it would grow by what the
-/// last vote cost: of two processes of the same age each would then beat the other's last vote, and
-/// neither would stop. (The simulation of clusters found that.)
+/// How long the age is cached. Without caching, processing a vote would raise it, and two processes
+/// of equal age would outbid each other endlessly.
 /// Source: `spec/pacemaker-cluster.md` §3.1.
-const AGE_HOLDS: Duration = Duration::from_secs(2);
+const AGE_CACHE_TIME: Duration = Duration::from_secs(2);
 
-/// Where a node stands in an election (upstream's numbers, they travel as `attr_writer`).
+/// A node's election state. The numbers are upstream's and are sent as `attr_writer`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum Phase {
-    /// Nothing happened, or a vote of our own is due.
+    /// No election has started, or we must vote.
     Start = 0,
-    /// Our vote is out.
+    /// We have voted and wait for responses.
     InProgress = 1,
-    /// Somebody else is better.
+    /// A peer is the better candidate.
     Lost = 2,
-    /// Everybody else gave in.
+    /// All peers conceded.
     Won = 3,
-    /// A vote made no sense.
+    /// A vote was invalid.
     Error = 4,
 }
 
 /// CPU time the process has used: the age that votes compare.
 pub type Age = (u64, u64);
 
-/// What the owner has to do after feeding the election.
+/// What the caller must do next.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Outcome {
     /// Broadcast this.
@@ -56,7 +55,6 @@ pub struct Outcome {
     pub won: bool,
 }
 
-/// One election.
 #[derive(Debug)]
 pub struct Election {
     own_name: String,
@@ -64,16 +62,16 @@ pub struct Election {
     phase: Phase,
     round: u32,
     /// Whether the group has delivered the vote of this round.
-    is_heard: bool,
+    is_vote_delivered: bool,
     voted: BTreeSet<String>,
     period: Duration,
     deadline: Option<Time>,
     last_loss: Option<Time>,
-    /// The age last looked up, and when.
+    /// The cached age, and when it was read.
     age: Option<(Time, Age)>,
-    /// The feature set that we speak.
+    /// Our current feature set.
     feature_set: FeatureSet,
-    /// The one that our vote of this round has. Peers compare theirs with that.
+    /// The feature set in our vote of this round, which peers compare with theirs.
     voted_as: FeatureSet,
     references: References,
 }
@@ -83,14 +81,14 @@ fn lower(name: &str) -> String {
 }
 
 impl Election {
-    /// An election that nobody has called yet; `period` is how long a round waits for answers.
+    /// `period` is how long a round waits for responses.
     pub fn new(own_name: &str, own_uuid: &str, period: Duration) -> Election {
         Election {
             own_name: own_name.to_owned(),
             own_uuid: own_uuid.to_owned(),
             phase: Phase::Start,
             round: 0,
-            is_heard: false,
+            is_vote_delivered: false,
             voted: BTreeSet::new(),
             period,
             deadline: None,
@@ -102,7 +100,6 @@ impl Election {
         }
     }
 
-    /// Where we stand.
     pub fn phase(&self) -> Phase {
         self.phase
     }
@@ -112,12 +109,10 @@ impl Election {
         self.period = period;
     }
 
-    /// Changes the feature set that we speak.
     pub fn speak(&mut self, feature_set: FeatureSet) {
         self.feature_set = feature_set;
     }
 
-    /// The feature set that we speak.
     pub fn feature_set(&self) -> FeatureSet {
         self.feature_set
     }
@@ -128,7 +123,6 @@ impl Election {
         self.voted.clear();
     }
 
-    /// Stops the timer.
     pub fn stop_timer(&mut self) {
         self.deadline = None;
     }
@@ -143,15 +137,14 @@ impl Election {
         self.voted.remove(&lower(name));
     }
 
-    /// When [`timed_out`](Self::timed_out) is wanted.
     pub fn next_deadline(&self) -> Option<Time> {
         self.deadline
     }
 
-    /// The age to vote with; `looked_up` is what it is at this moment.
+    /// Returns the cached age, or caches the current one, `looked_up`.
     fn age(&mut self, now: Time, looked_up: Age) -> Age {
         match self.age {
-            Some((at, age)) if now.since(at) < AGE_HOLDS => age,
+            Some((at, age)) if now.since(at) < AGE_CACHE_TIME => age,
             _ => {
                 self.age = Some((now, looked_up));
                 looked_up
@@ -159,7 +152,7 @@ impl Election {
         }
     }
 
-    /// Starts a round with our own vote. Nothing happens while we are no active member.
+    /// Starts a round with our own vote, unless we are not an active member.
     pub fn vote(&mut self, now: Time, epoch: u64, age: Age, peers: &PeerCache) -> Outcome {
         if !peers.is_active(&self.own_name) {
             return Outcome::default();
@@ -169,7 +162,7 @@ impl Election {
         self.phase = Phase::InProgress;
         self.voted_as = self.feature_set;
         self.round += 1;
-        self.is_heard = false;
+        self.is_vote_delivered = false;
         self.deadline = Some(now + self.period);
         let mut vote = self.envelope("vote", None, epoch);
         vote.set("election-owner", self.own_uuid.as_str());
@@ -207,7 +200,7 @@ impl Election {
         } else if (ours && ballot.round != self.round) || !peers.is_active(ballot.src) {
             return Outcome::default();
         } else if ballot.age.is_none() || ours {
-            self.is_heard |= ballot.age.is_some();
+            self.is_vote_delivered |= ballot.age.is_some();
             if !ours {
                 self.phase = Phase::Error;
             } else if self.phase == Phase::InProgress {
@@ -218,9 +211,9 @@ impl Election {
             let own_age = self.age(now, own_age);
             self.beaten_by(&ballot, own_age)
         };
-        if !lost && self.phase == Phase::InProgress && !self.is_heard {
-            // Our vote comes behind this one in the group's order: it is the answer already. (If
-            // everybody voted anew for each vote, many nodes that start together would drown in them.)
+        if !lost && self.phase == Phase::InProgress && !self.is_vote_delivered {
+            // Our pending vote is delivered after this one and already answers it. Voting again
+            // would flood the group when many nodes start together.
             return Outcome::default();
         }
         if !lost && self.last_loss.is_none_or(|at| now.since(at) > LOSS_DAMPENING) {
@@ -266,7 +259,7 @@ impl Election {
         self.win()
     }
 
-    /// The deadline has passed: who is silent has no say.
+    /// Wins the election at the deadline, ignoring peers that did not respond.
     pub fn timed_out(&mut self, now: Time) -> Outcome {
         if self.deadline.is_none_or(|deadline| now < deadline) {
             return Outcome::default();
@@ -281,7 +274,7 @@ impl Election {
     }
 }
 
-/// A vote or no-vote, read.
+/// A parsed vote or no-vote.
 struct Ballot<'a> {
     src: &'a str,
     version: FeatureSet,
@@ -323,8 +316,8 @@ mod tests {
         Time::from_millis(at)
     }
 
-    /// Some nodes that hear every broadcast in one order, as over CPG.
-    struct Room {
+    /// Nodes that receive all broadcasts in the same order, as with CPG.
+    struct Cluster {
         nodes: Vec<(String, Election, Age, PeerCache)>,
         wire: VecDeque<(usize, Option<String>, Element)>,
         winner: Option<usize>,
@@ -332,8 +325,8 @@ mod tests {
         reading_costs: bool,
     }
 
-    impl Room {
-        fn new(ages: &[u64]) -> Room {
+    impl Cluster {
+        fn new(ages: &[u64]) -> Cluster {
             let names: Vec<String> = (1..=ages.len()).map(|n| format!("n{n}")).collect();
             let nodes = ages.iter().enumerate().map(|(at, age)| {
                 let mut peers = PeerCache::new(false);
@@ -347,7 +340,7 @@ mod tests {
                 let election = Election::new(&names[at], &uuid, Duration::from_secs(120));
                 (names[at].clone(), election, (*age, 0), peers)
             });
-            Room {
+            Cluster {
                 nodes: nodes.collect(),
                 wire: VecDeque::new(),
                 winner: None,
@@ -401,44 +394,44 @@ mod tests {
     }
 
     #[test]
-    fn the_greatest_age_wins_whoever_calls() {
+    fn the_greatest_age_always_wins() {
         for (ages, winner) in
             [(vec![5, 9, 1], 1), (vec![5, 5, 5], 0), (vec![0, 0], 0), (vec![1, 2, 3, 4], 3)]
         {
             for caller in 0..ages.len() {
-                let mut room = Room::new(&ages);
-                room.call(caller, ms(0));
-                room.run(ms(1));
-                assert_eq!(room.winner, Some(winner), "ages {ages:?}, called by {caller}");
+                let mut cluster = Cluster::new(&ages);
+                cluster.call(caller, ms(0));
+                cluster.run(ms(1));
+                assert_eq!(cluster.winner, Some(winner), "ages {ages:?}, called by {caller}");
             }
         }
     }
 
     #[test]
     fn all_may_call_at_once() {
-        let mut room = Room::new(&[3, 7, 5]);
+        let mut cluster = Cluster::new(&[3, 7, 5]);
         for at in 0..3 {
-            room.call(at, ms(0));
+            cluster.call(at, ms(0));
         }
-        room.run(ms(1));
-        assert_eq!(room.winner, Some(1));
+        cluster.run(ms(1));
+        assert_eq!(cluster.winner, Some(1));
     }
 
     /// Two processes of nearly the same age, each older with every vote it reads.
     #[test]
     fn votes_that_cost_time_end_too() {
-        let mut room = Room::new(&[0, 0]);
-        room.reading_costs = true;
-        room.call(0, ms(0));
-        room.run(ms(1));
-        assert!(room.winner.is_some());
+        let mut cluster = Cluster::new(&[0, 0]);
+        cluster.reading_costs = true;
+        cluster.call(0, ms(0));
+        cluster.run(ms(1));
+        assert!(cluster.winner.is_some());
     }
 
     #[test]
-    fn who_is_silent_has_no_say() {
-        let mut room = Room::new(&[3, 7]);
-        room.call(0, ms(0));
-        let election = &mut room.nodes[0].1;
+    fn silent_peers_are_ignored_after_the_timeout() {
+        let mut cluster = Cluster::new(&[3, 7]);
+        cluster.call(0, ms(0));
+        let election = &mut cluster.nodes[0].1;
         assert_eq!(election.next_deadline(), Some(ms(120_000)));
         assert!(!election.timed_out(ms(119_999)).won);
         assert!(election.timed_out(ms(120_000)).won);
@@ -446,8 +439,8 @@ mod tests {
 
     #[test]
     fn an_older_feature_set_beats_age() {
-        let mut room = Room::new(&[100, 0]);
-        let (_, election, age, peers) = &mut room.nodes[0];
+        let mut cluster = Cluster::new(&[100, 0]);
+        let (_, election, age, peers) = &mut cluster.nodes[0];
         let vote = xml::parse(
             "<v crm_task='vote' src='n2' version='3.15.9' election-owner='2' election-id='1' \
              election-age-sec='0' election-age-nano-sec='0'/>",
@@ -463,20 +456,20 @@ mod tests {
     /// A peer has compared its set with the one in our vote: both must find the same winner.
     #[test]
     fn a_vote_counts_as_it_was_sent() {
-        let mut room = Room::new(&[0, 100]);
-        room.nodes[0].1.speak(FeatureSet::MIN);
-        room.nodes[1].1.speak(FeatureSet::MAX);
-        room.call(0, ms(0));
-        room.call(1, ms(0));
-        room.nodes[0].1.speak(FeatureSet::MAX);
-        room.run(ms(1));
-        assert_eq!(room.winner, Some(0));
+        let mut cluster = Cluster::new(&[0, 100]);
+        cluster.nodes[0].1.speak(FeatureSet::MIN);
+        cluster.nodes[1].1.speak(FeatureSet::MAX);
+        cluster.call(0, ms(0));
+        cluster.call(1, ms(0));
+        cluster.nodes[0].1.speak(FeatureSet::MAX);
+        cluster.run(ms(1));
+        assert_eq!(cluster.winner, Some(0));
     }
 
     #[test]
-    fn nonsense_is_an_error_not_a_vote() {
-        let mut room = Room::new(&[1, 1]);
-        let (_, election, age, peers) = &mut room.nodes[0];
+    fn an_invalid_vote_is_an_error() {
+        let mut cluster = Cluster::new(&[1, 1]);
+        let (_, election, age, peers) = &mut cluster.nodes[0];
         for text in [
             "<v crm_task='vote'/>",
             "<v crm_task='vote' src='n2' version='3.16.1' election-owner='2' election-id='-1'/>",

@@ -1,6 +1,6 @@
-//! The fencer's state machine: clients, devices, requests. What follows a request is in the
-//! neighbouring modules: [`execute`](super::execute) (this node's devices at work),
-//! [`originate`](super::originate) (leading an operation), [`history`](super::history).
+//! The fencer's state machine and request dispatch. [`execute`](super::execute) runs local devices,
+//! [`originate`](super::originate) coordinates operations, and [`history`](super::history) shares
+//! their records.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -14,134 +14,105 @@ use xml::Element;
 
 use super::config::{Config, Level};
 use super::device::Device;
-use super::down::Down;
+use super::down::FencedNodes;
 use super::execute::{Job, Search};
-use super::lives::Lives;
+use super::incarnations::PeerIncarnations;
 use super::operation::{self, Operation};
-use super::told::Told;
+use super::unacknowledged::UnacknowledgedResults;
 use super::watchdog::{self, Watchdog};
 use super::wire::{self, options};
 use crate::service::acknowledgement;
 
-/// What can happen to the fencer.
 #[derive(Debug)]
 pub enum Input<'a> {
-    /// A client connected.
     Connected {
-        /// Its number.
         client: u64,
-        /// Its id for others.
+        /// The client id used in messages.
         uuid: String,
-        /// Its process.
         pid: u32,
         /// Root or the cluster user.
         privileged: bool,
     },
-    /// A client is gone.
     Disconnected {
-        /// Its number.
         client: u64,
     },
-    /// A client sent something.
     Request {
-        /// Its number.
         client: u64,
-        /// Names the request if an answer on the response channel is awaited.
+        /// Identifies the request, if the client waits on the response channel.
         ticket: Option<u64>,
-        /// The message.
         request: &'a Element,
-        /// An id nobody has used, for an operation it may start.
+        /// A unique id, in case the request starts an operation.
         fresh_id: String,
     },
-    /// A message of a peer (our own broadcasts come back, too).
+    /// A group message, which may be our own broadcast.
     Peer {
         /// The peer's name.
         from: &'a str,
-        /// The message.
         message: &'a Element,
         /// As for requests.
         fresh_id: String,
     },
-    /// The fencers there are now, with their nodes' ids.
+    /// The active fencers: node ids by name.
     Peers(BTreeMap<String, u32>),
     /// An agent ended.
     Ended {
-        /// Which run.
         job: u64,
-        /// How.
         ended: Ended,
-        /// What it said.
         stdout: String,
-        /// And what it complained about.
         stderr: String,
     },
     /// An agent's metadata was read, or could not be.
-    Learned {
-        /// The agent.
+    MetadataRead {
         agent: String,
-        /// What it can do.
         abilities: Option<Abilities>,
     },
-    /// The CIB's part changed.
+    /// The fencing configuration changed.
     Configured(Config),
-    /// What the CIB and this host's sbd make of watchdog fencing changed.
+    /// The effective watchdog settings changed.
     Watchdog(Watchdog),
 }
 
-/// What the fencer wants done.
 #[derive(Debug, PartialEq)]
 pub enum Output {
     /// Answer a request on the response channel.
     Respond {
-        /// The request's name.
         ticket: u64,
-        /// The answer.
         message: Element,
     },
-    /// Tell a client.
-    Event {
-        /// Whom.
+    Notify {
         client: u64,
-        /// What.
         message: Element,
     },
-    /// Tell a peer, or all.
-    Peer {
-        /// Whom; `None`: all.
+    Send {
+        /// `None` sends to all peers.
         to: Option<String>,
-        /// What.
         message: Element,
     },
-    /// Run a fence agent; end with [`Input::Ended`].
+    /// Run a fence agent and report [`Input::Ended`].
     Run {
-        /// The run's name.
         job: u64,
-        /// Whose secrets it needs: the device's id.
+        /// The device's id, for looking up its secrets.
         device: String,
-        /// The agent.
         agent: String,
-        /// What it is to do.
         call: FenceCall,
-        /// How long it may take.
         timeout: Duration,
     },
-    /// Read an agent's metadata; end with [`Input::Learned`].
-    Learn {
-        /// The agent.
+    /// Read an agent's metadata and report [`Input::MetadataRead`].
+    ReadMetadata {
         agent: String,
     },
-    /// Reset this host at once: it is the target, and nothing but its watchdog can do it.
+    /// Reset this host immediately: it is the target of watchdog fencing.
     Panic(&'static str),
-    /// Something for the log.
-    Note(Priority, String),
+    Log(Priority, String),
 }
 
-/// To whom an answer goes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum ReplyTo {
     /// A client of this node.
-    Client { client: u64, ticket: Option<u64> },
-    /// A peer.
+    Client {
+        client: u64,
+        ticket: Option<u64>,
+    },
     Peer(String),
 }
 
@@ -151,8 +122,8 @@ pub(super) struct Client {
     pub(super) name: Option<String>,
     pub(super) pid: u32,
     pub(super) privileged: bool,
-    pub(super) wants: BTreeSet<String>,
-    pub(super) told: Told,
+    pub(super) subscriptions: BTreeSet<String>,
+    pub(super) unacknowledged: UnacknowledgedResults,
 }
 
 impl Client {
@@ -162,32 +133,31 @@ impl Client {
     }
 }
 
-/// The fencer.
 #[derive(Debug)]
 pub struct Core {
     pub(super) own: String,
-    /// This daemon's process, for the names under which it asks others.
+    /// Part of the client name in relayed requests.
     pub(super) pid: u32,
     pub(super) clients: BTreeMap<u64, Client>,
     pub(super) devices: BTreeMap<String, Device>,
     pub(super) abilities: BTreeMap<String, Abilities>,
-    pub(super) learning: BTreeSet<String>,
-    /// When metadata that could not be read is asked for again, and the wait after that.
-    pub(super) relearn: BTreeMap<String, (Time, Duration)>,
+    pub(super) reading_metadata: BTreeSet<String>,
+    /// Per agent: when to retry a failed metadata read, and the next retry delay.
+    pub(super) metadata_retries: BTreeMap<String, (Time, Duration)>,
     /// Registrations whose answer waits for the agent's metadata.
     pub(super) registering: Vec<(String, ReplyTo, Element)>,
     pub(super) cib_levels: Vec<Level>,
     pub(super) api_levels: Vec<Level>,
     pub(super) node_attributes: BTreeMap<String, BTreeMap<String, String>>,
     pub(super) peers: BTreeMap<String, u32>,
-    pub(super) lives: Lives,
+    pub(super) incarnations: PeerIncarnations,
     pub(super) jobs: BTreeMap<u64, Job>,
     pub(super) last_job: u64,
     pub(super) searches: BTreeMap<u64, Search>,
     pub(super) last_search: u64,
     pub(super) operations: BTreeMap<String, Operation>,
-    pub(super) down: Down,
-    /// Who waits here for an operation's end.
+    pub(super) down: FencedNodes,
+    /// Local clients that wait for an operation, with its id and their request.
     pub(super) awaiting: Vec<(String, ReplyTo, Element)>,
     pub(super) watchdog: Watchdog,
     pub(super) random: u64,
@@ -195,7 +165,7 @@ pub struct Core {
 }
 
 impl Core {
-    /// A fencer on the node `own`; `seed` is for delays that shall differ between nodes.
+    /// `own` is this node's name. `seed` randomizes fencing delays and must differ between nodes.
     pub fn new(own: &str, seed: u64) -> Core {
         Core {
             own: own.to_owned(),
@@ -203,20 +173,20 @@ impl Core {
             clients: BTreeMap::new(),
             devices: BTreeMap::new(),
             abilities: BTreeMap::new(),
-            learning: BTreeSet::new(),
-            relearn: BTreeMap::new(),
+            reading_metadata: BTreeSet::new(),
+            metadata_retries: BTreeMap::new(),
             registering: Vec::new(),
             cib_levels: Vec::new(),
             api_levels: Vec::new(),
             node_attributes: BTreeMap::new(),
             peers: BTreeMap::new(),
-            lives: Lives::default(),
+            incarnations: PeerIncarnations::default(),
             jobs: BTreeMap::new(),
             last_job: 0,
             searches: BTreeMap::new(),
             last_search: 0,
             operations: BTreeMap::new(),
-            down: Down::default(),
+            down: FencedNodes::default(),
             awaiting: Vec::new(),
             watchdog: Watchdog::default(),
             random: seed | 1,
@@ -224,38 +194,39 @@ impl Core {
         }
     }
 
-    /// The process that runs it; others see it in the names of requests that it hands on.
+    /// Sets the process id that peers see in the client name of relayed requests.
     #[must_use]
     pub fn with_pid(mut self, pid: u32) -> Core {
         self.pid = pid;
         self
     }
 
-    /// Gives it an id that no fencer had before.
+    /// Sets the id of this fencer process, which must be unique.
     #[must_use]
-    pub fn with_life(mut self, id: String) -> Core {
-        self.lives = Lives::new(id);
+    pub fn with_incarnation(mut self, id: String) -> Core {
+        self.incarnations = PeerIncarnations::new(id);
         self
     }
 
-    /// What is to be told to all when peers come or go.
+    /// The message to broadcast when peers join or leave.
     pub fn hello(&self) -> Element {
-        self.lives.hello()
+        self.incarnations.hello()
     }
 
-    /// Takes in one event.
     pub fn handle_input(&mut self, now: Now, input: Input<'_>) {
         match input {
             Input::Connected { client, uuid, pid, privileged } => {
-                let (wants, told) = (BTreeSet::new(), Told::default());
-                let known = Client { uuid, name: None, pid, privileged, wants, told };
+                let (subscriptions, unacknowledged) =
+                    (BTreeSet::new(), UnacknowledgedResults::default());
+                let known =
+                    Client { uuid, name: None, pid, privileged, subscriptions, unacknowledged };
                 self.clients.insert(client, known);
             }
             Input::Disconnected { client } => {
                 if self.clients.remove(&client).is_some_and(|client| client.is_controller()) {
                     self.down.controller_ended();
                 }
-                // Whoever gets its number next would take the answer for one about another node.
+                // The client number may be reused, and the next client must not get this reply.
                 self.awaiting.retain(|(_, to, _)| match to {
                     ReplyTo::Client { client: whose, .. } => *whose != client,
                     ReplyTo::Peer(_) => true,
@@ -268,15 +239,15 @@ impl Core {
             Input::Peers(peers) => {
                 let before = std::mem::replace(&mut self.peers, peers);
                 self.peers_came_back(&before);
-                self.tell_newcomers(&before);
+                self.sync_new_peers(&before);
                 self.peers_changed(now);
             }
             Input::Ended { job, ended, stdout, stderr } => {
                 self.on_ended(now, job, &ended, &stdout, &stderr);
             }
-            Input::Learned { agent, abilities } => self.on_learned(now, &agent, abilities),
+            Input::MetadataRead { agent, abilities } => self.on_metadata(now, &agent, abilities),
             Input::Configured(mut config) => {
-                // The resource that names the nodes with a watchdog is no device to run.
+                // The watchdog resource only lists nodes; its agent is never run.
                 config
                     .devices
                     .retain(|id, device| id != watchdog::DEVICE && device.agent != watchdog::AGENT);
@@ -288,52 +259,48 @@ impl Core {
         }
     }
 
-    /// Lets time pass.
     pub fn handle_timeout(&mut self, now: Now) {
         let due: Vec<String> = self
-            .relearn
+            .metadata_retries
             .iter()
-            .filter(|(agent, (at, _))| *at <= now.mono && !self.learning.contains(*agent))
+            .filter(|(agent, (at, _))| *at <= now.mono && !self.reading_metadata.contains(*agent))
             .map(|(agent, _)| agent.clone())
             .collect();
         for agent in due {
-            self.learn(&agent);
+            self.read_metadata(&agent);
         }
         self.start_waiting_jobs(now);
         self.operations_timed_out(now);
     }
 
-    /// The next thing to do.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }
 
-    /// When [`handle_timeout`](Self::handle_timeout) is wanted next.
     pub fn next_deadline(&self) -> Option<Time> {
-        let relearn = self
-            .relearn
+        let metadata_retries = self
+            .metadata_retries
             .iter()
-            .filter(|(agent, _)| !self.learning.contains(*agent))
+            .filter(|(agent, _)| !self.reading_metadata.contains(*agent))
             .map(|(_, (at, _))| *at);
         let jobs = self.jobs.values().filter_map(|job| job.not_before);
         let operations = self.operations.values().filter_map(Operation::next_deadline);
-        relearn.chain(jobs).chain(operations).min()
+        metadata_retries.chain(jobs).chain(operations).min()
     }
 
-    /// Whether an agent is at work or an operation is to be seen to.
+    /// Whether an agent job or an operation of this fencer is pending.
     pub fn is_busy(&self) -> bool {
         !self.jobs.is_empty() || self.operations.values().any(Operation::is_ours)
     }
 
-    pub(super) fn note(&mut self, priority: Priority, text: impl Into<String>) {
-        self.outputs.push_back(Output::Note(priority, text.into()));
+    pub(super) fn log(&mut self, priority: Priority, text: impl Into<String>) {
+        self.outputs.push_back(Output::Log(priority, text.into()));
     }
 
-    pub(super) fn peer(&mut self, to: Option<&str>, message: Element) {
-        self.outputs.push_back(Output::Peer { to: to.map(str::to_owned), message });
+    pub(super) fn send(&mut self, to: Option<&str>, message: Element) {
+        self.outputs.push_back(Output::Send { to: to.map(str::to_owned), message });
     }
 
-    /// Sends an answer to whoever asked.
     pub(super) fn deliver(&mut self, to: &ReplyTo, message: Element) {
         match to {
             ReplyTo::Client { client, ticket } => match ticket {
@@ -341,13 +308,13 @@ impl Core {
                     self.outputs.push_back(Output::Respond { ticket: *ticket, message });
                 }
                 None if self.clients.contains_key(client) => {
-                    self.outputs.push_back(Output::Event { client: *client, message });
+                    self.outputs.push_back(Output::Notify { client: *client, message });
                 }
                 None => {}
             },
             ReplyTo::Peer(peer) => {
                 let peer = peer.clone();
-                self.peer(Some(&peer), message);
+                self.send(Some(&peer), message);
             }
         }
     }
@@ -363,13 +330,13 @@ impl Core {
         self.deliver(to, reply);
     }
 
-    /// Tells the clients that subscribed to a kind of news.
-    pub(super) fn tell(&mut self, kind: &str, outcome: &Outcome, data: Option<Element>) {
+    /// Notifies the clients that subscribed to `kind`.
+    pub(super) fn notify(&mut self, kind: &str, outcome: &Outcome, data: Option<Element>) {
         let message = wire::notification(kind, outcome, data);
         for (client, known) in &self.clients {
-            if known.wants.contains(kind) {
+            if known.subscriptions.contains(kind) {
                 let message = message.clone();
-                self.outputs.push_back(Output::Event { client: *client, message });
+                self.outputs.push_back(Output::Notify { client: *client, message });
             }
         }
     }
@@ -393,7 +360,7 @@ impl Core {
         let name = known.name.clone().unwrap_or_default();
         if request.get("crm_task") == Some("rm_node_cache") {
             let message = request.clone().with("t", "stonith-ng").with("st_op", "rm_node_cache");
-            return self.peer(None, message);
+            return self.send(None, message);
         }
         let op = request.get("st_op").unwrap_or_default();
         let respond = |core: &mut Core, message: Element| {
@@ -409,10 +376,10 @@ impl Core {
             "st_notify" => {
                 if let Some(known) = self.clients.get_mut(&client) {
                     if let Some(kind) = request.get("st_notify_activate") {
-                        known.wants.insert(kind.to_owned());
+                        known.subscriptions.insert(kind.to_owned());
                     }
                     if let Some(kind) = request.get("st_notify_deactivate") {
-                        known.wants.remove(kind);
+                        known.subscriptions.remove(kind);
                     }
                 }
                 if ticket.is_some() {
@@ -429,13 +396,13 @@ impl Core {
         let sync = wire::number(request, "st_callopt") & options::SYNC != 0;
         let to = ReplyTo::Client { client, ticket: ticket.filter(|_| sync) };
         if ticket.is_some() && !sync {
-            // Somebody waits at the response channel although the answer comes as an event.
+            // The result is sent as an event, but the client also waits for a response.
             respond(self, acknowledgement("ack", "handle_request", 0));
         }
         self.command(now, &to, &stamped, privileged, fresh_id);
     }
 
-    /// A command of a client or, as far as they may send it, of a peer.
+    /// Handles a command from a client or a peer.
     pub(super) fn command(
         &mut self,
         now: Now,
@@ -461,8 +428,8 @@ impl Core {
             "st_query" => self.on_query(now, to, request),
             "st_fence" | "st_relay" => self.on_fence_request(now, to, request, fresh_id),
             "st_fence_history" => self.on_history_request(to, request),
-            // The executor does so for the resource that names the nodes. The device is there
-            // already, or has no business here.
+            // The executor sends these for the watchdog resource, but the fencer manages that
+            // device itself.
             "st_device_register" | "st_device_remove"
                 if wire::data_id(request) == watchdog::DEVICE =>
             {
@@ -479,7 +446,7 @@ impl Core {
                 let outcome = self.change_levels(request, op == "st_level_add");
                 self.answer(to, request, &outcome, None);
             }
-            "st_timeout_update" => self.on_patience(now, request),
+            "st_timeout_update" => self.on_timeout_update(now, request),
             other => {
                 let reason = format!("Unknown IPC request type '{other}' (bug?)");
                 self.answer(to, request, &wire::invalid(76, reason), None);

@@ -1,4 +1,4 @@
-//! This node's devices at work: queues per device, retries. [`search`] finds out who can fence whom.
+//! Runs local fence devices, with per-device queues and retries. [`search`] selects the devices.
 //!
 //! Source: `spec/pacemaker-cluster.md` §15.5.
 
@@ -14,27 +14,27 @@ use base::{Now, Time};
 use xml::Element;
 
 use super::core::{Core, Output, ReplyTo};
-use super::offer::{self, Delays};
 use super::operation::is_good;
+use super::query::{self, Delays};
 use super::{watchdog, wire};
 
 pub(super) use search::Search;
-use search::Then;
+use search::SearchPurpose;
 
-/// For what an agent has no timeout of its own.
+/// For actions without a specific timeout.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// What a run is for.
 #[derive(Clone, Debug)]
 pub(super) enum Purpose {
-    /// An action that was asked for; others of the same request follow if it fails.
+    /// A requested action; `then` lists the remaining devices to try.
     Action { to: ReplyTo, request: Element, then: VecDeque<String> },
     /// Whether the device can fence a search's target.
     Check { search: u64 },
 }
 
-/// A run of an agent, waiting or going on.
+/// A queued or running agent execution.
 #[derive(Clone, Debug)]
 pub(super) struct Job {
     pub(super) device: String,
@@ -45,19 +45,19 @@ pub(super) struct Job {
     tries_left: u32,
     /// When its first try began.
     begun: Option<Time>,
-    /// When whoever leads has given it up and asked somebody else: an agent that is still at work
-    /// then would fence a second time.
+    /// When the originator times out and asks another peer. An agent that ran past this time would
+    /// fence the target twice.
     until: Time,
     pub(super) not_before: Option<Time>,
     running: bool,
-    /// The target has come back since the last try began, or may have done so unseen.
+    /// The target has rejoined, or may have, since the last attempt began.
     pub(super) target_is_back: bool,
-    /// The life of the target's fencer that was known when the last try began.
-    pub(super) target_life: Option<String>,
+    /// The target's known incarnation when the last attempt began.
+    pub(super) target_incarnation: Option<String>,
 }
 
 impl Job {
-    /// Whether an agent has been at it.
+    /// Whether the agent was started at least once.
     pub(super) fn has_begun(&self) -> bool {
         self.begun.is_some()
     }
@@ -97,26 +97,26 @@ impl Core {
     }
 
     /// A peer asks this node to do an operation's current step.
-    pub(super) fn on_fence_order(&mut self, now: Now, from: &str, request: &Element) {
+    pub(super) fn on_step_request(&mut self, now: Now, from: &str, request: &Element) {
         let to = ReplyTo::Peer(from.to_owned());
         let target = wire::attr(request, "st_target").unwrap_or_default().to_owned();
         let action = wire::attr(request, "st_device_action").unwrap_or("off").to_owned();
         match wire::attr(request, "st_device_id").filter(|id| !id.is_empty()) {
             Some(id) if self.devices.contains_key(id) => {
-                self.do_with(now, to, request, &target, &action, [id.to_owned()].into());
+                self.execute_with(now, to, request, &target, &action, [id.to_owned()].into());
             }
             Some(id) => {
                 let outcome = wire::no_device(format!("Requested device '{id}' not found"));
                 self.finish_action(&to, request, &outcome, "", None);
             }
             None => {
-                let then = Then::Do(to, request.clone());
+                let then = SearchPurpose::Do(to, request.clone());
                 self.search(now, Some(target), &action, then);
             }
         }
     }
 
-    fn do_with(
+    fn execute_with(
         &mut self,
         now: Now,
         to: ReplyTo,
@@ -174,23 +174,23 @@ impl Core {
             not_before: Some(now.mono + pause),
             running: false,
             target_is_back: false,
-            target_life: None,
+            target_incarnation: None,
         };
         if !pause.is_zero() {
             let text = format!("Delaying '{action}' using {id} for {}s", pause.as_secs());
-            self.note(Priority::Notice, text);
+            self.log(Priority::Notice, text);
         }
         self.jobs.insert(self.last_job, job);
         self.start_waiting_jobs(now);
     }
 
-    /// Requested delay, the device's own, and some that differs between nodes (so that two nodes
-    /// that fence each other do not both die).
+    /// The requested delay plus the device's fixed and random delays. The random part keeps two
+    /// nodes from fencing each other simultaneously.
     fn delay_of(&mut self, id: &str, target: Option<&str>, requested_s: i64) -> Duration {
         let Some(device) = self.devices.get(id) else { return Duration::ZERO };
         let delays = Delays::of(device, target);
         let spread = delays.max.saturating_sub(delays.base).as_secs();
-        let random = Duration::from_secs(self.roll(spread));
+        let random = Duration::from_secs(self.random_below(spread));
         Duration::from_secs(u64::try_from(requested_s).unwrap_or(0)) + delays.base + random
     }
 
@@ -231,7 +231,7 @@ impl Core {
             }
             if job.until <= now.mono {
                 let outcome = Outcome::new(1, ExecStatus::Error)
-                    .because("The device was at work for others all the time");
+                    .because("Timed out while the device was busy with other actions");
                 if let Some(job) = self.jobs.remove(&number) {
                     self.job_done(now, job, &outcome, "");
                 }
@@ -244,7 +244,8 @@ impl Core {
             let alias = job.target.as_deref().and_then(|target| device.alias(target));
             let nodeid = job.target.as_ref().and_then(|target| self.peers.get(target)).copied();
             job.target_is_back = false;
-            job.target_life = job.target.as_ref().and_then(|target| self.lives.of(target)).cloned();
+            job.target_incarnation =
+                job.target.as_ref().and_then(|target| self.incarnations.of(target)).cloned();
             let call = FenceCall {
                 action: job.action.clone(),
                 target: job.target.clone(),
@@ -277,9 +278,9 @@ impl Core {
         let outcome = fence::judge(ended, stderr);
         let good = is_good(&outcome);
         for line in stderr.lines().filter(|line| !line.trim().is_empty()) {
-            self.note(Priority::Warning, format!("{}[{number}] stderr: [ {line} ]", job.device));
+            self.log(Priority::Warning, format!("{}[{number}] stderr: [ {line} ]", job.device));
         }
-        // 2 from `status` says that the target is off: an answer, no failure.
+        // Exit code 2 from `status` means that the target is off, which is not a failure.
         let answered = good || (job.action == "status" && matches!(outcome.rc, 0 | 2));
         if answered
             && matches!(job.action.as_str(), "list" | "monitor" | "status")
@@ -309,17 +310,18 @@ impl Core {
                         if let Some(device) = self.devices.get_mut(&job.device) {
                             device.set_listed(now.mono, good.then_some(stdout));
                         }
-                        return self.look_again(now, search, &job.device);
+                        return self.check_device(now, search, &job.device);
                     }
                     _ => matches!(outcome.rc, 0 | 2) && outcome.status != ExecStatus::Timeout,
                 };
                 self.search_answered(now, search, &job.device, can);
             }
             Purpose::Action { to, request, mut then } => {
-                // Switching on takes every required device, and none can stand in for one; for all
-                // else the next device is there in case one fails.
-                let is_required =
-                    |id: &String| self.devices.get(id).is_some_and(offer::must_switch_on);
+                // Unfencing needs every required device to succeed. For other actions, the next
+                // device is only a fallback.
+                let is_required = |id: &String| {
+                    self.devices.get(id).is_some_and(query::is_required_for_unfencing)
+                };
                 let next = match (job.action == "on", good) {
                     (true, true) => {
                         then.retain(is_required);
@@ -336,13 +338,13 @@ impl Core {
                     return self.enqueue(now, &next, &job.action, target, purpose, seconds, -1);
                 }
                 self.finish_action(&to, &request, outcome, stdout, Some(&job));
-                self.finish_same(&job, outcome, stdout);
+                self.finish_duplicates(&job, outcome, stdout);
             }
         }
     }
 
-    /// Others that wait for the device to do the same have got what they want.
-    fn finish_same(&mut self, done: &Job, outcome: &Outcome, stdout: &str) {
+    /// Completes the queued jobs that duplicate `done`.
+    fn finish_duplicates(&mut self, done: &Job, outcome: &Outcome, stdout: &str) {
         if !matches!(done.action.as_str(), "off" | "reboot" | "on") {
             return;
         }
@@ -363,7 +365,7 @@ impl Core {
         }
     }
 
-    /// Answers whoever asked for an action.
+    /// Sends an action's result to the requester.
     fn finish_action(
         &mut self,
         to: &ReplyTo,
@@ -376,7 +378,7 @@ impl Core {
         wire::put_outcome(&mut reply, outcome, Some(stdout));
         if let Some(job) = job {
             reply.set("st_device_id", job.device.as_str());
-            // Who was switched off stays off, however late that was.
+            // After `off` the target stays down, even if it had rejoined before.
             if job.action == "off" || (job.action == "reboot" && !job.target_is_back) {
                 reply.set("st_struck_last", "true");
             }
@@ -389,7 +391,7 @@ impl Core {
                     outcome.rc,
                     outcome.status.description()
                 );
-                self.note(Priority::Notice, text);
+                self.log(Priority::Notice, text);
             }
         } else if let Some(target) = wire::attr(request, "st_target") {
             reply.set("st_target", target);
@@ -402,16 +404,16 @@ impl Core {
             let is_gone = originator.eq_ignore_ascii_case(target)
                 || !self.peers.contains_key(originator.as_str());
             if is_gone && is_good(outcome) && self.is_whole(request, target) {
-                // Who leads is the one who was fenced, or was lost: everybody else has to hear of it.
+                // The originator is the target or was lost, so broadcast the result.
                 reply.set("subt", "broadcast");
                 reply.set("st_op", "st_notify");
-                return self.peer(None, reply);
+                return self.send(None, reply);
             }
         }
         self.deliver(to, reply);
     }
 
-    /// Whether an order was for all there is to do, and not for one of several devices.
+    /// Whether the request covers the whole operation, not just one of several devices.
     fn is_whole(&self, request: &Element, target: &str) -> bool {
         let Some(device) = wire::attr(request, "st_device_id") else { return true };
         self.levels_of(target).values().any(|devices| devices.len() == 1 && devices[0] == device)

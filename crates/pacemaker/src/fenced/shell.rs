@@ -1,4 +1,4 @@
-//! The fencer's daemon: one loop around the core.
+//! The event loop of `pacemaker-fenced`.
 //!
 //! Descriptors in the loop: the IPC endpoint `stonith-ng`, the CPG group of the same name, the
 //! connection to the CIB manager, signals, and for each running agent its pidfd and outputs.
@@ -13,7 +13,6 @@ use agents::fence::{Abilities, FenceCall};
 use agents::judge::Ended;
 use agents::process::Process;
 use agents::{Metadata, Places};
-use base::Now;
 use base::log::Priority;
 use base::{CrmExit, Time};
 use pacemaker_client::cib::{self, Live};
@@ -24,10 +23,11 @@ use xml::Element;
 use super::config;
 use super::core::{Core, Input, Output};
 use super::watchdog::{Settings, Watchdog};
+use crate::cluster::cib_link::CibLink;
 use crate::cluster::group::{Event as GroupEvent, Group};
 use crate::cluster::message::{Kind, To};
 use crate::cluster::peers::Change;
-use crate::cluster::wire::{Wire, epoch};
+use crate::cluster::wire::{Wire, now};
 use crate::daemon;
 use crate::execd::secrets::{self, SECRETS_DIR};
 use crate::service::{Event, Request, Service, uuid};
@@ -37,10 +37,10 @@ const IPC: Token = Token(1);
 const SIGNALS: Token = Token(2);
 const CLUSTER: Token = Token(3);
 const CIB: Token = Token(4);
-/// Tokens of running agents: from here on.
+/// The first event loop token for running agents.
 const RUNS: u64 = 1000;
-/// Those that only print their metadata have numbers from here on.
-const LESSONS: u64 = 1 << 48;
+/// The first run number for metadata calls.
+const METADATA_RUNS: u64 = 1 << 48;
 
 const CIB_RETRY: Duration = Duration::from_millis(200);
 const METADATA_TIMEOUT: Duration = Duration::from_secs(30);
@@ -48,8 +48,8 @@ const METADATA_TIMEOUT: Duration = Duration::from_secs(30);
 struct Run {
     process: Process,
     deadline: Option<Time>,
-    /// The agent whose metadata it prints.
-    learns: Option<String>,
+    /// The agent's name, if this is a metadata call.
+    metadata_of: Option<String>,
 }
 
 struct Shell {
@@ -60,16 +60,15 @@ struct Shell {
     core: Core,
     places: Places,
     runs: BTreeMap<u64, Run>,
-    last_lesson: u64,
+    last_metadata_run: u64,
     tickets: BTreeMap<u64, (u64, i32, u32)>,
     last_ticket: u64,
-    cib: Option<Live>,
-    cib_retry: Option<Time>,
+    cib: CibLink,
     /// The configuration has changed since it was read.
     stale: bool,
     /// The daemon ends with this status.
     exit: Option<CrmExit>,
-    /// When rules on dates in it may say something else.
+    /// When date rules in the configuration must be evaluated again.
     stale_at: Option<Time>,
 }
 
@@ -92,7 +91,7 @@ pub fn main(args: &[String]) -> i32 {
     match run() {
         Ok(exit) => exit.code(),
         Err(error) => {
-            base::error!("Cannot go on: {error}");
+            base::error!("Exiting after a fatal error: {error}");
             CrmExit::Fatal.code()
         }
     }
@@ -102,7 +101,9 @@ fn run() -> io::Result<CrmExit> {
     let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
     let (mut wire, group) = Wire::connect("stonith-ng", true)
         .map_err(|error| io::Error::other(format!("cannot connect to the cluster: {error}")))?;
-    wire.join().map_err(|error| io::Error::other(format!("cannot join the group: {error}")))?;
+    wire.join().map_err(|error| {
+        io::Error::other(format!("cannot join the corosync process group: {error}"))
+    })?;
     let service = Service::bind(Door::Fencer)?;
     let lp = Loop::new()?;
     lp.add(service.fd(), IPC, Interest::READ)?;
@@ -115,14 +116,13 @@ fn run() -> io::Result<CrmExit> {
         service,
         wire,
         group,
-        core: Core::new(&own, seed).with_pid(std::process::id()).with_life(uuid()),
+        core: Core::new(&own, seed).with_pid(std::process::id()).with_incarnation(uuid()),
         places: Places::system(),
         runs: BTreeMap::new(),
-        last_lesson: LESSONS,
+        last_metadata_run: METADATA_RUNS,
         tickets: BTreeMap::new(),
         last_ticket: 0,
-        cib: None,
-        cib_retry: Some(qb::mainloop::now()),
+        cib: CibLink::new(None, CIB_RETRY),
         stale: false,
         exit: None,
         stale_at: None,
@@ -156,7 +156,7 @@ fn run() -> io::Result<CrmExit> {
             base::crit!("Lost connection to cluster layer, shutting down");
             return Ok(CrmExit::Disconnect);
         }
-        shell.look_for_cib();
+        shell.stale |= shell.cib.reconnect(&shell.lp, CIB, connect_cib);
         shell.read_config();
         shell.expire();
         shell.core.handle_timeout(now());
@@ -167,8 +167,14 @@ fn run() -> io::Result<CrmExit> {
     }
 }
 
-fn now() -> Now {
-    Now { mono: qb::mainloop::now(), epoch: i64::try_from(epoch()).unwrap_or(i64::MAX) }
+fn connect_cib() -> Option<Live> {
+    let connected = Live::connect("cib_rw", "stonith-ng").and_then(|mut cib| {
+        cib.keep_copy()?;
+        Ok(cib)
+    });
+    connected
+        .inspect_err(|error| base::debug!("The CIB manager cannot be reached yet: {error}"))
+        .ok()
 }
 
 impl Shell {
@@ -178,7 +184,7 @@ impl Shell {
             .next_deadline()
             .into_iter()
             .chain(self.group.next_deadline())
-            .chain(self.cib_retry)
+            .chain(self.cib.next_deadline())
             .chain(self.stale_at)
             .chain(runs)
             .min()
@@ -197,17 +203,19 @@ impl Shell {
                         self.service.respond(client, id, flags, &message);
                     }
                 }
-                Output::Event { client, message } => self.service.event(client, &message),
-                Output::Peer { to, message } => self.send(to.as_deref(), &message),
+                Output::Notify { client, message } => self.service.event(client, &message),
+                Output::Send { to, message } => {
+                    self.group.send_to(to.as_deref(), Kind::StonithNg, &message)
+                }
                 Output::Run { job, device, agent, call, timeout } => {
                     self.start(job, &device, &agent, call, timeout);
                 }
-                Output::Learn { agent } => self.learn(agent),
+                Output::ReadMetadata { agent } => self.read_metadata(agent),
                 Output::Panic(why) => {
                     base::log!(Priority::Emerg, "Signaling parent to panic: {why}");
                     self.exit = Some(CrmExit::Panic);
                 }
-                Output::Note(priority, text) => base::log!(priority, "{text}"),
+                Output::Log(priority, text) => base::log!(priority, "{text}"),
             }
         }
         self.wire.flush(&mut self.group);
@@ -251,19 +259,6 @@ impl Shell {
 
     // --- peers ----------------------------------------------------------------------------------
 
-    fn send(&mut self, to: Option<&str>, message: &Element) {
-        let to = match to {
-            None => To::All,
-            Some(name) => match self.group.peers().by_name(name) {
-                Some(peer) => To::Node { id: peer.id, name: name.to_owned() },
-                // Its id is not known before its daemon has spoken: id 0 on the wire leaves it to
-                // the name, which every receiver compares with its own.
-                None => To::Node { id: base::NodeId(0), name: name.to_owned() },
-            },
-        };
-        self.group.send(&to, Kind::StonithNg, message);
-    }
-
     fn on_cluster(&mut self) {
         let events = match self.wire.dispatch(&mut self.group) {
             Ok(events) => events,
@@ -284,7 +279,7 @@ impl Shell {
                 GroupEvent::Peer(change) => {
                     peers = true;
                     if !matches!(change.what, Change::Online(_)) {
-                        // So that others learn our name, as upstream's fencers do.
+                        // Announce our name, as upstream's fencers do.
                         self.group.send(&To::All, Kind::StonithNg, &self.core.hello());
                     }
                 }
@@ -338,20 +333,26 @@ impl Shell {
         }
     }
 
-    fn learn(&mut self, agent: String) {
+    fn read_metadata(&mut self, agent: String) {
         let Some(program) = self.places.fence_program(&agent) else {
-            return self.core.handle_input(now(), Input::Learned { agent, abilities: None });
+            return self.core.handle_input(now(), Input::MetadataRead { agent, abilities: None });
         };
-        self.last_lesson += 1;
-        self.run(self.last_lesson, &program.lesson(), METADATA_TIMEOUT, Some(agent));
+        self.last_metadata_run += 1;
+        self.run(self.last_metadata_run, &program.lesson(), METADATA_TIMEOUT, Some(agent));
     }
 
-    fn run(&mut self, number: u64, command: &Command, timeout: Duration, learns: Option<String>) {
+    fn run(
+        &mut self,
+        number: u64,
+        command: &Command,
+        timeout: Duration,
+        metadata_of: Option<String>,
+    ) {
         match Process::start(command) {
             Ok(process) => {
                 let token = Token(RUNS + number);
                 let deadline = Some(qb::mainloop::now() + timeout);
-                let mut run = Run { process, deadline, learns };
+                let mut run = Run { process, deadline, metadata_of };
                 let watched = run
                     .process
                     .wakers()
@@ -364,31 +365,31 @@ impl Shell {
                 self.runs.insert(number, run);
                 self.on_run(number);
             }
-            Err(ended) => self.ended(number, learns, ended, String::new(), String::new()),
+            Err(ended) => self.ended(number, metadata_of, ended, String::new(), String::new()),
         }
     }
 
     fn on_run(&mut self, number: u64) {
         let Some(run) = self.runs.get_mut(&number) else { return };
         let Some(finished) = run.process.advance() else { return };
-        let learns = self.runs.remove(&number).and_then(|run| run.learns);
-        self.ended(number, learns, finished.ended, finished.stdout, finished.stderr);
+        let metadata_of = self.runs.remove(&number).and_then(|run| run.metadata_of);
+        self.ended(number, metadata_of, finished.ended, finished.stdout, finished.stderr);
         self.drain();
     }
 
     fn ended(
         &mut self,
         number: u64,
-        learns: Option<String>,
+        metadata_of: Option<String>,
         ended: Ended,
         stdout: String,
         stderr: String,
     ) {
-        let input = match learns {
+        let input = match metadata_of {
             Some(agent) => {
                 let good = ended == Ended::Exited(0);
                 let meta = if good { Metadata::parse(&stdout).ok() } else { None };
-                Input::Learned { agent, abilities: meta.as_ref().map(Abilities::of) }
+                Input::MetadataRead { agent, abilities: meta.as_ref().map(Abilities::of) }
             }
             None => Input::Ended { job: number, ended, stdout, stderr },
         };
@@ -407,52 +408,22 @@ impl Shell {
 
     // --- the CIB --------------------------------------------------------------------------------
 
-    fn look_for_cib(&mut self) {
-        if self.cib_retry.is_none_or(|at| qb::mainloop::now() < at) {
-            return;
-        }
-        self.cib_retry = Some(qb::mainloop::now() + CIB_RETRY);
-        let connected = Live::connect("cib_rw", "stonith-ng").and_then(|mut cib| {
-            cib.keep_copy()?;
-            Ok(cib)
-        });
-        match connected {
-            Ok(cib) if self.lp.add(cib.fd(), CIB, Interest::READ).is_ok() => {
-                self.cib = Some(cib);
-                self.cib_retry = None;
-                self.stale = true;
-            }
-            Ok(_) => base::error!("Cannot watch the CIB manager"),
-            Err(error) => base::debug!("The CIB manager cannot be reached yet: {error}"),
-        }
-    }
-
-    fn lose_cib(&mut self) {
-        if let Some(cib) = self.cib.take() {
-            base::warning!("Lost connection to the CIB manager, reconnecting");
-            if let Err(error) = self.lp.remove(cib.fd()) {
-                base::debug!("Closing the connection: {error}");
-            }
-        }
-        self.cib_retry = Some(qb::mainloop::now() + CIB_RETRY);
-    }
-
     fn on_cib(&mut self) {
         loop {
-            let Some(cib) = self.cib.as_mut() else { return };
+            let Some(cib) = self.cib.connection() else { return };
             match cib.try_event() {
                 Ok(Some(event)) => self.stale |= touches_fencing(&event),
                 Ok(None) => return,
                 Err(error) => {
                     base::debug!("Reading from the CIB manager: {error}");
-                    return self.lose_cib();
+                    return self.cib.close(&self.lp, Priority::Warning);
                 }
             }
         }
     }
 
-    /// Takes what the configuration says of watchdog fencing, if this host's sbd can keep it. If it
-    /// cannot, others would count on a reset that never comes: better no cluster here at all.
+    /// Applies the watchdog settings. Exits if the local sbd cannot meet them, because peers would
+    /// rely on a reset that never happens.
     fn read_watchdog(&mut self, cib: &Element, clock: scheduler::Input) {
         let settings = Settings::read(cib, &scheduler::rules::options(cib, clock));
         for text in &settings.ignored {
@@ -477,13 +448,13 @@ impl Shell {
         self.input(Input::Watchdog(watchdog));
     }
 
-    /// Reads the configuration anew when it may have changed.
+    /// Rereads the configuration if it may have changed.
     fn read_config(&mut self) {
         self.stale |= self.stale_at.is_some_and(|at| at <= qb::mainloop::now());
         if !std::mem::take(&mut self.stale) {
             return;
         }
-        let Some(cib) = self.cib.as_mut() else { return };
+        let Some(cib) = self.cib.connection() else { return };
         match query_configuration(cib) {
             Ok(root) => {
                 let now = now();
@@ -502,7 +473,7 @@ impl Shell {
             }
             Err(failure) => {
                 base::warning!("Could not read the CIB: {}", failure.rc);
-                self.lose_cib();
+                self.cib.close(&self.lp, Priority::Warning);
             }
         }
     }

@@ -1,58 +1,55 @@
-//! What sbd and this daemon agree on: whether sbd must ask before anything starts, and whether it must
-//! have read that all is stopped before this process ends. sbd resets a host whose resource manager
-//! goes away without that word.
+//! Synchronizes startup and shutdown with sbd. When enabled, no daemon starts before sbd's first
+//! ping, and pacemakerd does not exit until sbd has seen that shutdown is complete. Without that
+//! confirmation, sbd would reset the host.
 //!
-//! `SBD_SYNC_RESOURCE_STARTUP` says so. The two programs have different defaults where it is missing
-//! (and pcs writes no such line), so sbd's own questions decide there.
+//! `SBD_SYNC_RESOURCE_STARTUP` enables it. The two programs have different defaults, and pcs does
+//! not set the variable. If it is unset, shutdown waits for sbd only if sbd has been pinging.
 
 use std::time::Duration;
 
 use base::Time;
 
-/// An sbd that asked before, and whose default is not known, gets so long to ask again.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// With the variable unset, how long after sbd's last ping to wait for another.
+const PING_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The agreement.
 #[derive(Debug)]
-pub struct Agreement {
-    /// `SBD_SYNC_RESOURCE_STARTUP`, if it is set; never where no sbd runs.
+pub struct SbdSync {
+    /// `SBD_SYNC_RESOURCE_STARTUP`, if set. Always `Some(false)` when sbd is not running.
     setting: Option<bool>,
-    /// When sbd asked last.
-    asked: Option<Time>,
-    /// It has read that all is stopped.
-    is_told: bool,
+    last_ping: Option<Time>,
+    /// sbd has seen that shutdown is complete.
+    shutdown_seen: bool,
 }
 
-impl Agreement {
-    /// What holds for this start. `setting`: `SBD_SYNC_RESOURCE_STARTUP`.
-    pub fn new(sbd_runs: bool, setting: Option<bool>) -> Agreement {
+impl SbdSync {
+    /// `setting` is `SBD_SYNC_RESOURCE_STARTUP`.
+    pub fn new(sbd_runs: bool, setting: Option<bool>) -> SbdSync {
         let setting = if sbd_runs { setting } else { Some(false) };
-        Agreement { setting, asked: None, is_told: false }
+        SbdSync { setting, last_ping: None, shutdown_seen: false }
     }
 
-    /// Whether nothing starts before sbd asks.
-    pub fn waits_for_question(&self) -> bool {
+    /// Whether startup waits for sbd's first ping.
+    pub fn waits_for_ping(&self) -> bool {
         self.setting == Some(true)
     }
 
-    /// sbd asked how we are.
-    pub fn on_question(&mut self, now: Time) {
-        self.asked = Some(now);
+    pub fn on_ping(&mut self, now: Time) {
+        self.last_ping = Some(now);
     }
 
-    /// sbd has read that all is stopped.
-    pub fn on_told(&mut self) {
-        self.is_told = true;
+    /// sbd has seen that shutdown is complete.
+    pub fn on_shutdown_seen(&mut self) {
+        self.shutdown_seen = true;
     }
 
-    /// Whether this process may end, all daemons being stopped.
-    pub fn may_end(&self, now: Time, sbd_runs: impl Fn() -> bool) -> bool {
-        let expects_word = match (self.setting, self.asked) {
+    /// Whether pacemakerd may exit, once all daemons have stopped.
+    pub fn may_exit(&self, now: Time, sbd_runs: impl Fn() -> bool) -> bool {
+        let expects_confirmation = match (self.setting, self.last_ping) {
             (Some(setting), _) => setting,
             (None, None) => false,
-            (None, Some(asked)) => now < asked + PATIENCE,
+            (None, Some(last_ping)) => now < last_ping + PING_TIMEOUT,
         };
-        self.is_told || !expects_word || !sbd_runs()
+        self.shutdown_seen || !expects_confirmation || !sbd_runs()
     }
 }
 
@@ -65,33 +62,33 @@ mod tests {
     }
 
     #[test]
-    fn sbd_is_told_that_all_is_stopped() {
+    fn exit_waits_until_sbd_has_seen_the_shutdown() {
         let runs = || true;
         for (sbd, setting, asks, start_waits, end_waits) in [
             (true, Some(true), true, true, true),
             (true, Some(false), true, false, false),
-            // The two defaults differ: who asks expects an answer to the end.
+            // With the variable unset, an sbd that pings expects the shutdown confirmation.
             (true, None, true, false, true),
             (true, None, false, false, false),
             (false, Some(true), false, false, false),
         ] {
-            let mut agreement = Agreement::new(sbd, setting);
-            assert_eq!(agreement.waits_for_question(), start_waits, "{setting:?}");
+            let mut sync = SbdSync::new(sbd, setting);
+            assert_eq!(sync.waits_for_ping(), start_waits, "{setting:?}");
             if asks {
-                agreement.on_question(at(1));
+                sync.on_ping(at(1));
             }
-            assert_eq!(!agreement.may_end(at(2), runs), end_waits, "{setting:?}");
-            assert!(agreement.may_end(at(2), || false), "sbd is gone");
-            agreement.on_told();
-            assert!(agreement.may_end(at(2), runs));
+            assert_eq!(!sync.may_exit(at(2), runs), end_waits, "{setting:?}");
+            assert!(sync.may_exit(at(2), || false), "sbd is gone");
+            sync.on_shutdown_seen();
+            assert!(sync.may_exit(at(2), runs));
         }
     }
 
     #[test]
-    fn an_sbd_that_asks_no_more_does_not_hold_the_stop_up() {
-        let mut agreement = Agreement::new(true, None);
-        agreement.on_question(at(1));
-        assert!(!agreement.may_end(at(30), || true));
-        assert!(agreement.may_end(at(31), || true));
+    fn exit_proceeds_when_sbd_stops_pinging() {
+        let mut sync = SbdSync::new(true, None);
+        sync.on_ping(at(1));
+        assert!(!sync.may_exit(at(30), || true));
+        assert!(sync.may_exit(at(31), || true));
     }
 }

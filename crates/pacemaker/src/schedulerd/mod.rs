@@ -1,7 +1,7 @@
 //! The scheduler's daemon: the controller of the DC sends it the CIB and gets a transition graph.
 //!
-//! [`Core`] turns requests into answers and says which input to save under which name; the shell
-//! owns the endpoint, a thread that schedules, the clock and the files. Source: `spec/pacemaker-ipc.md` §7.4.
+//! [`Core`] computes the reply and decides whether to save the input. The shell owns the IPC
+//! endpoint, the worker thread, the clock and the files. Source: `spec/pacemaker-ipc.md` §7.4.
 
 mod queue;
 pub mod shell;
@@ -20,19 +20,19 @@ use xml::Element;
 
 use crate::cluster::envelope;
 
-/// Which of the rows of saved inputs one belongs to.
+/// A series of numbered files in which scheduler inputs are saved.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Series {
     /// Processing found errors.
     Error,
-    /// Processing found things to warn of.
+    /// Processing produced warnings.
     Warn,
-    /// Nothing special.
+    /// No errors or warnings.
     Input,
 }
 
 impl Series {
-    /// The beginning of the files' names.
+    /// The file name prefix.
     pub fn name(self) -> &'static str {
         match self {
             Series::Error => "pe-error",
@@ -41,7 +41,7 @@ impl Series {
         }
     }
 
-    /// How many files the row may have; negative for no limit.
+    /// The maximum number of files in the series; negative for no limit.
     fn limit(self, options: &Options) -> i64 {
         match self {
             Series::Error => options.error_inputs_max,
@@ -53,35 +53,32 @@ impl Series {
 
 /// What to do with an input.
 #[derive(Clone, Debug)]
-pub enum Saving {
-    /// It is the one saved last.
-    Same,
-    /// Save it. `wrap` limits the row; negative for no limit.
+pub enum SaveDecision {
+    /// It is identical to the last saved input.
+    Unchanged,
     Save {
-        /// The row.
         series: Series,
-        /// Number of files the row may have.
+        /// The maximum number of files in the series; negative for no limit.
         wrap: i64,
     },
     /// Do not keep it.
-    Nothing,
+    Skip,
 }
 
-/// An answer on its way.
+/// The result of a scheduler run.
 pub struct Answer {
-    /// The reply, but for the name of the saved input.
+    /// The reply, still without the name of the saved input.
     pub reply: Element,
     /// Whether to save the input.
-    pub saving: Saving,
-    /// The number of the transition.
+    pub saving: SaveDecision,
     pub transition: u32,
     /// Items of the transition summary.
     pub summary: Vec<String>,
-    /// What the scheduler has to say.
+    /// Messages to log.
     pub messages: Vec<Message>,
 }
 
-/// The daemon's memory between requests.
+/// State kept between requests.
 #[derive(Debug, Default)]
 pub struct Core {
     next_transition: u32,
@@ -89,7 +86,7 @@ pub struct Core {
 }
 
 impl Core {
-    /// Answers a `pe_calc` request. `now` is the wall clock, `local_offset` that of local time.
+    /// Answers a `pe_calc` request. `now` is Unix time; `local_offset` is in seconds east of UTC.
     pub fn calculate(
         &mut self,
         request: &Element,
@@ -115,7 +112,7 @@ impl Core {
                 compat_2_1: true,
             },
         );
-        let has = |severity| plan.sched.messages.iter().any(|m| m.severity == severity);
+        let has = |severity| plan.state.messages.iter().any(|m| m.severity == severity);
         let flag = |value: bool| if value { "1" } else { "0" };
         let (errors, warnings) = (has(Severity::Error), has(Severity::Warning));
         let series = if errors {
@@ -125,31 +122,29 @@ impl Core {
         } else {
             Series::Input
         };
-        let wrap = series.limit(&plan.sched.options);
-        let mut reply =
-            envelope::reply("process_pe_message", request, Some(plan.sched.graph_element()));
+        let wrap = series.limit(&plan.state.options);
+        let mut reply = envelope::reply("process_pe_message", request, Some(plan.graph_element()));
         reply.set("graph-errors", flag(errors));
         reply.set("graph-warnings", flag(warnings));
         reply.set("config-errors", flag(has(Severity::ConfigError)));
         reply.set("config-warnings", flag(has(Severity::ConfigWarning)));
         let saving = if wrap == 0 {
-            Saving::Nothing
+            SaveDecision::Skip
         } else if same {
-            Saving::Same
+            SaveDecision::Unchanged
         } else {
-            Saving::Save { series, wrap }
+            SaveDecision::Save { series, wrap }
         };
         Answer {
             reply,
             saving,
             transition,
             summary: plan.summary.into_iter().map(|line| line.text).collect(),
-            messages: plan.sched.messages,
+            messages: plan.state.messages,
         }
     }
 
-    /// The answer to a document that cannot be understood: nothing is to be done. The document is
-    /// kept for whoever wants to know why, each time it comes.
+    /// Answers an unusable CIB with an empty graph. The input is saved every time, for diagnosis.
     fn refuse(&self, request: &Element, why: String) -> Answer {
         let graph =
             Element::new("transition_graph").with("transition_id", "0").with("cluster-delay", "0");
@@ -164,7 +159,7 @@ impl Core {
         }
         Answer {
             reply,
-            saving: Saving::Save {
+            saving: SaveDecision::Save {
                 series: Series::Input,
                 wrap: Series::Input.limit(&Options::read(&Values::default())),
             },
@@ -180,19 +175,20 @@ impl Core {
     }
 }
 
-/// The oldest schema that is scheduled as it is; what is older is upgraded before.
-const OLDEST: Version = 300;
+/// The oldest schema that the scheduler accepts. Older documents are upgraded first.
+const OLDEST_SCHEMA: Version = 300;
 
-/// The document in a schema that can be scheduled, or why there is none.
+/// Upgrades the CIB, if necessary, to a schema that the scheduler accepts.
 /// Source: `spec/cib.md` §11.2.
 fn in_usable_schema(cib: &Element) -> Result<Cow<'_, Element>, String> {
     let name = cib.get("validate-with").unwrap_or("none");
     let version = schema::version_of(name);
-    if name.eq_ignore_ascii_case("none") || version.is_some_and(|version| version >= OLDEST) {
+    if name.eq_ignore_ascii_case("none") || version.is_some_and(|version| version >= OLDEST_SCHEMA)
+    {
         return Ok(Cow::Borrowed(cib));
     }
     let refused = |why: String| {
-        let least = schema::name_of(OLDEST);
+        let least = schema::name_of(OLDEST_SCHEMA);
         Err(format!(
             "Cannot upgrade configuration (claiming schema {name}) to at least {least} because it \
              {why}"
@@ -206,7 +202,7 @@ fn in_usable_schema(cib: &Element) -> Result<Cow<'_, Element>, String> {
         }
         Ok(done) => {
             let reached = done.document.get("validate-with").unwrap_or("").to_owned();
-            if schema::version_of(&reached).is_some_and(|reached| reached >= OLDEST) {
+            if schema::version_of(&reached).is_some_and(|reached| reached >= OLDEST_SCHEMA) {
                 Ok(Cow::Owned(done.document))
             } else {
                 refused(format!("would not upgrade past {reached}"))
@@ -256,10 +252,10 @@ mod tests {
             .filter_map(|e| e.get("operation_key"))
             .collect();
         assert_eq!(keys, ["a_start_0", "a_monitor_0"]);
-        assert!(matches!(answer.saving, Saving::Save { series: Series::Input, wrap: 4000 }));
+        assert!(matches!(answer.saving, SaveDecision::Save { series: Series::Input, wrap: 4000 }));
         // The same input again is not saved again.
         let again = core.calculate(&request(), &cib(off), 1_700_000_001, 0);
-        assert!(matches!(again.saving, Saving::Same));
+        assert!(matches!(again.saving, SaveDecision::Unchanged));
         assert_eq!(again.transition, 1);
     }
 
@@ -276,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_upgraded_is_answered_with_nothing_to_do() {
+    fn a_failed_upgrade_gives_an_empty_graph() {
         let mut core = Core::default();
         for name in ["pacemaker-1.2", "pacemaker-9.9"] {
             let mut wrong = cib("");
@@ -296,7 +292,7 @@ mod tests {
                     "<transition_graph transition_id=\"0\" cluster-delay=\"0\"/>"
                 );
                 assert_eq!(answer.reply.get("config-errors"), Some("1"));
-                assert!(matches!(answer.saving, Saving::Save { series: Series::Input, .. }));
+                assert!(matches!(answer.saving, SaveDecision::Save { series: Series::Input, .. }));
                 assert!(answer.messages[0].text.starts_with("Cannot upgrade configuration"));
             }
         }
@@ -312,10 +308,10 @@ mod tests {
     }
 
     #[test]
-    fn a_row_of_no_length_is_not_written() {
+    fn a_series_with_limit_zero_is_not_saved() {
         let none = "<nvpair id='p' name='pe-input-series-max' value='0'/>\
                     <nvpair id='s' name='stonith-enabled' value='false'/>";
         let answer = Core::default().calculate(&request(), &cib(none), 1, 0);
-        assert!(matches!(answer.saving, Saving::Nothing));
+        assert!(matches!(answer.saving, SaveDecision::Skip));
     }
 }

@@ -1,4 +1,4 @@
-//! The loop around the scheduler's core.
+//! `pacemaker-schedulerd`: the event loop for IPC, signals and the worker thread.
 
 use std::io;
 
@@ -36,7 +36,7 @@ pub fn main(args: &[String]) -> i32 {
     match run() {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {
-            base::error!("Cannot go on: {error}");
+            base::error!("Fatal error: {error}");
             CrmExit::Fatal.code()
         }
     }
@@ -73,7 +73,7 @@ fn run() -> io::Result<()> {
     }
 }
 
-/// Seconds east of UTC at a time.
+/// The local time zone's offset at `now`, in seconds east of UTC.
 pub fn local_offset(now: i64) -> i32 {
     jiff::Timestamp::from_second(now)
         .map_or(0, |time| jiff::tz::TimeZone::system().to_offset(time).seconds())
@@ -84,11 +84,11 @@ impl Shell {
         while let Some(event) = self.service.next() {
             match event {
                 Event::Connected(_) => {}
-                Event::Disconnected(client) => self.queue.forget(client),
+                Event::Disconnected(client) => self.queue.remove_client(client),
                 Event::Request(client, request) => self.on_request(client, request),
             }
         }
-        self.work();
+        self.dispatch();
     }
 
     fn on_request(&mut self, client: u64, request: Request) {
@@ -106,17 +106,17 @@ impl Shell {
         self.service.acknowledge(client, &request, "pe_ipc_dispatch", status);
         if for_us && message.get("crm_task") == Some("pe_calc") {
             if data(message).is_none() {
-                base::error!("Ignoring a request to schedule nothing");
+                base::error!("Ignoring a scheduling request without a CIB");
             } else if let Some(request) = request.xml
                 && self.queue.put(client, request)
             {
-                base::info!("A newer document came: the one that waited is not scheduled");
+                base::info!("Replacing a queued scheduling request with a newer one");
             }
         }
     }
 
-    /// Gives the worker something to do, if it has nothing.
-    fn work(&mut self) {
+    /// Passes the next request to the worker if it is idle.
+    fn dispatch(&mut self) {
         if let Some((client, request)) = self.queue.next() {
             self.worker.begin(client, request);
         }
@@ -127,6 +127,6 @@ impl Shell {
             self.service.event(client, &reply);
             self.queue.done();
         }
-        self.work();
+        self.dispatch();
     }
 }

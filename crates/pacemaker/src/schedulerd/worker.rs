@@ -1,5 +1,4 @@
-//! The thread that schedules, so that the daemon answers while a large cluster is being thought
-//! about.
+//! Runs the scheduler in a thread, so that the daemon stays responsive during long calculations.
 
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
@@ -12,12 +11,13 @@ use scheduler::model::{Message, Severity};
 use xml::Element;
 
 use super::shell::local_offset;
-use super::{Answer, Core, Saving, Series, store};
+use super::{Answer, Core, SaveDecision, Series, store};
 
-/// A scheduler that has failed must not leave a daemon behind that takes requests for it.
-struct EndsTogether;
+/// Ends the process if the worker panics. Otherwise the daemon would accept requests and never
+/// answer them.
+struct PanicGuard;
 
-impl Drop for EndsTogether {
+impl Drop for PanicGuard {
     fn drop(&mut self) {
         if std::thread::panicking() {
             std::process::abort();
@@ -25,7 +25,7 @@ impl Drop for EndsTogether {
     }
 }
 
-/// The thread, as the daemon's loop has it.
+/// The event loop's handle to the worker thread.
 #[derive(Debug)]
 pub(super) struct Worker {
     requests: Sender<(u64, Element)>,
@@ -37,19 +37,19 @@ impl Worker {
     pub(super) fn start() -> io::Result<Worker> {
         let wake = rustix::event::eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
         let waker = wake.try_clone()?;
-        let (requests, asked) = channel::<(u64, Element)>();
+        let (requests, incoming) = channel::<(u64, Element)>();
         let (answered, replies) = channel();
         std::thread::Builder::new().name("schedule".into()).spawn(move || {
-            let _guard = EndsTogether;
+            let _guard = PanicGuard;
             let mut planner = Planner::default();
-            for (client, request) in asked {
+            for (client, request) in incoming {
                 let (reply, input) = planner.plan(&request);
                 if answered.send((client, reply)).is_err() {
                     return;
                 }
-                // The counter cannot overflow: the reader takes all at once.
+                // The eventfd counter cannot overflow: each read resets it.
                 let _ = rustix::io::write(&waker, &1u64.to_ne_bytes());
-                // Compressing takes longer than scheduling: nobody waits for it.
+                // Save after replying, because compressing takes longer than scheduling.
                 if let Some(input) = input {
                     planner.save(&request, &input);
                 }
@@ -59,7 +59,7 @@ impl Worker {
     }
 
     pub(super) fn begin(&self, client: u64, request: Element) {
-        // The thread ends with the process only, see `EndsTogether`.
+        // Cannot fail: the thread lives as long as the process, see `PanicGuard`.
         let _ = self.requests.send((client, request));
     }
 
@@ -101,8 +101,8 @@ impl Planner {
     }
 
     fn plan(&mut self, request: &Element) -> (Element, Option<Input>) {
-        let nothing = Element::new("cib");
-        let cib = data(request).unwrap_or(&nothing);
+        let empty = Element::new("cib");
+        let cib = data(request).unwrap_or(&empty);
         let now = SystemTime::now()
             .duration_since(UNIX_EPOCH)
             .map_or(0, |since| i64::try_from(since.as_secs()).unwrap_or(i64::MAX));
@@ -120,9 +120,9 @@ impl Planner {
         let Answer { mut reply, saving, transition, .. } = answer;
         let mut input = None;
         match saving {
-            Saving::Same => {}
-            Saving::Nothing => self.last_file = None,
-            Saving::Save { series, wrap } => {
+            SaveDecision::Unchanged => {}
+            SaveDecision::Skip => self.last_file = None,
+            SaveDecision::Save { series, wrap } => {
                 let file = store::next_file(store::DIR.path(), series);
                 self.last_file = Some(file.to_string_lossy().into_owned());
                 input = Some(Input { series, wrap, now });

@@ -1,19 +1,20 @@
-//! Notifications of clone instances before and after what happens to their siblings.
+//! Notifies clone instances before and after instances start, stop or change role.
 //! Source: `spec/scheduler-actions.md` §12.
 
 use ecow::{EcoString, eco_format};
 
+use crate::Scheduler;
 use crate::action::{flag, rel};
 use crate::ids::{ActIx, NodeIx, RscIx};
-use crate::model::{Attrs, NotifySet, Role, Sched, Variant};
+use crate::model::{Attrs, NotifySet, Role, Variant};
 use crate::text::{notify_key, op_key};
 
-/// An instance, and where what concerns it happens.
+/// An instance and the node on which it runs or its action is executed.
 type Entry = (RscIx, Option<NodeIx>);
 
-/// What the variables of a set of notifications are made of.
+/// The lists from which the `notify_*` variables for agents are built.
 #[derive(Default)]
-struct Facts {
+struct NotifyLists {
     active: Vec<Entry>,
     inactive: Vec<Entry>,
     unpromoted: Vec<Entry>,
@@ -24,11 +25,11 @@ struct Facts {
     demote: Vec<Entry>,
 }
 
-impl Sched {
+impl Scheduler {
     fn notify_pseudo(&mut self, rsc: RscIx, base: ActIx, task: &str, kind: &str) -> ActIx {
         let base_task = self.actions[base].task.clone();
         let optional = self.actions[base].is(flag::OPTIONAL);
-        let key = notify_key(&self.rscs[rsc].id, kind, &base_task);
+        let key = notify_key(&self.state.rscs[rsc].id, kind, &base_task);
         let ix = self.action(Some(rsc), &key, task, None, optional);
         let action = &mut self.actions[ix];
         action.flags |= flag::PSEUDO;
@@ -37,13 +38,14 @@ impl Sched {
         ix
     }
 
-    fn describe(&mut self, ix: ActIx, kind: &str, operation: &str) {
+    fn set_notify_meta(&mut self, ix: ActIx, kind: &str, operation: &str) {
         let meta = &mut self.actions[ix].meta;
         meta.insert("notify_type".into(), kind.into());
         meta.insert("notify_operation".into(), operation.into());
     }
 
-    /// The pseudo actions around an action and its completion. Source: §12.1.
+    /// Creates the notification pseudo actions before an action and after its completion. Source:
+    /// §12.1.
     pub(crate) fn notify_set(
         &mut self,
         rsc: RscIx,
@@ -52,16 +54,16 @@ impl Sched {
         complete: Option<ActIx>,
     ) -> NotifySet {
         let mut set = NotifySet::default();
-        if !self.rscs[rsc].notify {
+        if !self.state.rscs[rsc].notify {
             return set;
         }
         if let Some(action) = action {
             let pre = self.notify_pseudo(rsc, action, "notify", "pre");
             self.actions[pre].flags |= flag::RUNNABLE;
-            self.describe(pre, "pre", task);
+            self.set_notify_meta(pre, "pre", task);
             let done = self.notify_pseudo(rsc, action, "notified", "confirmed-pre");
             self.actions[done].flags |= flag::RUNNABLE;
-            self.describe(done, "pre", task);
+            self.set_notify_meta(done, "pre", task);
             self.relate(pre, done, rel::ORDERED);
             self.relate(done, action, rel::ORDERED);
             set.pre = Some(pre);
@@ -70,15 +72,15 @@ impl Sched {
         if let Some(complete) = complete {
             let runnable = self.actions[complete].flags & flag::RUNNABLE;
             let post = self.notify_pseudo(rsc, complete, "notify", "post");
-            self.give_top_priority(post);
+            self.set_top_priority(post);
             self.actions[post].flags = (self.actions[post].flags & !flag::RUNNABLE) | runnable;
-            self.describe(post, "post", task);
+            self.set_notify_meta(post, "post", task);
             let done = self.notify_pseudo(rsc, complete, "notified", "confirmed-post");
-            self.give_top_priority(done);
+            self.set_top_priority(done);
             self.actions[done].flags = (self.actions[done].flags & !flag::RUNNABLE) | runnable;
-            self.describe(done, "post", task);
-            self.relate(complete, post, rel::FIT);
-            self.relate(post, done, rel::FIT);
+            self.set_notify_meta(done, "post", task);
+            self.relate(complete, post, rel::FIRST_IMPLIES_THEN);
+            self.relate(post, done, rel::FIRST_IMPLIES_THEN);
             set.post = Some(post);
             set.post_done = Some(done);
         }
@@ -101,77 +103,80 @@ impl Sched {
         if let (Some(first), Some(then)) = (stops.post_done, starts.pre) {
             self.relate(first, then, rel::ORDERED);
         }
-        self.rscs[clone].notify_sets[0] = starts;
-        self.rscs[clone].notify_sets[1] = stops;
+        self.state.rscs[clone].notify_sets[0] = starts;
+        self.state.rscs[clone].notify_sets[1] = stops;
     }
 
-    /// Instances are told when a node's fencing has stopped one of them. Source: §12.4.
+    /// Notifies the remaining instances when fencing has stopped one of them. Source: §12.4.
     pub(crate) fn notify_after_fencing(&mut self, rsc: RscIx, fence: ActIx) {
         let set = self.notify_set(rsc, "stop", None, Some(fence));
-        let uber = self.uber(rsc);
-        // Only what stops is told now; the clone's own notifications tell the rest.
-        let facts = self.facts(uber);
-        let nothing_stops = facts.stop.is_empty();
-        let (resources, nodes) = self.list(facts.stop, false);
+        let outer = self.state.uber(rsc);
+        // Only the stops are listed here. The clone's own notifications carry the other lists.
+        let notify_lists = self.notify_lists(outer);
+        let nothing_stops = notify_lists.stop.is_empty();
+        let (resources, nodes) = self.format_entries(notify_lists.stop, false);
         let keys = Attrs::from([
             ("notify_stop_resource".into(), resources),
             ("notify_stop_uname".into(), nodes),
         ]);
-        self.announce(uber, "stop", set, &keys, nothing_stops);
+        self.notify_instances(outer, "stop", set, &keys, nothing_stops);
     }
 
-    fn facts(&self, rsc: RscIx) -> Facts {
-        let mut facts = Facts::default();
-        for leaf in self.leaves(rsc) {
-            let r = &self.rscs[leaf];
+    fn notify_lists(&self, rsc: RscIx) -> NotifyLists {
+        let mut notify_lists = NotifyLists::default();
+        for leaf in self.state.leaves(rsc) {
+            let r = &self.state.rscs[leaf];
             if r.orig_role == Role::Stopped && r.next_role == Role::Stopped && r.actions.is_empty()
             {
-                facts.inactive.push((leaf, None));
+                notify_lists.inactive.push((leaf, None));
                 continue;
             }
             let node = r.active.first().copied();
             match r.orig_role {
-                Role::Stopped | Role::Unknown => facts.inactive.push((leaf, None)),
-                Role::Started => facts.active.push((leaf, node)),
+                Role::Stopped | Role::Unknown => notify_lists.inactive.push((leaf, None)),
+                Role::Started => notify_lists.active.push((leaf, node)),
                 Role::Unpromoted => {
-                    facts.unpromoted.push((leaf, node));
-                    facts.active.push((leaf, node));
+                    notify_lists.unpromoted.push((leaf, node));
+                    notify_lists.active.push((leaf, node));
                 }
                 Role::Promoted => {
-                    facts.promoted.push((leaf, node));
-                    facts.active.push((leaf, node));
+                    notify_lists.promoted.push((leaf, node));
+                    notify_lists.active.push((leaf, node));
                 }
             }
             for ix in r.actions.iter().rev() {
                 let action = &self.actions[*ix];
-                // What a node's fencing implies happens, whether somebody asked for it or not.
+                // An action implied by fencing takes effect even if it is optional.
                 let happens = action.not(flag::OPTIONAL) || action.is(flag::PSEUDO);
                 if !happens || action.node.is_none() {
                     continue;
                 }
-                let on_unclean = action.node.is_some_and(|n| self.nodes[n].unclean);
+                let on_unclean = action.node.is_some_and(|n| self.state.nodes[n].unclean);
                 let entry = (leaf, action.node);
                 if action.not(flag::RUNNABLE) && !(action.task == "stop" && on_unclean) {
                     continue;
                 }
                 match action.task.as_str() {
-                    "start" => facts.start.push(entry),
-                    "stop" => facts.stop.push(entry),
-                    "promote" => facts.promote.push(entry),
-                    "demote" => facts.demote.push(entry),
+                    "start" => notify_lists.start.push(entry),
+                    "stop" => notify_lists.stop.push(entry),
+                    "promote" => notify_lists.promote.push(entry),
+                    "demote" => notify_lists.demote.push(entry),
                     _ => {}
                 }
             }
         }
-        facts
+        notify_lists
     }
 
-    /// Resources and nodes of a list as the agents see them.
-    fn list(&self, mut entries: Vec<Entry>, single: bool) -> (EcoString, EcoString) {
-        let id_of = |entry: &Entry| self.rscs[entry.0].id.clone();
+    /// Formats entries as space-separated lists of resource ids and node names.
+    fn format_entries(&self, mut entries: Vec<Entry>, single: bool) -> (EcoString, EcoString) {
+        let id_of = |entry: &Entry| self.state.rscs[entry.0].id.clone();
         entries.sort_by(|a, b| {
-            let node = |e: &Entry| e.1.map(|n| self.nodes[n].id.clone()).unwrap_or_default();
-            self.rscs[a.0].id.cmp(&self.rscs[b.0].id).then_with(|| node(a).cmp(&node(b)))
+            let node = |e: &Entry| e.1.map(|n| self.state.nodes[n].id.clone()).unwrap_or_default();
+            self.state.rscs[a.0]
+                .id
+                .cmp(&self.state.rscs[b.0].id)
+                .then_with(|| node(a).cmp(&node(b)))
         });
         let (mut resources, mut names) = (String::new(), String::new());
         let mut last: Option<EcoString> = None;
@@ -192,45 +197,47 @@ impl Sched {
                 if !names.is_empty() {
                     names.push(' ');
                 }
-                names.push_str(&self.nodes[node].name);
+                names.push_str(&self.state.nodes[node].name);
             }
         }
         let or_blank = |text: String| if text.is_empty() { " ".into() } else { text.into() };
         (or_blank(resources), or_blank(names))
     }
 
-    fn variables(&self, rsc: RscIx, facts: Facts) -> Attrs {
+    fn notify_variables(&self, rsc: RscIx, notify_lists: NotifyLists) -> Attrs {
         let mut keys = Attrs::new();
         let mut both = |names: &[&str], entries: Vec<Entry>| {
-            let (resources, nodes) = self.list(entries, false);
+            let (resources, nodes) = self.format_entries(entries, false);
             for name in names {
                 keys.insert(eco_format!("notify_{name}_resource"), resources.clone());
                 keys.insert(eco_format!("notify_{name}_uname"), nodes.clone());
             }
         };
-        both(&["stop"], facts.stop);
-        both(&["start"], facts.start);
-        both(&["demote"], facts.demote);
-        both(&["promote"], facts.promote);
-        both(&["active"], facts.active);
-        both(&["unpromoted", "slave"], facts.unpromoted);
-        both(&["promoted", "master"], facts.promoted);
-        let (inactive, _) = self.list(facts.inactive, true);
+        both(&["stop"], notify_lists.stop);
+        both(&["start"], notify_lists.start);
+        both(&["demote"], notify_lists.demote);
+        both(&["promote"], notify_lists.promote);
+        both(&["active"], notify_lists.active);
+        both(&["unpromoted", "slave"], notify_lists.unpromoted);
+        both(&["promoted", "master"], notify_lists.promoted);
+        let (inactive, _) = self.format_entries(notify_lists.inactive, true);
         keys.insert("notify_inactive_resource".into(), inactive);
         let names = |nodes: Vec<NodeIx>| {
-            let names: Vec<&str> = nodes.iter().map(|n| self.nodes[*n].name.as_str()).collect();
+            let names: Vec<&str> =
+                nodes.iter().map(|n| self.state.nodes[*n].name.as_str()).collect();
             if names.is_empty() { EcoString::from(" ") } else { names.join(" ").into() }
         };
-        let available = self.in_order(&self.rscs[rsc].allowed);
+        let available = self.state.in_order(&self.state.rscs[rsc].allowed);
         keys.insert("notify_available_uname".into(), names(available));
-        keys.insert("notify_all_uname".into(), names(self.node_order.clone()));
-        let target = self.rscs[rsc].meta.get("container-attribute-target");
+        keys.insert("notify_all_uname".into(), names(self.state.node_order.clone()));
+        let target = self.state.rscs[rsc].meta.get("container-attribute-target");
         if target.is_some_and(|t| t.eq_ignore_ascii_case("host")) {
             let hosts: Vec<NodeIx> = self
+                .state
                 .node_order
                 .iter()
-                .map(|n| match self.guest_launcher(*n) {
-                    Some(l) => self.rscs[l].active.first().copied().unwrap_or(*n),
+                .map(|n| match self.state.guest_launcher(*n) {
+                    Some(l) => self.state.rscs[l].active.first().copied().unwrap_or(*n),
                     None => *n,
                 })
                 .collect();
@@ -239,37 +246,37 @@ impl Sched {
         keys
     }
 
-    /// Creates the notifications of a clone's instances, at the time of the graph. Source: §12.2.
+    /// Creates the notifications of a clone's instances. Called while the graph is built. Source:
+    /// §12.2.
     pub(crate) fn create_notifications(&mut self, clone: RscIx) {
-        if !self.rscs[clone].notify {
+        if !self.state.rscs[clone].notify {
             return;
         }
-        // Demotions are announced last but collected with their promotions.
         for (at, task) in [(0, "start"), (1, "stop"), (2, "promote"), (3, "demote")] {
-            let set = self.rscs[clone].notify_sets[at];
+            let set = self.state.rscs[clone].notify_sets[at];
             if set.pre.is_some() || set.post.is_some() {
-                self.fill_set(clone, task, set);
+                self.create_set_notifications(clone, task, set);
             }
         }
     }
 
-    fn fill_set(&mut self, clone: RscIx, task: &str, set: NotifySet) {
-        if !self.rscs[clone].notify {
+    fn create_set_notifications(&mut self, clone: RscIx, task: &str, set: NotifySet) {
+        if !self.state.rscs[clone].notify {
             return;
         }
-        let facts = self.facts(clone);
+        let notify_lists = self.notify_lists(clone);
         let own_empty = match task {
-            "start" => facts.start.is_empty(),
-            "stop" => facts.stop.is_empty(),
-            "promote" => facts.promote.is_empty(),
-            _ => facts.demote.is_empty(),
+            "start" => notify_lists.start.is_empty(),
+            "stop" => notify_lists.stop.is_empty(),
+            "promote" => notify_lists.promote.is_empty(),
+            _ => notify_lists.demote.is_empty(),
         };
-        let keys = self.variables(clone, facts);
-        self.announce(clone, task, set, &keys, own_empty);
+        let keys = self.notify_variables(clone, notify_lists);
+        self.notify_instances(clone, task, set, &keys, own_empty);
     }
 
     /// Creates the notifications of a set for all instances.
-    fn announce(
+    fn notify_instances(
         &mut self,
         clone: RscIx,
         task: &str,
@@ -278,7 +285,7 @@ impl Sched {
         own_empty: bool,
     ) {
         let required = if task == "stop" {
-            keys.get("notify_stop_resource").is_some_and(|list| list != " ")
+            keys.get("notify_stop_resource").is_some_and(|format_entries| format_entries != " ")
         } else {
             !own_empty
         };
@@ -287,7 +294,7 @@ impl Sched {
                 self.actions[ix].flags &= !flag::OPTIONAL;
             }
         }
-        for leaf in self.leaves(clone) {
+        for leaf in self.state.leaves(clone) {
             self.notify_leaf(leaf, task, set, keys, own_empty);
         }
     }
@@ -300,7 +307,7 @@ impl Sched {
         keys: &Attrs,
         own_empty: bool,
     ) {
-        for ix in self.rscs[leaf].actions.clone() {
+        for ix in self.state.rscs[leaf].actions.clone() {
             let action = &mut self.actions[ix];
             if action.not(flag::OPTIONAL)
                 && matches!(action.task.as_str(), "start" | "stop" | "promote" | "demote")
@@ -314,14 +321,14 @@ impl Sched {
             "start" | "promote" | "demote" if own_empty => return,
             _ => {}
         }
-        let r = &self.rscs[leaf];
+        let r = &self.state.rscs[leaf];
         if matches!(task, "stop" | "demote") {
             if r.orig_role == Role::Stopped {
                 return;
             }
             for node in r.active.clone() {
-                let stop = self.first_action(leaf, None, Some("stop"), None);
-                let n = &self.nodes[node];
+                let stop = self.newest_action(leaf, None, Some("stop"), None);
+                let n = &self.state.nodes[node];
                 if (n.unclean || n.remote_reset)
                     && stop.is_some_and(|s| self.actions[s].is(flag::PSEUDO))
                 {
@@ -338,12 +345,12 @@ impl Sched {
         if r.next_role == Role::Stopped {
             return;
         }
-        let start = self.first_action(leaf, None, Some("start"), None);
+        let start = self.newest_action(leaf, None, Some("start"), None);
         let Some(node) = r.assigned.map(|placed| placed.node) else { return };
-        if self.is_remote_kind(node)
-            && let Some(connection) = self.nodes[node].connection
+        if self.state.is_remote_kind(node)
+            && let Some(connection) = self.state.nodes[node].connection
         {
-            let key = op_key(&self.rscs[connection].id, "start", 0);
+            let key = op_key(&self.state.rscs[connection].id, "start", 0);
             let lost = self
                 .find_actions(connection, &key, None)
                 .into_iter()
@@ -371,7 +378,7 @@ impl Sched {
         keys: &Attrs,
     ) {
         let (Some(pseudo), Some(done)) = (pseudo, done) else { return };
-        if !self.nodes[node].online {
+        if !self.state.nodes[node].online {
             return;
         }
         if self.actions[pseudo].is(flag::RUNNABLE) {
@@ -379,23 +386,24 @@ impl Sched {
             self.relate(pseudo, notification, rel::ORDERED);
             self.relate(notification, done, rel::ORDERED);
             if post {
-                self.give_top_priority(notification);
+                self.set_top_priority(notification);
             }
         }
         let Some(post_done) = set.post_done.filter(|_| post) else { return };
-        for other in self.rscs[leaf].actions.clone().into_iter().rev() {
-            let recurring = self.action_meta_int(other, "interval").is_some_and(|ms| ms != 0);
+        for other in self.state.rscs[leaf].actions.clone().into_iter().rev() {
+            let recurring = self.actions[other].meta_int("interval").is_some_and(|ms| ms != 0);
             if recurring && self.actions[other].task != "cancel" {
                 self.relate(post_done, other, rel::ORDERED);
             }
         }
     }
 
-    /// What one instance is told.
+    /// Creates the notification for one instance.
     fn notification(&mut self, leaf: RscIx, node: NodeIx, pseudo: ActIx, keys: &Attrs) -> ActIx {
         let inherited = self.actions[pseudo].meta.clone();
         let word = |name: &str| inherited.get(name).cloned().unwrap_or_default();
-        let key = notify_key(&self.rscs[leaf].id, &word("notify_type"), &word("notify_operation"));
+        let key =
+            notify_key(&self.state.rscs[leaf].id, &word("notify_type"), &word("notify_operation"));
         let optional = self.actions[pseudo].is(flag::OPTIONAL);
         let task = self.actions[pseudo].task.clone();
         let ix = self.action(Some(leaf), &key, &task, Some(node), optional);
@@ -409,9 +417,10 @@ impl Sched {
         ix
     }
 
-    /// Is it a collective whose completion includes notifications?
+    /// Whether the resource's actions are complete only after their notifications.
     pub(crate) fn notifies(&self, rsc: RscIx) -> bool {
-        let r = &self.rscs[rsc];
-        r.notify && (matches!(r.variant, Variant::Clone | Variant::Bundle) || self.is_bundled(rsc))
+        let r = &self.state.rscs[rsc];
+        r.notify
+            && (matches!(r.variant, Variant::Clone | Variant::Bundle) || self.state.is_bundled(rsc))
     }
 }

@@ -1,79 +1,83 @@
-//! Actions on remote and guest nodes need their connections. Source: `spec/scheduler-actions.md` §9.
+//! Orders actions on remote and guest nodes relative to the nodes' connections.
+//! Source: `spec/scheduler-actions.md` §9.
 
 use cib::presence::Place;
 use xml::Element;
 
+use crate::Scheduler;
 use crate::action::{End, flag, rel};
 use crate::ids::{ActIx, NodeIx, RscIx};
-use crate::model::{Role, Sched, Variant};
+use crate::model::{Role, Variant};
 use crate::text::op_key;
 
-/// How a remote connection is.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Connection {
+enum ConnectionState {
     Unknown,
     Alive,
-    Resting,
+    Moving,
     Failed,
     Stopped,
 }
 
-impl Sched {
-    fn connection_state(&self, node: NodeIx) -> Connection {
-        let Some(connection) = self.nodes[node].connection else { return Connection::Unknown };
-        let c = &self.rscs[connection];
-        let (current, count, _) = self.active_choice(connection);
+impl Scheduler {
+    fn connection_state(&self, node: NodeIx) -> ConnectionState {
+        let Some(connection) = self.state.nodes[node].connection else {
+            return ConnectionState::Unknown;
+        };
+        let c = &self.state.rscs[connection];
+        let (current, count, _) = self.state.active_choice(connection);
         if c.next_role == Role::Stopped || c.assigned.is_none() {
-            if current.is_some_and(|host| self.nodes[host].unclean) {
-                return Connection::Failed;
+            if current.is_some_and(|host| self.state.nodes[host].unclean) {
+                return ConnectionState::Failed;
             }
             if !c.failed {
-                return Connection::Stopped;
+                return ConnectionState::Stopped;
             }
-            let n = &self.nodes[node];
+            let n = &self.state.nodes[node];
             if c.next_role == Role::Stopped
                 && c.remote_reconnect_ms != 0
                 && n.remote_fenced
                 && n.attrs.get("shutdown").is_none_or(|v| v == "0")
             {
-                return Connection::Unknown;
+                return ConnectionState::Unknown;
             }
-            return Connection::Failed;
+            return ConnectionState::Failed;
         }
-        let Some(host) = current else { return Connection::Unknown };
-        let host = &self.nodes[host];
+        let Some(host) = current else { return ConnectionState::Unknown };
+        let host = &self.state.nodes[host];
         if host.unclean || !host.online {
-            return Connection::Resting;
+            return ConnectionState::Moving;
         }
         if count > 1 && c.partial_source.is_some() && c.partial_target.is_some() {
-            return Connection::Resting;
+            return ConnectionState::Moving;
         }
-        Connection::Alive
+        ConnectionState::Alive
     }
 
-    /// Is a remote node's connection beyond recovery?
+    /// Whether a remote node's connection is unrecoverable.
     pub(crate) fn connection_failed(&self, node: NodeIx) -> bool {
-        self.connection_state(node) == Connection::Failed
+        self.connection_state(node) == ConnectionState::Failed
     }
 
-    /// A remote node that was up when it was heard of last, and is being connected again: the
-    /// controller that had its connection may have started something there in its last moment. What
-    /// counts as stopped is started elsewhere only once the node is there, and can be asked.
+    /// Handles remote nodes that were last known to be up and are being reconnected. The previous
+    /// controller may have started a resource there without recording it. Resources that appear
+    /// stopped therefore start elsewhere only after the node is connected and can be probed.
     fn order_after_reconnecting(&mut self) {
-        let primitives: Vec<RscIx> = self.top.iter().flat_map(|top| self.leaves(*top)).collect();
-        for node in self.node_order.clone() {
-            let Some(connection) = self.nodes[node].connection else { continue };
-            let (n, c) = (&self.nodes[node], &self.rscs[connection]);
+        let primitives: Vec<RscIx> =
+            self.state.top.iter().flat_map(|top| self.state.leaves(*top)).collect();
+        for node in self.state.node_order.clone() {
+            let Some(connection) = self.state.nodes[node].connection else { continue };
+            let (n, c) = (&self.state.nodes[node], &self.state.rscs[connection]);
             let was_used = |state: &Element| Place::Ring.has(state) && state.child("lrm").is_some();
             let was_up = n.state.as_deref().is_some_and(was_used);
             let is_lost = c.active.is_empty() && !c.failed && c.next_role == Role::Started;
-            if self.is_guest(node) || !was_up || n.remote_fenced || !is_lost {
+            if self.state.is_guest(node) || !was_up || n.remote_fenced || !is_lost {
                 continue;
             }
             for rsc in primitives.iter().copied() {
-                let r = &self.rscs[rsc];
+                let r = &self.state.rscs[rsc];
                 let may_be_there = r.allowed.get(node).is_some_and(|entry| entry.score >= 0)
-                    && self.rscs[self.uber(rsc)].variant < Variant::Clone;
+                    && self.state.rscs[self.state.uber(rsc)].variant < Variant::Clone;
                 let is_elsewhere = r.assigned.is_some_and(|placed| placed.node != node);
                 if may_be_there && is_elsewhere && r.active.is_empty() && !r.is_connection {
                     self.order_tasks(connection, "start", rsc, "start", rel::ORDERED);
@@ -91,26 +95,26 @@ impl Sched {
         for ix in all {
             let action = &self.actions[ix];
             let Some(rsc) = action.rsc else { continue };
-            if self.rscs[rsc].is_connection && action.task == "clear_failcount" {
-                let id = self.rscs[rsc].id.clone();
+            if self.state.rscs[rsc].is_connection && action.task == "clear_failcount" {
+                let id = self.state.rscs[rsc].id.clone();
                 let clear = End { action: Some(ix), ..End::default() };
-                if self.rscs[rsc].failed && self.rscs[rsc].launcher.is_some() {
-                    // Forgotten before that, a lost connection into a guest would count as there if
-                    // this plan is given up on the way.
+                if self.state.rscs[rsc].failed && self.state.rscs[rsc].launcher.is_some() {
+                    // Clear the failure after the stop. Otherwise, if the transition is aborted in
+                    // between, the lost connection would appear to be up.
                     self.order(End::key(rsc, op_key(&id, "stop", 0)), clear.clone(), rel::ORDERED);
                 }
                 self.order(clear, End::key(rsc, op_key(&id, "start", 0)), rel::ORDERED);
                 continue;
             }
             let Some(node) = action.node else { continue };
-            if !self.is_remote_kind(node) || action.is(flag::PSEUDO) {
+            if !self.state.is_remote_kind(node) || action.is(flag::PSEUDO) {
                 continue;
             }
-            let Some(connection) = self.nodes[node].connection else { continue };
+            let Some(connection) = self.state.nodes[node].connection else { continue };
             if action.task == "start" {
                 self.order_start_before_other_stops(rsc, node, connection);
             }
-            if self.is_guest(node) {
+            if self.state.is_guest(node) {
                 self.order_on_guest(ix, node, connection);
             } else {
                 self.order_on_remote(ix, node, connection);
@@ -118,60 +122,65 @@ impl Sched {
         }
     }
 
-    /// A start that moves a resource to a remote node must not leave it without a place.
+    /// When a resource moves to a remote node, connects that node before stopping the resource
+    /// elsewhere.
     fn order_start_before_other_stops(&mut self, rsc: RscIx, node: NodeIx, connection: RscIx) {
-        for other in self.rscs[rsc].actions.clone() {
+        for other in self.state.rscs[rsc].actions.clone() {
             let action = &self.actions[other];
             if action.node.is_none() || action.node == Some(node) || action.task != "stop" {
                 continue;
             }
-            let start = End::key(connection, op_key(&self.rscs[connection].id, "start", 0));
+            let start = End::key(connection, op_key(&self.state.rscs[connection].id, "start", 0));
             self.order(start, End { action: Some(other), ..End::default() }, rel::ORDERED);
         }
     }
 
     fn is_recurring(&self, ix: ActIx) -> bool {
-        self.action_meta_int(ix, "interval").is_some_and(|ms| ms > 0)
+        self.actions[ix].meta_int("interval").is_some_and(|ms| ms > 0)
     }
 
     fn connection_start_first(&mut self, connection: RscIx, ix: ActIx, flags: u32) {
-        let start = End::key(connection, op_key(&self.rscs[connection].id, "start", 0));
+        let start = End::key(connection, op_key(&self.state.rscs[connection].id, "start", 0));
         self.order(
             start,
             End { action: Some(ix), ..End::default() },
-            flags | rel::UFB | rel::ORDERED,
+            flags | rel::FIRST_BLOCKS_THEN | rel::ORDERED,
         );
     }
 
     fn connection_stop_last(&mut self, connection: RscIx, ix: ActIx, flags: u32) {
-        let stop = End::key(connection, op_key(&self.rscs[connection].id, "stop", 0));
+        let stop = End::key(connection, op_key(&self.state.rscs[connection].id, "stop", 0));
         self.order(End { action: Some(ix), ..End::default() }, stop, flags | rel::ORDERED);
     }
 
     fn order_on_guest(&mut self, ix: ActIx, node: NodeIx, connection: RscIx) {
-        let Some(launcher) = self.rscs[connection].launcher else { return };
-        let launcher_failed = self.rscs[launcher].failed;
+        let Some(launcher) = self.state.rscs[connection].launcher else { return };
+        let launcher_failed = self.state.rscs[launcher].failed;
         if launcher_failed {
             self.fence_node(node, "container failed", false);
         }
         let task = self.actions[ix].task.clone();
         let as_stop = matches!(task.as_str(), "stop" | "demote" | "migrate_to" | "migrate_from");
         if matches!(task.as_str(), "start" | "promote") {
-            let start = End::key(launcher, op_key(&self.rscs[launcher].id, "start", 0));
+            let start = End::key(launcher, op_key(&self.state.rscs[launcher].id, "start", 0));
             let then = End { action: Some(ix), ..End::default() };
-            self.order(start, then.clone(), rel::FIT | rel::UFB | rel::GUEST_ALLOWED);
-            let start = End::key(connection, op_key(&self.rscs[connection].id, "start", 0));
-            self.order(start, then, rel::UFB | rel::GUEST_ALLOWED);
+            self.order(
+                start,
+                then.clone(),
+                rel::FIRST_IMPLIES_THEN | rel::FIRST_BLOCKS_THEN | rel::GUEST_ALLOWED,
+            );
+            let start = End::key(connection, op_key(&self.state.rscs[connection].id, "start", 0));
+            self.order(start, then, rel::FIRST_BLOCKS_THEN | rel::GUEST_ALLOWED);
         } else if as_stop {
             if !launcher_failed {
-                let stop = End::key(connection, op_key(&self.rscs[connection].id, "stop", 0));
+                let stop = End::key(connection, op_key(&self.state.rscs[connection].id, "stop", 0));
                 let first = End { action: Some(ix), ..End::default() };
                 self.order(first, stop, rel::GUEST_ALLOWED);
             }
         } else if self.is_recurring(ix) {
-            // A recurring operation starts anew with the connection; its cancellation need not wait.
+            // Recurring operations restart with the connection. Cancellations need not wait for it.
             if task != "cancel" {
-                self.connection_start_first(connection, ix, rel::FIT);
+                self.connection_start_first(connection, ix, rel::FIRST_IMPLIES_THEN);
             }
         } else {
             self.connection_start_first(connection, ix, rel::NONE);
@@ -182,53 +191,60 @@ impl Sched {
         let state = self.connection_state(node);
         let mut task = self.actions[ix].task.clone();
         if matches!(task.as_str(), "migrate_to" | "migrate_from") {
-            // As far as the connection is concerned, leaving is a kind of stopping.
+            // Migration is ordered against the connection in the same way as a stop.
             task = "stop".into();
         }
         match task.as_str() {
             "start" | "promote" => {
-                let flags = if state == Connection::Failed { rel::FIT } else { rel::NONE };
+                let flags = if state == ConnectionState::Failed {
+                    rel::FIRST_IMPLIES_THEN
+                } else {
+                    rel::NONE
+                };
                 self.connection_start_first(connection, ix, flags);
             }
             "stop" => {
-                if state == Connection::Alive
-                    && self.rscs[connection].failed
-                    && self.nodes[node].unclean
-                    && !self.options.fencing
+                if state == ConnectionState::Alive
+                    && self.state.rscs[connection].failed
+                    && self.state.nodes[node].unclean
+                    && !self.state.options.fencing
                 {
-                    // Nobody can stop the resource, and without fencing nobody will say that it is
-                    // dead. Upstream's connection waits for that for ever. It may be restored.
-                } else if state == Connection::Alive {
-                    self.connection_stop_last(connection, ix, rel::TIF);
-                } else if state == Connection::Failed {
+                    // The resource cannot be stopped, and without fencing it is never assumed to
+                    // be. Pacemaker waits for the stop indefinitely. Omitting the ordering lets the
+                    // connection recover.
+                } else if state == ConnectionState::Alive {
+                    self.connection_stop_last(connection, ix, rel::THEN_IMPLIES_FIRST);
+                } else if state == ConnectionState::Failed {
                     self.fence_node(
                         node,
                         "resources are active but connection is unrecoverable",
                         false,
                     );
-                } else if self.rscs[connection].next_role == Role::Stopped {
-                    self.connection_stop_last(connection, ix, rel::TIF);
+                } else if self.state.rscs[connection].next_role == Role::Stopped {
+                    self.connection_stop_last(connection, ix, rel::THEN_IMPLIES_FIRST);
                 } else {
                     self.connection_start_first(connection, ix, rel::NONE);
                 }
             }
             "demote" => {
-                if matches!(state, Connection::Resting | Connection::Unknown) {
+                if matches!(state, ConnectionState::Moving | ConnectionState::Unknown) {
                     self.connection_start_first(connection, ix, rel::NONE);
                 }
             }
-            _ if self.is_recurring(ix) => self.connection_start_first(connection, ix, rel::FIT),
+            _ if self.is_recurring(ix) => {
+                self.connection_start_first(connection, ix, rel::FIRST_IMPLIES_THEN)
+            }
             _ => {
-                if task == "monitor" && state == Connection::Failed {
+                if task == "monitor" && state == ConnectionState::Failed {
                     self.fence_node(
                         node,
                         "resources are in unknown state and connection is unrecoverable",
                         false,
                     );
                 }
-                let host = self.current_node(connection);
-                if host.is_some() && state == Connection::Stopped {
-                    self.connection_stop_last(connection, ix, rel::UFB);
+                let host = self.state.current_node(connection);
+                if host.is_some() && state == ConnectionState::Stopped {
+                    self.connection_stop_last(connection, ix, rel::FIRST_BLOCKS_THEN);
                 } else {
                     self.connection_start_first(connection, ix, rel::NONE);
                 }

@@ -1,94 +1,107 @@
-//! Orderings and colocations that resources imply by their nature.
+//! Implicit orderings and colocations, such as those between the members of a group.
 //! Source: `spec/scheduler-constraints.md` §7.
 
 use cib::connections;
 
 use super::Colocation;
+use crate::Scheduler;
 use crate::action::{End, flag, rel};
 use crate::ids::{NodeIx, RscIx};
-use crate::model::{Role, Sched, Variant};
+use crate::model::{Role, Variant};
 use crate::options::Placement;
 use crate::score::INFINITY;
 use crate::text::op_key;
 use crate::trace::{Origin, Source};
 
-impl Sched {
-    /// Everything a resource implies, depth first.
+impl Scheduler {
+    /// Creates the implicit constraints of a resource and its descendants, depth first.
     pub(crate) fn internal_constraints(&mut self, rsc: RscIx) {
-        match self.rscs[rsc].variant {
-            Variant::Primitive => self.because(|| Origin::Own(rsc), |s| s.primitive_internal(rsc)),
-            Variant::Group => self.because(|| Origin::Group(rsc), |s| s.group_internal(rsc)),
-            Variant::Clone => self.because(|| Origin::Clone(rsc), |s| s.clone_internal(rsc)),
-            Variant::Bundle => self.because(|| Origin::Bundle(rsc), |s| s.bundle_internal(rsc)),
+        match self.state.rscs[rsc].variant {
+            Variant::Primitive => {
+                self.with_reason(|| Origin::Own(rsc), |s| s.primitive_internal(rsc))
+            }
+            Variant::Group => self.with_reason(|| Origin::Group(rsc), |s| s.group_internal(rsc)),
+            Variant::Clone => self.with_reason(|| Origin::Clone(rsc), |s| s.clone_internal(rsc)),
+            Variant::Bundle => self.with_reason(|| Origin::Bundle(rsc), |s| s.bundle_internal(rsc)),
         }
     }
 
-    fn own(&mut self, rsc: RscIx, first: &str, then: &str, flags: u32) {
+    fn order_own_tasks(&mut self, rsc: RscIx, first: &str, then: &str, flags: u32) {
         self.order_tasks(rsc, first, rsc, then, flags);
     }
 
     fn primitive_internal(&mut self, rsc: RscIx) {
-        if !self.rscs[rsc].managed {
+        if !self.state.rscs[rsc].managed {
             return;
         }
-        let check_unfencing = !self.rscs[rsc].fence_device
+        let check_unfencing = !self.state.rscs[rsc].fence_device
             && self.unfencing_enabled
-            && self.rscs[rsc].needs_unfencing;
-        let check_utilization =
-            !self.rscs[rsc].utilization.is_empty() && self.options.placement != Placement::Default;
-        self.own(rsc, "stop", "start", rel::ORDERED | rel::FIT | rel::INTERMEDIATE_STOP);
-        let top = self.uber(rsc);
-        if self.rscs[top].promotable || self.rscs[rsc].orig_role > Role::Unpromoted {
-            self.own(rsc, "demote", "stop", rel::PROMOTED_TIF);
-            self.own(rsc, "start", "promote", rel::UFB);
+            && self.state.rscs[rsc].needs_unfencing;
+        let check_utilization = !self.state.rscs[rsc].utilization.is_empty()
+            && self.state.options.placement != Placement::Default;
+        self.order_own_tasks(
+            rsc,
+            "stop",
+            "start",
+            rel::ORDERED | rel::FIRST_IMPLIES_THEN | rel::INTERMEDIATE_STOP,
+        );
+        let top = self.state.uber(rsc);
+        if self.state.rscs[top].promotable || self.state.rscs[rsc].orig_role > Role::Unpromoted {
+            self.order_own_tasks(rsc, "demote", "stop", rel::PROMOTED_THEN_IMPLIES_FIRST);
+            self.order_own_tasks(rsc, "start", "promote", rel::FIRST_BLOCKS_THEN);
         }
-        self.own(rsc, "lrm_delete", "monitor", rel::IF_ON_SAME_NODE | rel::THEN_CANCELS_FIRST);
-        let allowed = self.in_order(&self.rscs[rsc].allowed);
+        self.order_own_tasks(
+            rsc,
+            "lrm_delete",
+            "monitor",
+            rel::IF_ON_SAME_NODE | rel::THEN_CANCELS_FIRST,
+        );
+        let allowed = self.state.in_order(&self.state.rscs[rsc].allowed);
         if check_unfencing {
             self.order_unfencing(rsc, &allowed);
         }
         if check_utilization {
             self.order_load(rsc, &allowed);
         }
-        if let Some(launcher) = self.rscs[rsc].launcher {
+        if let Some(launcher) = self.state.rscs[rsc].launcher {
             self.launched_internal(rsc, launcher);
         }
-        let r = &self.rscs[rsc];
+        let r = &self.state.rscs[rsc];
         if r.is_connection || r.fence_device {
-            for node in self.in_order(&self.rscs[rsc].allowed) {
-                if self.nodes[node].connection.is_some()
-                    && let Some(entry) = self.rscs[rsc].allowed.get_mut(node)
+            for node in self.state.in_order(&self.state.rscs[rsc].allowed) {
+                if self.state.nodes[node].connection.is_some()
+                    && let Some(entry) = self.state.rscs[rsc].allowed.get_mut(node)
                 {
                     entry.score = -INFINITY;
                 }
             }
-            self.note(rsc, |_| Source::NotOnRemote);
+            self.trace_scores(rsc, |_| Source::NotOnRemote);
         }
-        if self.rscs[rsc].is_connection {
-            self.only_where_held(rsc);
+        if self.state.rscs[rsc].is_connection {
+            self.ban_unsupported_hosts(rsc);
         }
     }
 
-    /// Keeps a connection off nodes whose controllers say that they cannot hold any. What a probe
-    /// says comes too late: until all nodes are probed, a virtual machine would follow the hope for
-    /// its guest node's connection from one to the next.
-    fn only_where_held(&mut self, rsc: RscIx) {
-        for node in self.in_order(&self.rscs[rsc].allowed) {
-            let held = self.nodes[node].attrs.get(connections::ATTRIBUTE);
-            if held.is_some_and(|held| held == connections::NONE)
-                && let Some(entry) = self.rscs[rsc].allowed.get_mut(node)
+    /// Bans a connection from nodes whose controller does not support remote connections. Relying
+    /// on probes would be too late: until all nodes were probed, a virtual machine would be moved
+    /// from node to node in search of one that can run its guest connection.
+    fn ban_unsupported_hosts(&mut self, rsc: RscIx) {
+        for node in self.state.in_order(&self.state.rscs[rsc].allowed) {
+            let support = self.state.nodes[node].attrs.get(connections::ATTRIBUTE);
+            if support.is_some_and(|support| support == connections::NONE)
+                && let Some(entry) = self.state.rscs[rsc].allowed.get_mut(node)
             {
                 entry.score = -INFINITY;
             }
         }
-        self.note(rsc, |_| Source::CannotConnect);
+        self.trace_scores(rsc, |_| Source::CannotConnect);
     }
 
     fn order_unfencing(&mut self, rsc: RscIx, allowed: &[NodeIx]) {
         for node in allowed {
             let unfence = self.fence_op(*node, Some("on"), true, None, false);
-            let stop = End::key(rsc, op_key(&self.rscs[rsc].id, "stop", 0));
-            let start = End::key(rsc, op_key(&self.rscs[rsc].id, "start", 0));
+            let stop = End::key(rsc, op_key(&self.state.rscs[rsc].id, "stop", 0));
+            let start = End::key(rsc, op_key(&self.state.rscs[rsc].id, "start", 0));
             let end = End { action: Some(unfence), ..End::default() };
             self.order(stop, end.clone(), rel::ORDERED | rel::IF_ON_SAME_NODE);
             self.order(end, start, rel::FIRST_IMPLIES_SAME_NODE_THEN | rel::IF_ON_SAME_NODE);
@@ -96,7 +109,7 @@ impl Sched {
     }
 
     fn load_stopped(&mut self, node: NodeIx) -> crate::ids::ActIx {
-        let name = format!("load_stopped_{}", self.nodes[node].name);
+        let name = format!("load_stopped_{}", self.state.nodes[node].name);
         let ix = self.pseudo_op(&name);
         if self.actions[ix].node.is_none() {
             self.actions[ix].node = Some(node);
@@ -107,59 +120,70 @@ impl Sched {
 
     fn order_load(&mut self, rsc: RscIx, allowed: &[NodeIx]) {
         let flags = rel::IF_ON_SAME_NODE_OR_TARGET;
-        for node in self.rscs[rsc].active.clone() {
+        for node in self.state.rscs[rsc].active.clone() {
             let load = self.load_stopped(node);
-            let stop = End::key(rsc, op_key(&self.rscs[rsc].id, "stop", 0));
+            let stop = End::key(rsc, op_key(&self.state.rscs[rsc].id, "stop", 0));
             self.order(stop, End { action: Some(load), ..End::default() }, flags);
         }
         for node in allowed {
             let load = self.load_stopped(*node);
             for task in ["start", "migrate_to"] {
-                let then = End::key(rsc, op_key(&self.rscs[rsc].id, task, 0));
+                let then = End::key(rsc, op_key(&self.state.rscs[rsc].id, task, 0));
                 self.order(End { action: Some(load), ..End::default() }, then, flags);
             }
         }
     }
 
     fn launched_internal(&mut self, rsc: RscIx, launcher: RscIx) {
-        let nesting = self.rscs[rsc].remote_nesting_allowed;
-        let is_connection = self.rscs[rsc].is_connection;
+        let nesting = self.state.rscs[rsc].remote_nesting_allowed;
+        let is_connection = self.state.rscs[rsc].is_connection;
         if is_connection {
             if !nesting {
                 let remotes: Vec<NodeIx> = self
-                    .in_order(&self.rscs[launcher].allowed)
+                    .state
+                    .in_order(&self.state.rscs[launcher].allowed)
                     .into_iter()
-                    .filter(|n| self.is_remote_kind(*n))
+                    .filter(|n| self.state.is_remote_kind(*n))
                     .collect();
                 for node in remotes {
-                    if let Some(entry) = self.rscs[launcher].allowed.get_mut(node) {
+                    if let Some(entry) = self.state.rscs[launcher].allowed.get_mut(node) {
                         entry.score = -INFINITY;
                     }
                 }
-                self.note(launcher, |_| Source::Container);
+                self.trace_scores(launcher, |_| Source::Container);
             }
             self.order_tasks(launcher, "monitor", rsc, "stop", rel::ORDERED);
         }
         let remote = if is_connection {
             None
-        } else if self.rscs[launcher].is_connection {
+        } else if self.state.rscs[launcher].is_connection {
             Some(launcher)
         } else {
-            self.rscs[launcher].launched.iter().copied().find(|r| self.rscs[*r].is_connection)
+            self.state.rscs[launcher]
+                .launched
+                .iter()
+                .copied()
+                .find(|r| self.state.rscs[*r].is_connection)
         };
         if let Some(remote) = remote {
-            for node in self.in_order(&self.rscs[rsc].allowed) {
-                if self.nodes[node].connection != Some(remote)
-                    && let Some(entry) = self.rscs[rsc].allowed.get_mut(node)
+            for node in self.state.in_order(&self.state.rscs[rsc].allowed) {
+                if self.state.nodes[node].connection != Some(remote)
+                    && let Some(entry) = self.state.rscs[rsc].allowed.get_mut(node)
                 {
                     entry.score = -INFINITY;
                 }
             }
-            self.note(rsc, |_| Source::Container);
+            self.trace_scores(rsc, |_| Source::Container);
             return;
         }
-        self.order_tasks(launcher, "start", rsc, "start", rel::FIT | rel::UFB);
-        self.order_tasks(rsc, "stop", launcher, "stop", rel::TIF);
+        self.order_tasks(
+            launcher,
+            "start",
+            rsc,
+            "start",
+            rel::FIRST_IMPLIES_THEN | rel::FIRST_BLOCKS_THEN,
+        );
+        self.order_tasks(rsc, "stop", launcher, "stop", rel::THEN_IMPLIES_FIRST);
         self.new_colocation(Colocation {
             id: "#resource-with-container".into(),
             dependent: rsc,
@@ -174,14 +198,15 @@ impl Sched {
     }
 
     fn group_internal(&mut self, group: RscIx) {
-        self.own(group, "stop", "stopped", rel::UFB);
-        self.own(group, "stopped", "start", rel::ORDERED);
-        self.own(group, "start", "running", rel::UFB);
-        let (ordered, colocated) = (self.rscs[group].ordered, self.rscs[group].colocated);
-        let promotable = self.rscs[self.uber(group)].promotable;
+        self.order_own_tasks(group, "stop", "stopped", rel::FIRST_BLOCKS_THEN);
+        self.order_own_tasks(group, "stopped", "start", rel::ORDERED);
+        self.order_own_tasks(group, "start", "running", rel::FIRST_BLOCKS_THEN);
+        let (ordered, colocated) =
+            (self.state.rscs[group].ordered, self.state.rscs[group].colocated);
+        let promotable = self.state.rscs[self.state.uber(group)].promotable;
         let mut previous: Option<RscIx> = None;
         let mut last_active: Option<RscIx> = None;
-        for member in self.rscs[group].children.clone() {
+        for member in self.state.rscs[group].children.clone() {
             self.internal_constraints(member);
             if let Some(previous) = previous.filter(|_| colocated) {
                 self.new_colocation(Colocation {
@@ -193,27 +218,28 @@ impl Sched {
                     primary_role: Role::Unknown,
                     node_attribute: "#uname".into(),
                     explicit: false,
-                    influence: self.rscs[member].critical,
+                    influence: self.state.rscs[member].critical,
                 });
             }
-            let (mut down, mut post_down) = (rel::TIFG, rel::FITG);
+            let (mut down, mut post_down) = (rel::THEN_GRAPHS_FIRST, rel::FIRST_GRAPHS_THEN);
             if previous.is_none() && ordered {
                 down |= rel::ORDERED;
-                post_down = rel::FIT;
+                post_down = rel::FIRST_IMPLIES_THEN;
             }
-            let up = rel::UFB | rel::FIT | rel::FITG;
+            let up = rel::FIRST_BLOCKS_THEN | rel::FIRST_IMPLIES_THEN | rel::FIRST_GRAPHS_THEN;
             if promotable {
                 self.order_tasks(group, "demote", member, "demote", down);
                 self.order_tasks(member, "demote", group, "demoted", post_down);
                 self.order_tasks(member, "promote", group, "promoted", up);
-                self.order_tasks(group, "promote", member, "promote", rel::TIFG);
+                self.order_tasks(group, "promote", member, "promote", rel::THEN_GRAPHS_FIRST);
             }
             self.order_tasks(group, "stop", member, "stop", down);
             self.order_tasks(member, "stop", group, "stopped", post_down);
-            self.order_tasks(group, "start", member, "start", rel::TIFG);
+            self.order_tasks(group, "start", member, "start", rel::THEN_GRAPHS_FIRST);
             self.order_tasks(member, "start", group, "running", up);
             if !ordered {
-                let flags = rel::FIT | rel::UFB | rel::TIFG;
+                let flags =
+                    rel::FIRST_IMPLIES_THEN | rel::FIRST_BLOCKS_THEN | rel::THEN_GRAPHS_FIRST;
                 self.order_tasks(group, "start", member, "start", flags);
                 if promotable {
                     self.order_tasks(group, "promote", member, "promote", flags);
@@ -221,11 +247,11 @@ impl Sched {
             } else if let Some(previous) = previous {
                 self.order_member(previous, member, promotable);
             }
-            let active = !self.rscs[member].active.is_empty();
+            let active = !self.state.rscs[member].active.is_empty();
             if active
                 && ordered
                 && let Some(previous) = previous
-                && self.rscs[previous].active.is_empty()
+                && self.state.rscs[previous].active.is_empty()
                 && let Some(last) = last_active
             {
                 self.order_tasks(member, "stop", last, "stop", rel::ORDERED);
@@ -238,37 +264,62 @@ impl Sched {
     }
 
     fn order_member(&mut self, previous: RscIx, member: RscIx, promotable: bool) {
-        self.order_tasks(previous, "start", member, "start", rel::FIT | rel::UFB);
+        self.order_tasks(
+            previous,
+            "start",
+            member,
+            "start",
+            rel::FIRST_IMPLIES_THEN | rel::FIRST_BLOCKS_THEN,
+        );
         self.order_tasks(member, "stop", previous, "stop", rel::ORDERED | rel::INTERMEDIATE_STOP);
-        if !self.rscs[member].active.is_empty() && self.rscs[previous].active.is_empty() {
-            self.order_tasks(member, "stop", previous, "start", rel::TIF | rel::UFB);
+        if !self.state.rscs[member].active.is_empty() && self.state.rscs[previous].active.is_empty()
+        {
+            self.order_tasks(
+                member,
+                "stop",
+                previous,
+                "start",
+                rel::THEN_IMPLIES_FIRST | rel::FIRST_BLOCKS_THEN,
+            );
         }
         if promotable {
-            self.order_tasks(previous, "promote", member, "promote", rel::FIT | rel::UFB);
+            self.order_tasks(
+                previous,
+                "promote",
+                member,
+                "promote",
+                rel::FIRST_IMPLIES_THEN | rel::FIRST_BLOCKS_THEN,
+            );
             self.order_tasks(member, "demote", previous, "demote", rel::ORDERED);
         }
     }
 
     fn clone_internal(&mut self, clone: RscIx) {
-        self.own(clone, "stopped", "start", rel::ORDERED);
-        self.own(clone, "start", "running", rel::UFB);
-        self.own(clone, "stop", "stopped", rel::UFB);
-        let promotable = self.rscs[clone].promotable;
-        let ordered = self.rscs[clone].clone.ordered;
+        self.order_own_tasks(clone, "stopped", "start", rel::ORDERED);
+        self.order_own_tasks(clone, "start", "running", rel::FIRST_BLOCKS_THEN);
+        self.order_own_tasks(clone, "stop", "stopped", rel::FIRST_BLOCKS_THEN);
+        let promotable = self.state.rscs[clone].promotable;
+        let ordered = self.state.rscs[clone].clone.ordered;
         if promotable {
-            self.own(clone, "demoted", "stop", rel::ORDERED);
-            self.own(clone, "running", "promote", rel::UFB);
+            self.order_own_tasks(clone, "demoted", "stop", rel::ORDERED);
+            self.order_own_tasks(clone, "running", "promote", rel::FIRST_BLOCKS_THEN);
         }
         if ordered {
             self.sort_children_by_number(clone);
         }
-        let children = self.rscs[clone].children.clone();
+        let children = self.state.rscs[clone].children.clone();
         for (n, child) in children.iter().copied().enumerate() {
             self.internal_constraints(child);
-            self.order_tasks(clone, "start", child, "start", rel::UFB | rel::TIFG);
-            self.order_tasks(child, "start", clone, "running", rel::FITG);
-            self.order_tasks(clone, "stop", child, "stop", rel::TIFG);
-            self.order_tasks(child, "stop", clone, "stopped", rel::FITG);
+            self.order_tasks(
+                clone,
+                "start",
+                child,
+                "start",
+                rel::FIRST_BLOCKS_THEN | rel::THEN_GRAPHS_FIRST,
+            );
+            self.order_tasks(child, "start", clone, "running", rel::FIRST_GRAPHS_THEN);
+            self.order_tasks(clone, "stop", child, "stop", rel::THEN_GRAPHS_FIRST);
+            self.order_tasks(child, "stop", clone, "stopped", rel::FIRST_GRAPHS_THEN);
             if ordered {
                 for later in &children[n + 1..] {
                     self.order_tasks(child, "start", *later, "start", rel::ORDERED);
@@ -281,8 +332,8 @@ impl Sched {
         }
     }
 
-    /// A promotable collective finishes one thing before it starts the next.
-    fn restart_set(&mut self, rsc: RscIx) {
+    /// Orders the phases of a promotable clone or bundle: demote, stop, start, promote.
+    fn order_promotable_phases(&mut self, rsc: RscIx) {
         for (first, then) in [
             ("stopped", "start"),
             ("stopped", "promote"),
@@ -292,12 +343,12 @@ impl Sched {
             ("running", "promote"),
             ("demote", "demoted"),
         ] {
-            self.own(rsc, first, then, rel::ORDERED);
+            self.order_own_tasks(rsc, first, then, rel::ORDERED);
         }
     }
 
     fn promotable_internal(&mut self, clone: RscIx, children: &[RscIx], ordered: bool) {
-        self.restart_set(clone);
+        self.order_promotable_phases(clone);
         let mut previous: Option<RscIx> = None;
         for child in children.iter().copied() {
             self.order_tasks(child, "demote", child, "promote", rel::ORDERED);
@@ -306,8 +357,8 @@ impl Sched {
             if let Some(previous) = previous.filter(|_| ordered) {
                 self.order_tasks(previous, "promote", child, "promote", rel::ORDERED);
             }
-            self.order_tasks(clone, "demote", child, "demote", rel::TIFG);
-            self.order_tasks(child, "demote", clone, "demoted", rel::FITG);
+            self.order_tasks(clone, "demote", child, "demote", rel::THEN_GRAPHS_FIRST);
+            self.order_tasks(child, "demote", clone, "demoted", rel::FIRST_GRAPHS_THEN);
             if let Some(previous) = previous.filter(|_| ordered) {
                 self.order_tasks(child, "demote", previous, "demote", rel::ORDERED);
             }
@@ -316,20 +367,38 @@ impl Sched {
     }
 
     fn bundle_internal(&mut self, bundle: RscIx) {
-        for replica in self.rscs[bundle].bundle.replicas.clone() {
+        for replica in self.state.rscs[bundle].bundle.replicas.clone() {
             let container = replica.container;
             self.internal_constraints(container);
-            self.order_tasks(bundle, "start", container, "start", rel::UFB | rel::TIFG);
+            self.order_tasks(
+                bundle,
+                "start",
+                container,
+                "start",
+                rel::FIRST_BLOCKS_THEN | rel::THEN_GRAPHS_FIRST,
+            );
             if let Some(child) = replica.child {
-                self.order_tasks(bundle, "stop", child, "stop", rel::TIFG);
+                self.order_tasks(bundle, "stop", child, "stop", rel::THEN_GRAPHS_FIRST);
             }
-            self.order_tasks(bundle, "stop", container, "stop", rel::TIFG);
-            self.order_tasks(container, "start", bundle, "running", rel::FITG);
-            self.order_tasks(container, "stop", bundle, "stopped", rel::FITG);
+            self.order_tasks(bundle, "stop", container, "stop", rel::THEN_GRAPHS_FIRST);
+            self.order_tasks(container, "start", bundle, "running", rel::FIRST_GRAPHS_THEN);
+            self.order_tasks(container, "stop", bundle, "stopped", rel::FIRST_GRAPHS_THEN);
             if let Some(ip) = replica.ip {
                 self.internal_constraints(ip);
-                self.order_tasks(ip, "start", container, "start", rel::UFB | rel::GUEST_ALLOWED);
-                self.order_tasks(container, "stop", ip, "stop", rel::TIF | rel::GUEST_ALLOWED);
+                self.order_tasks(
+                    ip,
+                    "start",
+                    container,
+                    "start",
+                    rel::FIRST_BLOCKS_THEN | rel::GUEST_ALLOWED,
+                );
+                self.order_tasks(
+                    container,
+                    "stop",
+                    ip,
+                    "stop",
+                    rel::THEN_IMPLIES_FIRST | rel::GUEST_ALLOWED,
+                );
                 self.new_colocation(Colocation {
                     id: "#ip-with-container".into(),
                     dependent: ip,
@@ -346,18 +415,18 @@ impl Sched {
                 self.internal_constraints(remote);
             }
         }
-        let Some(inner) = self.rscs[bundle].bundle.inner else { return };
-        self.order_tasks(bundle, "start", inner, "start", rel::TIFG);
-        self.order_tasks(inner, "running", bundle, "running", rel::FITG);
-        self.order_tasks(bundle, "stop", inner, "stop", rel::TIFG);
-        self.order_tasks(inner, "stopped", bundle, "stopped", rel::FITG);
+        let Some(inner) = self.state.rscs[bundle].bundle.inner else { return };
+        self.order_tasks(bundle, "start", inner, "start", rel::THEN_GRAPHS_FIRST);
+        self.order_tasks(inner, "running", bundle, "running", rel::FIRST_GRAPHS_THEN);
+        self.order_tasks(bundle, "stop", inner, "stop", rel::THEN_GRAPHS_FIRST);
+        self.order_tasks(inner, "stopped", bundle, "stopped", rel::FIRST_GRAPHS_THEN);
         self.internal_constraints(inner);
-        if self.rscs[inner].promotable {
-            self.restart_set(bundle);
-            self.order_tasks(bundle, "demote", inner, "demote", rel::TIFG);
-            self.order_tasks(inner, "demoted", bundle, "demoted", rel::FITG);
-            self.order_tasks(bundle, "promote", inner, "promote", rel::TIFG);
-            self.order_tasks(inner, "promoted", bundle, "promoted", rel::FITG);
+        if self.state.rscs[inner].promotable {
+            self.order_promotable_phases(bundle);
+            self.order_tasks(bundle, "demote", inner, "demote", rel::THEN_GRAPHS_FIRST);
+            self.order_tasks(inner, "demoted", bundle, "demoted", rel::FIRST_GRAPHS_THEN);
+            self.order_tasks(bundle, "promote", inner, "promote", rel::THEN_GRAPHS_FIRST);
+            self.order_tasks(inner, "promoted", bundle, "promoted", rel::FIRST_GRAPHS_THEN);
         }
     }
 }

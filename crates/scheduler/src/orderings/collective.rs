@@ -1,19 +1,22 @@
-//! Relations that touch clones and bundles: with each instance, or instance by instance.
+//! Applies relations of clones and bundles to their instances, pairwise if they are interleaved.
 //! Source: `spec/scheduler-actions.md` §11.5, last paragraph.
 
 use ecow::EcoVec;
 
 use super::update::{FIRST, THEN};
+use crate::Scheduler;
 use crate::action::{flag, rel};
 use crate::ids::{ActIx, NodeIx, RscIx};
-use crate::model::{Role, Sched, Variant};
-use crate::trace::How;
+use crate::model::{Role, Variant};
+use crate::trace::DecisionKind;
 
-impl Sched {
+impl Scheduler {
     fn collective_instances(&self, rsc: RscIx) -> EcoVec<RscIx> {
-        match self.rscs[rsc].variant {
-            Variant::Bundle => self.rscs[rsc].bundle.replicas.iter().map(|r| r.container).collect(),
-            _ => self.rscs[rsc].children.clone(),
+        match self.state.rscs[rsc].variant {
+            Variant::Bundle => {
+                self.state.rscs[rsc].bundle.replicas.iter().map(|r| r.container).collect()
+            }
+            _ => self.state.rscs[rsc].children.clone(),
         }
     }
 
@@ -21,7 +24,9 @@ impl Sched {
         let (Some(a), Some(b)) = (self.actions[first].rsc, self.actions[then].rsc) else {
             return false;
         };
-        if a == b || self.rscs[a].variant < Variant::Clone || self.rscs[b].variant < Variant::Clone
+        if a == b
+            || self.state.rscs[a].variant < Variant::Clone
+            || self.state.rscs[b].variant < Variant::Clone
         {
             return false;
         }
@@ -45,10 +50,10 @@ impl Sched {
         let mut changed = self.update_base(first, then, flags, filter, kind);
         let task = self.actions[then].task.clone();
         for instance in self.collective_instances(rsc) {
-            let Some(action) = self.first_action(instance, None, Some(&task), node) else {
+            let Some(action) = self.newest_action(instance, None, Some(&task), node) else {
                 continue;
             };
-            if self.flags_seen(action, node) & flag::RUNNABLE == 0 {
+            if self.effective_flags(action, node) & flag::RUNNABLE == 0 {
                 continue;
             }
             let change = self.update_pair(instance, first, action, node, flags, filter, kind);
@@ -60,13 +65,13 @@ impl Sched {
         changed
     }
 
-    /// The replica's inner resource, where that is what really acts.
-    fn acting(&self, instance: RscIx, task: &str, is_first: bool) -> RscIx {
-        if !self.rscs[instance].replica_container {
+    /// Maps a replica's container to the resource inside it, for tasks that this resource performs.
+    fn acting_resource(&self, instance: RscIx, task: &str, is_first: bool) -> RscIx {
+        if !self.state.rscs[instance].replica_container {
             return instance;
         }
         let inner = if is_first {
-            // What comes first is the service inside, except that it is stopped with its container.
+            // Successors wait for the service inside the container, except when it stops.
             !matches!(task, "stop" | "stopped")
         } else {
             matches!(task, "promote" | "promoted" | "demote" | "demoted")
@@ -74,10 +79,10 @@ impl Sched {
         if !inner {
             return instance;
         }
-        self.rscs[instance]
+        self.state.rscs[instance]
             .parent
             .and_then(|bundle| {
-                self.rscs[bundle].bundle.replicas.iter().find(|r| r.container == instance)
+                self.state.rscs[bundle].bundle.replicas.iter().find(|r| r.container == instance)
             })
             .and_then(|replica| replica.child)
             .unwrap_or(instance)
@@ -91,8 +96,8 @@ impl Sched {
         node: Option<NodeIx>,
         is_first: bool,
     ) -> Option<ActIx> {
-        let rsc = self.acting(instance, &self.actions[ix].task, is_first);
-        self.first_action(rsc, None, Some(task), node)
+        let rsc = self.acting_resource(instance, &self.actions[ix].task, is_first);
+        self.newest_action(rsc, None, Some(task), node)
     }
 
     fn update_interleaved(
@@ -116,10 +121,16 @@ impl Sched {
             let found = self.compatible_instance(then_instance, first_rsc, Role::Unknown, current);
             let Some(first_instance) = found else {
                 if !current
-                    && kind & (rel::UFB | rel::FIT) != 0
+                    && kind & (rel::FIRST_BLOCKS_THEN | rel::FIRST_IMPLIES_THEN) != 0
                     && self.assign_to(then_instance, None, true, true)
                 {
-                    self.note_decision(then_instance, How::NoPeer(first_rsc), &[], None, None);
+                    self.trace_decision(
+                        then_instance,
+                        DecisionKind::NoInterleavedInstance(first_rsc),
+                        &[],
+                        None,
+                        None,
+                    );
                     changed |= THEN;
                 }
                 continue;
@@ -131,11 +142,11 @@ impl Sched {
             let Some(b) = self.instance_action(then, then_instance, &then_task, None, false) else {
                 continue;
             };
-            self.note_relation_moved((first, then), (a, b));
+            self.trace_relation_moved((first, then), (a, b));
             if self.relate(a, b, kind) {
                 changed |= FIRST | THEN;
             }
-            let seen = self.flags_seen(a, node);
+            let seen = self.effective_flags(a, node);
             changed |= self.update_pair(then_instance, a, b, node, seen, filter, kind);
         }
         changed

@@ -1,77 +1,108 @@
-//! Probes come before what depends on their results. Source: `spec/scheduler-actions.md` §11.3.
+//! Orders probes before the actions that depend on their results.
+//! Source: `spec/scheduler-actions.md` §11.3.
 
 use hashbrown::HashSet;
 
+use crate::Scheduler;
 use crate::action::{Ordering, flag, rel};
-use crate::ids::{ActIx, RscIx};
-use crate::model::{Role, Sched, Variant};
+use crate::ids::{ActIx, Id, RscIx};
+use crate::model::{Role, Variant};
+use crate::text::op_key;
 
-impl Sched {
+impl Scheduler {
     pub(crate) fn order_probes(&mut self, orderings: &[Ordering]) {
-        let leaves: Vec<RscIx> = self.top.iter().flat_map(|top| self.leaves(*top)).collect();
+        let leaves: Vec<RscIx> =
+            self.state.top.iter().flat_map(|top| self.state.leaves(*top)).collect();
+        let mut relevant = None;
         for rsc in leaves {
-            self.order_then_probes(rsc);
+            self.order_then_probes(rsc, &mut relevant);
         }
         for ordering in orderings {
             self.order_probe_as_stop(ordering);
         }
     }
 
-    fn order_then_probes(&mut self, rsc: RscIx) {
-        let key = self.rscs[rsc].task_key("monitor");
+    /// Marks, by action index, the actions of primitives that could restart and everything ordered
+    /// before them. Searching only these keeps long chains of stopped resources cheap.
+    fn actions_before_restarts(&self) -> Vec<bool> {
+        let mut pending = Vec::new();
+        for r in self.state.rscs.iter().filter(|r| r.variant == Variant::Primitive) {
+            if ["stop", "demote"].iter().any(|task| r.with_key(&op_key(&r.id, task, 0)).is_some()) {
+                pending.extend_from_slice(&r.actions);
+            }
+        }
+        let mut marked = vec![false; self.actions.len()];
+        while let Some(ix) = pending.pop() {
+            if !std::mem::replace(&mut marked[ix.index()], true) {
+                pending.extend(self.actions[ix].before.iter().map(|relation| relation.action));
+            }
+        }
+        marked
+    }
+
+    /// `relevant` caches [`Self::actions_before_restarts`], which is only needed if there are probes.
+    fn order_then_probes(&mut self, rsc: RscIx, relevant: &mut Option<Vec<bool>>) {
+        let key = self.state.rscs[rsc].task_key("monitor");
         let mut visited = HashSet::new();
         for probe in self.find_actions(rsc, &key, None) {
+            let relevant = relevant.get_or_insert_with(|| self.actions_before_restarts());
             let after = self.actions[probe].after.clone();
             for relation in after.iter().rev() {
                 self.order_instance_starts(probe, relation.action, relation.flags);
                 visited.clear();
-                self.order_restarts(probe, relation.action, &mut visited);
+                self.order_restarts(probe, relation.action, relevant, &mut visited);
             }
         }
     }
 
-    /// A failed probe of a clone must not let its inactive instances start.
+    /// If a clone's probe cannot run, its inactive instances must not start.
     fn order_instance_starts(&mut self, probe: ActIx, after: ActIx, flags: u32) {
         let action = &self.actions[after];
         let Some(clone) = action.rsc else { return };
-        if self.rscs[clone].variant < Variant::Clone
+        if self.state.rscs[clone].variant < Variant::Clone
             || action.task != "start"
             || self.actions[probe].is(flag::RUNNABLE)
-            || flags & rel::UFB != 0
+            || flags & rel::FIRST_BLOCKS_THEN != 0
         {
             return;
         }
         let following: Vec<ActIx> = action.after.iter().rev().map(|r| r.action).collect();
         for then in following {
             let Some(rsc) = self.actions[then].rsc else { continue };
-            if !self.rscs[rsc].active.is_empty()
-                || self.uber(rsc) != clone
+            if !self.state.rscs[rsc].active.is_empty()
+                || self.state.uber(rsc) != clone
                 || self.actions[then].task != "start"
             {
                 continue;
             }
-            self.relate(probe, then, rel::ORDERED | rel::UFB);
+            self.relate(probe, then, rel::ORDERED | rel::FIRST_BLOCKS_THEN);
         }
     }
 
-    /// What a probe may make restart waits for it.
-    fn order_restarts(&mut self, probe: ActIx, after: ActIx, visited: &mut HashSet<ActIx>) {
+    /// Orders a probe before the stops and demotions that its result could cause.
+    fn order_restarts(
+        &mut self,
+        probe: ActIx,
+        after: ActIx,
+        relevant: &[bool],
+        visited: &mut HashSet<ActIx>,
+    ) {
         let Some(probed) = self.actions[probe].rsc else { return };
-        if !visited.insert(after) {
+        if !relevant[after.index()] || !visited.insert(after) {
             return;
         }
         let rsc = self.actions[after].rsc;
         let mut compatible = None;
         let mut interleaved = false;
         if let Some(rsc) = rsc {
-            if self.rscs[rsc].variant == Variant::Primitive && rsc != probed {
+            if self.state.rscs[rsc].variant == Variant::Primitive && rsc != probed {
                 let reverse = match self.actions[after].task.as_str() {
                     "start" => Some("stop"),
                     "promote" => Some("demote"),
                     _ => None,
                 };
                 if let Some(reverse) = reverse {
-                    let key = self.rscs[rsc].task_key(reverse);
+                    let key = self.state.rscs[rsc].task_key(reverse);
                     for then in self.find_actions(rsc, &key, None) {
                         if self.actions[then].not(flag::PSEUDO) {
                             self.relate(probe, then, rel::ORDERED);
@@ -79,40 +110,43 @@ impl Sched {
                     }
                 }
             }
-            if self.rscs[rsc].variant >= Variant::Clone && self.meta_is_true(rsc, "interleave") {
+            if self.state.rscs[rsc].variant >= Variant::Clone
+                && self.meta_is_true(rsc, "interleave")
+            {
                 interleaved = true;
                 compatible = self.compatible_instance(probed, rsc, Role::Unknown, false);
             }
         }
-        // Relations are only ever added, and new ones do not count here.
+        // The list only grows, and relations added during the loop are deliberately skipped.
         for at in (0..self.actions[after].after.len()).rev() {
             let relation = self.actions[after].after[at];
             let next = relation.action;
-            let follows = if relation.flags & rel::FIT != 0 {
+            let follows = if relation.flags & rel::FIRST_IMPLIES_THEN != 0 {
                 true
             } else if let (Some(rsc), Some(child)) = (rsc, self.actions[next].rsc) {
-                self.rscs[rsc].variant > Variant::Primitive
-                    && self.rscs[probed].parent != Some(rsc)
-                    && self.rscs[child].parent == Some(rsc)
+                self.state.rscs[rsc].variant > Variant::Primitive
+                    && self.state.rscs[probed].parent != Some(rsc)
+                    && self.state.rscs[child].parent == Some(rsc)
                     && (!interleaved || compatible == Some(child))
             } else {
                 false
             };
             if follows {
-                self.order_restarts(probe, next, visited);
+                self.order_restarts(probe, next, relevant, visited);
             }
         }
     }
 
-    /// What waits for a stop also waits for the probe that may reveal that one is needed.
+    /// Actions ordered after a stop also wait for the probe, which may show that the stop is
+    /// needed.
     fn order_probe_as_stop(&mut self, ordering: &Ordering) {
         let Some(first) = ordering.first.rsc else { return };
         if ordering.flags == rel::NONE || ordering.then.rsc == Some(first) {
             return;
         }
-        // Comparing is cheaper than making keys for each of many orderings.
+        // Comparing in place avoids building a key for each ordering.
         let is_stop_of =
-            |key: &str, rsc: RscIx| key.strip_prefix(&*self.rscs[rsc].id) == Some("_stop_0");
+            |key: &str, rsc: RscIx| key.strip_prefix(&*self.state.rscs[rsc].id) == Some("_stop_0");
         let is_stop = match (ordering.first.action, &ordering.first.key) {
             (Some(action), _) => self.actions[action].task == "stop",
             (None, Some(key)) => is_stop_of(key, first),
@@ -126,11 +160,11 @@ impl Sched {
             (None, Some(rsc), Some(key)) => is_stop_of(key, rsc),
             _ => false,
         };
-        let launcher = self.rscs[first].launcher;
+        let launcher = self.state.rscs[first].launcher;
         if launcher.is_some() && launcher == ordering.then.rsc && then_stops {
             return;
         }
-        let monitor = self.rscs[first].task_key("monitor");
+        let monitor = self.state.rscs[first].task_key("monitor");
         let probes = self.find_actions(first, &monitor, None);
         if probes.is_empty() {
             return;

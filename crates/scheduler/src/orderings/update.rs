@@ -1,35 +1,41 @@
-//! The propagation along relations. Source: `spec/scheduler-actions.md` §11.1 and §11.5.
+//! Propagates action flags along relations until nothing changes.
+//! Source: `spec/scheduler-actions.md` §11.1 and §11.5.
 
+use crate::Scheduler;
 use crate::action::{flag, rel};
 use crate::ids::{ActIx, NodeIx, RscIx};
-use crate::model::{Role, Sched, Severity, Variant};
+use crate::model::{Role, Severity, Variant};
 use crate::orderings::flags::completed_task;
 use crate::text::{notify_key, op_key, parse_op_key};
 
-/// Which side of a relation was changed.
+/// Result bit: the `first` action of a relation changed.
 pub(crate) const FIRST: u8 = 1;
-/// Longer chains of consequences than this are no sensible configuration's.
+/// The recursion limit, far above what a realistic configuration needs.
 const DEPTH_MAX: u32 = 50_000;
 
-/// More updates than this, and this many for each action, are a circle in which two relations undo
-/// each other's work for ever.
+/// Propagation is aborted after this many updates plus [`STEPS_PER_ACTION`] per action, because two
+/// relations can undo each other's changes indefinitely.
 const STEPS_MIN: u64 = 1_000_000;
 /// See [`STEPS_MIN`].
 const STEPS_PER_ACTION: u64 = 200;
 
-/// See [`FIRST`].
+/// Result bit: the `then` action of a relation changed.
 pub(crate) const THEN: u8 = 2;
 
-impl Sched {
-    /// Updates an action from all that comes before it, and all that follows from that.
+impl Scheduler {
+    /// Updates an action's flags from its predecessors and propagates any change.
     pub(crate) fn update_action(&mut self, then: ActIx) {
         self.update_steps += 1;
-        let tired = self.update_steps > STEPS_MIN + STEPS_PER_ACTION * self.actions.len() as u64;
-        if self.update_depth >= DEPTH_MAX || tired {
-            if !self.update_given_up {
-                self.update_given_up = true;
-                let text = format!("Gave up on the consequences of {}", self.actions[then].key);
-                self.say(Severity::Error, "update_action", text);
+        let over_limit =
+            self.update_steps > STEPS_MIN + STEPS_PER_ACTION * self.actions.len() as u64;
+        if self.update_depth >= DEPTH_MAX || over_limit {
+            if !self.update_aborted {
+                self.update_aborted = true;
+                let text = format!(
+                    "Could not apply the orderings of {}: they do not converge. Check the constraints for cycles",
+                    self.actions[then].key
+                );
+                self.add_message(Severity::Error, "update_action", text);
             }
             return;
         }
@@ -70,21 +76,21 @@ impl Sched {
         }
     }
 
-    /// Updates what comes after an action, the newest relation first.
+    /// Updates the successors of an action, newest relation first.
     pub(crate) fn update_following(&mut self, ix: ActIx) {
-        // Relations are only ever added, and new ones do not count here.
+        // The list only grows, and relations added during the loop are deliberately skipped.
         for at in (0..self.actions[ix].after.len()).rev() {
             self.update_action(self.actions[ix].after[at].action);
         }
     }
 
-    /// The place of a group's start.
+    /// The node of an action. For the start of a group, this is the group's assigned node.
     fn relation_node(&self, ix: ActIx) -> Option<NodeIx> {
         let action = &self.actions[ix];
         if let Some(rsc) = action.rsc
-            && self.rscs[rsc].variant == Variant::Group
+            && self.state.rscs[rsc].variant == Variant::Group
             && action.task == "start"
-            && let Some(node) = self.single_location(rsc, false)
+            && let Some(node) = self.state.single_location(rsc, false)
         {
             return Some(node);
         }
@@ -109,17 +115,17 @@ impl Sched {
             if self.actions[first].task == "reload-agent"
                 && let Some(rsc) = self.actions[first].rsc
             {
-                self.rscs[rsc].reload = false;
+                self.state.rscs[rsc].reload = false;
             }
         }
         if let (Some(a), Some(b)) = (self.actions[first].rsc, self.actions[then].rsc)
             && a != b
-            && !self.is_ancestor(a, b)
+            && !self.state.is_ancestor(a, b)
         {
             first = self.ordered_as(first);
         }
         if first != relation.action {
-            self.note_relation_moved((relation.action, then), (first, then));
+            self.trace_relation_moved((relation.action, then), (first, then));
             if self.relate(first, then, relation.flags) {
                 self.actions[then].before[at].flags = rel::NONE;
                 return (first, THEN);
@@ -132,22 +138,22 @@ impl Sched {
         (first, change)
     }
 
-    /// The action that stands for a collective's action in relations with others: its completion.
+    /// Maps a collective's action to its completion, which is what other resources wait for.
     fn ordered_as(&self, ix: ActIx) -> ActIx {
         let action = &self.actions[ix];
         let Some(rsc) = action.rsc else { return ix };
-        if self.rscs[rsc].variant == Variant::Primitive || action.key.contains("notify") {
+        if self.state.rscs[rsc].variant == Variant::Primitive || action.key.contains("notify") {
             return ix;
         }
         let Some((_, task, 0)) = parse_op_key(&action.key) else { return ix };
         let Some(completed) = completed_task(task) else { return ix };
-        let id = &self.rscs[rsc].id;
+        let id = &self.state.rscs[rsc].id;
         let key = if self.notifies(rsc) {
             notify_key(id, "confirmed-post", completed)
         } else {
             op_key(id, completed, 0)
         };
-        self.first_action(rsc, Some(&key), None, None).unwrap_or(ix)
+        self.newest_action(rsc, Some(&key), None, None).unwrap_or(ix)
     }
 
     fn apply_relation(
@@ -164,12 +170,12 @@ impl Sched {
         let then_rsc = self.actions[then].rsc;
         let first_rsc = self.actions[first].rsc;
         if flags & rel::FIRST_IMPLIES_SAME_NODE_THEN != 0 {
-            flags = (flags & !rel::FIRST_IMPLIES_SAME_NODE_THEN) | rel::FIT;
+            flags = (flags & !rel::FIRST_IMPLIES_SAME_NODE_THEN) | rel::FIRST_IMPLIES_THEN;
             self.actions[then].before[at].flags = flags;
             node = self.actions[first].node;
         }
         let required = first_flags & flag::OPTIONAL == 0;
-        if flags & rel::FIT != 0 {
+        if flags & rel::FIRST_IMPLIES_THEN != 0 {
             if let Some(rsc) = then_rsc {
                 changed |= self.update_pair(
                     rsc,
@@ -178,11 +184,11 @@ impl Sched {
                     node,
                     first_flags & flag::OPTIONAL,
                     flag::OPTIONAL,
-                    rel::FIT,
+                    rel::FIRST_IMPLIES_THEN,
                 );
             } else if required && self.actions[then].is(flag::OPTIONAL) {
                 self.actions[then].flags &= !flag::OPTIONAL;
-                self.note_cleared(then, flag::OPTIONAL, first);
+                self.trace_cleared(then, flag::OPTIONAL, first);
                 changed |= THEN;
             }
         }
@@ -200,7 +206,7 @@ impl Sched {
                 rel::INTERMEDIATE_STOP,
             );
         }
-        if flags & rel::TIF != 0 {
+        if flags & rel::THEN_IMPLIES_FIRST != 0 {
             if let Some(rsc) = first_rsc {
                 changed |= self.update_pair(
                     rsc,
@@ -209,15 +215,15 @@ impl Sched {
                     self.actions[first].node,
                     first_flags,
                     flag::OPTIONAL,
-                    rel::TIF,
+                    rel::THEN_IMPLIES_FIRST,
                 );
             } else if required && self.actions[first].is(flag::RUNNABLE) {
                 self.actions[first].flags &= !flag::RUNNABLE;
-                self.note_cleared(first, flag::RUNNABLE, then);
+                self.trace_cleared(first, flag::RUNNABLE, then);
                 changed |= FIRST;
             }
         }
-        if flags & rel::PROMOTED_TIF != 0
+        if flags & rel::PROMOTED_THEN_IMPLIES_FIRST != 0
             && let Some(rsc) = then_rsc
         {
             changed |= self.update_pair(
@@ -227,7 +233,7 @@ impl Sched {
                 node,
                 first_flags & flag::OPTIONAL,
                 flag::OPTIONAL,
-                rel::PROMOTED_TIF,
+                rel::PROMOTED_THEN_IMPLIES_FIRST,
             );
         }
         if flags & rel::MIN_RUNNABLE != 0 {
@@ -255,21 +261,35 @@ impl Sched {
         if flags & rel::NESTED_REMOTE_PROBE != 0
             && let Some(rsc) = then_rsc
         {
-            let active = first_rsc.is_some_and(|r| !self.rscs[r].active.is_empty());
+            let active = first_rsc.is_some_and(|r| !self.state.rscs[r].active.is_empty());
             if first_flags & flag::RUNNABLE == 0 && active {
                 self.actions[then].before[at].flags = rel::NONE;
             } else {
-                changed |=
-                    self.update_pair(rsc, first, then, node, first_flags, flag::RUNNABLE, rel::UFB);
+                changed |= self.update_pair(
+                    rsc,
+                    first,
+                    then,
+                    node,
+                    first_flags,
+                    flag::RUNNABLE,
+                    rel::FIRST_BLOCKS_THEN,
+                );
             }
         }
-        if flags & rel::UFB != 0 {
+        if flags & rel::FIRST_BLOCKS_THEN != 0 {
             if let Some(rsc) = then_rsc {
-                changed |=
-                    self.update_pair(rsc, first, then, node, first_flags, flag::RUNNABLE, rel::UFB);
+                changed |= self.update_pair(
+                    rsc,
+                    first,
+                    then,
+                    node,
+                    first_flags,
+                    flag::RUNNABLE,
+                    rel::FIRST_BLOCKS_THEN,
+                );
             } else if first_flags & flag::RUNNABLE == 0 && self.actions[then].is(flag::RUNNABLE) {
                 self.actions[then].flags &= !flag::RUNNABLE;
-                self.note_cleared(then, flag::RUNNABLE, first);
+                self.trace_cleared(then, flag::RUNNABLE, first);
                 changed |= THEN;
             }
         }
@@ -297,31 +317,31 @@ impl Sched {
         flags: u32,
     ) -> u8 {
         if self.actions[first].is(flag::RUNNABLE)
-            && flags & rel::FITG != 0
+            && flags & rel::FIRST_GRAPHS_THEN != 0
             && first_flags & flag::OPTIONAL == 0
         {
             self.actions[then].flags |= flag::ALWAYS;
         }
-        if flags & rel::TIFG != 0 && then_flags & flag::OPTIONAL == 0 {
+        if flags & rel::THEN_GRAPHS_FIRST != 0 && then_flags & flag::OPTIONAL == 0 {
             self.actions[first].flags |= flag::ALWAYS;
         }
         let blocked_stop = self.actions[first].task == "stop"
             && self.actions[first].not(flag::RUNNABLE)
             && self.actions[first]
                 .rsc
-                .is_some_and(|r| !self.rscs[r].managed && self.rscs[r].blocked);
-        if flags & (rel::FIT | rel::TIF | rel::INTERMEDIATE_STOP) != 0
+                .is_some_and(|r| !self.state.rscs[r].managed && self.state.rscs[r].blocked);
+        if flags & (rel::FIRST_IMPLIES_THEN | rel::THEN_IMPLIES_FIRST | rel::INTERMEDIATE_STOP) != 0
             && blocked_stop
             && self.actions[then].is(flag::RUNNABLE)
         {
             self.actions[then].flags &= !flag::RUNNABLE;
-            self.note_cleared(then, flag::RUNNABLE, first);
+            self.trace_cleared(then, flag::RUNNABLE, first);
             return THEN;
         }
         0
     }
 
-    /// Lets a relation of one kind act, as the resource's variant demands.
+    /// Applies one kind of relation to two actions, and to the actions of the members of `rsc`.
     pub(crate) fn update_pair(
         &mut self,
         rsc: RscIx,
@@ -332,13 +352,13 @@ impl Sched {
         filter: u32,
         kind: u32,
     ) -> u8 {
-        match self.rscs[rsc].variant {
+        match self.state.rscs[rsc].variant {
             Variant::Primitive => self.update_base(first, then, flags, filter, kind),
             Variant::Group => {
                 let mut changed = self.update_base(first, then, flags, filter, kind);
                 let task = self.actions[then].task.clone();
-                for member in self.rscs[rsc].children.clone() {
-                    if let Some(action) = self.first_action(member, None, Some(&task), node) {
+                for member in self.state.rscs[rsc].children.clone() {
+                    if let Some(action) = self.newest_action(member, None, Some(&task), node) {
                         changed |=
                             self.update_pair(member, first, action, node, flags, filter, kind);
                     }
@@ -357,7 +377,7 @@ impl Sched {
             return;
         }
         self.actions[action].flags &= !which;
-        self.note_cleared(action, which, cause);
+        self.trace_cleared(action, which, cause);
         if self.actions[action].rsc == self.actions[cause].rsc {
             return;
         }
@@ -368,7 +388,7 @@ impl Sched {
         };
         let cause = &self.actions[cause];
         let reason = match cause.rsc {
-            Some(rsc) => format!("{word} {} {}", self.rscs[rsc].id, cause.task),
+            Some(rsc) => format!("{word} {} {}", self.state.rscs[rsc].id, cause.task),
             None => format!("{word} {}", cause.task),
         };
         self.set_reason(action, reason, false);
@@ -390,7 +410,7 @@ impl Sched {
         if kind & rel::ASYMMETRIC != 0 {
             self.update_asymmetric(first, then);
         }
-        if kind & rel::TIF != 0 && then_required {
+        if kind & rel::THEN_IMPLIES_FIRST != 0 && then_required {
             if filter & flag::OPTIONAL != 0
                 && flags & flag::OPTIONAL == 0
                 && first_flags & flag::OPTIONAL != 0
@@ -401,10 +421,12 @@ impl Sched {
                 self.clear_because(first, flag::MIGRATABLE, then);
             }
         }
-        if kind & rel::PROMOTED_TIF != 0
+        if kind & rel::PROMOTED_THEN_IMPLIES_FIRST != 0
             && filter & flag::OPTIONAL != 0
             && then_required
-            && self.actions[then].rsc.is_some_and(|r| self.rscs[r].orig_role == Role::Promoted)
+            && self.actions[then]
+                .rsc
+                .is_some_and(|r| self.state.rscs[r].orig_role == Role::Promoted)
         {
             self.clear_because(first, flag::OPTIONAL, then);
             if first_flags & flag::MIGRATABLE != 0 && !then_migratable {
@@ -427,7 +449,7 @@ impl Sched {
             self.clear_because(then, flag::MIGRATABLE, first);
             self.actions[then].flags &= !flag::PSEUDO;
         }
-        if kind & rel::UFB != 0
+        if kind & rel::FIRST_BLOCKS_THEN != 0
             && filter & flag::RUNNABLE != 0
             && then_flags & flag::RUNNABLE != 0
             && flags & flag::RUNNABLE == 0
@@ -435,7 +457,7 @@ impl Sched {
             self.clear_because(then, flag::RUNNABLE, first);
             self.clear_because(then, flag::MIGRATABLE, first);
         }
-        if kind & rel::FIT != 0
+        if kind & rel::FIRST_IMPLIES_THEN != 0
             && filter & flag::OPTIONAL != 0
             && then_flags & flag::OPTIONAL != 0
             && flags & flag::OPTIONAL == 0
@@ -449,7 +471,7 @@ impl Sched {
         let mut changed = 0;
         if self.actions[then].flags != then_flags {
             changed |= THEN;
-            if self.actions[then].rsc.is_some_and(|r| self.rscs[r].parent.is_some()) {
+            if self.actions[then].rsc.is_some_and(|r| self.state.rscs[r].parent.is_some()) {
                 self.update_action(then);
             }
         }
@@ -466,15 +488,15 @@ impl Sched {
         }
         let action = &self.actions[then];
         if action.is(flag::OPTIONAL) {
-            let role = self.role(rsc, true);
+            let role = self.state.role(rsc, true);
             if role == Role::Stopped && action.task == "stop" {
                 return;
             }
             if role >= Role::Started
                 && action.task == "start"
                 && action.node.is_some()
-                && self.rscs[rsc].active.len() == 1
-                && self.rscs[rsc].active.first().copied() == action.node
+                && self.state.rscs[rsc].active.len() == 1
+                && self.state.rscs[rsc].active.first().copied() == action.node
             {
                 return;
             }
@@ -488,7 +510,7 @@ impl Sched {
         let required = filter & flag::OPTIONAL != 0 && t.not(flag::OPTIONAL);
         let impossible = filter & flag::RUNNABLE != 0
             && t.not(flag::RUNNABLE)
-            && t.rsc.is_some_and(|r| self.rscs[r].managed)
+            && t.rsc.is_some_and(|r| self.state.rscs[r].managed)
             && t.rsc == self.actions[first].rsc;
         if !required && !impossible {
             return;

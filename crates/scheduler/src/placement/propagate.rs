@@ -1,25 +1,28 @@
-//! How colocated resources' preferences add up along chains of constraints.
+//! Accumulates the node preferences of resources along chains of colocations.
 //! Source: `spec/scheduler-placement.md` §5.3–5.5.
 
-use ecow::EcoString;
+use std::borrow::Cow;
 
+use ecow::EcoString;
+use hashbrown::HashSet;
+
+use crate::Scheduler;
 use crate::ids::{ColIx, NodeIx, NodeTable, RscIx};
-use crate::model::{Sched, Variant};
+use crate::model::Variant;
 use crate::score::{self, INFINITY, SENTINEL};
 use crate::trace::Source;
 
-/// How to propagate.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Mode {
     /// Never turn a usable node into an unusable one.
     pub nonnegative: bool,
     /// Do nothing if no node would be left.
     pub active: bool,
-    /// Follow the constraints of the resource instead of those on it.
+    /// Follow colocations towards primaries instead of dependents.
     pub this_with: bool,
 }
 
-impl Sched {
+impl Scheduler {
     /// The value of a colocation's node attribute for a resource on a node.
     pub(crate) fn colocation_attr(
         &self,
@@ -27,19 +30,19 @@ impl Sched {
         name: &str,
         rsc: RscIx,
     ) -> Option<&EcoString> {
-        // What is inside a bundle is where its container is, as far as others are concerned.
-        let uber = self.uber(rsc);
-        let inner = self.rscs[uber]
+        // For colocations, a bundled resource is located on the host of its container.
+        let outer = self.state.uber(rsc);
+        let inner = self.state.rscs[outer]
             .parent
-            .is_some_and(|bundle| self.rscs[bundle].bundle.inner == Some(uber));
-        if inner && self.is_bundle_node(node) {
+            .is_some_and(|bundle| self.state.rscs[bundle].bundle.inner == Some(outer));
+        if inner && self.state.is_bundle_node(node) {
             return self.node_attr(node, name, Some("host"), true);
         }
-        let target = self.rscs[rsc].meta.get("container-attribute-target");
+        let target = self.state.rscs[rsc].meta.get("container-attribute-target");
         self.node_attr(node, name, target.map(EcoString::as_str), true)
     }
 
-    /// Lets a dependent's wishes count for the primary that is being assigned.
+    /// Adds a dependent's node preferences to the primary that is being assigned.
     pub(crate) fn add_dependent_scores(&mut self, ix: ColIx, primary: RscIx) {
         if !self.has_influence(ix, None) {
             return;
@@ -48,21 +51,22 @@ impl Sched {
         let factor = colocation.score as f32 / INFINITY as f32;
         let mode = Mode {
             active: true,
-            nonnegative: self.rscs[primary].variant == Variant::Clone,
+            nonnegative: self.state.rscs[primary].variant == Variant::Clone,
             this_with: false,
         };
         let dependent = colocation.dependent;
-        let mut nodes = std::mem::take(&mut self.rscs[primary].allowed);
-        // The table is looked at through its owner, too.
-        self.rscs[primary].allowed = nodes.clone();
-        let guard = &mut Vec::new();
+        let mut nodes = std::mem::take(&mut self.state.rscs[primary].allowed);
+        // Work on a copy, because propagation may also read the primary's own table.
+        self.state.rscs[primary].allowed = nodes.clone();
+        let guard = &mut HashSet::new();
         self.add_colocated(dependent, primary, Some(&mut nodes), Some(ix), factor, mode, guard);
-        self.rscs[primary].allowed = nodes;
-        self.note(primary, |_| Source::Dependents(ix));
+        self.state.rscs[primary].allowed = nodes;
+        self.trace_scores(primary, |_| Source::Dependents(ix));
     }
 
-    /// Adds the preferences of `source` (and of what is colocated with it) to `nodes`. Without
-    /// nodes, returns those of `source` itself.
+    /// Adds the preferences of `source` and its colocated resources to `nodes`. If `nodes` is
+    /// `None`, starts from the table of `source` and returns the result. `guard` holds the
+    /// resources on the current path, to break cycles.
     pub(crate) fn add_colocated(
         &self,
         source: RscIx,
@@ -71,9 +75,9 @@ impl Sched {
         colocation: Option<ColIx>,
         factor: f32,
         mut mode: Mode,
-        guard: &mut Vec<RscIx>,
+        guard: &mut HashSet<RscIx>,
     ) -> Option<NodeTable> {
-        let r = &self.rscs[source];
+        let r = &self.state.rscs[source];
         if r.variant == Variant::Group {
             let member = if nodes.as_ref().is_none_or(|n| n.is_empty()) {
                 r.children.last()
@@ -83,10 +87,9 @@ impl Sched {
             let member = *member?;
             return self.add_colocated(member, target, nodes, colocation, factor, mode, guard);
         }
-        if guard.contains(&source) {
+        if !guard.insert(source) {
             return None;
         }
-        guard.push(source);
         let target = if nodes.is_none() { source } else { target };
         let mut work = match (&nodes, colocation) {
             (Some(nodes), Some(colocation)) => {
@@ -98,7 +101,15 @@ impl Sched {
             _ => r.allowed.clone(),
         };
         if self.any_available(&work) {
-            let list = if mode.this_with { self.this_with(source) } else { self.with_this(source) };
+            // The factor shrinks with every optional colocation. Once it has underflowed to zero,
+            // the rest of the chain cannot change any score.
+            let list = if factor == 0.0 {
+                Vec::new()
+            } else if mode.this_with {
+                self.this_with(source)
+            } else {
+                self.with_this(source)
+            };
             mode.active = true;
             for ix in list {
                 let other = if mode.this_with {
@@ -113,7 +124,7 @@ impl Sched {
                 self.add_colocated(other, target, Some(&mut work), Some(ix), nested, mode, guard);
             }
         } else if mode.active {
-            guard.pop();
+            guard.remove(&source);
             return None;
         }
         if mode.nonnegative {
@@ -123,7 +134,7 @@ impl Sched {
                 }
             }
         }
-        guard.pop();
+        guard.remove(&source);
         match nodes {
             Some(nodes) => {
                 *nodes = work;
@@ -145,12 +156,11 @@ impl Sched {
         let colocation = &self.colocations[ix];
         let attribute = colocation.node_attribute.as_str();
         let table = self.source_table(source, ix);
-        let nodes: Vec<NodeIx> = work.keys().collect();
-        for node in nodes {
-            let Some(current) = work.get(node).map(|entry| entry.score) else { continue };
+        for (node, entry) in work.iter_mut() {
+            let current = entry.score;
             let score = self.best_matching(&table, source, target, node, attribute);
             if factor < 0.0 && score < 0 {
-                let primary_sticks = self.rscs[colocation.primary].stickiness >= -score;
+                let primary_sticks = self.state.rscs[colocation.primary].stickiness >= -score;
                 if primary_sticks
                     || !self.has_influence(ix, None)
                     || !self.allowed_on_one(colocation.dependent)
@@ -163,9 +173,7 @@ impl Sched {
             }
             let new = score::add(score::share(factor, score), current);
             if only_positive && new < 0 {
-                if current > 0
-                    && let Some(entry) = work.get_mut(node)
-                {
+                if current > 0 {
                     entry.score = SENTINEL;
                     continue;
                 }
@@ -173,34 +181,32 @@ impl Sched {
                     continue;
                 }
             }
-            if let Some(entry) = work.get_mut(node) {
-                entry.score = new;
-            }
+            entry.score = new;
         }
     }
 
-    /// What the source thinks of nodes: a group's constraints do not show in the tables of its
-    /// later members, so for those they are applied here.
-    fn source_table(&self, source: RscIx, ix: ColIx) -> NodeTable {
-        let r = &self.rscs[source];
+    /// The node scores of `source`. Only the first member of a group has the group's location
+    /// scores, so they are added here for the other members.
+    fn source_table(&self, source: RscIx, ix: ColIx) -> Cow<'_, NodeTable> {
+        let r = &self.state.rscs[source];
         let colocation = &self.colocations[ix];
         if let Some(parent) = r.parent
-            && self.rscs[parent].variant == Variant::Group
+            && self.state.rscs[parent].variant == Variant::Group
             && colocation.dependent == source
             && colocation.explicit
-            && self.rscs[parent].children.first() != Some(&source)
+            && self.state.rscs[parent].children.first() != Some(&source)
         {
             let mut table = r.allowed.clone();
-            for location in self.rscs[parent].locations.iter().rev() {
+            for location in self.state.rscs[parent].locations.iter().rev() {
                 for (node, score) in &self.locations[*location].nodes {
                     if let Some(entry) = table.get_mut(*node) {
                         entry.score = score::add(entry.score, *score);
                     }
                 }
             }
-            return table;
+            return Cow::Owned(table);
         }
-        r.allowed.clone()
+        Cow::Borrowed(&r.allowed)
     }
 
     fn best_matching(
@@ -211,17 +217,17 @@ impl Sched {
         node: NodeIx,
         attribute: &str,
     ) -> i32 {
-        let bundled = self.is_bundled(source) || self.is_bundled(target);
-        let named = self.nodes[node].attrs.contains_key("#uname");
-        if attribute == "#uname" && named && !bundled && !self.is_guest(node) {
-            let own = table.get(node).filter(|_| self.available(node, None, false));
+        let bundled = self.state.is_bundled(source) || self.state.is_bundled(target);
+        let named = self.state.nodes[node].attrs.contains_key("#uname");
+        if attribute == "#uname" && named && !bundled && !self.state.is_guest(node) {
+            let own = table.get(node).filter(|_| self.state.available(node, None, false));
             return own.map_or(-INFINITY, |entry| entry.score.max(-INFINITY));
         }
         let value = self.colocation_attr(node, attribute, target);
         let mut best = -INFINITY;
         for (other, entry) in table.iter() {
             if entry.score > best
-                && self.available(other, None, false)
+                && self.state.available(other, None, false)
                 && same_value(value, self.colocation_attr(other, attribute, source))
             {
                 best = entry.score;
@@ -231,11 +237,11 @@ impl Sched {
     }
 
     fn allowed_on_one(&self, rsc: RscIx) -> bool {
-        self.rscs[rsc].allowed.iter().filter(|(_, entry)| entry.score >= 0).count() == 1
+        self.state.rscs[rsc].allowed.iter().filter(|(_, entry)| entry.score >= 0).count() == 1
     }
 }
 
-/// Node attribute values compare without case; two missing ones are equal.
+/// Compares node attribute values case-insensitively. Two missing values are equal.
 pub(crate) fn same_value(a: Option<&EcoString>, b: Option<&EcoString>) -> bool {
     match (a, b) {
         (None, None) => true,

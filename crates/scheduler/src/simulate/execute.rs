@@ -1,4 +1,4 @@
-//! Executing a transition graph on a document instead of a cluster.
+//! Simulates a transition by recording the results of its actions in a CIB.
 //! Source: `spec/scheduler-graph.md` §7.
 
 use std::sync::Arc;
@@ -8,20 +8,19 @@ use ecow::EcoString;
 use hashbrown::HashMap;
 use xml::Element;
 
-use super::inject::{add_failcount, forget, set_state};
-use super::{OpSpec, Places, Record, Step, count_change, node_state, record_op};
-use crate::graph;
+use super::inject::{add_failcount, erase_node_status, set_state};
+use super::{HistoryIndex, OpSpec, Record, Step, count_change, node_state, record_op};
 use crate::ids::Id;
-use crate::model::{Attrs, Sched};
+use crate::model::Attrs;
 use crate::score::INFINITY;
 use crate::text::scan_int;
+use crate::{Plan, graph};
 
-/// What came of it.
+/// The result of a simulated transition.
 #[derive(Debug, Default)]
 pub struct Execution {
-    /// What was done.
     pub steps: Vec<Step>,
-    /// The graph could not be executed to its end.
+    /// The graph could not be completed.
     pub invalid: bool,
 }
 
@@ -31,7 +30,6 @@ struct Synapse<'a> {
     skipped: bool,
 }
 
-/// How an action ended.
 #[derive(Clone, Copy, Debug)]
 enum Outcome {
     Done,
@@ -40,13 +38,13 @@ enum Outcome {
 
 struct Engine<'a> {
     cib: &'a mut Arc<Element>,
-    sched: &'a Sched,
+    plan: &'a Plan,
     fails: &'a [OpSpec],
     failed_offsets: (EcoString, EcoString),
     now: i64,
     steps: Vec<Step>,
-    /// By name of the node.
-    places: HashMap<EcoString, Places>,
+    /// By node name.
+    history_index: HashMap<EcoString, HistoryIndex>,
     abort_priority: i32,
 }
 
@@ -54,23 +52,23 @@ fn number(xml: &Element, name: &str) -> i64 {
     xml.get(name).and_then(scan_int).unwrap_or(-1)
 }
 
-/// Executes the transition that `sched` has planned on `cib`.
-pub fn execute(cib: &mut Arc<Element>, sched: &Sched, fails: &[OpSpec], now: i64) -> Execution {
-    let graph = &sched.graph;
+/// Applies the plan to `cib`. Operations listed in `fails` return the given result.
+pub fn execute(cib: &mut Arc<Element>, plan: &Plan, fails: &[OpSpec], now: i64) -> Execution {
+    let graph = &plan.graph;
     let mut synapses: Vec<Synapse<'_>> =
         graph.steps().map(|step| Synapse { step, done: false, skipped: false }).collect();
     let offset = |name: &str| graph.setting(name).unwrap_or("INFINITY").into();
     let mut engine = Engine {
         cib,
-        sched,
+        plan,
         fails,
         failed_offsets: (offset("failed-start-offset"), offset("failed-stop-offset")),
         now,
         steps: Vec::new(),
-        places: HashMap::new(),
+        history_index: HashMap::new(),
         abort_priority: 0,
     };
-    let mut outcomes: Vec<Option<Outcome>> = vec![None; sched.actions.len()];
+    let mut outcomes: Vec<Option<Outcome>> = vec![None; plan.actions.len()];
     loop {
         let mut fired = false;
         for synapse in &mut synapses {
@@ -78,17 +76,17 @@ pub fn execute(cib: &mut Arc<Element>, sched: &Sched, fails: &[OpSpec], now: i64
                 continue;
             }
             let step = synapse.step;
-            // Failed actions release only those that must happen in any case.
-            let anyhow = step.priority >= INFINITY;
+            // Only actions with infinite priority run after a failed input.
+            let runs_after_failure = step.priority >= INFINITY;
             let ready = step.inputs.iter().all(|input| match outcomes[input.index()] {
                 Some(Outcome::Done) => true,
-                Some(Outcome::Failed) => anyhow,
+                Some(Outcome::Failed) => runs_after_failure,
                 None => false,
             });
             if !ready {
                 continue;
             }
-            let action = sched.action_element(step.action, true);
+            let action = plan.action_element(step.action, true);
             if action.name() != "pseudo_event" && step.priority < engine.abort_priority {
                 synapse.skipped = true;
                 continue;
@@ -134,7 +132,7 @@ impl Engine<'_> {
     fn rsc_name(&self, primitive: &Element) -> String {
         let id = primitive.id().unwrap_or("");
         match primitive.get("long-id") {
-            Some(long) if self.sched.constraint_rsc(id).is_none() => long.to_owned(),
+            Some(long) if self.plan.state.constraint_rsc(id).is_none() => long.to_owned(),
             _ => id.to_owned(),
         }
     }
@@ -162,7 +160,7 @@ impl Engine<'_> {
                 ("crm-debug-origin", "simulate_fencing_action"),
             ],
         );
-        for _ in 0..changed + forget(state) {
+        for _ in 0..changed + erase_node_status(state) {
             count_change(self.cib, false);
         }
     }
@@ -210,7 +208,7 @@ impl Engine<'_> {
         for (name, value) in attributes.into_iter().flat_map(Element::attrs) {
             params.insert(name.into(), value.into());
         }
-        // Names that no XML attribute may have are listed.
+        // Parameters whose names are not valid XML attribute names are child elements.
         for param in attributes.into_iter().flat_map(|a| a.children_named("param")) {
             if let (Some(name), Some(value)) = (param.get("name"), param.get("value")) {
                 params.insert(name.into(), value.into());
@@ -245,8 +243,8 @@ impl Engine<'_> {
             now: self.now,
         };
         let state = node_state(self.cib, &node, id);
-        let places = self.places.entry(node.as_str().into()).or_default();
-        record_op(state, &node, &record, places);
+        let history_index = self.history_index.entry(node.as_str().into()).or_default();
+        record_op(state, &node, &record, history_index);
         count_change(self.cib, false);
         if !failed {
             return true;

@@ -1,4 +1,4 @@
-//! Small irregular clusters with everything in them, for property tests and fuzzing.
+//! Generates small random clusters that use all features, for property tests and fuzzing.
 
 mod constraints;
 mod resources;
@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 
 use xml::Element;
 
-/// Where decisions come from: bytes (of a fuzzer) as long as there are some, then a sequence that
-/// follows from them.
+/// A source of random choices. It consumes the fuzzer's bytes first, then continues with a
+/// generator seeded from them.
 #[derive(Clone, Debug)]
 pub struct Dice<'a> {
     bytes: &'a [u8],
@@ -17,13 +17,12 @@ pub struct Dice<'a> {
 }
 
 impl<'a> Dice<'a> {
-    /// Decisions that follow from a number.
     pub fn new(seed: u64) -> Dice<'static> {
         Dice { bytes: &[], seed: seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1 }
     }
 
-    /// Decisions that follow from bytes, so that a small change of them is a small change of what
-    /// is decided.
+    /// Takes choices from `bytes`, so that a small change in the input changes the cluster only
+    /// slightly.
     pub fn of(bytes: &'a [u8]) -> Dice<'a> {
         Dice {
             bytes,
@@ -43,32 +42,31 @@ impl<'a> Dice<'a> {
         (self.seed >> 11) as usize % bound.max(1)
     }
 
-    /// True once in `times`.
+    /// True with a probability of `1 / times`.
     pub fn once_in(&mut self, times: usize) -> bool {
         self.roll(times) == 0
     }
 
-    /// One of several.
     pub fn pick<T: Copy>(&mut self, from: &[T]) -> T {
         from[self.roll(from.len())]
     }
 }
 
-/// What the status section tells.
+/// The kind of history to generate.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Past {
+enum HistoryKind {
     None,
     Plausible,
     Wild,
 }
 
-/// What has been made up so far.
-struct Maker<'d, 'a> {
+/// The state of the generator.
+struct Generator<'d, 'a> {
     dice: &'d mut Dice<'a>,
-    /// No fencing, no remote nodes, no past, nothing wrong.
-    calm: bool,
-    /// A past that no cluster ever had: any operation anywhere with any result.
-    wild: bool,
+    /// No fencing, remote nodes, history or failures.
+    healthy: bool,
+    /// Allow impossible histories: any operation on any node with any result.
+    arbitrary: bool,
     serial: usize,
     /// Cluster nodes, then remote and guest nodes.
     nodes: Vec<String>,
@@ -84,30 +82,29 @@ struct Maker<'d, 'a> {
 const SCORES: [&str; 9] =
     ["0", "1", "50", "100", "-100", "INFINITY", "-INFINITY", "+INFINITY", "999999"];
 
-/// A made-up CIB. It is not always a sensible one, but nearly always a valid one.
+/// A random CIB. It is nearly always valid, but may be unrealistic.
 pub fn random(dice: &mut Dice<'_>) -> Element {
-    let past = if dice.once_in(3) { Past::Wild } else { Past::Plausible };
-    make(dice, past)
+    let history = if dice.once_in(3) { HistoryKind::Wild } else { HistoryKind::Plausible };
+    make(dice, history)
 }
 
-/// A made-up CIB of a cluster with everything in it, and a past that a cluster could have had:
-/// most resources run where they should, a few failed or are not done yet.
+/// A random CIB with a realistic history: most resources run normally, and a few have failed or
+/// pending operations.
 pub fn plausible(dice: &mut Dice<'_>) -> Element {
-    make(dice, Past::Plausible)
+    make(dice, HistoryKind::Plausible)
 }
 
-/// A made-up CIB of a cluster that has just formed and in which nothing is wrong: all nodes are
-/// there, none is remote, nothing has failed, fencing is off.
-pub fn calm(dice: &mut Dice<'_>) -> Element {
-    make(dice, Past::None)
+/// A random CIB of a healthy, newly formed cluster without remote nodes or fencing.
+pub fn healthy(dice: &mut Dice<'_>) -> Element {
+    make(dice, HistoryKind::None)
 }
 
-fn make(dice: &mut Dice<'_>, past: Past) -> Element {
-    let (calm, wild) = (past == Past::None, past == Past::Wild);
-    let mut maker = Maker {
+fn make(dice: &mut Dice<'_>, history: HistoryKind) -> Element {
+    let (healthy, arbitrary) = (history == HistoryKind::None, history == HistoryKind::Wild);
+    let mut generator = Generator {
         dice,
-        calm,
-        wild,
+        healthy,
+        arbitrary,
         spread: BTreeSet::new(),
         serial: 0,
         nodes: Vec::new(),
@@ -115,16 +112,16 @@ fn make(dice: &mut Dice<'_>, past: Past) -> Element {
         targets: Vec::new(),
         agents: Vec::new(),
     };
-    let count = 1 + maker.dice.roll(4);
-    maker.nodes = (1..=count).map(|n| format!("n{n}")).collect();
-    let options = maker.options();
-    let resources = maker.resources();
-    let constraints = maker.constraints();
-    let nodes = maker.nodes();
-    let tags = maker.tags();
-    let defaults = maker.defaults();
-    let status = maker.status();
-    let quorate = if !calm && maker.dice.once_in(5) { "0" } else { "1" };
+    let count = 1 + generator.dice.roll(4);
+    generator.nodes = (1..=count).map(|n| format!("n{n}")).collect();
+    let options = generator.options();
+    let resources = generator.resources();
+    let constraints = generator.constraints();
+    let nodes = generator.nodes();
+    let tags = generator.tags();
+    let defaults = generator.defaults();
+    let status = generator.status();
+    let quorate = if !healthy && generator.dice.once_in(5) { "0" } else { "1" };
     let mut configuration = Element::new("configuration")
         .with_child(Element::new("crm_config").with_child(options))
         .with_child(nodes)
@@ -145,7 +142,7 @@ fn make(dice: &mut Dice<'_>, past: Past) -> Element {
         .with_child(status)
 }
 
-impl Maker<'_, '_> {
+impl Generator<'_, '_> {
     fn id(&mut self, prefix: &str) -> String {
         self.serial += 1;
         format!("{prefix}-{}", self.serial)
@@ -167,14 +164,14 @@ impl Maker<'_, '_> {
         block
     }
 
-    /// Some of the pairs that are on offer, each with one of its values.
+    /// Selects each name with a probability of `1 / times`, together with one of its values.
     fn some(
         &mut self,
-        offers: &[(&'static str, &[&'static str])],
+        choices: &[(&'static str, &[&'static str])],
         times: usize,
     ) -> Vec<(&'static str, &'static str)> {
         let mut chosen = Vec::new();
-        for (name, values) in offers {
+        for (name, values) in choices {
             if self.dice.once_in(times) {
                 chosen.push((*name, self.dice.pick(values)));
             }
@@ -183,7 +180,7 @@ impl Maker<'_, '_> {
     }
 
     fn options(&mut self) -> Element {
-        if self.calm {
+        if self.healthy {
             let pairs = self.some(
                 &[("symmetric-cluster", &["false"]), ("placement-strategy", &["balanced"])],
                 4,
@@ -238,8 +235,8 @@ impl Maker<'_, '_> {
                 node.push(self.block("instance_attributes", &attributes));
             }
             if self.dice.once_in(3) {
-                let room = self.some(&[("cpu", &["1", "2", "8"]), ("ram", &["4", "16"])], 1);
-                node.push(self.block("utilization", &room));
+                let utilization = self.some(&[("cpu", &["1", "2", "8"]), ("ram", &["4", "16"])], 1);
+                node.push(self.block("utilization", &utilization));
             }
             list.push(node);
         }

@@ -1,12 +1,12 @@
-//! Why a resource has no node when its agent is not there: what was found, in the agent's words.
-#![allow(clippy::unwrap_used, reason = "a test's own document is right")]
+//! The explanation for a missing agent includes the recorded result and exit reason.
+#![allow(clippy::unwrap_used, reason = "test fixtures are valid")]
 
 use std::sync::Arc;
 
 use scheduler::{Input, PlanOptions, explain};
 
 #[test]
-fn the_recorded_result_and_its_reason_are_told() {
+fn explanation_has_result_and_exit_reason() {
     let key = "1:1:7:6786b6a2-3f80-428f-b0a3-a1a9af40dbae";
     let document = format!(
         "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' have-quorum='1' \
@@ -25,8 +25,8 @@ fn the_recorded_result_and_its_reason_are_told() {
     let cib = Arc::new(xml::parse(&document).unwrap());
     let input = Input { now: 1_700_000_000, trace: true, ..Input::default() };
     let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
-    let rsc = plan.sched.find_resource("a").unwrap();
-    let text = explain::text::resource(&plan.sched.explain_resource(rsc, None), true);
+    let rsc = plan.state.find_resource("a").unwrap();
+    let text = explain::text::resource(&explain::explain_resource(&plan, rsc, None), true);
     assert!(
         text.contains("failed there with 5 (Not installed): there is no such script"),
         "{text}"

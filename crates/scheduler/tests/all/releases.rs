@@ -1,4 +1,4 @@
-//! Where releases of Pacemaker differ, the way of the cluster's DC is taken.
+//! Where Pacemaker releases differ, the cluster's feature set selects the behaviour.
 
 use std::sync::Arc;
 
@@ -16,10 +16,10 @@ fn starts(feature_set: &str) -> (usize, String) {
          id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'/></status>\
          </cib>"
     );
-    let cib = xml::parse(&cib).expect("a document");
+    let cib = xml::parse(&cib).expect("valid XML");
     let input = Input { now: 1_700_000_000, ..Input::default() }.in_cluster(&cib);
     let options = PlanOptions { input, ..PlanOptions::default() };
-    let graph = scheduler::schedule(&Arc::new(cib), options).sched.graph_element();
+    let graph = scheduler::schedule(&Arc::new(cib), options).graph_element();
     let starts = graph
         .descendants()
         .filter(|e| e.name() == "rsc_op" && !e.is_leaf() && e.get("operation") == Some("start"));
@@ -27,10 +27,10 @@ fn starts(feature_set: &str) -> (usize, String) {
     (starts.count(), sets.unwrap_or("").to_owned())
 }
 
-/// Pacemaker 3 takes such a clone for globally unique. Were it up to the release of the DC that
-/// happens to lead, its instances would restart whenever another node takes over.
+/// Pacemaker 3 treats this clone as globally unique. If that depended on the DC's own version, the
+/// instances would restart whenever the DC changed.
 #[test]
-fn several_instances_on_a_node_need_no_word_since_pacemaker_3() {
+fn clone_node_max_implies_unique_since_pacemaker_3() {
     assert_eq!(starts("3.16.1"), (1, "3.16.1".to_owned()));
     assert_eq!(starts("3.19.6"), (1, "3.19.6".to_owned()));
     assert_eq!(starts("3.20.0"), (2, "3.20.0".to_owned()));

@@ -1,6 +1,6 @@
-//! Playing with a state changes the document as its keeper would: what is written where, and how
-//! the counters go. The expectations were measured on Pacemaker's own `crm_simulate`.
-#![allow(clippy::unwrap_used, reason = "a test's own document is right")]
+//! Checks what a simulation writes to the CIB, including the version counters. The expected values
+//! were recorded from Pacemaker's `crm_simulate`.
+#![allow(clippy::unwrap_used, reason = "test fixtures are valid")]
 
 use std::sync::Arc;
 
@@ -40,8 +40,8 @@ fn counters(cib: &Element) -> (u32, u32) {
 
 fn injected(injections: &Injections) -> (Arc<Element>, Vec<Step>) {
     let mut cib = document();
-    let sched = scheduler::status(&cib, input());
-    let steps = inject(&mut cib, injections, &sched, NOW);
+    let cluster_state = scheduler::status(&cib, input());
+    let steps = inject(&mut cib, injections, &cluster_state, NOW);
     (cib, steps)
 }
 
@@ -51,7 +51,7 @@ fn state<'a>(cib: &'a Element, name: &str) -> &'a Element {
 }
 
 #[test]
-fn events_are_counted_as_the_documents_keeper_counts_them() {
+fn events_increment_the_cib_version() {
     let none = Injections::default;
     for (injections, expected, text) in [
         (Injections { node_up: vec!["n1".into()], ..none() }, (10, 6), "Bringing node n1 online"),
@@ -87,7 +87,7 @@ fn events_are_counted_as_the_documents_keeper_counts_them() {
 }
 
 #[test]
-fn what_makes_no_sense_is_said_in_upstreams_words() {
+fn invalid_specs_get_pacemakers_messages() {
     for (spec, message) in [
         ("a_stop@n1", "Invalid operation spec: a_stop@n1.  Only found 2 fields"),
         ("a_stop_0", "Invalid operation spec: a_stop_0.  Only found 1 fields"),
@@ -120,11 +120,11 @@ fn a_failure_is_recorded_and_counted() {
 }
 
 #[test]
-fn a_transition_on_paper_is_one_change_an_action() {
+fn each_simulated_action_is_one_update() {
     let mut cib = document();
     let options = PlanOptions { input: input(), transition_id: 1, compat_2_1: false };
     let plan = scheduler::schedule(&cib, options);
-    let done = execute(&mut cib, &plan.sched, &[], NOW);
+    let done = execute(&mut cib, &plan, &[], NOW);
     // Four probes, two starts, one recurring monitor.
     assert_eq!(done.steps.len(), 7);
     assert_eq!(counters(&cib), (10, 12));
@@ -136,12 +136,12 @@ fn a_transition_on_paper_is_one_change_an_action() {
 }
 
 #[test]
-fn a_failure_on_paper_stops_what_follows() {
+fn simulated_failure_aborts_the_transition() {
     let mut cib = document();
     let options = PlanOptions { input: input(), transition_id: 1, compat_2_1: false };
     let plan = scheduler::schedule(&cib, options);
     let fails = [OpSpec::parse("a_start_0@n2=1").unwrap()];
-    let done = execute(&mut cib, &plan.sched, &fails, NOW);
+    let done = execute(&mut cib, &plan, &fails, NOW);
     let texts: Vec<String> = done.steps.iter().map(Step::text).collect();
     assert!(texts.iter().any(|text| text.starts_with("Pretending action")), "{texts:?}");
     assert!(!texts.iter().any(|text| text.contains("monitor=10000")), "{texts:?}");
@@ -151,7 +151,7 @@ fn a_failure_on_paper_stops_what_follows() {
 }
 
 #[test]
-fn a_record_keeps_what_the_new_one_does_not_say() {
+fn updated_entry_keeps_other_attributes() {
     let mut cib = document();
     let options = PlanOptions { input: input(), transition_id: 1, compat_2_1: false };
     let history = xml::parse(
@@ -168,7 +168,7 @@ fn a_record_keeps_what_the_new_one_does_not_say() {
         .unwrap()
         .push(history.unwrap());
     let plan = scheduler::schedule(&cib, options);
-    execute(&mut cib, &plan.sched, &[], NOW);
+    execute(&mut cib, &plan, &[], NOW);
     let on_n1 = state(&cib, "n1").find_id("a_last_0").unwrap();
     assert_eq!(on_n1.get("op-restart-digest"), Some("kept"));
 }

@@ -1,16 +1,15 @@
-//! Values as people mistype them: what Pacemaker makes of each, and that none passes in silence.
+//! Checks that mistyped values are reported, and interpreted as by Pacemaker.
 //!
-//! The column "starts" was read off Debian 12's and 13's `crm_simulate` (2.1.5 and 3.0.0), which were
-//! given the same document. They differ about ranges of a `date_spec`: for 2.1.5 one that cannot be
-//! read is always met, for 3.0.0 it never is.
+//! Whether a resource starts was recorded from `crm_simulate` 2.1.5 and 3.0.0 (Debian 12 and 13).
+//! They differ on invalid `date_spec` ranges, which always match in 2.1.5 and never in 3.0.0.
 
 use std::fmt::Write as _;
 use std::sync::Arc;
 
 use scheduler::{Input, Plan, PlanOptions};
 
-/// Where a value stands: in a meta attribute of a primitive or of a promotable clone, in a monitor, or
-/// in a rule that keeps a resource from running.
+/// Where the value is set: in a meta attribute of a primitive or promotable clone, in a monitor, or
+/// in the rule of a ban.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum At {
     Primitive,
@@ -24,7 +23,7 @@ use At::{Ban, Cloned, Monitor, Primitive};
 const YES: bool = true;
 const NO: bool = false;
 
-/// Place, name, values, whether the resource starts, whether something is said.
+/// Location, name, values, whether the resource starts, and whether a message is expected.
 const VALUES: &[(At, &str, &[&str], bool, bool)] = &[
     (Primitive, "is-managed", &["false ", "fasle", "00", "2", "", "true ", "tru", "on "], NO, YES),
     (Primitive, "is-managed", &["no", "False", "0"], NO, NO),
@@ -63,10 +62,10 @@ const VALUES: &[(At, &str, &[&str], bool, bool)] = &[
 
 fn plan() -> (Plan, Vec<(String, String, bool, bool)>) {
     let (mut resources, mut constraints, mut wanted) = (String::new(), String::new(), Vec::new());
-    for (place, name, values, starts, speaks) in VALUES {
+    for (place, name, values, starts, warns) in VALUES {
         for value in *values {
             let id = format!("r{:03}", wanted.len());
-            wanted.push((id.clone(), format!("{place:?} {name}={value:?}"), *starts, *speaks));
+            wanted.push((id.clone(), format!("{place:?} {name}={value:?}"), *starts, *warns));
             let pair = format!("<nvpair id='{id}-v' name='{name}' value='{value}'/>");
             let primitive = |id: &str, inside: &str| {
                 format!(
@@ -97,7 +96,7 @@ fn plan() -> (Plan, Vec<(String, String, bool, bool)>) {
                          <date_expression id='{id}-d' operation='date_spec'><date_spec id='{id}-s' \
                          {name}='{value}'/></date_expression></rule></rsc_location>"
                     )
-                    .expect("text takes text");
+                    .expect("writing to a String cannot fail");
                     primitive(&id, "")
                 }
             };
@@ -123,21 +122,21 @@ fn plan() -> (Plan, Vec<(String, String, bool, bool)>) {
     // A Wednesday.
     let input = Input { now: 1_798_027_200, ..Input::default() };
     let options = PlanOptions { input, transition_id: 1, compat_2_1: true };
-    (scheduler::schedule(&Arc::new(xml::parse(&cib).expect("a document")), options), wanted)
+    (scheduler::schedule(&Arc::new(xml::parse(&cib).expect("valid XML")), options), wanted)
 }
 
 #[test]
-fn values_that_cannot_be_read_are_taken_as_pacemaker_does_and_named() {
+fn invalid_values_match_pacemaker_and_are_reported() {
     let (plan, wanted) = plan();
     let mut wrong = Vec::new();
-    for (id, what, starts, speaks) in wanted {
+    for (id, what, starts, warns) in wanted {
         let is_about = |text: &str| text.contains(&id);
         let lines = plan.summary.iter().map(|line| line.text.as_str());
         let started = lines.filter(|line| line.contains("Start")).any(is_about);
-        let said: Vec<&str> =
-            plan.sched.messages.iter().map(|m| m.text.as_str()).filter(|t| is_about(t)).collect();
-        if (started, !said.is_empty()) != (starts, speaks) {
-            wrong.push(format!("{what}: starts: {started}, says {said:?}"));
+        let messages: Vec<&str> =
+            plan.state.messages.iter().map(|m| m.text.as_str()).filter(|t| is_about(t)).collect();
+        if (started, !messages.is_empty()) != (starts, warns) {
+            wrong.push(format!("{what}: starts: {started}, says {messages:?}"));
         }
     }
     assert!(wrong.is_empty(), "{wrong:#?}");

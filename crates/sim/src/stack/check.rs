@@ -1,4 +1,4 @@
-//! What must hold when everything has come back and had its time.
+//! Checks that the cluster is healthy after all faults have ended.
 
 use std::sync::Arc;
 
@@ -11,42 +11,42 @@ use xml::Element;
 use super::Cluster;
 use super::document::{GUEST, REMOTE};
 
-/// What does not hold; nothing is the aim.
+/// Returns the problems found.
 pub(super) fn check(cluster: &mut Cluster) -> Vec<String> {
-    let mut wrong = Vec::new();
+    let mut problems = Vec::new();
     for host in &mut cluster.hosts {
-        wrong.append(&mut host.troubles);
+        problems.append(&mut host.troubles);
     }
-    controllers(cluster, &mut wrong);
-    if documents(cluster, &mut wrong) {
-        nodes(cluster, &mut wrong);
-        resources(cluster, &mut wrong);
+    controllers(cluster, &mut problems);
+    if documents(cluster, &mut problems) {
+        nodes(cluster, &mut problems);
+        resources(cluster, &mut problems);
     }
-    wrong
+    problems
 }
 
-/// One DC, everybody else its follower.
-fn controllers(cluster: &mut Cluster, wrong: &mut Vec<String>) {
+/// There is exactly one DC, and all other controllers have joined it.
+fn controllers(cluster: &mut Cluster, problems: &mut Vec<String>) {
     let mut dcs = Vec::new();
     for host in &mut cluster.hosts {
         let name = host.name.clone();
         let Some(side) = host.controld() else {
-            wrong.push(format!("{name}: no controller runs"));
+            problems.push(format!("{name}: no controller runs"));
             continue;
         };
         match (side.core.state(), side.core.is_dc()) {
             (State::Idle, true) => dcs.push(name),
             (State::NotDc, false) => {}
-            (state, is_dc) => wrong.push(format!("{name}: {state:?}, DC: {is_dc}")),
+            (state, is_dc) => problems.push(format!("{name}: {state:?}, DC: {is_dc}")),
         }
     }
     if dcs.len() != 1 {
-        wrong.push(format!("DCs: {dcs:?}"));
+        problems.push(format!("DCs: {dcs:?}"));
     }
 }
 
-/// The same document everywhere.
-fn documents(cluster: &Cluster, wrong: &mut Vec<String>) -> bool {
+/// All nodes have the same CIB.
+fn documents(cluster: &Cluster, problems: &mut Vec<String>) -> bool {
     let digests: Vec<Option<String>> =
         cluster.hosts.iter().map(|host| host.document().map(cib::digest::v2)).collect();
     if digests.iter().any(|digest| digest.is_none() || *digest != digests[0]) {
@@ -64,12 +64,12 @@ fn documents(cluster: &Cluster, wrong: &mut Vec<String>) -> bool {
                 ),
             })
             .collect();
-        wrong.push(format!("the documents differ: {}", versions.join(", ")));
+        problems.push(format!("the documents differ: {}", versions.join(", ")));
         for host in &cluster.hosts[1..] {
             if let (Some(a), Some(b)) = (cluster.hosts[0].document(), host.document())
                 && let Some(where_) = difference(a, b, "")
             {
-                wrong.push(format!("  n1 and {}: {where_}", host.name));
+                problems.push(format!("  n1 and {}: {where_}", host.name));
             }
         }
         return false;
@@ -77,13 +77,13 @@ fn documents(cluster: &Cluster, wrong: &mut Vec<String>) -> bool {
     true
 }
 
-/// The first place where two elements are not alike.
+/// Describes the first difference between two elements.
 fn difference(a: &Element, b: &Element, path: &str) -> Option<String> {
     let path = format!("{path}/{}[{}]", a.name(), a.id().unwrap_or(""));
     let without_children = |element: &Element| {
         let mut bare = element.clone();
         bare.clear_children();
-        // Every node's own.
+        // These attributes may differ between nodes.
         for name in ["cib-last-written", "update-origin", "update-client", "update-user"] {
             bare.unset(name);
         }
@@ -109,8 +109,8 @@ fn difference(a: &Element, b: &Element, path: &str) -> Option<String> {
     }
 }
 
-/// Everybody is a full member, in the document too.
-fn nodes(cluster: &Cluster, wrong: &mut Vec<String>) {
+/// The CIB shows every node as a full member.
+fn nodes(cluster: &Cluster, problems: &mut Vec<String>) {
     let Some(cib) = cluster.hosts[0].document() else { return };
     for host in &cluster.hosts {
         let state = cib.child("status").and_then(|status| {
@@ -120,13 +120,13 @@ fn nodes(cluster: &Cluster, wrong: &mut Vec<String>) {
         let join = state.and_then(|state| state.get("join")).unwrap_or("-");
         let found = (is_in(Place::Ring), is_in(Place::Controllers), join);
         if found != (true, true, "member") {
-            wrong.push(format!("{} in the document: {found:?}", host.name));
+            problems.push(format!("{} in the document: {found:?}", host.name));
         }
     }
 }
 
-/// Nothing is left to do, and what should run runs as often as it should.
-fn resources(cluster: &Cluster, wrong: &mut Vec<String>) {
+/// No actions are pending, and each resource has the right number of instances.
+fn resources(cluster: &Cluster, problems: &mut Vec<String>) {
     let Some(cib) = cluster.hosts[0].document() else { return };
     let now = 1_780_000_000 + i64::try_from(cluster.now.as_millis() / 1000).unwrap_or(0);
     let plan = scheduler::schedule(
@@ -139,13 +139,13 @@ fn resources(cluster: &Cluster, wrong: &mut Vec<String>) {
     );
     let in_service = cluster.hosts.iter().filter(|host| !is_standby(cib, &host.name)).count();
     for (line, change) in plan.summary.iter().zip(&plan.changes) {
-        // What would run in a guest node waits until a member takes its virtual machine.
+        // Resources of a guest node are blocked until a member can run its virtual machine.
         let waits = in_service == 0 && matches!(change, Item::Rsc(change) if change.blocked);
         if !waits {
-            wrong.push(format!("left to do: {}", line.text));
+            problems.push(format!("left to do: {}", line.text));
         }
     }
-    // A connection runs on a member that takes resources, as a virtual machine does.
+    // Like a virtual machine, a connection needs a member that is not in standby.
     let connected = [(cluster.has_remote, REMOTE), (cluster.has_guest, GUEST)]
         .into_iter()
         .filter_map(|(is_there, node)| (is_there && in_service > 0).then_some(node));
@@ -154,7 +154,7 @@ fn resources(cluster: &Cluster, wrong: &mut Vec<String>) {
     for node in connected {
         let links = cluster.remotes.n_links(node);
         if links != 1 {
-            wrong.push(format!("{links} links lead to {node}"));
+            problems.push(format!("{links} links lead to {node}"));
         }
     }
     for id in expected(cib) {
@@ -169,7 +169,7 @@ fn resources(cluster: &Cluster, wrong: &mut Vec<String>) {
             .chain(cluster.remotes.runs(&id.0))
             .collect();
         if places.len() != id.1.unwrap_or(in_service) {
-            wrong.push(format!("{} runs on {places:?}", id.0));
+            problems.push(format!("{} runs on {places:?}", id.0));
         }
     }
 }
@@ -183,7 +183,7 @@ fn is_standby(cib: &Element, name: &str) -> bool {
         })
 }
 
-/// Primitives and how often they run; `None` is everywhere. Fence devices are no processes.
+/// The instance count of each primitive; `None` means one per node. Fence devices are excluded.
 fn expected(cib: &Element) -> Vec<(String, Option<usize>)> {
     let Some(resources) = cib.at(&["configuration", "resources"]) else { return Vec::new() };
     let mut found = Vec::new();

@@ -1,9 +1,7 @@
-//! One host: the cores of its daemons, wired as their shells wire them, with a queue for every
-//! connection.
+//! A simulated host: the cores of its daemons, with a queue for each connection.
 //!
-//! A queue keeps its order; different queues do not wait for each other, and how long something
-//! lies in one is random. So whatever two daemons' scheduling, a slow disk or a late wakeup can do
-//! to the order of events is tried here.
+//! Each queue is FIFO and has its own random latency. This explores the event orders that process
+//! scheduling, slow disks and late wakeups can produce.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs;
@@ -12,8 +10,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use agents::Call;
-use base::Time;
-use pacemaker::based::core::{Based, Ctx as BasedCtx, NewClient, Output as BasedOutput};
+use base::{Now, Time};
+use pacemaker::based::core::{Based, Input as BasedInput, NewClient, Output as BasedOutput};
 use pacemaker::cluster::group::{Address, Event as GroupEvent, Group};
 use pacemaker::controld::core::{Order, Service};
 use pacemaker::execd::command::JobId;
@@ -31,7 +29,7 @@ use super::clock::epoch_at;
 use super::controld::ControldSide;
 use super::engine::{Party, Post, Told, id_of};
 use super::fenced::{AgentEnd, FencedSide, Report};
-use super::power::Deed;
+use super::power::PowerAction;
 
 /// How long pacemakerd takes to see that a daemon died and to start it again.
 const RESPAWN: Duration = Duration::from_millis(1000);
@@ -41,12 +39,12 @@ pub(super) const CONTROLD: u64 = 1;
 pub(super) const ATTRD: u64 = 2;
 pub(super) const ADMIN: u64 = 3;
 pub(super) const FENCER: u64 = 4;
-/// The fencer's client besides.
+/// An additional client of the fencer.
 pub(super) const EXECD: u64 = 5;
-/// Administrators who wait for an answer have numbers from here on.
+/// The first client number for administrators who wait for a reply.
 pub(super) const WAITING: u64 = 100;
 
-/// A connection, by what it carries to whom.
+/// Identifies a queue.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Port {
     /// A group's messages to its member.
@@ -63,50 +61,54 @@ pub(super) enum Port {
     ToScheduler,
     /// The scheduler to the controller.
     FromScheduler,
-    /// What the metadata reader found.
+    /// Resource agent metadata to the controller.
     Metadata,
-    /// The disk's thread.
+    /// CIB writes to the disk.
     Disk,
-    /// An agent's end.
+    /// A resource agent's exit.
     Job(u64),
-    /// The end of one that was killed.
+    /// A killed resource agent's exit.
     Killed(u64),
     /// A client to the fencer.
     ToFencer(u64),
     /// The fencer to a client.
     FromFencer(u64),
-    /// What a fence agent does, and its end.
+    /// A fence agent's power actions and exit.
     FenceAgent(u64),
-    /// What a fence agent's metadata says.
-    Lesson,
-    /// The fencer looks for its CIB manager.
-    FencerLook,
-    /// pacemakerd.
+    /// Fence agent metadata to the fencer.
+    FenceMetadata,
+    /// The fencer's next attempt to connect to the CIB manager.
+    FencerReconnect,
+    /// pacemakerd restarts a daemon.
     Respawn(Party),
-    /// The attribute manager looks for its CIB manager.
-    Look,
+    /// The attribute manager's next attempt to connect to the CIB manager.
+    AttrdReconnect,
 }
 
-/// What lies in a queue.
+/// An entry in a queue.
 pub(super) enum Mail {
     Told(Told),
     Xml(Element),
     Document(Arc<Element>),
     Ended(Box<Call>),
     Key(String),
-    Deed(Time, Deed),
+    PowerAction(Time, PowerAction),
     AgentEnd(Box<AgentEnd>),
     Nothing,
 }
 
-/// The world around a call: time, chance, and whether somebody wants to read along.
+/// The simulation state that a host needs to handle an event.
 pub(super) struct Env<'a> {
     pub(super) now: Time,
     pub(super) random: &'a mut StdRng,
-    pub(super) talk: bool,
+    pub(super) verbose: bool,
 }
 
 impl Env<'_> {
+    pub(super) fn clocks(&self) -> Now {
+        Now { mono: self.now, epoch: i64::try_from(self.epoch()).unwrap_or(i64::MAX) }
+    }
+
     pub(super) fn epoch(&self) -> u64 {
         epoch_at(self.now)
     }
@@ -119,32 +121,30 @@ pub(super) struct BasedSide {
     pid: u32,
 }
 
-/// What runs on a host that is on.
-pub(super) struct Life {
+/// The daemons of a running host.
+pub(super) struct Daemons {
     pub(super) based: Option<BasedSide>,
     pub(super) attrd: Option<AttrdSide>,
     pub(super) controld: Option<ControldSide>,
     pub(super) fenced: Option<FencedSide>,
     pub(super) executor: Executor,
-    /// What the executor asked the fencer; `None`: they are not connected.
+    /// The executor's pending requests to the fencer; `None` while disconnected.
     pub(super) fencer_requests: Option<Requests>,
-    /// Agents that do not behave as usual.
-    pub(super) odd_jobs: BTreeMap<u64, Call>,
+    /// Running agents with an injected fault.
+    pub(super) faulty_jobs: BTreeMap<u64, Call>,
     scheduler: Scheduler,
-    /// Work done: the age that elections compare.
+    /// The number of events handled, which serves as CPU time in elections.
     work: u64,
 }
 
-/// A host.
 pub(super) struct Host {
     pub(super) at: usize,
     pub(super) hosts: usize,
-    /// It runs a fencer.
     pub(super) has_fencer: bool,
     pub(super) name: String,
-    /// What its disk keeps.
+    /// The CIB on disk.
     disk: Element,
-    pub(super) life: Option<Life>,
+    pub(super) life: Option<Daemons>,
     pub(super) running: Running,
     /// It does nothing before this time.
     pub(super) frozen_until: Time,
@@ -152,27 +152,22 @@ pub(super) struct Host {
     pub(super) posts: Vec<(Party, u32, Post)>,
     pub(super) deaths: Vec<Party>,
     pub(super) panicked: bool,
-    /// How often the scheduler was asked here.
+    /// The number of scheduler runs on this host.
     pub(super) plans: u32,
-    /// What no daemon should have done.
+    /// Daemon misbehavior, which fails the run.
     pub(super) troubles: Vec<String>,
     pub(super) next_pid: u32,
     pub(super) next_id: u64,
-    /// Switches that do not work from here.
+    /// Fence devices that this host cannot reach.
     pub(super) broken: BTreeSet<String>,
-    /// What the world has to hear of: switches thrown, what fencers were told of it, resources
-    /// being started, stops that failed, changes acknowledged.
-    pub(super) deeds: Vec<(Time, Deed)>,
+    /// This field and the following ones hold effects that the cluster collects after each event.
+    pub(super) power_actions: Vec<(Time, PowerAction)>,
     pub(super) reports: Vec<Report>,
     pub(super) started: Vec<String>,
     pub(super) failed_stops: u64,
     pub(super) acknowledged: Vec<u64>,
-    /// What the controller wants done about remote nodes.
+    /// The controller's requests for remote node connections.
     pub(super) orders: Vec<(String, Order)>,
-}
-
-fn nobodys_groups(_: &str) -> Vec<String> {
-    Vec::new()
 }
 
 impl Host {
@@ -195,7 +190,7 @@ impl Host {
             next_pid: 100,
             next_id: 0,
             broken: BTreeSet::new(),
-            deeds: Vec::new(),
+            power_actions: Vec::new(),
             reports: Vec::new(),
             started: Vec::new(),
             failed_stops: 0,
@@ -205,14 +200,14 @@ impl Host {
     }
 
     pub(super) fn say(&self, env: &Env<'_>, text: impl std::fmt::Display) {
-        if env.talk {
+        if env.verbose {
             println!("{:>9.3} {}: {text}", env.now.as_millis() as f64 / 1000.0, self.name);
         }
     }
 
     // --- queues -------------------------------------------------------------------------------
 
-    /// Puts something into a queue, to be ready after a while.
+    /// Queues an entry with a random latency.
     pub(super) fn put(&mut self, env: &mut Env<'_>, port: Port, mail: Mail) {
         let micros = match env.random.random_range(0..50) {
             0 => env.random.random_range(0..200_000),
@@ -228,19 +223,23 @@ impl Host {
         queue.push_back((ready, mail));
     }
 
-    /// Forgets what is on its way over some connections.
+    /// Discards the contents of these queues.
     pub(super) fn cut(&mut self, ports: &[Port]) {
         for port in ports {
             self.queues.remove(port);
         }
     }
 
-    /// Whom the fence agents at work here have yet to switch off.
+    /// The hosts that running fence agents have yet to power off.
     pub(super) fn targets(&self) -> BTreeSet<usize> {
         let mail = self.queues.values().flatten().map(|(_, mail)| mail);
-        let deeds =
-            mail.filter_map(|mail| if let Mail::Deed(_, deed) = mail { Some(deed) } else { None });
-        deeds.filter(|deed| !deed.on).map(|deed| deed.target).collect()
+        let power_actions = mail.filter_map(|mail| {
+            if let Mail::PowerAction(_, power_action) = mail { Some(power_action) } else { None }
+        });
+        power_actions
+            .filter(|power_action| !power_action.on)
+            .map(|power_action| power_action.target)
+            .collect()
     }
 
     pub(super) fn take(&mut self, port: Port) -> Option<Mail> {
@@ -251,7 +250,7 @@ impl Host {
         mail.map(|(_, mail)| mail)
     }
 
-    /// Queues whose first piece is ready.
+    /// The queues whose first entry is due.
     pub(super) fn ready(&self, now: Time) -> Vec<Port> {
         if self.frozen_until > now {
             return Vec::new();
@@ -263,7 +262,7 @@ impl Host {
             .collect()
     }
 
-    /// When something is to be done next.
+    /// The time of the next queue entry or timer.
     pub(super) fn next_event(&self) -> Option<Time> {
         let queued =
             self.queues.values().filter_map(|queue| queue.front()).map(|(ready, _)| *ready);
@@ -271,18 +270,18 @@ impl Host {
         Some(next.max(self.frozen_until))
     }
 
-    // --- life and death -----------------------------------------------------------------------
+    // --- starting and stopping -----------------------------------------------------------------
 
-    /// Power on. The engine runs already.
+    /// Starts the daemons. Corosync is already running.
     pub(super) fn boot(&mut self, env: &mut Env<'_>) {
-        self.life = Some(Life {
+        self.life = Some(Daemons {
             based: None,
             attrd: None,
             controld: None,
             fenced: None,
             executor: Executor::new(),
             fencer_requests: None,
-            odd_jobs: BTreeMap::new(),
+            faulty_jobs: BTreeMap::new(),
             scheduler: Scheduler::default(),
             work: 0,
         });
@@ -294,7 +293,7 @@ impl Host {
         }
     }
 
-    /// Power off: what was on its way to the disk is lost.
+    /// Cuts the power. Pending disk writes are lost.
     pub(super) fn crash(&mut self) {
         self.life = None;
         self.running = Running::default();
@@ -314,10 +313,11 @@ impl Host {
         group.set_names(names);
         match party {
             Party::Based => {
-                // A status belongs to a life of the cluster: none is read from a disk.
+                // The status section is not restored from disk.
                 let mut document = self.disk.clone();
                 cib::store::settle(&mut document);
-                let core = Based::new(&self.name, document, nobodys_groups);
+                let core =
+                    Based::new(&self.name, document, |_| Vec::new(), |epoch| format!("at {epoch}"));
                 if let Some(life) = &mut self.life {
                     life.based = Some(BasedSide { core, group, pid });
                 }
@@ -342,7 +342,7 @@ impl Host {
             }
             Party::Attrd => {
                 life.attrd = None;
-                self.cut(&[Port::ToCib(ATTRD), Port::FromCib(ATTRD), Port::Look]);
+                self.cut(&[Port::ToCib(ATTRD), Port::FromCib(ATTRD), Port::AttrdReconnect]);
                 self.client_gone(env, ATTRD);
             }
             Party::Controld => {
@@ -360,7 +360,7 @@ impl Host {
                 for client in [CONTROLD, EXECD, ADMIN] {
                     self.cut(&[Port::ToFencer(client), Port::FromFencer(client)]);
                 }
-                self.cut(&[Port::FromCib(FENCER), Port::Lesson, Port::FencerLook]);
+                self.cut(&[Port::FromCib(FENCER), Port::FenceMetadata, Port::FencerReconnect]);
                 self.client_gone(env, FENCER);
             }
         }
@@ -379,30 +379,33 @@ impl Host {
         }
     }
 
-    // --- what happens -------------------------------------------------------------------------
+    // --- events --------------------------------------------------------------------------------
 
-    /// Handles the first piece of a queue.
+    /// Handles the first entry of a queue.
     pub(super) fn handle(&mut self, env: &mut Env<'_>, port: Port) {
         let Some(mail) = self.take(port) else { return };
         if let Some(life) = &mut self.life {
             life.work += 1;
         }
         match (port, mail) {
-            (Port::Group(Party::Based), Mail::Told(told)) => self.based_hears(env, told),
-            (Port::Group(Party::Attrd), Mail::Told(told)) => self.attrd_hears(env, told),
-            (Port::Group(Party::Controld), Mail::Told(told)) => self.controld_hears(env, told),
-            (Port::Group(Party::Fenced), Mail::Told(told)) => self.fenced_hears(env, told),
-            (Port::Quorum, Mail::Told(told)) => self.controld_counts(env, told),
-            (Port::ToCib(client), Mail::Xml(xml)) => self.with_based(env, |core, ctx| {
-                core.client_request(ctx, client, 0, 0, Some(xml));
-            }),
+            (Port::Group(Party::Based), Mail::Told(notice)) => self.based_on_group(env, notice),
+            (Port::Group(Party::Attrd), Mail::Told(notice)) => self.attrd_on_group(env, notice),
+            (Port::Group(Party::Controld), Mail::Told(notice)) => self.controld_hears(env, notice),
+            (Port::Group(Party::Fenced), Mail::Told(notice)) => self.fenced_on_group(env, notice),
+            (Port::Quorum, Mail::Told(notice)) => self.controld_counts(env, notice),
+            (Port::ToCib(client), Mail::Xml(xml)) => {
+                self.based_input(
+                    env,
+                    BasedInput::Request { client, id: 0, flags: 0, xml: Some(xml) },
+                );
+            }
             (Port::FromCib(CONTROLD), Mail::Xml(xml)) => self.controld_reads_cib(env, xml),
-            (Port::FromCib(ATTRD), Mail::Xml(xml)) => self.attrd_reads_cib(env, xml),
-            (Port::FromCib(FENCER), Mail::Xml(xml)) => self.fenced_reads_cib(env, xml),
-            (Port::FromCib(client), Mail::Xml(xml)) => self.administrator_reads(client, &xml),
-            (Port::ToFencer(client), Mail::Xml(xml)) => self.fencer_hears_client(env, client, &xml),
+            (Port::FromCib(ATTRD), Mail::Xml(xml)) => self.attrd_on_cib(env, xml),
+            (Port::FromCib(FENCER), Mail::Xml(xml)) => self.fenced_on_cib(env, xml),
+            (Port::FromCib(client), Mail::Xml(xml)) => self.on_admin_reply(client, &xml),
+            (Port::ToFencer(client), Mail::Xml(xml)) => self.fenced_on_request(env, client, &xml),
             (Port::FromFencer(CONTROLD), Mail::Xml(xml)) => self.controld_hears_fencer(env, &xml),
-            (Port::FromFencer(EXECD), Mail::Xml(xml)) => self.executor_hears_fencer(env, &xml),
+            (Port::FromFencer(EXECD), Mail::Xml(xml)) => self.executor_on_fencer_reply(env, &xml),
             (Port::FromExecutor, Mail::Xml(xml)) => {
                 self.with_controld(env, |core, clock| core.executor_notification(clock, &xml));
             }
@@ -416,15 +419,17 @@ impl Host {
             (Port::Disk, Mail::Document(document)) => self.disk = (*document).clone(),
             (Port::Job(job), Mail::Ended(call)) => self.job_ended(env, JobId(job), &call),
             (Port::Killed(job), Mail::Ended(call)) => self.job_killed(env, JobId(job), &call),
-            (Port::FenceAgent(_), Mail::Deed(begun, deed)) => self.throws_switch(env, begun, deed),
+            (Port::FenceAgent(_), Mail::PowerAction(begun, power_action)) => {
+                self.queue_power_action(env, begun, power_action)
+            }
             (Port::FenceAgent(_), Mail::AgentEnd(end)) => self.fence_agent_ended(env, *end),
-            (Port::Lesson, Mail::Key(agent)) => self.fencer_learns(env, agent),
-            (Port::FencerLook, _) => self.fenced_looks_for_cib(env),
+            (Port::FenceMetadata, Mail::Key(agent)) => self.fenced_on_metadata(env, agent),
+            (Port::FencerReconnect, _) => self.fenced_connect_cib(env),
             (Port::Respawn(party), _) => {
                 self.say(env, format!("pacemakerd starts {party:?} again"));
                 self.start(env, party);
             }
-            (Port::Look, _) => self.attrd_looks_for_cib(env),
+            (Port::AttrdReconnect, _) => self.attrd_connect_cib(env),
             _ => {}
         }
     }
@@ -446,13 +451,16 @@ impl Host {
         self.frozen_until <= now && self.next_deadline().is_some_and(|at| at <= now)
     }
 
-    /// Lets time pass for every daemon.
-    pub(super) fn time_passes(&mut self, env: &mut Env<'_>) {
-        self.with_based(env, |core, ctx| core.timed_out(ctx));
-        self.attrd_time_passes(env);
+    /// Runs the timers of all daemons.
+    pub(super) fn handle_timeout(&mut self, env: &mut Env<'_>) {
+        if let Some(side) = self.based() {
+            side.core.handle_timeout(env.clocks());
+        }
+        self.drain_based(env);
+        self.attrd_timeout(env);
         self.controld_time_passes(env);
-        self.fenced_time_passes(env);
-        self.executor_time_passes(env);
+        self.fenced_timeout(env);
+        self.executor_timeout(env);
     }
 
     pub(super) fn age(&self) -> (u64, u64) {
@@ -462,7 +470,7 @@ impl Host {
 
     // --- the CIB manager ----------------------------------------------------------------------
 
-    /// Connects a client. Nobody answers while there is no manager.
+    /// Connects a client. Returns `None` if the CIB manager is not running.
     pub(super) fn connect_cib(
         &mut self,
         env: &mut Env<'_>,
@@ -480,25 +488,32 @@ impl Host {
         };
         self.life.as_ref()?.based.as_ref()?;
         let response = pacemaker_client::frame::flags::CLIENT_RESPONSE;
-        let answers = self.ask_based(env, |core, ctx| {
-            core.client_connected(client, new);
-            core.client_request(ctx, client, 1, response, Some(calls::registration(name)));
-        });
+        self.based_input(env, BasedInput::Connected(client, new));
+        let answers = self.based_input(
+            env,
+            BasedInput::Request {
+                client,
+                id: 1,
+                flags: response,
+                xml: Some(calls::registration(name)),
+            },
+        );
         for kind in kinds {
-            let wish = calls::subscription(kind, true);
-            self.ask_based(env, |core, ctx| {
-                core.client_request(ctx, client, 2, response, Some(wish));
-            });
+            let subscription = calls::subscription(kind, true);
+            self.based_input(
+                env,
+                BasedInput::Request { client, id: 2, flags: response, xml: Some(subscription) },
+            );
         }
         answers.iter().find_map(Calls::registered)
     }
 
     pub(super) fn client_gone(&mut self, env: &mut Env<'_>, client: u64) {
-        self.with_based(env, |core, ctx| core.client_gone(ctx, client));
+        self.based_input(env, BasedInput::Disconnected(client));
     }
 
-    /// An administrator who waited has an answer.
-    fn administrator_reads(&mut self, client: u64, xml: &Element) {
+    /// Records that an administrator's change was acknowledged.
+    fn on_admin_reply(&mut self, client: u64, xml: &Element) {
         if let Event::Reply { rc, .. } = calls::read_event(xml.clone())
             && rc.is_ok()
         {
@@ -506,29 +521,28 @@ impl Host {
         }
     }
 
-    fn with_based(&mut self, env: &mut Env<'_>, call: impl FnOnce(&mut Based, BasedCtx<'_>)) {
-        self.ask_based(env, call);
+    /// Returns the responses to synchronous requests.
+    fn based_input(&mut self, env: &mut Env<'_>, input: BasedInput<'_>) -> Vec<Element> {
+        if let Some(side) = self.based() {
+            side.core.handle_input(env.clocks(), input);
+        }
+        self.drain_based(env)
     }
 
-    /// The answers are those to synchronous requests.
-    fn ask_based(
-        &mut self,
-        env: &mut Env<'_>,
-        call: impl FnOnce(&mut Based, BasedCtx<'_>),
-    ) -> Vec<Element> {
+    fn based(&mut self) -> Option<&mut BasedSide> {
+        self.life.as_mut()?.based.as_mut()
+    }
+
+    fn drain_based(&mut self, env: &mut Env<'_>) -> Vec<Element> {
         let mut answers = Vec::new();
         let Some(side) = self.life.as_mut().and_then(|life| life.based.as_mut()) else {
             return answers;
         };
-        let n_active = side.group.peers().n_active();
-        let date = format!("at {}", env.epoch());
-        call(&mut side.core, BasedCtx { now: env.now, date: &date, n_active });
         let mut outputs = Vec::new();
         while let Some(output) = side.core.poll_output() {
             match output {
-                BasedOutput::Peer { to, xml } => {
-                    let to = super::addressed(&side.group, to.as_deref());
-                    side.group.send(&to, pacemaker::cluster::message::Kind::Cib, &xml);
+                BasedOutput::Send { to, xml } => {
+                    side.group.send_to(to.as_deref(), pacemaker::cluster::message::Kind::Cib, &xml);
                 }
                 other => outputs.push(other),
             }
@@ -541,7 +555,7 @@ impl Host {
         for output in outputs {
             match output {
                 BasedOutput::Respond { xml, .. } => answers.push(xml),
-                BasedOutput::Event { clients, xml } => {
+                BasedOutput::Notify { clients, xml } => {
                     for client in clients.into_iter().filter(|client| *client != ADMIN) {
                         self.put(env, Port::FromCib(client), Mail::Xml(xml.clone()));
                     }
@@ -553,10 +567,10 @@ impl Host {
                     self.say(env, format!("the CIB manager ends with {code}"));
                     self.die(env, Party::Based);
                 }
-                BasedOutput::Note(_, text) => self.say(env, format!("based: {text}")),
-                // Hosts here keep no files, and no tool asks for them.
-                BasedOutput::Kept { .. }
-                | BasedOutput::Peer { .. }
+                BasedOutput::Log(_, text) => self.say(env, format!("based: {text}")),
+                // Simulated hosts have no log files, and no client requests them.
+                BasedOutput::ReadHistory { .. }
+                | BasedOutput::Send { .. }
                 | BasedOutput::Limit { .. }
                 | BasedOutput::Disconnect(_) => {}
             }
@@ -564,15 +578,18 @@ impl Host {
         answers
     }
 
-    fn based_hears(&mut self, env: &mut Env<'_>, told: Told) {
+    fn based_on_group(&mut self, env: &mut Env<'_>, notice: Told) {
         let Some(side) = self.life.as_mut().and_then(|life| life.based.as_mut()) else { return };
-        for event in super::taken_in(&mut side.group, env.now, told) {
+        let events = super::taken_in(&mut side.group, env.now, notice);
+        side.core
+            .handle_input(env.clocks(), BasedInput::ActivePeers(side.group.peers().n_active()));
+        for event in events {
             match event {
                 GroupEvent::Message { name, xml, .. } => {
-                    self.with_based(env, |core, ctx| core.peer_message(ctx, &name, xml));
+                    self.based_input(env, BasedInput::Peer(&name, xml));
                 }
                 GroupEvent::Refused { why, .. } => {
-                    self.troubles.push(format!("{}: based refuses a message: {why}", self.name));
+                    self.troubles.push(format!("{}: based rejected a message: {why}", self.name));
                 }
                 GroupEvent::Evicted => self.die(env, Party::Based),
                 GroupEvent::Peer(_) | GroupEvent::Membership { .. } => {}
@@ -588,7 +605,7 @@ impl Host {
         let now = i64::try_from(env.epoch()).unwrap_or(i64::MAX);
         let answer = life.scheduler.calculate(request, cib, now, 0);
         self.plans += 1;
-        if env.talk {
+        if env.verbose {
             for state in cib.child("status").into_iter().flat_map(Element::children) {
                 let facts = ["uname", "in_ccm", "crmd", "join", "expected", "crm-debug-origin"];
                 let facts = facts.map(|name| state.get(name).unwrap_or("-")).join(" ");
@@ -609,13 +626,13 @@ impl Host {
         self.put(env, Port::FromScheduler, Mail::Xml(reply));
     }
 
-    /// The document as the host's CIB manager has it.
+    /// This host's copy of the CIB.
     pub(super) fn document(&self) -> Option<&Element> {
         Some(self.life.as_ref()?.based.as_ref()?.core.document())
     }
 }
 
-/// All agents are of one kind.
+/// The metadata of every resource agent.
 const METADATA: &str = "<resource-agent name=\"Dummy\" version=\"1.0\"><parameters/><actions>\
     <action name=\"start\" timeout=\"20s\"/><action name=\"stop\" timeout=\"20s\"/>\
     <action name=\"monitor\" timeout=\"20s\" interval=\"10s\"/></actions></resource-agent>";

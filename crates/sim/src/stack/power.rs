@@ -1,14 +1,14 @@
-//! Switches for the hosts' power, and the fence agents that work them.
+//! Simulated power switches and their fence agents.
 //!
-//! A device is told by its parameters how it behaves, as the agent reads them on standard input:
+//! A device's parameters determine its behavior:
 //!
 //! | parameter | meaning |
 //! |---|---|
-//! | `ip` | the switch; one that is out of order, or not reachable from a host, fails |
+//! | `ip` | the switch; the agent fails if its host cannot reach it |
 //! | `takes` | milliseconds until the power is off |
-//! | `answers` | milliseconds more until the agent says so |
-//! | `supply` | 1 or 2: it has only that one of the host's two supplies (default: both) |
-//! | `mood` | `works`, `fails`, `hangs`, `flaky` (fails now and then), `off-only` (cannot switch on) |
+//! | `answers` | further milliseconds until the agent exits |
+//! | `supply` | 1 or 2: controls only this power supply of the host (default: both) |
+//! | `mood` | `works`, `fails`, `hangs`, `flaky` (fails at random), `off-only` (cannot power on) |
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,24 +18,21 @@ use agents::judge::Ended;
 use rand::RngExt;
 use rand::rngs::StdRng;
 
-/// Something done to a host's power.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Deed {
-    /// Whose power.
+pub(super) struct PowerAction {
     pub(super) target: usize,
     /// Which of its supplies; `None` is both.
     pub(super) supply: Option<usize>,
-    /// On or off.
     pub(super) on: bool,
 }
 
-/// What a run of an agent does, and how it ends; the times count from its start.
+/// The actions and result of an agent run. Times are relative to its start.
 #[derive(Debug)]
-pub(super) struct Course {
-    pub(super) deeds: Vec<(Duration, Deed)>,
+pub(super) struct AgentRun {
+    pub(super) power_actions: Vec<(Duration, PowerAction)>,
     pub(super) end: (Duration, Ended),
     pub(super) stdout: String,
-    /// The host it was to switch off.
+    /// The host that it was asked to fence.
     pub(super) target: Option<usize>,
 }
 
@@ -52,19 +49,19 @@ pub(super) const ABILITIES: Abilities = Abilities {
     on_target: false,
 };
 
-/// The number of a host by its name.
+/// Converts a host name to its index.
 pub(super) fn host_of(name: &str) -> Option<usize> {
     name.strip_prefix('n')?.parse::<usize>().ok()?.checked_sub(1)
 }
 
-/// What comes of running an agent on a host from which `broken` switches do not work.
-pub(super) fn course(
+/// Simulates an agent on a host that cannot reach the switches in `broken`.
+pub(super) fn agent_run(
     input: &str,
     timeout: Duration,
     broken: &BTreeSet<String>,
     hosts: usize,
     random: &mut StdRng,
-) -> Course {
+) -> AgentRun {
     let words: BTreeMap<&str, &str> =
         input.lines().filter_map(|line| line.split_once('=')).collect();
     let get = |name: &str| words.get(name).copied().unwrap_or_default();
@@ -73,16 +70,16 @@ pub(super) fn course(
     let action = get("action");
     let target = host_of(get("port"));
     let supply = get("supply").parse::<usize>().ok().and_then(|n| n.checked_sub(1));
-    let mut deeds = Vec::new();
+    let mut power_actions = Vec::new();
     let mut stdout = String::new();
     let short = Duration::from_millis(random.random_range(50..500));
     let is_broken = broken.contains(get("ip"));
-    let fences = matches!(action, "off" | "reboot" | "on");
-    let mood = match get("mood") {
+    let is_fencing = matches!(action, "off" | "reboot" | "on");
+    let fault = match get("mood") {
         "flaky" if random.random_bool(0.4) => "fails",
-        mood => mood,
+        fault => fault,
     };
-    let mut end = match (is_broken, fences, mood) {
+    let mut end = match (is_broken, is_fencing, fault) {
         (true, ..) => (short * 4, Ended::Exited(1)),
         (false, true, "hangs") => (Duration::MAX, Ended::Exited(1)),
         (false, true, "fails") => (millis("takes", 300), Ended::Exited(1)),
@@ -90,13 +87,13 @@ pub(super) fn course(
             let mut at = millis("takes", 300);
             let mut ended = Ended::Exited(0);
             let mut switch = |at, on| {
-                deeds.extend(target.map(|target| (at, Deed { target, supply, on })));
+                power_actions.extend(target.map(|target| (at, PowerAction { target, supply, on })));
             };
             if action != "on" {
                 switch(at, false);
             }
             if action != "off" {
-                match mood {
+                match fault {
                     "off-only" if action == "on" => ended = Ended::Exited(1),
                     "off-only" => {}
                     _ => {
@@ -115,10 +112,10 @@ pub(super) fn course(
         }
     };
     if end.0 > timeout {
-        // What it has not done when it is killed it never does.
-        deeds.retain(|(at, _)| *at <= timeout);
+        // The agent is killed at the timeout, so later actions never happen.
+        power_actions.retain(|(at, _)| *at <= timeout);
         end = (timeout, Ended::TimedOut);
     }
     let target = target.filter(|_| matches!(action, "off" | "reboot"));
-    Course { deeds, end, stdout, target }
+    AgentRun { power_actions, end, stdout, target }
 }

@@ -1,4 +1,4 @@
-//! Packets that nobody of the ring sent.
+//! Tests with random and corrupted packets.
 
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -30,7 +30,7 @@ fn noise_is_counted_and_changes_nothing() {
     for round in 0..1000 {
         let len = random.random_range(0..200);
         let mut packet: Vec<u8> = (0..len).map(|_| random.random()).collect();
-        // Every second one looks like ours at first sight, but is cut off in its body.
+        // Every other packet has a valid header and a truncated body.
         if round % 2 == 0 {
             packet.resize(len.min(24), 0);
             let front = [0x70, 0xc0, 3, random.random_range(0..8)];
@@ -51,7 +51,7 @@ fn noise_is_counted_and_changes_nothing() {
         .map(|srp| srp.stats(world.now()).rx_msg_dropped)
         .sum();
     assert_eq!(dropped, noise);
-    assert_eq!(sim::check(&world.lives()), []);
+    assert_eq!(sim::check(&world.incarnations()), []);
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn a_ring_survives_tampering() {
             let recent = world.recent();
             let mut packet = recent[random.random_range(0..recent.len())].to_vec();
             for _ in 0..random.random_range(1..4) {
-                // Not the first bytes: those are the checks that noise does not pass anyway.
+                // Keep the first bytes intact, or the header check would reject the packet.
                 let at = random.random_range(4..packet.len());
                 packet[at] ^= 1 << random.random_range(0..8);
             }
@@ -77,7 +77,7 @@ fn a_ring_survives_tampering() {
         world.run(Duration::from_secs(30));
         let expected = world.nodes()[0].srp().map(|srp| srp.ring_id());
         for node in world.nodes() {
-            let srp = node.srp().expect("nobody was switched off");
+            let srp = node.srp().expect("all nodes are running");
             let known = (srp.state(), Some(srp.ring_id()), srp.members().len());
             // Invented node ids may have joined the lists, but not the ring.
             assert_eq!(known, (State::Operational, expected, 3), "seed {seed}");

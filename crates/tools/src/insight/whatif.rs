@@ -139,7 +139,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
 
 /// Whether a resource was running and should still run, but does not.
 fn is_missing(
-    before: &scheduler::Sched,
+    before: &scheduler::ClusterState,
     was: &Placement,
     end: &Settled,
     is: &Placement,
@@ -148,7 +148,7 @@ fn is_missing(
         .0
         .iter()
         .filter(|(unit, places)| !places.is_empty() && is.of(unit).is_empty())
-        .filter(|(unit, _)| end.sched.is_wanted(unit) && before.is_wanted(unit))
+        .filter(|(unit, _)| end.state.is_wanted(unit) && before.is_wanted(unit))
         .map(|(unit, _)| unit.clone())
         .collect();
     end.reasons(&missing).into_iter().collect()
@@ -184,7 +184,7 @@ pub(super) fn places_json(places: &[(EcoString, Role)]) -> Json {
 impl Report {
     fn new(
         events: Vec<String>,
-        before: &scheduler::Sched,
+        before: &scheduler::ClusterState,
         state: &State,
         op_fail: &[OpSpec],
     ) -> Report {
@@ -286,7 +286,7 @@ impl Report {
         });
         json::document(
             "whatif",
-            self.end.sched.cluster_notes(),
+            self.end.state.cluster_notes(),
             vec![
                 ("events", self.events.clone().into()),
                 ("transitions", Json::List(transitions.collect())),

@@ -1,4 +1,4 @@
-//! Against a small server on loopback.
+//! Tests of the remote CIB client against a mock server on loopback.
 
 use super::*;
 use crate::cib::{Event, Live, Op, Request, call};
@@ -7,7 +7,7 @@ use std::net::TcpListener;
 use std::thread::JoinHandle;
 
 #[test]
-fn variables_say_whom_to_speak_to() {
+fn the_target_is_read_from_the_environment() {
     let target = |variables: &[(&str, &str)]| {
         Target::from_environment(|name| {
             variables.iter().find(|(key, _)| *key == name).map(|(_, value)| (*value).to_owned())
@@ -44,14 +44,15 @@ fn a_key_file_alone_is_the_cluster_s_key() {
     assert_eq!(security(&["CIB_cert_file", "CIB_key_file"]), Security::Anonymous);
 }
 
-/// Plays a server's part: for each message that comes, what to send back. Returns what came.
+/// Starts a mock server. `script` has the replies to each message. The thread returns the messages
+/// that it received.
 fn server(script: Vec<Vec<&'static str>>) -> (Target, JoinHandle<Vec<Element>>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
     let thread = std::thread::spawn(move || {
         let (mut stream, _) = listener.accept().unwrap();
         let mut decoder = Decoder::strict(100_000);
-        let mut came = Vec::new();
+        let mut received = Vec::new();
         let mut buffer = [0; 1000];
         let mut id = 0;
         for answers in script {
@@ -60,16 +61,16 @@ fn server(script: Vec<Vec<&'static str>>) -> (Target, JoinHandle<Vec<Element>>) 
                     break text;
                 }
                 let n = stream.read(&mut buffer).unwrap();
-                assert_ne!(n, 0, "the client went too early");
+                assert_ne!(n, 0, "the client disconnected too early");
                 decoder.push(&buffer[..n]);
             };
-            came.push(xml::parse(&message).unwrap());
+            received.push(xml::parse(&message).unwrap());
             for answer in answers {
                 id += 1;
                 stream.write_all(&encode(id, answer)).unwrap();
             }
         }
-        came
+        received
     });
     let target = Target {
         host: "127.0.0.1".into(),
@@ -106,44 +107,44 @@ fn answers_are_found_among_notifications_and_none_of_those_is_lost() {
         |live: &mut Live| live.call(Op::Query, &Request::default(), Duration::from_secs(60));
     assert_eq!(query(&mut live).unwrap_err().rc, cib::Rc::ENXIO);
     assert_eq!(query(&mut live).unwrap().unwrap().name(), "a");
-    // What waits inside is shown by the descriptor.
+    // Buffered events make the descriptor readable.
     let mut fds = [PollFd::from_borrowed_fd(live.fd(), PollFlags::IN)];
     assert_eq!(poll(&mut fds, Some(&Timespec { tv_sec: 60, tv_nsec: 0 })), Ok(1));
     let mut n_diffs = 0;
     loop {
         match live.event(Duration::from_secs(60)) {
             Ok(Some(Event::Diff { .. })) => n_diffs += 1,
-            // An answer that nobody waited for.
+            // An unsolicited reply.
             Ok(Some(Event::Reply { call: 1, .. })) => {}
             Err(error) if n_diffs == 2 => break assert!(error.is_disconnect(), "{error}"),
             other => panic!("{other:?}"),
         }
     }
     assert!(!live.is_connected());
-    let came = server.join().unwrap();
+    let received = server.join().unwrap();
     assert_eq!(
-        came[0].to_text(),
+        received[0].to_text(),
         "<cib_command op=\"authenticate\" user=\"ann\" password=\"geheim\" hidden=\"password\"/>"
     );
-    assert_eq!(came[1].get("cib_notify_type"), Some("cib_diff_notify"));
-    assert_eq!(came[2].get("cib_clientname"), Some("crm_test"));
-    assert_eq!(came[2].get("cib_callopt"), Some(call::SYNC.to_string().as_str()));
+    assert_eq!(received[1].get("cib_notify_type"), Some("cib_diff_notify"));
+    assert_eq!(received[2].get("cib_clientname"), Some("crm_test"));
+    assert_eq!(received[2].get("cib_callopt"), Some(call::SYNC.to_string().as_str()));
 }
 
 #[test]
-fn a_refused_login_and_a_closed_port_are_told_apart() {
+fn a_rejected_login_differs_from_a_closed_port() {
     let (target, server) = server(vec![vec![]]);
     let refused = Live::connect_to(&target, "x").unwrap_err();
     assert_eq!(refused.rc(), cib::Rc::EPROTO);
     assert!(!refused.to_string().contains("geheim"));
     server.join().unwrap();
-    // A port that somebody has and does not listen on.
+    // A port that is bound but not listening.
     use rustix::net::{AddressFamily, SocketAddrV4, SocketType, bind, getsockname, socket};
     let taken = socket(AddressFamily::INET, SocketType::STREAM, None).unwrap();
     bind(&taken, &SocketAddrV4::new([127, 0, 0, 1].into(), 0)).unwrap();
     let port = SocketAddrV4::try_from(getsockname(&taken).unwrap()).unwrap().port();
-    let deaf = Target { port: Some(port), ..target };
-    assert_eq!(Live::connect_to(&deaf, "x").unwrap_err().rc(), cib::Rc::ENOTCONN);
-    let nowhere = Target { port: None, ..deaf };
+    let not_listening = Target { port: Some(port), ..target };
+    assert_eq!(Live::connect_to(&not_listening, "x").unwrap_err().rc(), cib::Rc::ENOTCONN);
+    let nowhere = Target { port: None, ..not_listening };
     assert_eq!(Live::connect_to(&nowhere, "x").unwrap_err().rc(), cib::Rc::ENOTCONN);
 }

@@ -1,11 +1,11 @@
-//! Clients that are not like the others: those that may not see everything, those over TCP.
+//! Tests for clients with restricted ACLs, small buffers or TCP connections.
 
 use super::*;
 use crate::based::messages;
 
-/// A patch tells what was changed, also what its reader may not see.
+/// A full patch would reveal data that ACLs hide.
 #[test]
-fn notifications_tell_nothing_to_who_may_not_see_everything() {
+fn notifications_are_redacted_under_acls() {
     let mut world = World::new(1);
     world.connect(0, 1, "root");
     world.connect(0, 2, "ann");
@@ -33,17 +33,16 @@ fn notifications_tell_nothing_to_who_may_not_see_everything() {
     let notify = change(&mut world, "cib_op='cib_create' cib_section='crm_config'", secret);
     let text = notify.to_text();
     assert!(!text.contains("hush") && !text.contains("nvpair"), "{text}");
-    // Who holds a copy learns that it is old; who has the new one, nothing.
+    // A client with an older copy must resync; the patch reveals nothing to a current one.
     let patch = messages::field(&notify, "cib_update_result").unwrap();
     assert_eq!(cib::patch::apply(&copy, patch).unwrap_err(), cib::Rc::DIFF_RESYNC);
     let new = world.nodes[0].based.document();
     assert_eq!(cib::patch::apply(new, patch).unwrap_err(), cib::Rc::OLD_DATA);
 }
 
-/// A client whose room a message exceeds, even compressed, must not wait for ever or believe that
-/// nothing happened.
+/// If even the compressed message is too large, the client must neither hang nor miss the change.
 #[test]
-fn who_has_no_room_for_a_message_is_told_so() {
+fn oversized_messages_are_shortened() {
     let mut world = World::new(1);
     world.connect(0, 1, "root");
     let follow = "<cib-callback cib_op='cib_notify' cib_notify_type='cib_diff_notify' \
@@ -53,7 +52,7 @@ fn who_has_no_room_for_a_message_is_told_so() {
     world.call(0, 1, "cib_op='cib_create' cib_section='nodes'", NODE);
     let notify = messages::shortened(&world.nodes[0].events.pop().unwrap().1);
     let patch = messages::field(&notify, "cib_update_result").unwrap();
-    // Who holds a copy asks anew; who only wants to know what is affected, learns it.
+    // A client with a copy must resync; others still see which sections changed.
     assert_eq!(cib::patch::apply(&copy, patch).unwrap_err(), cib::Rc::DIFF_RESYNC);
     let parts: Vec<&str> = cib::patch::changes(patch).map(|change| change.path).collect();
     assert_eq!(parts, ["/cib", "/cib/configuration/nodes"]);
@@ -67,9 +66,9 @@ fn who_has_no_room_for_a_message_is_told_so() {
     assert_eq!(messages::shortened(&refused).get("cib_rc"), Some("-203"));
 }
 
-/// As upstream's library does it: a connection for requests that wait, one for the others.
+/// Like upstream's library, this uses one synchronous and one asynchronous connection.
 #[test]
-fn who_comes_over_tcp_gets_answers_only_to_operations_and_has_rights() {
+fn tcp_clients_get_only_operation_replies_and_obey_acls() {
     let mut world = World::new(2);
     world.connect(0, 1, "root");
     for (client, user) in [(3, "hacluster"), (7, "hacluster"), (11, "ann")] {
@@ -80,12 +79,12 @@ fn who_comes_over_tcp_gets_answers_only_to_operations_and_has_rights() {
             privileged: user == "hacluster",
             is_remote: true,
         };
-        world.nodes[0].based.client_connected(client, new);
+        world.input(0, Input::Connected(client, new));
     }
     world.nodes[0].responses.clear();
     let say = |world: &mut World, client: u64, text: &str| {
         let request = xml::parse(text).ok();
-        world.with(0, |based, ctx| based.client_request(ctx, client, 0, 0, request));
+        world.input(0, Input::Request { client, id: 0, flags: 0, xml: request });
         world.deliver_all();
         assert!(world.nodes[0].responses.is_empty(), "{text}");
         std::mem::take(&mut world.nodes[0].events)
@@ -95,7 +94,7 @@ fn who_comes_over_tcp_gets_answers_only_to_operations_and_has_rights() {
     let follow = "<cib_command cib_op='cib_notify' cib_notify_type='cib_diff_notify' \
                   cib_notify_activate='1'/>";
     assert_eq!(say(&mut world, 7, follow), []);
-    // Somebody else's name, another node: not for them to say. Two at once are both answered.
+    // Remote clients cannot choose the user or the node. Both concurrent requests get a reply.
     let change = |id: u32| {
         format!(
             "<cib_command cib_op='cib_modify' cib_section='nodes' cib_callid='{id}' \
@@ -103,10 +102,12 @@ fn who_comes_over_tcp_gets_answers_only_to_operations_and_has_rights() {
              <nodes><node id='{id}' uname='n{id}'/></nodes></cib_calldata></cib_command>"
         )
     };
-    world.with(0, |based, ctx| {
-        based.client_request(ctx, 7, 0, 0, xml::parse(&change(4)).ok());
-        based.client_request(ctx, 7, 0, 0, xml::parse(&change(5)).ok());
-    });
+    for call in [4, 5] {
+        world.input(
+            0,
+            Input::Request { client: 7, id: 0, flags: 0, xml: xml::parse(&change(call)).ok() },
+        );
+    }
     world.deliver_all();
     let events = std::mem::take(&mut world.nodes[0].events);
     let replies: Vec<_> = events
@@ -120,7 +121,7 @@ fn who_comes_over_tcp_gets_answers_only_to_operations_and_has_rights() {
     let document = world.nodes[1].based.document();
     assert_eq!(document.get("update-client"), Some("tool"));
     assert_eq!(document.get("update-user"), Some("hacluster"));
-    // Access control holds for them as for everybody.
+    // ACLs also apply to remote clients.
     let option = "<cluster_property_set id='o'><nvpair id='e' name='enable-acl' value='true'/>\
                   </cluster_property_set>";
     world.call(0, 1, "cib_op='cib_create' cib_section='crm_config'", option);

@@ -1,6 +1,6 @@
-//! Fencers on made-up hosts that hear each other in one order, with made-up time and fence agents
-//! that do as their parameters say: `slow=N` seconds, `behave=fail`, `behave=mute` (never ends),
-//! `real=1` (a success takes the target's power).
+//! Test harness: fencers with ordered messaging, virtual time and fake agents. Parameters control
+//! the agents: `slow=N` (seconds), `behave=fail`, `behave=mute` (never exits), `real=1` (success
+//! powers the target off).
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -30,7 +30,7 @@ struct Agent {
     node: String,
     job: u64,
     ended: Ended,
-    /// Who loses power by its success.
+    /// The host that loses power if the agent succeeds.
     victim: Option<String>,
 }
 
@@ -42,8 +42,8 @@ pub(super) struct Net {
     agents: Vec<Agent>,
     /// When the loss of a host is seen.
     losses: Vec<u64>,
-    /// What clients were told, after how many seconds: (node, client, message).
-    pub(super) said: Vec<(u64, String, u64, Element)>,
+    /// Messages to clients: time in seconds, node, client, message.
+    pub(super) client_messages: Vec<(u64, String, u64, Element)>,
     pub(super) runs: Vec<Run>,
     /// Hosts that lost power, in order.
     pub(super) dead: Vec<String>,
@@ -64,12 +64,12 @@ impl Net {
             wire: VecDeque::new(),
             agents: Vec::new(),
             losses: Vec::new(),
-            said: Vec::new(),
+            client_messages: Vec::new(),
             runs: Vec::new(),
             dead: Vec::new(),
             fresh: 0,
         };
-        net.tell_peers();
+        net.update_peers();
         for name in net.names() {
             net.connect(&name, 1, "controller");
         }
@@ -85,8 +85,8 @@ impl Net {
         Now { mono: Time::from_millis(self.now_ms), epoch }
     }
 
-    /// `node` learns from the others' history that what it leads has ended well.
-    pub(super) fn learns_the_end(&mut self, node: &str) {
+    /// Sends `node` a history update in which its operations have succeeded.
+    pub(super) fn sync_success(&mut self, node: &str) {
         let epoch = self.now().epoch;
         let mut list = Element::new("st_history").with("st_differential", "true");
         for op in self.nodes[node].operations.values() {
@@ -101,7 +101,7 @@ impl Net {
         self.input(node, Input::Peer { from: "n2", message: &message, fresh_id: String::new() });
     }
 
-    /// Hands something to a fencer, if its host lives, and takes what it wants done.
+    /// Passes an input to a fencer, if it is running, and performs its outputs.
     pub(super) fn input(&mut self, node: &str, input: Input<'_>) {
         let now = self.now();
         if let Some(core) = self.nodes.get_mut(node) {
@@ -113,22 +113,32 @@ impl Net {
     fn drain(&mut self, node: &str) {
         while let Some(output) = self.nodes.get_mut(node).and_then(Core::poll_output) {
             match output {
-                Output::Peer { to, message } => self.wire.push_back((node.to_owned(), to, message)),
+                Output::Send { to, message } => self.wire.push_back((node.to_owned(), to, message)),
                 Output::Respond { ticket, message } => {
-                    self.said.push((self.now_ms / 1000, node.to_owned(), ticket, message));
+                    self.client_messages.push((
+                        self.now_ms / 1000,
+                        node.to_owned(),
+                        ticket,
+                        message,
+                    ));
                 }
-                Output::Event { client, message } => {
-                    self.said.push((self.now_ms / 1000, node.to_owned(), client, message));
+                Output::Notify { client, message } => {
+                    self.client_messages.push((
+                        self.now_ms / 1000,
+                        node.to_owned(),
+                        client,
+                        message,
+                    ));
                 }
                 Output::Run { job, call, timeout, .. } => {
                     self.run(node, job, &call.input(), timeout)
                 }
-                Output::Learn { agent } => {
+                Output::ReadMetadata { agent } => {
                     let abilities = Some(abilities(&agent));
-                    self.input(node, Input::Learned { agent, abilities });
+                    self.input(node, Input::MetadataRead { agent, abilities });
                 }
                 Output::Panic(_) => self.kill(node),
-                Output::Note(..) => {}
+                Output::Log(..) => {}
             }
         }
     }
@@ -163,7 +173,7 @@ impl Net {
         self.runs.push(run);
     }
 
-    /// Takes a host's power. The others see it later.
+    /// Powers a host off. Its peers notice after [`TOKEN_MS`].
     pub(super) fn kill(&mut self, node: &str) {
         if self.nodes.remove(node).is_some() {
             self.dead.push(node.to_owned());
@@ -172,15 +182,15 @@ impl Net {
     }
 
     /// A host starts again.
-    pub(super) fn back(&mut self, node: &str) {
+    pub(super) fn restart(&mut self, node: &str) {
         let core = Core::new(node, 7).with_pid(140 + self.ids[node]);
         self.nodes.insert(node.to_owned(), core);
-        self.tell_peers();
+        self.update_peers();
         self.connect(node, 1, "controller");
     }
 
-    /// The others do not hear a host any more.
-    pub(super) fn parts(&mut self, node: &str) {
+    /// Partitions a host from the others.
+    pub(super) fn isolate(&mut self, node: &str) {
         let apart = self.ids[node];
         let others: BTreeMap<String, u32> = self
             .ids
@@ -193,19 +203,19 @@ impl Net {
         }
     }
 
-    /// All hear each other again.
-    pub(super) fn meet(&mut self) {
-        self.tell_peers();
+    /// Heals all partitions.
+    pub(super) fn heal(&mut self) {
+        self.update_peers();
     }
 
-    /// A host's fencer tells the others which life it is in.
-    pub(super) fn says_hello(&mut self, node: &str, life: &str) {
-        let hello = Core::new(node, 1).with_life(life.to_owned()).hello();
+    /// Broadcasts a fencer's incarnation id.
+    pub(super) fn send_hello(&mut self, node: &str, incarnation: &str) {
+        let hello = Core::new(node, 1).with_incarnation(incarnation.to_owned()).hello();
         self.wire.push_back((node.to_owned(), None, hello));
         self.wait(0);
     }
 
-    fn tell_peers(&mut self) {
+    fn update_peers(&mut self) {
         let names = self.names();
         let peers = self.ids.iter().filter(|(name, _)| names.contains(name));
         let peers: BTreeMap<String, u32> = peers.map(|(name, id)| (name.clone(), *id)).collect();
@@ -214,8 +224,8 @@ impl Net {
         }
     }
 
-    /// One thing that happens now; false if there is none.
-    fn happen(&mut self) -> bool {
+    /// Processes one due event; false if there is none.
+    fn step(&mut self) -> bool {
         if let Some((from, to, message)) = self.wire.pop_front() {
             for name in self.names() {
                 if to.as_ref().is_none_or(|to| *to == name) {
@@ -228,7 +238,7 @@ impl Net {
         }
         if let Some(at) = self.losses.iter().position(|at| *at <= self.now_ms) {
             self.losses.remove(at);
-            self.tell_peers();
+            self.update_peers();
             return true;
         }
         if let Some(at) = self.agents.iter().position(|agent| agent.ends_ms <= self.now_ms) {
@@ -244,11 +254,11 @@ impl Net {
         false
     }
 
-    /// Lets so much time pass, stopping wherever something happens.
+    /// Advances the time, processing all events on the way.
     pub(super) fn wait(&mut self, seconds: u64) {
         let end = self.now_ms + seconds * 1000;
         loop {
-            while self.happen() {}
+            while self.step() {}
             let deadlines = self.nodes.values().filter_map(Core::next_deadline);
             let next = deadlines
                 .map(|at| at.as_nanos().div_ceil(1_000_000))
@@ -256,7 +266,7 @@ impl Net {
                 .chain(self.losses.iter().copied())
                 .min();
             match next.filter(|next| *next <= end) {
-                // A deadline that stays in the past would let this run for ever.
+                // Always advance, so that a stale deadline cannot cause an endless loop.
                 Some(next) => self.now_ms = next.max(self.now_ms + 1),
                 None => break,
             }
@@ -287,10 +297,10 @@ impl Net {
         self.fresh += 1;
         let fresh_id = format!("op-{}", self.fresh);
         self.input(node, Input::Request { client, ticket: None, request: &request, fresh_id });
-        while self.happen() {}
+        while self.step() {}
     }
 
-    /// The same device on some nodes, as the CIB would have it.
+    /// Registers a device on the given nodes.
     pub(super) fn device(&mut self, nodes: &[&str], id: &str, agent: &str, params: &str) {
         for node in nodes {
             let text = format!(
@@ -313,7 +323,7 @@ impl Net {
         }
     }
 
-    /// A client's request number `call`.
+    /// Sends a fencing request with the call id `call`.
     pub(super) fn fence(&mut self, from: (&str, u64), call: u32, action: &str, target: &str) {
         self.fence_with(from, call, action, target, 0);
     }
@@ -337,7 +347,7 @@ impl Net {
     /// How a client's request ended, and after how many seconds: `None` if it has not.
     pub(super) fn answer(&self, from: (&str, u64), call: u32) -> Option<(u64, String)> {
         let call = call.to_string();
-        let mut answers = self.said.iter().filter(|(_, node, client, message)| {
+        let mut answers = self.client_messages.iter().filter(|(_, node, client, message)| {
             (node.as_str(), *client) == from
                 && message.name() == "st-reply"
                 && message.get("st_op") == Some("st_fence")
@@ -349,19 +359,19 @@ impl Net {
         Some((*when, format!("{}/{}", of("op-status"), of("rc-code"))))
     }
 
-    /// How long a client was told to wait, each time.
-    pub(super) fn patience(&self, from: (&str, u64)) -> Vec<u32> {
-        let told = self.said.iter().filter(|(_, node, client, message)| {
+    /// The timeout updates that a client received.
+    pub(super) fn timeout_updates(&self, from: (&str, u64)) -> Vec<u32> {
+        let received = self.client_messages.iter().filter(|(_, node, client, message)| {
             (node.as_str(), *client) == from && message.name() == "st-async-timeout-value"
         });
-        told.map(|(.., message)| message.get("st_timeout").unwrap().parse().unwrap()).collect()
+        received.map(|(.., message)| message.get("st_timeout").unwrap().parse().unwrap()).collect()
     }
 
     /// The history of a node: `action target state delegate client`.
     pub(super) fn history(&mut self, node: &str) -> Vec<String> {
-        let before = self.said.len();
+        let before = self.client_messages.len();
         self.ask(node, 1, "<stonith_command st_op='st_fence_history' st_callid='9'/>");
-        let (.., reply) = &self.said[before];
+        let (.., reply) = &self.client_messages[before];
         let entries = reply.descendants().filter(|element| element.name() == "st_execute");
         let line = |entry: &Element| {
             let of = |name: &str| attr(entry, name).unwrap_or("-").to_owned();
@@ -373,10 +383,10 @@ impl Net {
     }
 
     /// The runs so far: `node: action target by device`.
-    pub(super) fn deeds(&self) -> Vec<String> {
-        let deed =
+    pub(super) fn agent_runs(&self) -> Vec<String> {
+        let line =
             |run: &Run| format!("{}: {} {} by {}", run.node, run.action, run.target, run.tag);
-        self.runs.iter().map(deed).collect()
+        self.runs.iter().map(line).collect()
     }
 
     pub(super) fn is_busy(&self) -> bool {

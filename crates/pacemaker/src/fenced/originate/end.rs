@@ -1,4 +1,4 @@
-//! The end of an operation: who is told, and what is remembered.
+//! Completes operations: broadcasts and records the result, and notifies clients.
 
 use agents::Outcome;
 use base::Now;
@@ -6,22 +6,21 @@ use base::log::Priority;
 use xml::Element;
 
 use super::super::core::Core;
-use super::super::operation::{Asker, Operation, Role, State, is_good};
+use super::super::operation::{Operation, Requester, Role, State, is_good};
 use super::super::wire;
 
 impl Core {
-    /// Tells everybody how an operation ended. The end itself is when that is heard, here as
-    /// everywhere.
+    /// Broadcasts the result. The operation completes on delivery, on this node too.
     pub(in crate::fenced) fn announce(&mut self, id: &str, outcome: Outcome) {
         let Some(op) = self.operations.get_mut(id) else { return };
-        // There is nothing left to lead.
+        // No steps remain to be coordinated.
         op.role = Role::FOLLOWER;
         op.outcome = outcome;
         let message = result_message(op, false);
-        self.peer(None, message);
+        self.send(None, message);
     }
 
-    /// Somebody tells everybody how it went.
+    /// Handles a broadcast result.
     pub(super) fn on_result(&mut self, now: Now, from: &str, message: &Element) {
         match message.descendants().find(|element| element.name() == "st_notify_fence") {
             Some(result) => self.on_end(now, from, result, message.has("st_op_merged")),
@@ -29,7 +28,7 @@ impl Core {
         }
     }
 
-    /// The leader tells the end of an operation.
+    /// Handles the originator's final result.
     fn on_end(&mut self, now: Now, from: &str, result: &Element, merged: bool) {
         let get = |name: &str| result.get(name).unwrap_or_default();
         let id = get("st_remote_op").to_owned();
@@ -38,46 +37,46 @@ impl Core {
         }
         let outcome = wire::outcome_of(result);
         let delegate = result.get("st_delegate");
-        // One that was merged is told for its client's sake; what was done has a record already.
+        // A merged result is only broadcast for its client; the original already has a record.
         if is_good(&outcome) && !merged && !self.operations.contains_key(&id) {
-            let asker = Asker {
+            let requester = Requester {
                 client_id: get("st_clientid").to_owned(),
                 client_name: get("st_clientname").to_owned(),
                 node: from.to_owned(),
-                ..Asker::default()
+                ..Requester::default()
             };
             let originator = result.get("st_origin").unwrap_or(from);
             let (target, action) = (get("st_target"), get("st_device_action"));
-            let mut op = Operation::new(id.clone(), target, action, originator, asker);
+            let mut op = Operation::new(id.clone(), target, action, originator, requester);
             op.unseen = true;
             self.operations.insert(id.clone(), op);
         }
         if let Some(op) = self.operations.get_mut(&id) {
             let is_orphan = matches!(op.role, Role::Follower { orphaned: Some(_), .. });
-            op.struck_last = !is_orphan && result.get("st_struck_last") == Some("true");
+            op.off_after_rejoin = !is_orphan && result.get("st_struck_last") == Some("true");
         }
         self.finish(now, &id, &outcome, delegate);
-        // A request that was handed on and there merged with another one has no query of its own
-        // by which it could be told apart from the record here.
-        let is_handed_on = |op: &&Operation| {
-            matches!(op.role, Role::HandedOn { .. })
+        // A relayed request that the peer merged has no query that would link it to our record, so
+        // match it by target and action.
+        let is_relayed = |op: &&Operation| {
+            matches!(op.role, Role::Relayed { .. })
                 && op.target.eq_ignore_ascii_case(get("st_target"))
                 && op.action == get("st_device_action")
-                && (is_good(&outcome) || op.asker.client_id == get("st_clientid"))
+                && (is_good(&outcome) || op.requester.client_id == get("st_clientid"))
         };
-        let handed_on: Vec<String> =
-            self.operations.values().filter(is_handed_on).map(|op| op.id.clone()).collect();
-        for id in handed_on {
+        let relayed_ids: Vec<String> =
+            self.operations.values().filter(is_relayed).map(|op| op.id.clone()).collect();
+        for id in relayed_ids {
             self.finish(now, &id, &outcome, delegate);
         }
     }
 
-    /// Who executed a step for a leader that is its target tells everybody, for the leader may be
-    /// gone by now. While it is there, it decides what the step's end means.
+    /// Handles a step result that was broadcast because the originator may be down. If this fencer
+    /// is the originator, it treats it like any other step result.
     fn on_last_step(&mut self, now: Now, from: &str, message: &Element) {
         let Some(id) = wire::attr(message, "st_remote_op").map(str::to_owned) else { return };
         let Some(op) = self.operations.get_mut(&id) else { return };
-        if op.lead().is_some() {
+        if op.plan().is_some() {
             return self.on_step_result(now, from, message);
         }
         let outcome = wire::outcome_of(message);
@@ -86,22 +85,22 @@ impl Core {
         }
     }
 
-    /// An operation is over, and with it those that waited for it.
+    /// Completes an operation and those that wait for it.
     pub(super) fn finish(&mut self, now: Now, id: &str, outcome: &Outcome, delegate: Option<&str>) {
-        let struck_last = self.operations.get(id).is_some_and(|op| op.struck_last);
-        for id in self.with_those_that_wait(id) {
+        let off_after_rejoin = self.operations.get(id).is_some_and(|op| op.off_after_rejoin);
+        for id in self.with_dependents(id) {
             if let Some(op) = self.operations.get_mut(&id) {
-                op.struck_last = struck_last;
+                op.off_after_rejoin = off_after_rejoin;
             }
             self.finish_one(now, &id, outcome, delegate);
         }
         self.trim_history();
     }
 
-    /// An operation was over some time ago, as others know. Who waits for it here is answered; to
-    /// everybody else it is no news, and the target may have come back since.
-    pub(in crate::fenced) fn was_over(&mut self, theirs: &Operation) {
-        for id in self.with_those_that_wait(&theirs.id) {
+    /// Completes an operation from a peer's history. Waiting clients get a reply. Subscribers are
+    /// not notified, since the result is old and the target may have rejoined.
+    pub(in crate::fenced) fn finish_from_history(&mut self, theirs: &Operation) {
+        for id in self.with_dependents(&theirs.id) {
             let Some(op) = self.operations.get_mut(&id).filter(|op| !op.state.is_final()) else {
                 continue;
             };
@@ -109,21 +108,21 @@ impl Core {
             op.end(theirs.outcome.clone(), theirs.completed);
             op.delegate.clone_from(&theirs.delegate);
             let message = result_message(op, merged);
-            self.answer_who_waits(&id, &theirs.outcome, &message);
+            self.reply_to_waiters(&id, &theirs.outcome, &message);
         }
     }
 
-    fn with_those_that_wait(&self, id: &str) -> Vec<String> {
-        let is_twin = |op: &&Operation| match &op.role {
-            Role::Twin { of, .. } => of == id,
-            Role::HandedOn { led_as: Some(led_as), .. } => led_as == id,
+    fn with_dependents(&self, id: &str) -> Vec<String> {
+        let is_duplicate = |op: &&Operation| match &op.role {
+            Role::Duplicate { of, .. } => of == id,
+            Role::Relayed { peer_operation: Some(peer_operation), .. } => peer_operation == id,
             _ => false,
         };
-        let twins = self.operations.values().filter(is_twin).map(|op| op.id.clone());
-        std::iter::once(id.to_owned()).chain(twins).collect()
+        let duplicates = self.operations.values().filter(is_duplicate).map(|op| op.id.clone());
+        std::iter::once(id.to_owned()).chain(duplicates).collect()
     }
 
-    fn answer_who_waits(&mut self, id: &str, outcome: &Outcome, message: &Element) {
+    fn reply_to_waiters(&mut self, id: &str, outcome: &Outcome, message: &Element) {
         let op = self.operations.get(id);
         let delegate = op.and_then(|op| op.delegate.clone());
         let is_outlived = op.is_some_and(Operation::is_outlived);
@@ -147,9 +146,9 @@ impl Core {
             return;
         }
         let merged = op.state == State::Duplicate;
-        // What was handed on has a record of its own, unless it came to nothing.
+        // The peer has its own record of a relayed request, unless the relay failed.
         let is_shadow =
-            op.is_shadow() || (matches!(op.role, Role::HandedOn { .. }) && is_good(outcome));
+            op.is_shadow() || (matches!(op.role, Role::Relayed { .. }) && is_good(outcome));
         op.end(outcome.clone(), now.epoch);
         if let Some(delegate) = delegate {
             op.delegate = Some(delegate.to_owned());
@@ -159,7 +158,7 @@ impl Core {
             op.action,
             op.target,
             op.delegate.as_deref().unwrap_or("unknown node"),
-            op.asker.client_name,
+            op.requester.client_name,
             op.originator,
             if is_good(outcome) {
                 "OK"
@@ -174,42 +173,44 @@ impl Core {
             data.set("st_unseen", "true");
         }
         data.set("st_outlived", op.is_outlived().to_string());
-        // By this host's clock, for clients that hear it late.
+        // Local monotonic time, for clients that read the notification late.
         data.set("st_ended", now.mono.as_millis().to_string());
-        let is_remote = merged && op.asker.node != self.own;
+        let is_remote = merged && op.requester.node != self.own;
         let target = op.target.clone();
         let is_down = is_good(outcome) && op.action != "on" && !op.is_outlived();
-        self.answer_who_waits(id, outcome, &message);
+        self.reply_to_waiters(id, outcome, &message);
         if is_shadow {
             self.operations.remove(id);
             return;
         }
         let priority = if is_good(outcome) { Priority::Notice } else { Priority::Error };
-        self.note(priority, text);
-        self.tell("st_notify_fence", outcome, Some(data));
+        self.log(priority, text);
+        self.notify("st_notify_fence", outcome, Some(data));
         let mut has_controller = false;
-        for client in self.clients.values_mut().filter(|c| c.wants.contains("st_notify_fence")) {
-            client.told.add(id);
+        for client in
+            self.clients.values_mut().filter(|c| c.subscriptions.contains("st_notify_fence"))
+        {
+            client.unacknowledged.add(id);
             has_controller |= client.is_controller();
         }
-        // Without a fencer that says hello it would come back unseen, as remote nodes do.
-        if is_down && self.lives.of(&target).is_some() {
+        // Without a known incarnation, as for remote nodes, the target could return unnoticed.
+        if is_down && self.incarnations.of(&target).is_some() {
             self.down.fenced(&target, id, has_controller);
         } else {
             self.down.forget(&target);
         }
-        self.tell("st_notify_history", &wire::done(), None);
+        self.notify("st_notify_history", &wire::done(), None);
         if is_remote {
-            // Its client is at the fencer that handed it on.
-            self.peer(None, message);
+            // The client is connected to the fencer that relayed the request.
+            self.send(None, message);
         }
     }
 }
 
-/// What everybody is told about the end.
+/// Builds the broadcast of the final result.
 fn result_message(op: &Operation, merged: bool) -> Element {
-    let mut told = op.clone();
-    told.state = if is_good(&op.outcome) { State::Done } else { State::Failed };
+    let mut finished = op.clone();
+    finished.state = if is_good(&op.outcome) { State::Done } else { State::Failed };
     let mut message = Element::new("st-reply")
         .with("t", "st_notify")
         .with("subt", "broadcast")
@@ -218,5 +219,5 @@ fn result_message(op: &Operation, merged: bool) -> Element {
     if merged {
         message.set("st_op_merged", "true");
     }
-    message.with_child(Element::new("st_calldata").with_child(told.result_element()))
+    message.with_child(Element::new("st_calldata").with_child(finished.result_element()))
 }
