@@ -27,10 +27,10 @@ use daemons::Daemons;
 use table::Table;
 
 /// How long the DC must stay idle for a step to count as finished.
-const CALM: Duration = Duration::from_millis(1500);
+const IDLE_MIN: Duration = Duration::from_millis(1500);
 /// Time limit for one step.
-const PATIENCE: Duration = Duration::from_secs(600);
-const REST: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(600);
+const IDLE_PERIOD: Duration = Duration::from_secs(10);
 /// Above this number of hosts, the token timeout is raised.
 const MANY: usize = 16;
 
@@ -61,14 +61,14 @@ impl Size {
         } else {
             Load::Resources(load.parse().ok()?)
         };
-        let is_bearable = match load {
+        let is_in_range = match load {
             Load::Resources(resources) => resources <= 100_000,
             Load::Document(megabytes) => (1..=100).contains(&megabytes),
             Load::Remote(remote) => (1..=100).contains(&remote),
         };
         let nodes = nodes.parse().ok()?;
         // Two of three hosts must be left when one is lost; addresses end at 99 hosts.
-        (is_bearable && (3..=99).contains(&nodes)).then_some(Size { load, nodes })
+        (is_in_range && (3..=99).contains(&nodes)).then_some(Size { load, nodes })
     }
 
     /// Number of hosts, including remote nodes.
@@ -80,7 +80,7 @@ impl Size {
     }
 
     /// Environment setting that makes IPC buffers large enough for the uncompressed CIB.
-    fn room(self) -> String {
+    fn ipc_buffer_env(self) -> String {
         let megabytes = match self.load {
             Load::Resources(_) | Load::Remote(_) => 0,
             Load::Document(megabytes) => megabytes,
@@ -137,7 +137,7 @@ pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
                 let tree = if *side == Side::Ours { tree } else { &bare };
                 let (lab, table) = (&mut lab, &mut table);
                 let mut cluster = Cluster { lab, size, side: *side, only_commands, table };
-                if let Err(error) = cluster.life(tree) {
+                if let Err(error) = cluster.run_steps(tree) {
                     is_complete = false;
                     println!("{side:?}: given up: {error}");
                 }
@@ -160,7 +160,7 @@ struct Cluster<'a> {
 }
 
 impl Cluster<'_> {
-    fn life(&mut self, tree: &Path) -> io::Result<()> {
+    fn run_steps(&mut self, tree: &Path) -> io::Result<()> {
         let nodes = self.size.nodes;
         let token = Duration::from_secs(if nodes > MANY { 5 } else { 1 });
         for n in 1..=nodes {
@@ -176,7 +176,7 @@ impl Cluster<'_> {
         })?;
         // Disable load throttling, because the hosts share one machine.
         for (option, value) in [("stonith-enabled", "false"), ("load-threshold", "10000%")] {
-            self.ask(1, &format!("crm_attribute -t crm_config -n {option} -v {value}"))?;
+            self.run_checked(1, &format!("crm_attribute -t crm_config -n {option} -v {value}"))?;
         }
         self.idle_with(1, nodes)?;
         if self.only_commands {
@@ -194,7 +194,7 @@ impl Cluster<'_> {
         let nodes = self.size.nodes;
         self.rest()?;
         self.step("10 changes of an option", |c| {
-            c.ask(1, "for i in 1 2 3 4 5 6 7 8 9 10; do crm_attribute -t crm_config -n bench -v $i || exit; done")?;
+            c.run_checked(1, "for i in 1 2 3 4 5 6 7 8 9 10; do crm_attribute -t crm_config -n bench -v $i || exit; done")?;
             c.idle(1)
         })?;
         let dc = self.coordinator()?;
@@ -211,8 +211,8 @@ impl Cluster<'_> {
             c.configure(resources)?;
             c.idle(1)
         })?;
-        let said = self.ask(1, "crm_mon -1 --output-as=xml")?;
-        let running = said.matches(r#" active="true""#).count();
+        let output = self.run_checked(1, "crm_mon -1 --output-as=xml")?;
+        let running = output.matches(r#" active="true""#).count();
         self.table.note("instances that run then", self.side, running as f64);
         self.rest()?;
         let dc = self.coordinator()?;
@@ -227,7 +227,7 @@ impl Cluster<'_> {
             c.idle_with(dc, nodes)
         })?;
         self.step("clean-up of all (crm_resource --refresh)", |c| {
-            c.ask(dc, "crm_resource --refresh")?;
+            c.run_checked(dc, "crm_resource --refresh")?;
             c.idle(dc)
         })?;
         self.step("all removed", |c| {
@@ -240,7 +240,7 @@ impl Cluster<'_> {
     /// Measures the downtime of a web page after its host fails.
     fn outage(&mut self) -> io::Result<()> {
         const PAGE: &str = "cibadmin -C -o resources -X '<group id=\"g\"><primitive id=\"ip\" class=\"ocf\" provider=\"quorate\" type=\"IPaddr\"><instance_attributes id=\"ip-i\"><nvpair id=\"ip-ip\" name=\"ip\" value=\"192.168.100.100\"/><nvpair id=\"ip-n\" name=\"cidr_netmask\" value=\"24\"/></instance_attributes><operations><op id=\"ip-m\" name=\"monitor\" interval=\"10s\"/></operations></primitive><primitive id=\"web\" class=\"ocf\" provider=\"quorate\" type=\"Web\"><operations><op id=\"web-m\" name=\"monitor\" interval=\"10s\"/></operations></primitive></group>'";
-        self.ask(1, PAGE)?;
+        self.run_checked(1, PAGE)?;
         let client = Client::start(floating_address(), 80);
         let begun = Instant::now();
         wait_until(Duration::from_secs(60), || client.first_good_after(begun).is_some())
@@ -248,7 +248,7 @@ impl Cluster<'_> {
         self.idle(1)?;
         let address = format!("{}/", floating_address());
         let victim = (1..=self.size.nodes)
-            .find(|n| self.lab.sh(*n, "ip addr").is_ok_and(|said| said.text.contains(&address)))
+            .find(|n| self.lab.sh(*n, "ip addr").is_ok_and(|output| output.text.contains(&address)))
             .ok_or_else(|| io::Error::other("no host has the address"))?;
         let cut = Instant::now();
         self.lab.power_off(victim)?;
@@ -267,7 +267,7 @@ impl Cluster<'_> {
 
     fn rest(&mut self) -> io::Result<()> {
         self.step("idle for 10 s", |_| {
-            std::thread::sleep(REST);
+            std::thread::sleep(IDLE_PERIOD);
             Ok(Instant::now())
         })?;
         let daemons = Daemons::of(self.lab)?;
@@ -294,19 +294,19 @@ impl Cluster<'_> {
     }
 
     /// Runs a shell command that must succeed on a host.
-    fn ask(&self, n: usize, line: &str) -> io::Result<String> {
-        let said = self.lab.sh(n, line)?;
-        if said.is_ok() {
-            return Ok(said.text);
+    fn run_checked(&self, n: usize, line: &str) -> io::Result<String> {
+        let output = self.lab.sh(n, line)?;
+        if output.is_ok() {
+            return Ok(output.text);
         }
-        Err(io::Error::other(format!("{}: `{line}`: {}", name(n), said.text)))
+        Err(io::Error::other(format!("{}: `{line}`: {}", name(n), output.text)))
     }
 
     fn coordinator(&self) -> io::Result<usize> {
-        let said = self.ask(1, "crmadmin -D")?;
+        let output = self.run_checked(1, "crmadmin -D")?;
         (1..=self.size.nodes)
-            .find(|n| said.split_whitespace().any(|word| word == name(*n)))
-            .ok_or_else(|| io::Error::other(format!("no DC: {said}")))
+            .find(|n| output.split_whitespace().any(|word| word == name(*n)))
+            .ok_or_else(|| io::Error::other(format!("no DC: {output}")))
     }
 
     /// Waits until host `n` sees the DC stay idle, and returns when it became idle.
@@ -315,11 +315,11 @@ impl Cluster<'_> {
             "timeout 5 crmadmin -S $(timeout 5 crmadmin -D 2>/dev/null | sed 's/.*: //')";
         let begun = Instant::now();
         let mut since = None;
-        while begun.elapsed() < PATIENCE {
+        while begun.elapsed() < TIMEOUT {
             let asked = Instant::now();
             if self.lab.sh(n, LINE)?.text.contains("S_IDLE") {
                 let since = *since.get_or_insert(asked);
-                if since.elapsed() > CALM {
+                if since.elapsed() > IDLE_MIN {
                     return Ok(since);
                 }
             } else {
@@ -327,7 +327,7 @@ impl Cluster<'_> {
             }
             std::thread::sleep(Duration::from_millis(200));
         }
-        Err(io::Error::other(format!("no idle DC within {} s", PATIENCE.as_secs())))
+        Err(io::Error::other(format!("no idle DC within {} s", TIMEOUT.as_secs())))
     }
 
     /// Like [`idle`](Self::idle), but first waits for the given number of members.
@@ -339,9 +339,11 @@ impl Cluster<'_> {
     /// Waits until host `n` sees the given number of members.
     fn members(&self, n: usize, members: usize) -> io::Result<()> {
         let all_there = || {
-            self.lab.sh(n, "timeout 30 crm_mon -1").is_ok_and(|said| online(&said.text) == members)
+            self.lab
+                .sh(n, "timeout 30 crm_mon -1")
+                .is_ok_and(|output| online(&output.text) == members)
         };
-        wait_until(PATIENCE, all_there)
+        wait_until(TIMEOUT, all_there)
             .ok_or_else(|| io::Error::other(format!("{members} members: not within their time")))?;
         Ok(())
     }
@@ -349,8 +351,12 @@ impl Cluster<'_> {
     /// Starts a host's daemons.
     fn start(&self, n: usize) -> io::Result<()> {
         self.lab.start_engine(n)?;
-        let room = self.size.room();
-        self.lab.start(n, &["/usr/bin/env", &room, "pacemakerd", "-f"], "/var/log/pacemakerd.out")
+        let ipc_buffer_env = self.size.ipc_buffer_env();
+        self.lab.start(
+            n,
+            &["/usr/bin/env", &ipc_buffer_env, "pacemakerd", "-f"],
+            "/var/log/pacemakerd.out",
+        )
     }
 
     /// Replaces all resources and constraints with a generated configuration of the given size.
@@ -359,13 +365,13 @@ impl Cluster<'_> {
     }
 
     /// Replaces all resources and constraints with those of a generated CIB, and sets options.
-    fn replace(&self, made_up: &str, options: &[(&str, &str)]) -> io::Result<()> {
+    fn replace(&self, generated: &str, options: &[(&str, &str)]) -> io::Result<()> {
         let invalid = |error| io::Error::new(io::ErrorKind::InvalidData, error);
-        let made_up = xml::parse(&made_up.replace("\"node", "\"pacemaker")).map_err(invalid)?;
-        let now = self.ask(1, "cibadmin -Q -o configuration")?;
+        let generated = xml::parse(&generated.replace("\"node", "\"pacemaker")).map_err(invalid)?;
+        let now = self.run_checked(1, "cibadmin -Q -o configuration")?;
         let mut configuration = xml::parse(&now).map_err(invalid)?;
         for section in ["resources", "constraints"] {
-            if let Some(wanted) = made_up.at(&["configuration", section]) {
+            if let Some(wanted) = generated.at(&["configuration", section]) {
                 *configuration.child_or_new(section) = wanted.clone();
             }
         }
@@ -375,9 +381,10 @@ impl Cluster<'_> {
             set.push(nvpair.with("name", *name).with("value", *value));
         }
         fs::write(self.lab.shared().join("configuration.xml"), configuration.to_text())?;
-        let room = self.size.room();
+        let ipc_buffer_env = self.size.ipc_buffer_env();
         let file = "/run/lab/configuration.xml";
-        self.ask(1, &format!("{room} cibadmin -R -o configuration -x {file}")).map(drop)
+        self.run_checked(1, &format!("{ipc_buffer_env} cibadmin -R -o configuration -x {file}"))
+            .map(drop)
     }
 }
 
@@ -393,7 +400,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sizes_are_words() {
+    fn sizes_are_parsed() {
         let size = |load, nodes| Some(Size { load, nodes });
         assert_eq!(Size::parse("200x3"), size(Load::Resources(200), 3));
         assert_eq!(Size::parse("0x32"), size(Load::Resources(0), 32));

@@ -36,18 +36,18 @@ const LOADS: [(usize, &str, &str); 4] = [
 ];
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Wire {
+enum Transport {
     Udpu,
     Knet,
     Encrypted,
 }
 
-impl Wire {
+impl Transport {
     fn text(self) -> &'static str {
         match self {
-            Wire::Udpu => "udpu",
-            Wire::Knet => "knet",
-            Wire::Encrypted => "knet aes256/sha256",
+            Transport::Udpu => "udpu",
+            Transport::Knet => "knet",
+            Transport::Encrypted => "knet aes256/sha256",
         }
     }
 
@@ -63,9 +63,9 @@ impl Wire {
             })
             .collect();
         let transport = match self {
-            Wire::Udpu => "udpu",
-            Wire::Knet => "knet\n  crypto_cipher: none\n  crypto_hash: none",
-            Wire::Encrypted => "knet\n  crypto_cipher: aes256\n  crypto_hash: sha256",
+            Transport::Udpu => "udpu",
+            Transport::Knet => "knet\n  crypto_cipher: none\n  crypto_hash: none",
+            Transport::Encrypted => "knet\n  crypto_cipher: aes256\n  crypto_hash: sha256",
         };
         let token = TOKEN.as_millis() as usize * if nodes > MANY { 5 } else { 1 };
         format!(
@@ -89,8 +89,8 @@ impl Table {
     }
 
     fn add(&mut self, label: &str, side: Side, values: &[Option<f64>]) {
-        let said: Vec<String> = values.iter().map(|value| show(*value)).collect();
-        eprintln!("  {side:?}: {label}: {}", said.join(", "));
+        let output: Vec<String> = values.iter().map(|value| show(*value)).collect();
+        eprintln!("  {side:?}: {label}: {}", output.join(", "));
         let at = self.rows.iter().position(|(known, _)| known == label).unwrap_or_else(|| {
             self.rows.push((label.to_owned(), vec![Default::default(); self.measures.len()]));
             self.rows.len() - 1
@@ -139,12 +139,12 @@ struct Bench<'a> {
     latency: Table,
     other: Table,
     /// Ring, median and p99 of bare sockets in the same hosts.
-    floor: Vec<(String, [Vec<f64>; 2])>,
+    baseline: Vec<(String, [Vec<f64>; 2])>,
 }
 
 /// The rings and measurements to run.
 struct Plan {
-    wire: Wire,
+    wire: Transport,
     nodes: usize,
     loads: &'static [(usize, &'static str, &'static str)],
 }
@@ -160,9 +160,9 @@ pub(crate) fn is_known(word: &str) -> bool {
 fn chosen(word: &str) -> Option<Plan> {
     let (wire, nodes) = word.split_once(':')?;
     let wire = match wire {
-        "udpu" => Wire::Udpu,
-        "knet" => Wire::Knet,
-        "aes" => Wire::Encrypted,
+        "udpu" => Transport::Udpu,
+        "knet" => Transport::Knet,
+        "aes" => Transport::Encrypted,
         _ => return None,
     };
     let nodes = nodes.parse().ok().filter(|nodes| (1..=32).contains(nodes))?;
@@ -171,9 +171,9 @@ fn chosen(word: &str) -> Option<Plan> {
 
 fn plans(is_full: bool) -> Vec<Plan> {
     let mut all = Vec::new();
-    for wire in [Wire::Udpu, Wire::Knet, Wire::Encrypted] {
+    for wire in [Transport::Udpu, Transport::Knet, Transport::Encrypted] {
         for nodes in [1, 2, 3, 8] {
-            let is_quick = wire == Wire::Udpu || nodes == 3;
+            let is_quick = wire == Transport::Udpu || nodes == 3;
             if is_full || is_quick {
                 let loads = if nodes < 8 || is_full { &LOADS[..] } else { &LOADS[..3] };
                 all.push(Plan { wire, nodes, loads });
@@ -207,7 +207,7 @@ pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
     let hosts = |plan: &Plan| plan.nodes * sides.len();
     let sizes = plans.iter().map(hosts).chain(growth.iter().copied());
     let largest = sizes.max().unwrap_or(1);
-    let lab = Lab::new(largest, tree, &Wire::Udpu.conf(0, 1))?;
+    let lab = Lab::new(largest, tree, &Transport::Udpu.conf(0, 1))?;
     let bare = bare_tree(&lab, tree)?;
     let mut bench = Bench {
         lab,
@@ -222,7 +222,7 @@ pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
         ),
         latency: Table::new("latency, 64 B", &["median µs", "p99 µs"]),
         other: Table::new("by the way", &["value"]),
-        floor: Vec::new(),
+        baseline: Vec::new(),
     };
     for plan in &plans {
         eprintln!("latency: {}, {}", plan.wire.text(), nodes(plan.nodes));
@@ -255,7 +255,7 @@ pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
     for table in [&bench.throughput, &bench.latency, &bench.other] {
         table.print();
     }
-    bench.print_floor();
+    bench.print_baseline();
     Ok(!bench.latency.rows.is_empty())
 }
 
@@ -265,10 +265,10 @@ fn nodes(count: usize) -> String {
 
 /// Waits for the clients and returns their outputs.
 fn outputs(children: Vec<Child>) -> io::Result<Vec<String>> {
-    let said = children
+    let output = children
         .into_iter()
         .map(|child| Ok(String::from_utf8_lossy(&child.wait_with_output()?.stdout).into_owned()));
-    said.collect()
+    output.collect()
 }
 
 impl Bench<'_> {
@@ -277,14 +277,14 @@ impl Bench<'_> {
     }
 
     /// Starts the engines and returns the time until the first one sees all members.
-    fn form(&mut self, wire: Wire, count: usize) -> io::Result<Duration> {
+    fn form(&mut self, wire: Transport, count: usize) -> io::Result<Duration> {
         self.off()?;
         self.skipped = 0;
         self.add_ring(wire, count)
     }
 
     /// Like [`form`](Self::form), but leaves the other hosts running.
-    fn add_ring(&mut self, wire: Wire, count: usize) -> io::Result<Duration> {
+    fn add_ring(&mut self, wire: Transport, count: usize) -> io::Result<Duration> {
         let conf = wire.conf(self.skipped, count);
         let hosts = self.skipped + 1..=self.skipped + count;
         for n in hosts.clone() {
@@ -306,9 +306,9 @@ impl Bench<'_> {
     /// Waits until the first host sees `count` members.
     fn members(&self, count: usize, seconds: u64) -> io::Result<()> {
         let sees_all = || {
-            self.lab.sh(self.skipped + 1, "corosync-quorumtool -s").is_ok_and(|said| {
+            self.lab.sh(self.skipped + 1, "corosync-quorumtool -s").is_ok_and(|output| {
                 let has = |key: &str, value: &str| {
-                    said.text.lines().any(|line| {
+                    output.text.lines().any(|line| {
                         line.split_once(':').is_some_and(|(k, v)| k == key && v.trim() == value)
                     })
                 };
@@ -348,7 +348,7 @@ impl Bench<'_> {
         let at = format!("{}, {}", wire.text(), nodes(count));
         self.off()?;
         for side in sides {
-            self.turn_to(*side, count);
+            self.select_side(*side, count);
             self.add_ring(wire, count)?;
         }
         let measures = [
@@ -368,7 +368,7 @@ impl Bench<'_> {
                     }
                 }
             }
-            if wire == Wire::Udpu {
+            if wire == Transport::Udpu {
                 self.bare_sockets(count)?;
             }
         }
@@ -387,14 +387,14 @@ impl Bench<'_> {
         let seconds = (2 * sides.len()).to_string();
         let mut running = Vec::new();
         for (n, side) in (1..).zip(sides) {
-            self.turn_to(*side, count);
+            self.select_side(*side, count);
             let spent = self.spent(count);
             let turn = format!("{n}/{}", sides.len());
             let words = [words, &["-t", &turn, "-d", &seconds]].concat();
             running.push((spent, self.start_load(count, senders, 64, &words)?));
         }
         for (side, (spent, children)) in sides.iter().zip(running) {
-            self.turn_to(*side, count);
+            self.select_side(*side, count);
             self.note_latency(label, children)?;
             self.note_share(label, count, spent);
         }
@@ -403,14 +403,14 @@ impl Bench<'_> {
 
     /// Waits for the programs and keeps what the first of them measured.
     fn note_latency(&mut self, label: &str, running: Vec<Child>) -> io::Result<()> {
-        let said = outputs(running)?;
-        let value = |name| said.first().and_then(|text| number(text, name));
+        let output = outputs(running)?;
+        let value = |name| output.first().and_then(|text| number(text, name));
         self.latency.add(label, self.side, &[value("p50"), value("p99")]);
         Ok(())
     }
 
     /// Selects the ring of this side. Ours uses the first hosts.
-    fn turn_to(&mut self, side: Side, count: usize) {
+    fn select_side(&mut self, side: Side, count: usize) {
         self.side = side;
         self.skipped = if side == Side::Ours { 0 } else { count };
     }
@@ -422,11 +422,12 @@ impl Bench<'_> {
     fn flood(&mut self, label: &str, count: usize, size: usize, window: &str) {
         let before = self.engine_seconds(count);
         let running = self.start_load(count, count, size, &["-w", window]);
-        let said = running.and_then(outputs).unwrap_or_default();
+        let output = running.and_then(outputs).unwrap_or_default();
         let spent = self.engine_seconds(count).zip(before).map(|(after, before)| after - before);
-        let sum: f64 = said.iter().filter_map(|text| number(text, "delivered")).sum();
+        let sum: f64 = output.iter().filter_map(|text| number(text, "delivered")).sum();
         // Members deliver at different times; count only the messages that all have delivered.
-        let rates: Option<Vec<f64>> = said.iter().map(|text| number(text, "msgs_per_s")).collect();
+        let rates: Option<Vec<f64>> =
+            output.iter().map(|text| number(text, "msgs_per_s")).collect();
         let rate = rates.and_then(|rates| rates.into_iter().reduce(f64::min));
         let cost = spent.filter(|_| sum > 0.0).map(|spent| spent * 1e6 / sum);
         let megabytes = rate.map(|rate| rate * size as f64 / 1e6);
@@ -475,30 +476,32 @@ impl Bench<'_> {
             command.stdin(Stdio::null()).stdout(Stdio::piped());
             children.push(command.spawn()?);
         }
-        let said: io::Result<Vec<_>> = children.into_iter().map(Child::wait_with_output).collect();
-        let said = said?.first().map(|output| String::from_utf8_lossy(&output.stdout).into_owned());
-        let value = |name| said.as_deref().and_then(|text| number(text, name));
+        let output: io::Result<Vec<_>> =
+            children.into_iter().map(Child::wait_with_output).collect();
+        let output =
+            output?.first().map(|output| String::from_utf8_lossy(&output.stdout).into_owned());
+        let value = |name| output.as_deref().and_then(|text| number(text, name));
         let (Some(p50), Some(p99)) = (value("p50"), value("p99")) else {
             return Err(io::Error::other("no figure from the bare ring"));
         };
         eprintln!("  bare sockets: {}, 500/s each: {p50}, {p99}", nodes(count));
         let label = nodes(count);
-        let at = self.floor.iter().position(|(known, _)| *known == label).unwrap_or_else(|| {
-            self.floor.push((label, Default::default()));
-            self.floor.len() - 1
+        let at = self.baseline.iter().position(|(known, _)| *known == label).unwrap_or_else(|| {
+            self.baseline.push((label, Default::default()));
+            self.baseline.len() - 1
         });
-        let [medians, tails] = &mut self.floor[at].1;
+        let [medians, tails] = &mut self.baseline[at].1;
         medians.push(p50);
         tails.push(p99);
         Ok(())
     }
 
-    fn print_floor(&self) {
-        if self.floor.is_empty() {
+    fn print_baseline(&self) {
+        if self.baseline.is_empty() {
             return;
         }
         println!("| bare sockets, 64 B, 500/s each | median µs | p99 µs |\n|---|---|---|");
-        for (label, [medians, tails]) in &self.floor {
+        for (label, [medians, tails]) in &self.baseline {
             println!("| {label} | {} | {} |", show(median(medians)), show(median(tails)));
         }
         println!();
@@ -547,7 +550,7 @@ impl Bench<'_> {
 
     /// What a larger ring costs each of its nodes.
     fn growth(&mut self, count: usize) -> io::Result<()> {
-        let took = self.form(Wire::Udpu, count)?;
+        let took = self.form(Transport::Udpu, count)?;
         let at = format!("{} (udpu)", nodes(count));
         self.note(&format!("growth: start to quorum, s: {at}"), took.as_secs_f64());
         std::thread::sleep(Duration::from_secs(3));
@@ -578,13 +581,13 @@ mod tests {
             assert!(quick.iter().any(|plan| plan.nodes == nodes));
         }
         let one = chosen("aes:5").expect("a ring");
-        assert!(one.wire == Wire::Encrypted && one.nodes == 5);
+        assert!(one.wire == Transport::Encrypted && one.nodes == 5);
         assert!(
             ["aes", "aes:0", "aes:33", "tcp:3", "3", "full"].iter().all(|w| chosen(w).is_none())
         );
-        assert!(Wire::Encrypted.conf(0, 2).contains("crypto_cipher: aes256"));
-        assert!(Wire::Udpu.conf(0, 8).contains("token: 5000"));
-        assert!(Wire::Udpu.conf(3, 3).contains(&address(6).to_string()));
+        assert!(Transport::Encrypted.conf(0, 2).contains("crypto_cipher: aes256"));
+        assert!(Transport::Udpu.conf(0, 8).contains("token: 5000"));
+        assert!(Transport::Udpu.conf(3, 3).contains(&address(6).to_string()));
     }
 
     #[test]

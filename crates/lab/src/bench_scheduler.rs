@@ -17,7 +17,7 @@ use scheduler::synthetic::{State, big};
 
 const DEBIAN: &str = "/usr/sbin/crm_simulate";
 /// Time limit per run; `--patience SECONDS` overrides it.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const USAGE: &str =
     "Usage: quorate bench scheduler [--patience SECONDS] [RESOURCESxNODES...], as 1000x16";
 const STATES: [(State, &str); 3] = [
@@ -74,7 +74,7 @@ pub(crate) fn run(args: &[String]) -> i32 {
         };
     }
     let mut args = args;
-    let mut patience = PATIENCE;
+    let mut timeout = TIMEOUT;
     if let [word, seconds, rest @ ..] = args
         && word == "--patience"
     {
@@ -82,7 +82,7 @@ pub(crate) fn run(args: &[String]) -> i32 {
             eprintln!("quorate bench scheduler: --patience wants seconds, not `{seconds}`");
             return base::CrmExit::Usage.code();
         };
-        patience = Duration::from_secs(seconds);
+        timeout = Duration::from_secs(seconds);
         args = rest;
     }
     let is_size = |word: &String| {
@@ -105,7 +105,7 @@ pub(crate) fn run(args: &[String]) -> i32 {
     } else {
         wanted
     };
-    match measure(&sizes, patience) {
+    match measure(&sizes, timeout) {
         Ok(()) => 0,
         Err(error) => {
             eprintln!("quorate bench scheduler: {error}");
@@ -114,7 +114,7 @@ pub(crate) fn run(args: &[String]) -> i32 {
     }
 }
 
-fn measure(sizes: &[(usize, usize)], patience: Duration) -> io::Result<()> {
+fn measure(sizes: &[(usize, usize)], timeout: Duration) -> io::Result<()> {
     if !Path::new(DEBIAN).exists() {
         println!("{DEBIAN} is not installed: only ours is measured.");
     }
@@ -127,10 +127,10 @@ fn measure(sizes: &[(usize, usize)], patience: Duration) -> io::Result<()> {
         for (_, name) in STATES {
             let own = std::env::current_exe()?;
             let library = in_a_child(&own, *resources, *nodes, name, &file)?;
-            let ours = best_of(3, &own, &file, patience)?;
+            let ours = best_of(3, &own, &file, timeout)?;
             let is_there = Path::new(DEBIAN).exists();
             let debian =
-                if is_there { Some(one_run(Path::new(DEBIAN), &file, patience)?) } else { None };
+                if is_there { Some(one_run(Path::new(DEBIAN), &file, timeout)?) } else { None };
             let user = |cost: Cost| cost.user;
             let peak = |cost: Cost| cost.peak_mb;
             let theirs = |get, digits| debian.map_or("–".into(), |run| run.show(get, digits));
@@ -204,10 +204,10 @@ fn library_call(text: &str) -> io::Result<f64> {
     Ok(best)
 }
 
-fn best_of(times: usize, program: &Path, file: &Path, patience: Duration) -> io::Result<Run> {
+fn best_of(times: usize, program: &Path, file: &Path, timeout: Duration) -> io::Result<Run> {
     let mut best: Option<Cost> = None;
     for _ in 0..times {
-        match one_run(program, file, patience)? {
+        match one_run(program, file, timeout)? {
             Run::Done(cost) if best.is_none_or(|best| cost.user < best.user) => best = Some(cost),
             Run::Done(_) => {}
             other => return Ok(other),
@@ -217,7 +217,7 @@ fn best_of(times: usize, program: &Path, file: &Path, patience: Duration) -> io:
 }
 
 /// `crm_simulate --run` on a file.
-fn one_run(program: &Path, file: &Path, patience: Duration) -> io::Result<Run> {
+fn one_run(program: &Path, file: &Path, timeout: Duration) -> io::Result<Run> {
     let mut command = Command::new(program);
     command.arg0("crm_simulate").arg("-R").arg("-x").arg(file);
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
@@ -227,7 +227,7 @@ fn one_run(program: &Path, file: &Path, patience: Duration) -> io::Result<Run> {
         if let Some((ok, cost)) = kernel::reap(&child)? {
             return Ok(if ok { Run::Done(cost) } else { Run::Failed });
         }
-        if start.elapsed() > patience {
+        if start.elapsed() > timeout {
             child.kill()?;
             return Ok(Run::Stopped(kernel::wait(&child)?.1));
         }

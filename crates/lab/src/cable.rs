@@ -22,14 +22,14 @@ const WAITING_MAX: usize = 20_000;
 
 /// Loss and delay settings, shared with the forwarding thread. Changes apply immediately.
 #[derive(Debug, Default)]
-pub struct Weather {
+pub struct Impairment {
     /// Frames dropped per thousand.
     loss: AtomicU32,
     /// Maximum random delay in microseconds. The delay also reorders frames.
     delay: AtomicU32,
 }
 
-impl Weather {
+impl Impairment {
     /// Drops `loss` frames per thousand and delays the others by up to `delay`.
     pub fn set(&self, loss: u32, delay: Duration) {
         self.loss.store(loss, Ordering::Relaxed);
@@ -38,9 +38,11 @@ impl Weather {
 }
 
 /// Connects two interfaces in the caller's network namespace until one of them is removed.
-pub fn lay(one: u32, other: u32, weather: Arc<Weather>, seed: u64) -> io::Result<()> {
+pub fn connect(one: u32, other: u32, impairment: Arc<Impairment>, seed: u64) -> io::Result<()> {
     let ends = [open(one)?, open(other)?];
-    std::thread::Builder::new().name("cable".into()).spawn(move || carry(&ends, &weather, seed))?;
+    std::thread::Builder::new()
+        .name("cable".into())
+        .spawn(move || forward(&ends, &impairment, seed))?;
     Ok(())
 }
 
@@ -97,7 +99,7 @@ type Waiting = BTreeMap<(Instant, u64), (usize, Vec<u8>)>;
 
 /// Gives this thread real-time priority, if permitted. The engines have it too, and on a busy
 /// machine they could otherwise delay frames by 30 s, so that no ring forms.
-fn hurry() {
+fn raise_priority() {
     // SAFETY: the call only reads its arguments, all zeros are a value of the structure, and 0 means
     // this thread.
     unsafe {
@@ -107,10 +109,10 @@ fn hurry() {
     }
 }
 
-fn carry(ends: &[OwnedFd; 2], weather: &Weather, seed: u64) {
-    hurry();
+fn forward(ends: &[OwnedFd; 2], impairment: &Impairment, seed: u64) {
+    raise_priority();
     let mut state = seed | 1;
-    let mut dice = move |sides: u32| {
+    let mut rng = move |sides: u32| {
         state ^= state << 13;
         state ^= state >> 7;
         state ^= state << 17;
@@ -120,9 +122,9 @@ fn carry(ends: &[OwnedFd; 2], weather: &Weather, seed: u64) {
     let mut frames = 0u64;
     let mut buffer = vec![0u8; FRAME_MAX];
     loop {
-        let patience =
+        let timeout =
             waiting.keys().next().map(|(due, _)| due.saturating_duration_since(Instant::now()));
-        if !wait(ends, patience) {
+        if !wait(ends, timeout) {
             return;
         }
         for (from, end) in ends.iter().enumerate() {
@@ -133,11 +135,11 @@ fn carry(ends: &[OwnedFd; 2], weather: &Weather, seed: u64) {
                     Err(rustix::io::Errno::NODEV | rustix::io::Errno::NXIO) => return,
                     Err(_) => break,
                 };
-                let is_lost = dice(1000) < weather.loss.load(Ordering::Relaxed);
+                let is_lost = rng(1000) < impairment.loss.load(Ordering::Relaxed);
                 if is_lost || waiting.len() >= WAITING_MAX {
                     continue;
                 }
-                let delay = u64::from(dice(weather.delay.load(Ordering::Relaxed) + 1));
+                let delay = u64::from(rng(impairment.delay.load(Ordering::Relaxed) + 1));
                 let due = Instant::now() + Duration::from_micros(delay);
                 frames += 1;
                 waiting.insert((due, frames), (1 - from, buffer[..length].to_vec()));
@@ -156,23 +158,24 @@ fn carry(ends: &[OwnedFd; 2], weather: &Weather, seed: u64) {
 }
 
 /// Waits until an end is readable or the timeout expires. Returns `false` if an interface is gone.
-fn wait(ends: &[OwnedFd; 2], patience: Option<Duration>) -> bool {
+fn wait(ends: &[OwnedFd; 2], timeout: Option<Duration>) -> bool {
     use rustix::event::{PollFd, PollFlags, Timespec, poll};
     let mut polled = [PollFd::new(&ends[0], PollFlags::IN), PollFd::new(&ends[1], PollFlags::IN)];
-    let patience = patience.unwrap_or(Duration::from_secs(1));
+    let timeout = timeout.unwrap_or(Duration::from_secs(1));
     let timeout = Timespec {
-        tv_sec: patience.as_secs().try_into().unwrap_or(1),
-        tv_nsec: patience.subsec_nanos().into(),
+        tv_sec: timeout.as_secs().try_into().unwrap_or(1),
+        tv_nsec: timeout.subsec_nanos().into(),
     };
     if poll(&mut polled, Some(&timeout)).is_err() {
         return true;
     }
     // After its interface is removed, a socket reports ENETDOWN once and no further events.
-    polled.iter().all(|end| !end.revents().contains(PollFlags::NVAL)) && ends.iter().all(is_there)
+    polled.iter().all(|end| !end.revents().contains(PollFlags::NVAL))
+        && ends.iter().all(has_interface)
 }
 
 /// Whether the socket still has its interface.
-fn is_there(end: &OwnedFd) -> bool {
+fn has_interface(end: &OwnedFd) -> bool {
     // SAFETY: all zeros is a value of this structure of integers.
     let mut address: libc::sockaddr_ll = unsafe { std::mem::zeroed() };
     let mut length = size_of::<libc::sockaddr_ll>() as libc::socklen_t;

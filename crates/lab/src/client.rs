@@ -9,9 +9,9 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 /// How long one request may take before it counts as failed.
-const PATIENCE: Duration = Duration::from_millis(300);
+const TIMEOUT: Duration = Duration::from_millis(300);
 /// Time from one request to the next.
-const PACE: Duration = Duration::from_millis(100);
+const INTERVAL: Duration = Duration::from_millis(100);
 
 /// The result of one request.
 #[derive(Debug, Clone)]
@@ -25,9 +25,9 @@ pub struct Sample {
 /// Requests `/` and returns the body of a successful response.
 pub fn get(address: Ipv4Addr, port: u16) -> io::Result<String> {
     let target = SocketAddr::from((address, port));
-    let mut stream = TcpStream::connect_timeout(&target, PATIENCE)?;
-    stream.set_read_timeout(Some(PATIENCE))?;
-    stream.set_write_timeout(Some(PATIENCE))?;
+    let mut stream = TcpStream::connect_timeout(&target, TIMEOUT)?;
+    stream.set_read_timeout(Some(TIMEOUT))?;
+    stream.set_write_timeout(Some(TIMEOUT))?;
     write!(stream, "GET / HTTP/1.0\r\nHost: {address}\r\nConnection: close\r\n\r\n")?;
     let mut answer = String::new();
     stream.take(64 * 1024).read_to_string(&mut answer)?;
@@ -61,7 +61,7 @@ impl Client {
                 if let Ok(mut samples) = theirs.lock() {
                     samples.push(sample);
                 }
-                std::thread::sleep(PACE.saturating_sub(begun.elapsed()));
+                std::thread::sleep(INTERVAL.saturating_sub(begun.elapsed()));
             }
         });
         Client { samples, stop, thread: Some(thread) }

@@ -12,15 +12,15 @@ use rustix::process::Signal;
 
 use crate::lab::wait_until;
 use crate::root::{Plan, become_host};
-use crate::{acceptance as walk, demo as demonstration, sandbox as cage};
+use crate::{acceptance, demo, sandbox};
 
 /// The director prints this line when it leaves the lab running. Later output is not shown.
 const KEPT: &str = "(lab kept)";
 
 /// Time limit for stopping a lab.
-const STOPPING: Duration = Duration::from_secs(10);
+const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
-fn complain(what: &str, error: &io::Error) -> i32 {
+fn report_error(what: &str, error: &io::Error) -> i32 {
     eprintln!("quorate {what}: {error}");
     1
 }
@@ -37,8 +37,8 @@ fn own_tree() -> io::Result<Option<PathBuf>> {
 
 /// Installs this executable's embedded files into a tree that is removed with the lab.
 fn fresh_tree() -> io::Result<PathBuf> {
-    let place = match crate::plain::ground() {
-        Some(ground) => ground.folder().join("tree"),
+    let place = match crate::plain::current() {
+        Some(current) => current.folder().join("tree"),
         None => crate::lab::memory("tree", |_| true)?,
     };
     fs::create_dir_all(&place)?;
@@ -103,10 +103,10 @@ pub(crate) fn acceptance(args: &[String]) -> i32 {
         println!(
             "with * need hosts with namespaces: between plain hosts they are skipped, and parts of those with +.\n"
         );
-        for (name, about) in walk::scenarios() {
-            let mark = match walk::needs(name) {
+        for (name, about) in acceptance::scenarios() {
+            let mark = match acceptance::needs(name) {
                 Some(_) => '*',
-                None if walk::is_partial(name) => '+',
+                None if acceptance::is_partial(name) => '+',
                 None => ' ',
             };
             println!(" {mark}{name:<14} {about}");
@@ -126,15 +126,15 @@ pub(crate) fn acceptance(args: &[String]) -> i32 {
         names.drain(at..at + 2);
     }
     // Plain hosts share the addresses of the machine.
-    if jobs == 1 || is_plain || !matches!(cage::refusal(), Ok(None)) {
+    if jobs == 1 || is_plain || !matches!(sandbox::unavailable_reason(), Ok(None)) {
         return run_lab("acceptance", &names, false, is_plain);
     }
     if names.is_empty() {
-        names.extend(walk::scenarios().map(|(name, _)| name.to_owned()));
+        names.extend(acceptance::scenarios().map(|(name, _)| name.to_owned()));
     }
-    match walk::jobs::run(names, jobs) {
+    match acceptance::jobs::run(names, jobs) {
         Ok(well) => i32::from(!well),
-        Err(error) => complain("acceptance", &error),
+        Err(error) => report_error("acceptance", &error),
     }
 }
 
@@ -188,10 +188,10 @@ pub(crate) fn bench(args: &[String]) -> i32 {
     }
     // Measurements without hosts are a command of their own.
     if args.get(1).is_some_and(|what| what == "cib") {
-        let run = cage::again("bench-cib").args(&args[2..]).status();
+        let run = sandbox::reexec("bench-cib").args(&args[2..]).status();
         return match run {
             Ok(status) => status.code().unwrap_or(1),
-            Err(error) => complain("bench", &error),
+            Err(error) => report_error("bench", &error),
         };
     }
     if args.get(1).is_some_and(|what| what == "tools") {
@@ -212,9 +212,9 @@ fn without_plain(words: &[String]) -> (bool, Vec<String>) {
 
 /// Runs a lab. Uses plain hosts if requested or if namespaces are unavailable.
 fn run_lab(what: &str, args: &[String], keep: bool, is_plain: bool) -> i32 {
-    let refusal = if is_plain { Ok(None) } else { cage::refusal() };
-    match refusal {
-        Err(error) => complain(what, &error),
+    let unavailable_reason = if is_plain { Ok(None) } else { sandbox::unavailable_reason() };
+    match unavailable_reason {
+        Err(error) => report_error(what, &error),
         Ok(Some(why)) => {
             println!(
                 "Namespaces are refused here ({why}): hosts are folders, loopback addresses and \
@@ -228,7 +228,7 @@ fn run_lab(what: &str, args: &[String], keep: bool, is_plain: bool) -> i32 {
 
 /// Like [`run_lab`], but requires namespaces.
 fn run_sandboxed(what: &str, args: &[String]) -> i32 {
-    match cage::refusal() {
+    match sandbox::unavailable_reason() {
         Ok(None) => run(what, args, false, "lab-sandbox"),
         Ok(Some(why)) => {
             eprintln!(
@@ -238,7 +238,7 @@ fn run_sandboxed(what: &str, args: &[String]) -> i32 {
             );
             1
         }
-        Err(error) => complain(what, &error),
+        Err(error) => report_error(what, &error),
     }
 }
 
@@ -254,10 +254,10 @@ fn run(what: &str, args: &[String], keep: bool, holder: &str) -> i32 {
     }
     let tree = match own_tree() {
         Ok(tree) => tree,
-        Err(error) => return complain(what, &error),
+        Err(error) => return report_error(what, &error),
     };
     let is_plain = holder == "lab-guardian";
-    let mut command = cage::again(holder);
+    let mut command = sandbox::reexec(holder);
     command.arg(what).arg(tree.as_deref().unwrap_or(Path::new(NO_TREE)));
     command.arg(if keep { "keep" } else { "end" }).args(args);
     command.stdout(Stdio::piped()).stdin(Stdio::null());
@@ -278,7 +278,7 @@ fn run(what: &str, args: &[String], keep: bool, holder: &str) -> i32 {
     }
     let mut child = match command.spawn() {
         Ok(child) => child,
-        Err(error) => return complain(what, &error),
+        Err(error) => return report_error(what, &error),
     };
     let errors = child.stderr.take().map(|stderr| {
         let lines = BufReader::new(stderr).lines().map_while(Result::ok);
@@ -308,13 +308,13 @@ fn run(what: &str, args: &[String], keep: bool, holder: &str) -> i32 {
             }
             1
         }),
-        Err(error) => complain(what, &error),
+        Err(error) => report_error(what, &error),
     }
 }
 
 /// `lab-guardian WHAT TREE keep|end ARGS…`.
-pub(crate) fn guardian(args: &[String]) -> i32 {
-    crate::plain::guard(&args[1..]).unwrap_or_else(|error| complain("lab-guardian", &error))
+pub(crate) fn supervisor(args: &[String]) -> i32 {
+    crate::plain::supervise(&args[1..]).unwrap_or_else(|error| report_error("lab-guardian", &error))
 }
 
 /// `lab-node NAME`: the first process of a plain host.
@@ -324,52 +324,52 @@ pub(crate) fn node(_: &[String]) -> i32 {
 
 /// `lab-sandbox WHAT TREE keep|end ARGS…`.
 pub(crate) fn sandbox(args: &[String]) -> i32 {
-    match cage::hold(&args[1..]) {
+    match sandbox::hold(&args[1..]) {
         Ok(status) => status.code().unwrap_or(1),
-        Err(error) => complain("lab-sandbox", &error),
+        Err(error) => report_error("lab-sandbox", &error),
     }
 }
 
 /// `lab-director WHAT TREE keep|end ARGS…`: the first process of a sandbox.
 pub(crate) fn director(args: &[String]) -> i32 {
     let [_, what, tree, stay, rest @ ..] = args else {
-        return complain("lab-director", &io::Error::other("expected WHAT TREE keep|end"));
+        return report_error("lab-director", &io::Error::other("expected WHAT TREE keep|end"));
     };
     // Mount a new /proc that matches the sandbox's PID namespace.
-    let settled =
-        crate::plain::settle().and_then(|is_plain| if is_plain { Ok(()) } else { own_proc() });
-    if let Err(error) = settled {
-        return complain(what, &error);
+    let initialized =
+        crate::plain::init().and_then(|is_plain| if is_plain { Ok(()) } else { mount_proc() });
+    if let Err(error) = initialized {
+        return report_error(what, &error);
     }
     if what == "probe" {
         return crate::lab::memory("probe", |_| true)
-            .map_or_else(|error| complain(what, &error), |_| 0);
+            .map_or_else(|error| report_error(what, &error), |_| 0);
     }
     let tree = if tree == NO_TREE { fresh_tree() } else { Ok(PathBuf::from(tree)) };
     let tree = match &tree {
         Ok(tree) => tree.as_path(),
-        Err(error) => return complain(what, error),
+        Err(error) => return report_error(what, error),
     };
     let result = match what.as_str() {
-        "demo" => demonstration::run(tree).map(|()| true),
+        "demo" => demo::run(tree).map(|()| true),
         "up" => up(tree, rest).map(|()| true),
         "bench" if rest.first().is_some_and(|word| word == "engine") => {
             crate::bench_engine::run(tree, &rest[1..])
         }
         "bench" => crate::bench_cluster::run(tree, rest),
-        _ => walk::run(tree, rest),
+        _ => acceptance::run(tree, rest),
     };
     let code = match &result {
         Ok(well) => i32::from(!well),
-        Err(error) => complain(what, error),
+        Err(error) => report_error(what, error),
     };
     if stay == "keep" && code == 0 {
         println!("{KEPT}");
         if let Err(error) = silence() {
-            return complain(what, &error);
+            return report_error(what, &error);
         }
         loop {
-            if !cage::reap(true) {
+            if !sandbox::reap(true) {
                 std::thread::sleep(Duration::from_millis(500));
             }
         }
@@ -391,7 +391,7 @@ fn up(tree: &Path, args: &[String]) -> io::Result<()> {
     let n = args.first().and_then(|word| word.parse().ok()).unwrap_or(3);
     let conf = match args.get(1) {
         Some(file) => fs::read_to_string(file)?,
-        None => demonstration::engine_conf(n),
+        None => demo::engine_conf(n),
     };
     let mut lab = crate::lab::Lab::new(n, tree, &conf)?;
     for i in 1..=n {
@@ -402,7 +402,7 @@ fn up(tree: &Path, args: &[String]) -> io::Result<()> {
     Ok(())
 }
 
-fn own_proc() -> io::Result<()> {
+fn mount_proc() -> io::Result<()> {
     use rustix::mount::{MountFlags, MountPropagationFlags, mount, mount_change};
     mount_change("/", MountPropagationFlags::PRIVATE | MountPropagationFlags::REC)?;
     mount("proc", "/proc", "proc", MountFlags::empty(), None)?;
@@ -411,16 +411,19 @@ fn own_proc() -> io::Result<()> {
 
 /// `lab-host NAME DISK TREE SHARED hide|show`.
 pub(crate) fn host(args: &[String]) -> i32 {
-    match cage::make_host(&args[1..]) {
+    match sandbox::make_host(&args[1..]) {
         Ok(()) => 0,
-        Err(error) => complain("lab-host", &error),
+        Err(error) => report_error("lab-host", &error),
     }
 }
 
 /// `lab-init NAME DISK TREE SHARED hide|show`: the first process of a host. It reaps orphans, no more.
 pub(crate) fn init(args: &[String]) -> i32 {
     let [_, name, disk, tree, shared, hide] = args else {
-        return complain("lab-init", &io::Error::other("expected NAME DISK TREE SHARED hide|show"));
+        return report_error(
+            "lab-init",
+            &io::Error::other("expected NAME DISK TREE SHARED hide|show"),
+        );
     };
     let plan = Plan {
         name: name.clone(),
@@ -429,17 +432,17 @@ pub(crate) fn init(args: &[String]) -> i32 {
         shared: shared.into(),
         hide: hide == "hide",
     };
-    if let Err(error) = come_up(&plan) {
-        return complain(&format!("lab-init: {name}"), &error);
+    if let Err(error) = boot(&plan) {
+        return report_error(&format!("lab-init: {name}"), &error);
     }
     loop {
-        if !cage::reap(true) {
+        if !sandbox::reap(true) {
             std::thread::sleep(Duration::from_millis(100));
         }
     }
 }
 
-fn come_up(plan: &Plan) -> io::Result<()> {
+fn boot(plan: &Plan) -> io::Result<()> {
     use rustix::fs::{CWD, Mode, OFlags, openat};
     // Open it now: the path is unreachable once the host has changed its root.
     let disk = openat(CWD, &plan.disk, OFlags::DIRECTORY | OFlags::CLOEXEC, Mode::empty())?;
@@ -456,11 +459,11 @@ fn come_up(plan: &Plan) -> io::Result<()> {
 pub(crate) fn exec(args: &[String]) -> i32 {
     let Some((pid, command)) = args.get(1).and_then(|pid| pid.parse().ok()).zip(args.get(2..))
     else {
-        return complain("lab-exec", &io::Error::other("expected PID COMMAND"));
+        return report_error("lab-exec", &io::Error::other("expected PID COMMAND"));
     };
-    match cage::enter(pid, command) {
+    match sandbox::enter(pid, command) {
         Ok(status) => status.code().unwrap_or(255),
-        Err(error) => complain("lab-exec", &error),
+        Err(error) => report_error("lab-exec", &error),
     }
 }
 
@@ -505,11 +508,11 @@ pub(crate) fn lab(args: &[String]) -> i32 {
         ["stop"] => {
             let directors = kept("lab-director");
             for (pid, _) in &directors {
-                let killed = cage::pidfd(*pid).and_then(|process| {
+                let killed = sandbox::pidfd(*pid).and_then(|process| {
                     Ok(rustix::process::pidfd_send_signal(&process, Signal::KILL)?)
                 });
                 if let Err(error) = killed {
-                    return complain("lab stop", &error);
+                    return report_error("lab stop", &error);
                 }
             }
             // The kernel kills the remaining processes asynchronously.
@@ -517,7 +520,7 @@ pub(crate) fn lab(args: &[String]) -> i32 {
                 let left = ["lab-director", "lab-guardian"].into_iter().flat_map(kept);
                 left.chain(kept_hosts()).next().is_none()
             };
-            if wait_until(STOPPING, are_gone).is_none() {
+            if wait_until(STOP_TIMEOUT, are_gone).is_none() {
                 eprintln!("quorate lab: some of it still runs; `quorate lab hosts` lists it");
                 return 1;
             }
@@ -563,11 +566,11 @@ fn kept(word: &str) -> Vec<(u32, String)> {
 /// `lab-shown PAGE COMMAND`: whether standard input is what the page shows for the command.
 pub(crate) fn shown(args: &[String]) -> i32 {
     let [_, page, command] = args else {
-        return complain("lab-shown", &io::Error::other("expected PAGE COMMAND"));
+        return report_error("lab-shown", &io::Error::other("expected PAGE COMMAND"));
     };
     match compare(page, command) {
         Ok(()) => 0,
-        Err(error) => complain("lab-shown", &error),
+        Err(error) => report_error("lab-shown", &error),
     }
 }
 

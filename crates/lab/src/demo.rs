@@ -64,8 +64,8 @@ pub fn run(tree: &Path) -> io::Result<()> {
     }
     let idle = wait_until(Duration::from_secs(60), || {
         (1..=3).all(|n| {
-            lab.sh(n, "crm_mon -1").is_ok_and(|said| {
-                said.text.contains("Online: [ pacemaker01 pacemaker02 pacemaker03 ]")
+            lab.sh(n, "crm_mon -1").is_ok_and(|output| {
+                output.text.contains("Online: [ pacemaker01 pacemaker02 pacemaker03 ]")
             })
         })
     });
@@ -102,9 +102,9 @@ pub fn run(tree: &Path) -> io::Result<()> {
         "crm configure group WebService ClusterIP WebSite",
     ] {
         println!("pacemaker01# {line}");
-        let said = lab.sh(1, line)?;
-        print!("{}", said.text);
-        if !said.is_ok() {
+        let output = lab.sh(1, line)?;
+        print!("{}", output.text);
+        if !output.is_ok() {
             return Err(failed("that command failed"));
         }
     }
@@ -121,8 +121,8 @@ pub fn run(tree: &Path) -> io::Result<()> {
     std::thread::sleep(Duration::from_secs(1));
     let served_by = (1..=3)
         .find(|n| {
-            lab.sh(*n, "crm_resource -W -r WebSite").is_ok_and(|said| {
-                said.text.contains(&format!("is running on: {}", lab.host(*n).name()))
+            lab.sh(*n, "crm_resource -W -r WebSite").is_ok_and(|output| {
+                output.text.contains(&format!("is running on: {}", lab.host(*n).name()))
             })
         })
         .ok_or_else(|| failed("no host says that it runs WebSite"))?;
@@ -164,8 +164,9 @@ pub fn run(tree: &Path) -> io::Result<()> {
     lab.power_on(served_by)?;
     lab.start_cluster(served_by)?;
     let back = wait_until(Duration::from_secs(60), || {
-        lab.sh(survivor, "crm_mon -1")
-            .is_ok_and(|said| said.text.contains("Online: [ pacemaker01 pacemaker02 pacemaker03 ]"))
+        lab.sh(survivor, "crm_mon -1").is_ok_and(|output| {
+            output.text.contains("Online: [ pacemaker01 pacemaker02 pacemaker03 ]")
+        })
     });
     let Some(back) = back else {
         println!("{}", lab.sh(survivor, "crm_mon -1")?.text);

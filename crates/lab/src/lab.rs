@@ -12,7 +12,7 @@ use std::process::{Command, Output, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::cable::{self, Weather};
+use crate::cable::{self, Impairment};
 use crate::netlink::Netlink;
 use crate::plain;
 pub use crate::root::name;
@@ -30,7 +30,7 @@ pub struct Lab {
     switch: Option<Netlink>,
     hosts: Vec<Host>,
     /// Loss and delay on the hosts' links, if enabled.
-    weather: Option<Arc<Weather>>,
+    impairment: Option<Arc<Impairment>>,
 }
 
 #[derive(Debug)]
@@ -71,35 +71,35 @@ impl Host {
 
 /// Address of host number `n`.
 pub fn address(n: usize) -> Ipv4Addr {
-    match plain::ground() {
-        Some(ground) => ground.address(n as u8),
+    match plain::current() {
+        Some(current) => current.address(n as u8),
         None => Ipv4Addr::new(192, 168, 100, 9 + n as u8),
     }
 }
 
 /// The floating address of the handbook.
 pub fn floating_address() -> Ipv4Addr {
-    match plain::ground() {
-        Some(ground) => ground.address(100),
+    match plain::current() {
+        Some(current) => current.address(100),
         None => Ipv4Addr::new(192, 168, 100, 100),
     }
 }
 
 /// The client's address on the lab's private network.
 pub fn client_address() -> Ipv4Addr {
-    plain::ground().map_or(CLIENT, |ground| ground.address(200))
+    plain::current().map_or(CLIENT, |current| current.address(200))
 }
 
 /// The result of a command run on a host.
 #[derive(Debug, Clone)]
-pub struct Said {
+pub struct CommandOutput {
     /// Exit status; 255 when it was killed.
     pub status: i32,
     /// Standard output and standard error, in this order.
     pub text: String,
 }
 
-impl Said {
+impl CommandOutput {
     pub fn is_ok(&self) -> bool {
         self.status == 0
     }
@@ -109,9 +109,9 @@ impl Lab {
     /// Creates the switch and `n` hosts, all powered off. `tree` is the result of `make install
     /// DESTDIR=…`; `conf` is every host's `corosync.conf`. Must run inside a sandbox.
     pub fn new(n: usize, tree: &Path, conf: &str) -> io::Result<Lab> {
-        let (state, switch) = match plain::ground() {
-            Some(ground) => (ground.folder().to_owned(), None),
-            None => (memory("lab", |place| !tree.starts_with(place))?, Some(make_switch()?)),
+        let (state, switch) = match plain::current() {
+            Some(current) => (current.folder().to_owned(), None),
+            None => (mount_scratch("lab", |place| !tree.starts_with(place))?, Some(make_switch()?)),
         };
         let shared = state.join("shared");
         fs::create_dir_all(&shared)?;
@@ -126,10 +126,10 @@ impl Lab {
                 shared: shared.clone(),
                 hide: true,
             };
-            furnish(&plan, n, conf)?;
+            populate_disk(&plan, n, conf)?;
             hosts.push(Host { number, init: None, plan });
         }
-        Ok(Lab { state, switch, hosts, weather: None })
+        Ok(Lab { state, switch, hosts, impairment: None })
     }
 
     /// Whether the hosts are plain: they have no switch, network interfaces or separate users.
@@ -145,7 +145,7 @@ impl Lab {
     /// Adapts a command, configuration or expected output to host `n` if it is plain. Scenarios are
     /// written for hosts with namespaces.
     pub fn translate(&self, n: usize, text: &str) -> String {
-        plain::ground().map_or_else(|| text.to_owned(), |ground| ground.translate(n, text))
+        plain::current().map_or_else(|| text.to_owned(), |current| current.translate(n, text))
     }
 
     pub fn hosts(&self) -> &[Host] {
@@ -192,7 +192,7 @@ impl Lab {
             self.hosts[n - 1].init = Some(plain::power_on(&plan)?);
             return Ok(());
         }
-        let output = sandbox::again("lab-host")
+        let output = sandbox::reexec("lab-host")
             .arg(&plan.name)
             .arg(&plan.disk)
             .arg(&plan.tree)
@@ -222,23 +222,23 @@ impl Lab {
         inside.set_up(eth0, true)?;
         inside.add_address(eth0, address(n), 24)?;
         inside.add_default_route(CLIENT)?;
-        self.bad_cable(n)?;
+        self.lossy_link(n)?;
         self.plug(n, "br0")
     }
 
     /// Sets loss and delay for each host's first link, from its next [`power_on`](Self::power_on).
     /// `None` restores normal links.
-    pub fn set_weather(&mut self, weather: Option<Arc<Weather>>) {
-        self.weather = weather;
+    pub fn set_impairment(&mut self, impairment: Option<Arc<Impairment>>) {
+        self.impairment = impairment;
     }
 
     /// Inserts a lossy link between the host's port `pN` and a new switch port, `yN`.
-    fn bad_cable(&mut self, n: usize) -> io::Result<()> {
+    fn lossy_link(&mut self, n: usize) -> io::Result<()> {
         let (inner, outer) = (format!("x{n}"), format!("y{n}"));
         if let Ok(old) = self.switch()?.index(&outer) {
             self.switch()?.remove(old)?;
         }
-        let Some(weather) = self.weather.clone() else { return Ok(()) };
+        let Some(impairment) = self.impairment.clone() else { return Ok(()) };
         let here = fs::File::open("/proc/self/ns/net")?;
         let mac = [0x52, 0x54, 0x00, 0x9b, 0xd7, n as u8];
         self.switch()?.add_veth(&outer, &inner, mac, here.as_fd())?;
@@ -246,7 +246,7 @@ impl Lab {
             (self.switch()?.index(&format!("p{n}"))?, self.switch()?.index(&inner)?);
         self.switch()?.set_up(port, true)?;
         self.switch()?.set_up(inner, true)?;
-        cable::lay(port, inner, weather, n as u64)
+        cable::connect(port, inner, impairment, n as u64)
     }
 
     /// Powers a host off, wipes its disk and installs this `corosync.conf`.
@@ -258,7 +258,7 @@ impl Lab {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             Err(error) => return Err(error),
         }
-        furnish(&plan, self.hosts.len(), conf)
+        populate_disk(&plan, self.hosts.len(), conf)
     }
 
     /// Connects a running host to a second switch, with the address 192.168.101.(9 + `n`), until it
@@ -357,7 +357,7 @@ impl Lab {
         let pid = host
             .init
             .ok_or_else(|| io::Error::other(format!("{} is switched off", host.name())))?;
-        let mut command = sandbox::again("lab-exec");
+        let mut command = sandbox::reexec("lab-exec");
         command.arg(pid.to_string()).args(words.iter().map(|word| self.translate(n, word)));
         command
             .env_clear()
@@ -371,13 +371,13 @@ impl Lab {
     }
 
     /// Runs a command on a host and waits for it.
-    pub fn run(&self, n: usize, words: &[&str]) -> io::Result<Said> {
+    pub fn run(&self, n: usize, words: &[&str]) -> io::Result<CommandOutput> {
         let output = self.command(n, words)?.stdin(Stdio::null()).output()?;
-        Ok(said(&output))
+        Ok(command_output(&output))
     }
 
     /// Runs a shell line in a host and waits.
-    pub fn sh(&self, n: usize, line: &str) -> io::Result<Said> {
+    pub fn sh(&self, n: usize, line: &str) -> io::Result<CommandOutput> {
         self.run(n, &["/bin/sh", "-c", line])
     }
 
@@ -406,7 +406,7 @@ impl Lab {
 }
 
 /// Mounts a tmpfs on the first candidate directory that `is_free` accepts.
-pub(crate) fn memory(name: &str, is_free: impl Fn(&Path) -> bool) -> io::Result<PathBuf> {
+pub(crate) fn mount_scratch(name: &str, is_free: impl Fn(&Path) -> bool) -> io::Result<PathBuf> {
     use rustix::mount::{MountFlags, MountPropagationFlags, mount, mount_change};
     mount_change("/", MountPropagationFlags::PRIVATE | MountPropagationFlags::REC)?;
     let mut places = ["/mnt", "/media", "/srv", "/opt", "/tmp"].into_iter().map(Path::new);
@@ -417,10 +417,10 @@ pub(crate) fn memory(name: &str, is_free: impl Fn(&Path) -> bool) -> io::Result<
     Ok(place.to_owned())
 }
 
-fn said(output: &Output) -> Said {
+fn command_output(output: &Output) -> CommandOutput {
     let mut text = String::from_utf8_lossy(&output.stdout).into_owned();
     text.push_str(&String::from_utf8_lossy(&output.stderr));
-    Said { status: output.status.code().unwrap_or(255), text }
+    CommandOutput { status: output.status.code().unwrap_or(255), text }
 }
 
 /// Polls `done` until it is true. Returns the elapsed time, or `None` after `limit`.
@@ -447,7 +447,7 @@ fn make_switch() -> io::Result<Netlink> {
 }
 
 /// Writes a host's initial files and directories.
-fn furnish(plan: &Plan, n: usize, conf: &str) -> io::Result<()> {
+fn populate_disk(plan: &Plan, n: usize, conf: &str) -> io::Result<()> {
     let etc = plan.disk.join("etc");
     let var = plan.disk.join("var");
     for dir in CLUSTER_DIRS.into_iter().chain(["etc/corosync/uidgid.d", "etc/default"]) {
@@ -456,10 +456,10 @@ fn furnish(plan: &Plan, n: usize, conf: &str) -> io::Result<()> {
     fs::write(etc.join("hostname"), format!("{}\n", plan.name))?;
     let hosts: String = (1..=n).map(|i| format!("{}\t{}\n", address(i), name(i))).collect();
     // A plain host may itself be 127.0.0.1, so omit the `localhost` entry there.
-    let loopback = if plain::ground().is_some() { "" } else { "127.0.0.1\tlocalhost\n" };
+    let loopback = if plain::current().is_some() { "" } else { "127.0.0.1\tlocalhost\n" };
     fs::write(etc.join("hosts"), format!("{loopback}{hosts}"))?;
     let number = (1..=n).find(|i| name(*i) == plan.name).unwrap_or(1);
-    let own = plain::ground().map(|ground| ground.translate(number, conf));
+    let own = plain::current().map(|current| current.translate(number, conf));
     fs::write(etc.join("corosync/corosync.conf"), own.as_deref().unwrap_or(conf))?;
     // Hide any upstream settings on this machine.
     fs::write(etc.join("default/pacemaker"), "")?;

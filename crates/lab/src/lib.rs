@@ -39,7 +39,7 @@ pub fn applets() -> Vec<Applet> {
         ("lab", control::lab),
         ("lab-sandbox", control::sandbox),
         ("lab-director", control::director),
-        ("lab-guardian", control::guardian),
+        ("lab-guardian", control::supervisor),
         ("lab-node", control::node),
         ("lab-host", control::host),
         ("lab-init", control::init),

@@ -36,12 +36,12 @@ const IFF_UP: u32 = 1;
 pub struct Netlink(netlink::Netlink);
 
 /// A message about a link: `struct ifinfomsg`.
-fn link(kind: u16, deed: Deed, index: u32, flags: u32, change: u32) -> Message {
+fn link(kind: u16, action: Deed, index: u32, flags: u32, change: u32) -> Message {
     let mut fixed = [0; 16];
     for (at, number) in [(4, index), (8, flags), (12, change)] {
         fixed[at..at + 4].copy_from_slice(&number.to_ne_bytes());
     }
-    Message::new(kind, deed, &fixed)
+    Message::new(kind, action, &fixed)
 }
 
 impl Netlink {

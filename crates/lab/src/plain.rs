@@ -22,7 +22,7 @@ use rustix::fs::{FlockOperation, StatVfsMountFlags, flock};
 use rustix::process::{Pid, Signal, WaitOptions, WaitStatus, kill_process, wait};
 
 use crate::root::{Plan, name, write_executable};
-use crate::sandbox::{again, spawn_detached, spawn_dying_with_us};
+use crate::sandbox::{reexec, spawn_detached, spawn_dying_with_us};
 
 /// Environment variable with the lab's directory. If it is set, the director uses plain hosts.
 const FOLDER: &str = "QUORATE_LAB";
@@ -31,13 +31,13 @@ const PREFIX: &str = "quorate-lab-";
 /// The ring's UDP port unless a configuration says otherwise.
 const RING_PORT: u16 = 5405;
 /// Free bytes needed to keep a lab in memory, including IPC buffers.
-const ROOM: u64 = 1 << 30;
+const FREE_SPACE_MIN: u64 = 1 << 30;
 /// Candidate networks; each lab on a machine needs its own.
 const NETWORKS: std::ops::Range<u8> = 0..100;
 
 /// The directory and loopback network of a plain lab.
 #[derive(Debug)]
-pub(crate) struct Ground {
+pub(crate) struct PlainLab {
     folder: PathBuf,
     /// The third octet of its addresses.
     network: u8,
@@ -45,22 +45,22 @@ pub(crate) struct Ground {
     _claim: TcpListener,
 }
 
-static GROUND: OnceLock<Ground> = OnceLock::new();
+static CURRENT: OnceLock<PlainLab> = OnceLock::new();
 
 /// Returns `None` unless this process's lab uses plain hosts.
-pub(crate) fn ground() -> Option<&'static Ground> {
-    GROUND.get()
+pub(crate) fn current() -> Option<&'static PlainLab> {
+    CURRENT.get()
 }
 
 /// In the director: adopts the directory that the supervisor created, if any.
-pub(crate) fn settle() -> io::Result<bool> {
+pub(crate) fn init() -> io::Result<bool> {
     let Some(folder) = std::env::var_os(FOLDER) else { return Ok(false) };
     let (network, claim) = NETWORKS
         .into_iter()
         .find_map(|network| Some((network, claim(network)?)))
         .ok_or_else(|| io::Error::other("no network of 127.0.0.0/16 is free"))?;
-    let ground = Ground { folder: folder.into(), network, _claim: claim };
-    GROUND.set(ground).map_err(|_| io::Error::other("there is a lab already"))?;
+    let current = PlainLab { folder: folder.into(), network, _claim: claim };
+    CURRENT.set(current).map_err(|_| io::Error::other("there is a lab already"))?;
     Ok(true)
 }
 
@@ -71,7 +71,7 @@ fn claim(network: u8) -> Option<TcpListener> {
     (1..=3).all(is_free).then_some(listener)
 }
 
-impl Ground {
+impl PlainLab {
     pub(crate) fn folder(&self) -> &Path {
         &self.folder
     }
@@ -113,7 +113,7 @@ fn replace_word(text: &str, old: &str, new: &str) -> String {
 }
 
 /// Directories that are private to each host.
-const OWN: [&str; 6] = ["/etc", "/var", "/run", "/tmp", "/mnt", "/dev/shm"];
+const PRIVATE_DIRS: [&str; 6] = ["/etc", "/var", "/run", "/tmp", "/mnt", "/dev/shm"];
 /// The folder that all hosts share.
 const SHARED: &str = "/run/lab";
 
@@ -137,7 +137,7 @@ fn with_paths(text: &str, lab: &str, host: &str) -> String {
             result.push_str(lab);
             result.push_str("/shared");
             translated = at + SHARED.len();
-        } else if begins && OWN.iter().any(is_own) {
+        } else if begins && PRIVATE_DIRS.iter().any(is_own) {
             result.push_str(&format!("{lab}/{host}"));
         }
         if at >= translated {
@@ -163,7 +163,7 @@ pub(crate) fn power_on(plan: &Plan) -> io::Result<u32> {
     fs::create_dir_all(root.join("run/lock"))?;
     symlink(&plan.shared, root.join("run/lab"))?;
     programs(plan)?;
-    let mut first = again("lab-node");
+    let mut first = reexec("lab-node");
     first.arg(&plan.name).env_clear().envs(environment(plan)).current_dir(root);
     first.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     Ok(spawn_detached(&mut first)?.id())
@@ -238,12 +238,13 @@ set -- $own
 ";
 
 /// Stub that rejects service and power commands.
-const REFUSED: &str = "#!/bin/sh
+const BLOCKED_STUB: &str = "#!/bin/sh
 echo \"${0##*/}: this host is a folder of its machine: it has no services and no power of its own\" >&2
 exit 1
 ";
 /// Commands that would affect the real machine.
-const REACHING_OUT: [&str; 6] = ["systemctl", "service", "reboot", "poweroff", "shutdown", "halt"];
+const BLOCKED_COMMANDS: [&str; 6] =
+    ["systemctl", "service", "reboot", "poweroff", "shutdown", "halt"];
 
 /// Populates a host's `/usr` with the wrappers and with links to the agents of the tree and the
 /// machine.
@@ -252,8 +253,8 @@ fn programs(plan: &Plan) -> io::Result<()> {
     for (name, text) in [("uname", NAME), ("hostname", NAME), ("pgrep", PGREP), ("pidof", PIDOF)] {
         write_executable(&own.join("bin").join(name), text)?;
     }
-    for name in REACHING_OUT {
-        write_executable(&own.join("bin").join(name), REFUSED)?;
+    for name in BLOCKED_COMMANDS {
+        write_executable(&own.join("bin").join(name), BLOCKED_STUB)?;
     }
     let machine = Path::new("/usr");
     for usr in [&plan.tree.join("usr"), machine] {
@@ -298,7 +299,7 @@ pub(crate) fn node() -> i32 {
 static DIRECTOR: AtomicI32 = AtomicI32::new(0);
 
 /// Kills the director, after which the supervisor cleans up.
-extern "C" fn end_director(_: libc::c_int) {
+extern "C" fn kill_director(_: libc::c_int) {
     let pid = DIRECTOR.load(Ordering::Relaxed);
     if pid > 0 {
         // SAFETY: kill(2) is async-signal-safe, and the supervisor has not yet reaped its child.
@@ -308,19 +309,19 @@ extern "C" fn end_director(_: libc::c_int) {
 
 /// `lab-guardian WHAT TREE keep|end ARGS…`: starts the director and cleans up after it. Without
 /// `keep`, the lab stops at EOF on standard input.
-pub(crate) fn guard(args: &[String]) -> io::Result<i32> {
+pub(crate) fn supervise(args: &[String]) -> io::Result<i32> {
     // SAFETY: the second argument of this option is a number; the kernel reads no memory.
     if unsafe { libc::prctl(libc::PR_SET_CHILD_SUBREAPER, 1) } < 0 {
         return Err(io::Error::last_os_error());
     }
     for signal in [libc::SIGTERM, libc::SIGINT, libc::SIGHUP] {
-        let handler = end_director as extern "C" fn(libc::c_int);
+        let handler = kill_director as extern "C" fn(libc::c_int);
         // SAFETY: the handler makes one system call, and lives as long as the process.
         unsafe { libc::signal(signal, handler as libc::sighandler_t) };
     }
     sweep();
     let (folder, lock) = make_folder()?;
-    let mut command = again("lab-director");
+    let mut command = reexec("lab-director");
     command.args(args).env(FOLDER, &folder).stdin(Stdio::null());
     let status = spawn_dying_with_us(&mut command).and_then(|director| {
         let pid = i32::try_from(director.id()).map_err(io::Error::other)?;
@@ -328,13 +329,13 @@ pub(crate) fn guard(args: &[String]) -> io::Result<i32> {
         if args.get(2).is_none_or(|stay| stay != "keep") {
             std::thread::spawn(|| {
                 let _ = io::stdin().read_to_end(&mut Vec::new());
-                end_director(0);
+                kill_director(0);
             });
         }
         Ok(wait_for(pid))
     });
     DIRECTOR.store(0, Ordering::Relaxed);
-    end_children();
+    kill_children();
     let removed = remove(&folder);
     drop(lock);
     removed?;
@@ -359,7 +360,7 @@ fn exit_code(status: WaitStatus) -> i32 {
 }
 
 /// Kills children, including newly adopted orphans, until none is left.
-fn end_children() {
+fn kill_children() {
     let own = std::process::id();
     loop {
         for pid in children_of(own) {
@@ -395,14 +396,14 @@ fn places() -> [PathBuf; 2] {
 /// Makes a lab's folder and locks it.
 fn make_folder() -> io::Result<(PathBuf, File)> {
     // In containers, /dev/shm is often small or mounted noexec.
-    let is_fit = |place: &&PathBuf| {
+    let is_usable = |place: &&PathBuf| {
         rustix::fs::statvfs(place.as_path()).is_ok_and(|disk| {
             let may_execute = !disk.f_flag.contains(StatVfsMountFlags::NOEXEC);
-            may_execute && disk.f_bavail.saturating_mul(disk.f_frsize) >= ROOM
+            may_execute && disk.f_bavail.saturating_mul(disk.f_frsize) >= FREE_SPACE_MIN
         })
     };
     let places = places();
-    let place = places.iter().find(is_fit).unwrap_or(&places[1]);
+    let place = places.iter().find(is_usable).unwrap_or(&places[1]);
     let folder = place.join(format!("{PREFIX}{}", std::process::id()));
     fs::DirBuilder::new().mode(0o755).create(&folder)?;
     let lock = File::create(folder.join("lock"))?;
@@ -415,7 +416,7 @@ pub(crate) fn sweep() {
     for place in places() {
         for entry in fs::read_dir(place).into_iter().flatten().flatten() {
             let folder = entry.path();
-            if entry.file_name().to_string_lossy().starts_with(PREFIX) && is_left(&folder) {
+            if entry.file_name().to_string_lossy().starts_with(PREFIX) && is_abandoned(&folder) {
                 for host in fs::read_dir(&folder).into_iter().flatten().flatten() {
                     processes::kill(&host.path());
                 }
@@ -426,7 +427,7 @@ pub(crate) fn sweep() {
     }
 }
 
-fn is_left(folder: &Path) -> bool {
+fn is_abandoned(folder: &Path) -> bool {
     let Ok(lock) = File::options().write(true).open(folder.join("lock")) else { return false };
     flock(&lock, FlockOperation::NonBlockingLockExclusive).is_ok()
 }
@@ -438,7 +439,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paths_of_a_host_lie_in_its_folder() {
+    fn host_paths_are_relocated() {
         for (text, wanted) in [
             ("cat /var/log/x >/tmp/y", "cat /l/n/var/log/x >/l/n/tmp/y"),
             ("find /run /var/run '/tmp'", "find /l/n/run /l/n/var/run '/l/n/tmp'"),
@@ -458,8 +459,8 @@ mod tests {
     }
 
     #[test]
-    fn addresses_and_ids_are_the_lab_s() {
-        let ground = Ground {
+    fn addresses_and_node_ids_are_translated() {
+        let current = PlainLab {
             folder: "/lab".into(),
             network: 4,
             _claim: TcpListener::bind("127.0.0.1:0").unwrap(),
@@ -467,11 +468,11 @@ mod tests {
         let text =
             "192.168.100.10 192.168.100.100 192.168.100.0 1084777483 10847774830 /run/lab/x /run/x";
         let wanted = "127.0.4.1 127.0.4.100 127.0.4.0 2130707458 10847774830 /lab/shared/x /lab/pacemaker02/run/x";
-        assert_eq!(ground.translate(2, text), wanted);
+        assert_eq!(current.translate(2, text), wanted);
     }
 
     #[test]
-    fn only_children_are_children() {
+    fn children_of_lists_only_children() {
         let mut child = Command::new("sleep").arg("60").spawn().unwrap();
         let pid = Pid::from_raw(i32::try_from(child.id()).unwrap()).unwrap();
         assert!(children_of(std::process::id()).contains(&pid));

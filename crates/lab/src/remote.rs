@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn a_session_there_and_back() {
+    fn session_round_trip() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         let server = thread::spawn(move || session(&listener.accept().unwrap().0));

@@ -109,7 +109,7 @@ fn system_root(disk: &Path) -> PathBuf {
 
 /// In the host's mount namespace: builds its root and moves into it.
 pub fn become_host(plan: &Plan) -> io::Result<()> {
-    let said = |what: &str| {
+    let context = |what: &str| {
         let what = what.to_owned();
         move |error: io::Error| io::Error::other(format!("{what}: {error}"))
     };
@@ -119,7 +119,7 @@ pub fn become_host(plan: &Plan) -> io::Result<()> {
     fs::create_dir_all(&root)?;
     mount("lab-root", &root, "tmpfs", MountFlags::empty(), Some(c"mode=0755"))
         .map_err(io::Error::from)
-        .map_err(said("mounting a root"))?;
+        .map_err(context("mounting a root"))?;
     for dir in ["usr", "etc", "var", "run", "dev", "proc", "sys", "tmp", "root", "mnt", "opt"] {
         fs::create_dir(root.join(dir))?;
     }
@@ -127,18 +127,18 @@ pub fn become_host(plan: &Plan) -> io::Result<()> {
     for dir in ["bin", "sbin", "lib", "lib32", "lib64", "libx32"] {
         copy_top(&system, &root, dir)?;
     }
-    usr(plan, &system, &root).map_err(said("/usr"))?;
-    layered(plan, &system, &root, "etc").map_err(said("/etc"))?;
-    layered(plan, &system, &root, "var").map_err(said("/var"))?;
+    usr(plan, &system, &root).map_err(context("/usr"))?;
+    layered(plan, &system, &root, "etc").map_err(context("/etc"))?;
+    layered(plan, &system, &root, "var").map_err(context("/var"))?;
     for dir in CLUSTER_DIRS {
         mount_bind(plan.disk.join(dir), root.join(dir))
             .map_err(io::Error::from)
-            .map_err(said(dir))?;
+            .map_err(context(dir))?;
     }
-    devices(&root).map_err(said("/dev"))?;
+    devices(&root).map_err(context("/dev"))?;
     mount("proc", root.join("proc"), "proc", MountFlags::empty(), None)
         .map_err(io::Error::from)
-        .map_err(said("/proc"))?;
+        .map_err(context("/proc"))?;
     // Few agents look into /sys; a sandbox without root may not be given one.
     let _ = mount("sysfs", root.join("sys"), "sysfs", MountFlags::RDONLY, None);
     let run = root.join("run");

@@ -21,7 +21,7 @@ use rustix::process::{Pid, PidfdFlags, Signal, getgid, getuid, pidfd_open};
 use rustix::thread::{ThreadNameSpaceType, UnshareFlags, move_into_thread_name_spaces};
 
 /// Builds a command that re-executes this program with a subcommand.
-pub fn again(word: &str) -> Command {
+pub fn reexec(word: &str) -> Command {
     let mut command = Command::new("/proc/self/exe");
     command.arg0("quorate").arg(word);
     command
@@ -38,16 +38,16 @@ fn unshare(flags: UnshareFlags) -> io::Result<()> {
 /// waits for it.
 pub fn hold(director: &[String]) -> io::Result<ExitStatus> {
     isolate()?;
-    let mut command = again("lab-director");
+    let mut command = reexec("lab-director");
     command.args(director);
-    let mut child = spawn_dying_with_us(&mut command)?;
+    let mut child = spawn_attached(&mut command)?;
     child.wait()
 }
 
 /// Returns why a sandbox cannot be created, or `None` if it can.
-pub fn refusal() -> io::Result<Option<String>> {
+pub fn unavailable_reason() -> io::Result<Option<String>> {
     // With `probe`, the director performs the first privileged steps and exits.
-    let output = again("lab-sandbox").args(["probe", "-", "end"]).stdin(Stdio::null()).output()?;
+    let output = reexec("lab-sandbox").args(["probe", "-", "end"]).stdin(Stdio::null()).output()?;
     let text = String::from_utf8_lossy(&output.stderr);
     let why = text.lines().next().unwrap_or("no reason was given");
     // Strip the subcommand's name.
@@ -81,7 +81,7 @@ fn isolate() -> io::Result<()> {
 
 /// Starts a process that is killed when this one exits, so that a sandbox cannot outlive its
 /// creator.
-pub(crate) fn spawn_dying_with_us(command: &mut Command) -> io::Result<Child> {
+pub(crate) fn spawn_attached(command: &mut Command) -> io::Result<Child> {
     // SAFETY: the closure only makes one system call, which is safe between fork and exec.
     unsafe {
         command.pre_exec(|| {
@@ -107,7 +107,7 @@ pub fn make_host(args: &[String]) -> io::Result<()> {
             | UnshareFlags::NEWUTS
             | UnshareFlags::NEWIPC,
     )?;
-    let child = again("lab-init").args(args).spawn()?;
+    let child = reexec("lab-init").args(args).spawn()?;
     println!("{}", child.id());
     Ok(())
 }

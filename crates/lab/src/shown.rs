@@ -77,9 +77,9 @@ fn prompt(line: &str) -> Option<Prompt<'_>> {
 
 /// Describes where the output differs from the example. Numbers, dates and codes are ignored.
 pub fn difference(shown: &[String], printed: &str) -> Option<String> {
-    let wanted: Vec<String> = shown.iter().map(|line| shape(line)).collect();
+    let wanted: Vec<String> = shown.iter().map(|line| normalize(line)).collect();
     let printed: Vec<&str> = printed.lines().collect();
-    let shapes: Vec<String> = printed.iter().map(|line| shape(line)).collect();
+    let shapes: Vec<String> = printed.iter().map(|line| normalize(line)).collect();
     let end = shapes.iter().rposition(|line| !line.is_empty()).map_or(0, |last| last + 1);
     let reached = furthest(&wanted, &shapes[..end]);
     let Reached::Line(shown_line, printed_line) = reached else { return None };
@@ -110,8 +110,8 @@ fn furthest(shown: &[String], printed: &[String]) -> Reached {
             let first = is_open.iter().position(|open| *open).unwrap_or(printed.len());
             next[first..].fill(true);
         } else {
-            for (number, said) in printed.iter().enumerate() {
-                next[number + 1] = is_open[number] && is_like(said, line);
+            for (number, output) in printed.iter().enumerate() {
+                next[number + 1] = is_open[number] && is_like(output, line);
             }
         }
         if !next.contains(&true) {
@@ -127,9 +127,9 @@ fn furthest(shown: &[String], printed: &[String]) -> Reached {
 }
 
 /// Whether a line matches an expected line, in which `…` is a wildcard.
-fn is_like(said: &str, shown: &str) -> bool {
+fn is_like(output: &str, shown: &str) -> bool {
     let mut parts = shown.split('…');
-    let Some(mut rest) = parts.next().and_then(|first| said.strip_prefix(first)) else {
+    let Some(mut rest) = parts.next().and_then(|first| output.strip_prefix(first)) else {
         return false;
     };
     let parts: Vec<&str> = parts.collect();
@@ -148,13 +148,13 @@ const MONTHS: [&str; 12] =
     ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
 /// Normalizes what varies between runs: numbers, dates, codes and column widths.
-fn shape(line: &str) -> String {
+fn normalize(line: &str) -> String {
     let indent = line.len() - line.trim_start().len();
-    let words: Vec<String> = line.split_whitespace().map(shape_of_word).collect();
+    let words: Vec<String> = line.split_whitespace().map(normalize_word).collect();
     format!("{}{}", " ".repeat(indent), words.join(" "))
 }
 
-fn shape_of_word(word: &str) -> String {
+fn normalize_word(word: &str) -> String {
     if DAYS.contains(&word) {
         return "DAY".to_owned();
     }
@@ -166,14 +166,14 @@ fn shape_of_word(word: &str) -> String {
     if is_code {
         return "CODE".to_owned();
     }
-    let mut shape = String::new();
+    let mut normalize = String::new();
     for c in word.chars() {
         let c = if c.is_ascii_digit() { '0' } else { c };
-        if c != '0' || !shape.ends_with('0') {
-            shape.push(c);
+        if c != '0' || !normalize.ends_with('0') {
+            normalize.push(c);
         }
     }
-    shape
+    normalize
 }
 
 #[cfg(test)]
@@ -211,7 +211,7 @@ n1# quorate undo 42
     }
 
     #[test]
-    fn what_differs_from_run_to_run_is_no_difference() {
+    fn variable_output_is_ignored() {
         for (shown, printed, is_same) in [
             ("43  Tue Dec 22 07:30:12 2026  x", "7  Mon Jan  1 00:00:00 2029 x\n", true),
             ("took 2.28 s", "took 10.1 s", true),

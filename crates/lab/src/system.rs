@@ -47,7 +47,7 @@ pub fn install(lab: &mut Lab, n: usize, root: &Path, tree: &Path, hide: bool) ->
         fs::create_dir_all(disk.join(folder))?;
     }
     for folder in ["var/lib/pacemaker", "var/log/pacemaker"] {
-        give(&disk.join(folder), owner)?;
+        chown_recursive(&disk.join(folder), owner)?;
     }
     Ok(())
 }
@@ -60,11 +60,11 @@ fn owner(passwd: &str) -> Option<(u32, u32)> {
 }
 
 /// Changes the owner and group of a directory recursively.
-fn give(path: &Path, (uid, gid): (u32, u32)) -> io::Result<()> {
+fn chown_recursive(path: &Path, (uid, gid): (u32, u32)) -> io::Result<()> {
     chown(path, Some(uid), Some(gid))?;
     if path.is_dir() {
         for entry in fs::read_dir(path)? {
-            give(&entry?.path(), (uid, gid))?;
+            chown_recursive(&entry?.path(), (uid, gid))?;
         }
     }
     Ok(())

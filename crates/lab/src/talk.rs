@@ -19,18 +19,18 @@ const HEAD: usize = 16;
 const DATA: u32 = 1;
 const LAST: u32 = 2;
 /// A message size that forces the client library to fragment.
-const PARTS: usize = 1_200_000;
+const FRAGMENTED_SIZE: usize = 1_200_000;
 /// Maximum number of own messages in flight.
 const WINDOW: u32 = 48;
 /// Interval for checking the stop file and writing the status file.
-const GLANCE: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Command-line arguments.
-struct Plan {
+struct Options {
     /// Directory for records. Creating a file `stop` in it stops the client.
     dir: PathBuf,
     /// Number of the first incarnation.
-    life: u32,
+    incarnation: u32,
     /// Messages to send at full speed once enough members have joined.
     burst: u32,
     members: usize,
@@ -40,61 +40,62 @@ struct Plan {
 
 /// `lab-talk DIR LIFE BURST MEMBERS RATE`.
 pub(crate) fn main(args: &[String]) -> i32 {
-    let plan = (|| {
-        let [_, dir, life, burst, members, rate] = args else { return None };
-        Some(Plan {
+    let options = (|| {
+        let [_, dir, incarnation, burst, members, rate] = args else { return None };
+        Some(Options {
             dir: dir.into(),
-            life: life.parse().ok()?,
+            incarnation: incarnation.parse().ok()?,
             burst: burst.parse().ok()?,
             members: members.parse().ok()?,
             rate: rate.parse().ok()?,
         })
     })();
-    let Some(mut plan) = plan else {
+    let Some(mut options) = options else {
         eprintln!("usage: quorate lab-talk DIR LIFE BURST MEMBERS RATE");
         return 64;
     };
-    let stop = plan.dir.join("stop");
+    let stop = options.dir.join("stop");
     loop {
-        let talker = Talker::connect(&plan);
-        let has_come = talker.is_ok();
-        match talker.and_then(Talker::run) {
+        let client = Client::connect(&options);
+        let has_come = client.is_ok();
+        match client.and_then(Client::run) {
             Ok(()) => return 0,
-            Err(Problem::Files(error)) => {
-                eprintln!("lab-talk: {}: {error}", plan.dir.display());
+            Err(Error::Files(error)) => {
+                eprintln!("lab-talk: {}: {error}", options.dir.display());
                 return 1;
             }
-            Err(Problem::Engine) => std::thread::sleep(GLANCE),
+            Err(Error::Engine) => std::thread::sleep(POLL_INTERVAL),
         }
         if stop.exists() {
             return 0;
         }
         if has_come {
-            plan = Plan { life: plan.life + 1, burst: 0, members: 1, ..plan };
+            options =
+                Options { incarnation: options.incarnation + 1, burst: 0, members: 1, ..options };
         }
     }
 }
 
-enum Problem {
+enum Error {
     /// The engine is not running, or the connection was lost.
     Engine,
     Files(io::Error),
 }
 
-impl From<CsError> for Problem {
-    fn from(_: CsError) -> Problem {
-        Problem::Engine
+impl From<CsError> for Error {
+    fn from(_: CsError) -> Error {
+        Error::Engine
     }
 }
 
-impl From<io::Error> for Problem {
-    fn from(error: io::Error) -> Problem {
-        Problem::Files(error)
+impl From<io::Error> for Error {
+    fn from(error: io::Error) -> Error {
+        Error::Files(error)
     }
 }
 
-struct Talker<'a> {
-    plan: &'a Plan,
+struct Client<'a> {
+    options: &'a Options,
     cpg: Cpg,
     me: u32,
     record: BufWriter<File>,
@@ -104,30 +105,30 @@ struct Talker<'a> {
     /// Members whose final message has arrived.
     ended: BTreeSet<u32>,
     is_joined: bool,
-    has_said_last: bool,
+    has_sent_last: bool,
     sent: u32,
     own: u32,
     delivered: u64,
 }
 
-impl Drop for Talker<'_> {
+impl Drop for Client<'_> {
     /// Removes the status file, so that it is not attributed to the next incarnation.
     fn drop(&mut self) {
         // The file may not exist yet.
-        let _ = fs::remove_file(self.plan.dir.join(format!("status.{}", self.me)));
+        let _ = fs::remove_file(self.options.dir.join(format!("status.{}", self.me)));
     }
 }
 
-impl<'a> Talker<'a> {
-    fn connect(plan: &'a Plan) -> Result<Talker<'a>, Problem> {
+impl<'a> Client<'a> {
+    fn connect(options: &'a Options) -> Result<Client<'a>, Error> {
         let mut cpg = Cpg::connect()?;
         let me = cpg.local_get()?.0;
-        let file = File::create(plan.dir.join(format!("record.{me}.{}", plan.life)))?;
+        let file = File::create(options.dir.join(format!("record.{me}.{}", options.incarnation)))?;
         let mut record = BufWriter::new(file);
-        writeln!(record, "me {me} {} {}", plan.life, std::process::id())?;
+        writeln!(record, "me {me} {} {}", options.incarnation, std::process::id())?;
         retry(3000, Duration::from_millis(10), || cpg.join(GROUP, DELIVER_INITIAL_TOTEM_CONF))?;
-        Ok(Talker {
-            plan,
+        Ok(Client {
+            options,
             cpg,
             me,
             record,
@@ -135,38 +136,38 @@ impl<'a> Talker<'a> {
             present: BTreeSet::new(),
             ended: BTreeSet::new(),
             is_joined: false,
-            has_said_last: false,
+            has_sent_last: false,
             sent: 0,
             own: 0,
             delivered: 0,
         })
     }
 
-    fn run(mut self) -> Result<(), Problem> {
-        let mut next_glance = Instant::now();
+    fn run(mut self) -> Result<(), Error> {
+        let mut next_poll = Instant::now();
         let mut is_over = false;
         let mut paced: Option<(Instant, u32)> = None;
         loop {
-            if next_glance <= Instant::now() {
-                next_glance = Instant::now() + GLANCE;
-                is_over |= self.plan.dir.join("stop").exists();
-                self.say()?;
+            if next_poll <= Instant::now() {
+                next_poll = Instant::now() + POLL_INTERVAL;
+                is_over |= self.options.dir.join("stop").exists();
+                self.write_status()?;
             }
-            let has_begun = self.is_joined && self.present.len() >= self.plan.members;
-            let mut wait = GLANCE;
-            if is_over && self.is_joined && !self.has_said_last {
-                self.has_said_last = self.send(LAST, 0)?;
+            let has_begun = self.is_joined && self.present.len() >= self.options.members;
+            let mut wait = POLL_INTERVAL;
+            if is_over && self.is_joined && !self.has_sent_last {
+                self.has_sent_last = self.send(LAST, 0)?;
                 wait = Duration::from_millis(1);
             } else if has_begun && !is_over {
                 let (since, before) = match paced {
                     Some(paced) => paced,
-                    None if self.sent < self.plan.burst => (Instant::now(), self.sent),
+                    None if self.sent < self.options.burst => (Instant::now(), self.sent),
                     None => *paced.insert((Instant::now(), self.sent)),
                 };
-                let due = match self.sent < self.plan.burst {
+                let due = match self.sent < self.options.burst {
                     true => Duration::ZERO,
                     false => {
-                        let nth = f64::from(self.sent - before) / self.plan.rate.max(0.001);
+                        let nth = f64::from(self.sent - before) / self.options.rate.max(0.001);
                         Duration::from_secs_f64(nth).saturating_sub(since.elapsed())
                     }
                 };
@@ -174,31 +175,31 @@ impl<'a> Talker<'a> {
                 if due.is_zero() && !is_blocked && self.send(DATA, size_of(self.sent))? {
                     wait = Duration::ZERO;
                 } else {
-                    wait = due.clamp(Duration::from_micros(300), GLANCE);
+                    wait = due.clamp(Duration::from_micros(300), POLL_INTERVAL);
                 }
             }
             self.cpg.wait(Some(wait))?;
             while let Some(event) = self.cpg.dispatch()? {
                 self.take(event)?;
             }
-            if self.has_said_last && self.present.iter().all(|(node, _)| self.ended.contains(node))
+            if self.has_sent_last && self.present.iter().all(|(node, _)| self.ended.contains(node))
             {
                 break;
             }
         }
         writeln!(self.record, "end {}", self.sent)?;
-        self.say()?;
+        self.write_status()?;
         self.cpg.leave()?;
         Ok(())
     }
 
     /// Returns whether the engine accepted the message.
-    fn send(&mut self, kind: u32, size: usize) -> Result<bool, Problem> {
+    fn send(&mut self, kind: u32, size: usize) -> Result<bool, Error> {
         let mut head = Vec::with_capacity(HEAD);
-        for word in [MAGIC, self.plan.life, self.sent, kind] {
+        for word in [MAGIC, self.options.incarnation, self.sent, kind] {
             head.extend_from_slice(&word.to_le_bytes());
         }
-        let from = offset(self.plan.life, self.sent);
+        let from = offset(self.options.incarnation, self.sent);
         match self.cpg.mcast(&[&head, &self.pattern[from..from + size]]) {
             Ok(()) => {
                 self.sent += 1;
@@ -210,7 +211,7 @@ impl<'a> Talker<'a> {
         }
     }
 
-    fn take(&mut self, event: Event) -> Result<(), Problem> {
+    fn take(&mut self, event: Event) -> Result<(), Error> {
         match event {
             Event::Deliver { node, message, .. } => self.deliver(node.0, &message)?,
             Event::Confchg { members, left, joined, .. } => {
@@ -232,7 +233,7 @@ impl<'a> Talker<'a> {
         members: &[Member],
         left: &[Member],
         joined: &[Member],
-    ) -> Result<(), Problem> {
+    ) -> Result<(), Error> {
         for member in left {
             self.present.remove(&(member.node.0, member.pid));
             self.ended.remove(&member.node.0);
@@ -254,19 +255,19 @@ impl<'a> Talker<'a> {
         Ok(())
     }
 
-    fn deliver(&mut self, node: u32, message: &[u8]) -> Result<(), Problem> {
+    fn deliver(&mut self, node: u32, message: &[u8]) -> Result<(), Error> {
         let word = |at: usize| {
             let bytes = message.get(at..at + 4)?.try_into().ok()?;
             Some(u32::from_le_bytes(bytes))
         };
         let parts = (|| {
-            let (magic, life, count, kind) = (word(0)?, word(4)?, word(8)?, word(12)?);
+            let (magic, incarnation, count, kind) = (word(0)?, word(4)?, word(8)?, word(12)?);
             let size = if kind == DATA { size_of(count) } else { 0 };
-            let from = offset(life, count);
+            let from = offset(incarnation, count);
             let is_right = magic == MAGIC && message[HEAD..] == self.pattern[from..from + size];
-            is_right.then_some((life, count, kind))
+            is_right.then_some((incarnation, count, kind))
         })();
-        let Some((life, count, kind)) = parts else {
+        let Some((incarnation, count, kind)) = parts else {
             writeln!(self.record, "bad {node}")?;
             return Ok(());
         };
@@ -274,25 +275,25 @@ impl<'a> Talker<'a> {
         if kind == LAST {
             self.ended.insert(node);
         }
-        self.own += u32::from(node == self.me && life == self.plan.life);
-        writeln!(self.record, "m {node} {life} {count}")?;
+        self.own += u32::from(node == self.me && incarnation == self.options.incarnation);
+        writeln!(self.record, "m {node} {incarnation} {count}")?;
         Ok(())
     }
 
     /// Writes the status file for the director.
-    fn say(&mut self) -> io::Result<()> {
+    fn write_status(&mut self) -> io::Result<()> {
         self.record.flush()?;
         let text = format!(
             "{} {} {} {} {}\n",
-            self.plan.life,
+            self.options.incarnation,
             self.sent,
             self.own,
             self.delivered,
             self.present.len()
         );
-        let new = self.plan.dir.join(format!("new.{}", self.me));
+        let new = self.options.dir.join(format!("new.{}", self.me));
         fs::write(&new, text)?;
-        fs::rename(new, self.plan.dir.join(format!("status.{}", self.me)))
+        fs::rename(new, self.options.dir.join(format!("status.{}", self.me)))
     }
 }
 
@@ -302,7 +303,7 @@ fn by_itself(reason: Reason) -> u32 {
 
 /// Whether the message with this number is fragmented. On every engine, a member that joins between
 /// the fragments misses the message.
-pub(crate) fn is_in_parts(count: u32) -> bool {
+pub(crate) fn is_fragmented(count: u32) -> bool {
     count % 1000 == 397
 }
 
@@ -312,7 +313,7 @@ fn size_of(count: u32) -> usize {
     let mixed = count.wrapping_mul(0x9e37_79b1) >> 8;
     let within = |from: u32, to: u32| (from + mixed % (to - from)) as usize;
     match count % 100 {
-        _ if is_in_parts(count) => PARTS,
+        _ if is_fragmented(count) => FRAGMENTED_SIZE,
         0..60 => within(0, 400),
         60..90 => within(400, 3_000),
         90..98 => within(3_000, 20_000),
@@ -321,8 +322,8 @@ fn size_of(count: u32) -> usize {
 }
 
 /// Where in the pattern a message's bytes begin.
-fn offset(life: u32, count: u32) -> usize {
-    (life.wrapping_mul(31).wrapping_add(count) % 251) as usize
+fn offset(incarnation: u32, count: u32) -> usize {
+    (incarnation.wrapping_mul(31).wrapping_add(count) % 251) as usize
 }
 
 /// Pseudo-random payload bytes, identical on all nodes.
@@ -332,7 +333,7 @@ fn pattern() -> Vec<u8> {
         state = state.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
         (state >> 24) as u8
     };
-    (0..PARTS + 251).map(|_| next()).collect()
+    (0..FRAGMENTED_SIZE + 251).map(|_| next()).collect()
 }
 
 #[cfg(test)]
@@ -342,13 +343,13 @@ mod tests {
     #[test]
     fn sizes_are_mixed_and_covered_by_the_pattern() {
         let sizes: Vec<usize> = (0..3000).map(size_of).collect();
-        assert!(sizes.iter().all(|size| *size <= PARTS));
+        assert!(sizes.iter().all(|size| *size <= FRAGMENTED_SIZE));
         assert!(sizes.iter().filter(|size| **size < 400).count() > 1500);
         assert!(sizes.iter().filter(|size| **size > 60_000).count() > 20);
-        assert_eq!(sizes.iter().filter(|size| **size == PARTS).count(), 3);
+        assert_eq!(sizes.iter().filter(|size| **size == FRAGMENTED_SIZE).count(), 3);
         let mean = sizes.iter().sum::<usize>() / sizes.len();
         assert!((1_000..8_000).contains(&mean), "{mean}");
         let length = pattern().len();
-        assert!((0..600).map(|n| offset(n, n * 7)).all(|at| at + PARTS <= length));
+        assert!((0..600).map(|n| offset(n, n * 7)).all(|at| at + FRAGMENTED_SIZE <= length));
     }
 }

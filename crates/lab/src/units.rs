@@ -78,7 +78,7 @@ fn serve() -> io::Result<()> {
     for stream in listener.incoming() {
         let (stream, units) = (stream?, Arc::clone(&units));
         std::thread::spawn(move || {
-            if let Err(error) = attend(stream, &units) {
+            if let Err(error) = serve_client(stream, &units) {
                 println!("a client was lost: {error}");
             }
         });
@@ -86,7 +86,7 @@ fn serve() -> io::Result<()> {
     Ok(())
 }
 
-fn attend(stream: UnixStream, units: &Mutex<Units>) -> io::Result<()> {
+fn serve_client(stream: UnixStream, units: &Mutex<Units>) -> io::Result<()> {
     let mut reader = BufReader::new(stream.try_clone()?);
     let mut writer = stream;
     loop {

@@ -30,47 +30,51 @@ const WORKERS: &[(&str, usize, &str)] = &[
     ("attribute", 1, "crm_attribute -n attribute-$i -v yes"),
 ];
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
-    walk.everything_on()?;
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+    runner.everything_on()?;
     let line = "crm configure property stonith-enabled=false && \
                 crm configure primitive a ocf:pacemaker:Dummy";
-    walk.step("a resource to make constraints on", 1, line).check();
-    at_once(walk)?;
-    the_same(walk);
-    again(walk);
-    running(walk)?;
-    back(walk);
+    runner.step("a resource to make constraints on", 1, line).check();
+    concurrent_changes(runner)?;
+    conflicts(runner);
+    show_load_round_trip(runner);
+    running(runner)?;
+    undo(runner);
     Ok(())
 }
 
-fn at_once(walk: &mut Walk) -> io::Result<()> {
+fn concurrent_changes(runner: &mut Walk) -> io::Result<()> {
     let workers: io::Result<Vec<Child>> = WORKERS
         .iter()
         .map(|(name, host, change)| {
             let line =
                 format!("for i in $(seq {CHANGES}); do {change} >&2 && echo {name}-$i; done");
-            let mut command = walk.lab.command(*host, &["sh", "-c", &line])?;
+            let mut command = runner.lab.command(*host, &["sh", "-c", &line])?;
             command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()
         })
         .collect();
     let mut acknowledged = Vec::new();
     for (worker, (name, ..)) in workers?.into_iter().zip(WORKERS) {
-        let said = worker.wait_with_output()?;
+        let output = worker.wait_with_output()?;
         let done: Vec<String> =
-            String::from_utf8_lossy(&said.stdout).lines().map(str::to_owned).collect();
+            String::from_utf8_lossy(&output.stdout).lines().map(str::to_owned).collect();
         let result = if done.len() == CHANGES {
             Ok(())
         } else {
-            let why = String::from_utf8_lossy(&said.stderr).into_owned();
+            let why = String::from_utf8_lossy(&output.stderr).into_owned();
             Err(format!("{} of {CHANGES} were taken\n{why}", done.len()))
         };
-        walk.verdict(&format!("{name}: every change is taken"), result);
+        runner.verdict(&format!("{name}: every change is taken"), result);
         acknowledged.extend(done);
     }
     for host in 1..=3 {
         let marks: Vec<String> = acknowledged.iter().map(|mark| format!("{mark}\"")).collect();
         let marks: Vec<&str> = marks.iter().map(String::as_str).collect();
-        walk.step("  all of them are there", host, "cibadmin -Q -l").has(&marks).within(30).check();
+        runner
+            .step("  all of them are there", host, "cibadmin -Q -l")
+            .has(&marks)
+            .within(30)
+            .check();
     }
     Ok(())
 }
@@ -83,50 +87,54 @@ pub(super) fn slow_shell(pending: &str, meanwhile: &str) -> String {
     )
 }
 
-fn the_same(walk: &mut Walk) {
+fn conflicts(runner: &mut Walk) {
     let line = slow_shell("property cluster-delay=70s", "crm_attribute -n cluster-delay -v 80s");
-    walk.step("two values for one option are refused", 2, &line)
+    runner
+        .step("two values for one option are refused", 2, &line)
         .has(&["cluster-delay is `70s` here and `80s` there", "nothing was written"])
         .fails()
         .check();
-    walk.step("  the first one stays", 1, "crm_attribute -G -n cluster-delay -q")
+    runner
+        .step("  the first one stays", 1, "crm_attribute -G -n cluster-delay -q")
         .has(&["80s"])
         .check();
     let line = slow_shell(
         "location on-gone makes-1 5: pacemaker01",
         "cibadmin -D -o resources -X '<primitive id=\"makes-1\"/>'",
     );
-    walk.step("a constraint on what was deleted is refused", 2, &line)
+    runner
+        .step("a constraint on what was deleted is refused", 2, &line)
         .has(&["on-gone refers to makes-1, which was deleted there"])
         .fails()
         .check();
     let line = slow_shell("property cluster-delay=90s", "crm_attribute -n batch-limit -v 17");
-    walk.step("different options are both taken", 3, &line).check();
-    walk.step("  both are there", 1, "crm configure show type:property")
+    runner.step("different options are both taken", 3, &line).check();
+    runner
+        .step("  both are there", 1, "crm configure show type:property")
         .has(&["cluster-delay=90s", "batch-limit=17"])
         .check();
 }
 
 /// Loading the output of `crm configure show` leaves the CIB unchanged.
-fn again(walk: &mut Walk) {
+fn show_load_round_trip(runner: &mut Walk) {
     let line = "printf '# the first\\nprimitive lines ocf:pacemaker:Dummy\\n' >/tmp/c.crm && \
                 crm configure load update /tmp/c.crm && \
                 crm_resource -r lines -p fake -v \"$(printf 'one\\ntwo \"three\"')\" && \
                 cibadmin -Q -o configuration >/tmp/before && crm configure show >/tmp/all && \
                 crm configure load replace /tmp/all && cibadmin -Q -o configuration >/tmp/after && \
                 grep -A1 '# the first' /tmp/all && cmp /tmp/before /tmp/after";
-    walk.step("what is shown loads again", 1, line).has(&["# the first"]).check();
+    runner.step("what is shown loads again", 1, line).has(&["# the first"]).check();
 }
 
 /// A configuration change must not stop a running service as a side effect.
-fn running(walk: &mut Walk) -> io::Result<()> {
+fn running(runner: &mut Walk) -> io::Result<()> {
     let line = "crm configure primitive vip ocf:quorate:IPaddr params ip=192.168.100.77 \
                 cidr_netmask=24 op monitor interval=10s && crm_resource --wait";
-    walk.step("an address", 1, line).within(20).check();
-    let Some(place) = walk.place_of(1, "vip") else {
+    runner.step("an address", 1, line).within(20).check();
+    let Some(place) = runner.host_of(1, "vip") else {
         return Err(io::Error::other("no host says that it runs vip"));
     };
-    const THERE: &str = "sleep 2; ip -4 -br address";
+    const LIST_ADDRESSES: &str = "sleep 2; ip -4 -br address";
     let text = "crm configure show | sed 's/primitive vip /primitive web /' >/tmp/renamed";
     for (name, line) in [
         ("it cannot get another name", "crm configure rename vip web".to_owned()),
@@ -134,33 +142,39 @@ fn running(walk: &mut Walk) -> io::Result<()> {
         ("  nor by force", format!("{text}; crm -F configure load replace /tmp/renamed")),
         ("  nor by a filter", "crm configure filter 'sed s/vip/web/' vip".to_owned()),
     ] {
-        walk.step(name, 1, &line).has(&["cannot rename a running resource (vip)"]).fails().check();
+        runner
+            .step(name, 1, &line)
+            .has(&["cannot rename a running resource (vip)"])
+            .fails()
+            .check();
     }
-    walk.step("  it is still there", place, THERE).has(&["192.168.100.77"]).check();
+    runner.step("  it is still there", place, LIST_ADDRESSES).has(&["192.168.100.77"]).check();
     let line = "crm resource maintenance vip on && crm -F configure delete vip";
-    walk.step("in maintenance it is not deleted", 1, line).has(&["maintenance"]).fails().check();
+    runner.step("in maintenance it is not deleted", 1, line).has(&["maintenance"]).fails().check();
     let line = "crm configure show | grep -v 192.168.100.77 | sed '/^primitive vip/,/monitor/d' \
                 >/tmp/without; crm configure load replace /tmp/without";
-    walk.step("  nor by a file without it", 1, line).has(&["maintenance"]).fails().check();
-    walk.step("  it is still there", place, THERE).has(&["192.168.100.77"]).check();
+    runner.step("  nor by a file without it", 1, line).has(&["maintenance"]).fails().check();
+    runner.step("  it is still there", place, LIST_ADDRESSES).has(&["192.168.100.77"]).check();
     let line = "crm resource maintenance vip off && crm_resource --wait && \
                 printf 'property batch-limit=31\\ndelete --force vip\\nrefresh\\n' | crm -F configure; \
                 crm configure show";
-    walk.step("a forced deletion stops it first, and commits nothing else", 1, line)
+    runner
+        .step("a forced deletion stops it first, and commits nothing else", 1, line)
         .has(&["stopping vip first"])
         .lacks(&["batch-limit=31"])
         .within(30)
         .check();
-    walk.step("  it is gone", place, THERE).lacks(&["192.168.100.77"]).check();
+    runner.step("  it is gone", place, LIST_ADDRESSES).lacks(&["192.168.100.77"]).check();
     Ok(())
 }
 
 /// `undo` reverts the intended change.
-fn back(walk: &mut Walk) {
+fn undo(runner: &mut Walk) {
     let line = "crm configure property batch-limit=23 && crm resource ban a PT1H && \
                 number=$(quorate changes -n 9 | awk '/^[0-9]/ { last = $1 } /batch-limit=23/ { print last; exit }') && \
                 quorate undo $number && crm configure show && crm resource clear a";
-    walk.step("undo takes back the change of that number", 1, line)
+    runner
+        .step("undo takes back the change of that number", 1, line)
         .has(&["Change * is taken back:", "cli-ban-a-on-pacemaker0"])
         .lacks(&["\tbatch-limit=23"])
         .within(20)
@@ -168,12 +182,13 @@ fn back(walk: &mut Walk) {
     let line = "crm node standby pacemaker03 && \
                 OCF_RESOURCE_INSTANCE=db crm_attribute -N pacemaker03 -n db-data -v LATEST && \
                 quorate changes -n 1 && quorate undo && crm node show pacemaker03";
-    walk.step("  and not what an agent wrote down", 1, line)
+    runner
+        .step("  and not what an agent wrote down", 1, line)
         .has(&["crm_attribute@db by root", "db-data=LATEST"])
         .lacks(&["\tstandby=on"])
         .within(20)
         .check();
     let line = "crm node standby reboot && crm_attribute -N pacemaker01 -n standby -l reboot -G -q && \
                 crm node online";
-    walk.step("a node may be left out before how long", 1, line).has(&["on"]).check();
+    runner.step("a node may be left out before how long", 1, line).has(&["on"]).check();
 }

@@ -55,40 +55,40 @@ const PROGRAM: &str = "/run/lab/clients";
 /// Memory that a stalled client may cost the engine, in kB.
 const STALLED_KB: u64 = 160_000;
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
-    let compiled = compile(&walk.lab.shared());
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+    let compiled = compile(&runner.lab.shared());
     let is_compiled = compiled.is_ok();
-    walk.verdict("the C program compiles", compiled);
+    runner.verdict("the C program compiles", compiled);
     if !is_compiled {
         return Ok(());
     }
-    let tree = walk.lab.tree(1).to_owned();
-    let ours = everything(walk, &tree, true)?;
-    for (part, said) in &ours {
-        walk.verdict(&format!("clients: {part}, as with Debian's engine"), compare(part, said));
+    let tree = runner.lab.tree(1).to_owned();
+    let ours = run_all_parts(runner, &tree, true)?;
+    for (part, output) in &ours {
+        runner.verdict(&format!("clients: {part}, as with Debian's engine"), compare(part, output));
     }
-    stalled(walk)?;
+    stalled(runner)?;
     let is_asked = std::env::var_os("QUORATE_CLIENTS_DEBIAN").is_none_or(|word| word != "0");
     if is_asked && Path::new("/usr/sbin/corosync").exists() {
-        let bare = walk.lab.shared().join("bare");
+        let bare = runner.lab.shared().join("bare");
         fs::create_dir_all(bare.join("usr/bin"))?;
-        let debian = everything(walk, &bare, false)?;
+        let debian = run_all_parts(runner, &bare, false)?;
         if let Some(dir) = std::env::var_os("QUORATE_CLIENTS_OUT") {
-            let all: String = debian.iter().map(|(_, said)| said.as_str()).collect();
+            let all: String = debian.iter().map(|(_, output)| output.as_str()).collect();
             fs::write(Path::new(&dir).join("clients.expected"), all)?;
         }
         let wrong: Vec<String> = debian
             .iter()
-            .filter_map(|(part, said)| {
-                compare(part, said).err().map(|why| format!("{part}:\n{why}"))
+            .filter_map(|(part, output)| {
+                compare(part, output).err().map(|why| format!("{part}:\n{why}"))
             })
             .collect();
         let result = if wrong.is_empty() { Ok(()) } else { Err(wrong.join("\n")) };
-        walk.verdict("clients: Debian's engine says what was written down", result);
+        runner.verdict("clients: Debian's engine says what was written down", result);
     }
     for n in 1..=3 {
-        walk.lab.power_off(n)?;
-        walk.lab.set_tree(n, &tree, true);
+        runner.lab.power_off(n)?;
+        runner.lab.set_tree(n, &tree, true);
     }
     Ok(())
 }
@@ -123,31 +123,31 @@ fn compile(dir: &Path) -> Result<(), String> {
 }
 
 /// Two hosts with this configuration, their engines up and quorate.
-fn two(walk: &mut Walk, conf: &str, tree: &Path, hide: bool) -> io::Result<()> {
+fn start_two_nodes(runner: &mut Walk, conf: &str, tree: &Path, hide: bool) -> io::Result<()> {
     for n in 1..=2 {
-        walk.lab.reset(n, conf)?;
-        walk.lab.set_tree(n, tree, hide);
-        walk.lab.power_on(n)?;
+        runner.lab.reset(n, conf)?;
+        runner.lab.set_tree(n, tree, hide);
+        runner.lab.power_on(n)?;
         if conf.contains("ring1_addr") {
-            walk.lab.second_cable(n)?;
-            fs::write(walk.lab.host(n).disk().join("etc/corosync/authkey"), [7u8; 256])?;
+            runner.lab.second_cable(n)?;
+            fs::write(runner.lab.host(n).disk().join("etc/corosync/authkey"), [7u8; 256])?;
         }
-        walk.lab.start_engine(n)?;
+        runner.lab.start_engine(n)?;
     }
     let status = format!("{PROGRAM} formed");
     wait_until(Duration::from_secs(30), || {
-        walk.lab.sh(1, &status).is_ok_and(|said| said.is_ok())
-            && walk.lab.sh(2, &status).is_ok_and(|said| said.is_ok())
+        runner.lab.sh(1, &status).is_ok_and(|output| output.is_ok())
+            && runner.lab.sh(2, &status).is_ok_and(|output| output.is_ok())
     })
     .ok_or_else(|| io::Error::other("two nodes did not form"))?;
     Ok(())
 }
 
 /// Runs all parts and returns their output.
-fn everything(walk: &mut Walk, tree: &Path, hide: bool) -> io::Result<Vec<(String, String)>> {
+fn run_all_parts(runner: &mut Walk, tree: &Path, hide: bool) -> io::Result<Vec<(String, String)>> {
     let mut all = Vec::new();
-    two(walk, CONF, tree, hide)?;
-    walk.lab.start(2, &[PROGRAM, "echo"], "/var/log/echo.out")?;
+    start_two_nodes(runner, CONF, tree, hide)?;
+    runner.lab.start(2, &[PROGRAM, "echo"], "/var/log/echo.out")?;
     let is_single_user = fs::read_to_string("/proc/self/uid_map")?
         .lines()
         .any(|line| line.split_whitespace().nth(2) == Some("1"));
@@ -156,30 +156,30 @@ fn everything(walk: &mut Walk, tree: &Path, hide: bool) -> io::Result<Vec<(Strin
             println!("     (without root there is but one user: `access` is left out)");
             continue;
         }
-        let said = walk.lab.run(1, &["timeout", "100", PROGRAM, part])?;
-        all.push(((*part).to_owned(), said.text));
+        let output = runner.lab.run(1, &["timeout", "100", PROGRAM, part])?;
+        all.push(((*part).to_owned(), output.text));
     }
     // Record the notifications when the other node dies.
     let watch = format!("WATCH_SECONDS=6 exec {PROGRAM} watch");
-    walk.lab.start(1, &["/bin/sh", "-c", &watch], "/var/log/watch.out")?;
+    runner.lab.start(1, &["/bin/sh", "-c", &watch], "/var/log/watch.out")?;
     let has_begun =
-        || walk.lab.sh(1, "grep -q watching /var/log/watch.out").is_ok_and(|s| s.is_ok());
+        || runner.lab.sh(1, "grep -q watching /var/log/watch.out").is_ok_and(|s| s.is_ok());
     wait_until(Duration::from_secs(10), has_begun);
-    walk.lab.power_off(2)?;
+    runner.lab.power_off(2)?;
     let is_over =
-        || walk.lab.sh(1, "grep -q '^node 2' /var/log/watch.out").is_ok_and(|s| s.is_ok());
+        || runner.lab.sh(1, "grep -q '^node 2' /var/log/watch.out").is_ok_and(|s| s.is_ok());
     wait_until(Duration::from_secs(20), is_over);
-    all.push(("watch".into(), walk.lab.sh(1, "sleep 0.2; cat /var/log/watch.out")?.text));
-    all.push(("shutdown".into(), walk.lab.run(1, &["timeout", "60", PROGRAM, "shutdown"])?.text));
-    two(walk, DEVICE_CONF, tree, hide)?;
-    all.push(("qdevice".into(), walk.lab.run(1, &["timeout", "60", PROGRAM, "qdevice"])?.text));
+    all.push(("watch".into(), runner.lab.sh(1, "sleep 0.2; cat /var/log/watch.out")?.text));
+    all.push(("shutdown".into(), runner.lab.run(1, &["timeout", "60", PROGRAM, "shutdown"])?.text));
+    start_two_nodes(runner, DEVICE_CONF, tree, hide)?;
+    all.push(("qdevice".into(), runner.lab.run(1, &["timeout", "60", PROGRAM, "qdevice"])?.text));
     // Repeat the transport-dependent parts on knet.
-    two(walk, KNET_CONF, tree, hide)?;
+    start_two_nodes(runner, KNET_CONF, tree, hide)?;
     // Wait for path MTU discovery.
     std::thread::sleep(Duration::from_secs(4));
     for part in KNET_PARTS {
-        let said = walk.lab.run(1, &["timeout", "60", PROGRAM, part])?;
-        let text = said.text.replacen("=== ", "=== knet ", 1);
+        let output = runner.lab.run(1, &["timeout", "60", PROGRAM, part])?;
+        let text = output.text.replacen("=== ", "=== knet ", 1);
         all.push((format!("knet {part}"), text));
     }
     Ok(all)
@@ -194,13 +194,14 @@ fn expected(part: &str) -> Option<&'static str> {
 }
 
 /// Compares line by line and reports the first differences.
-fn compare(part: &str, said: &str) -> Result<(), String> {
+fn compare(part: &str, output: &str) -> Result<(), String> {
     let wanted = expected(part).ok_or("nothing is written down for this part")?;
-    let (wanted, said): (Vec<&str>, Vec<&str>) = (wanted.lines().collect(), said.lines().collect());
-    if wanted == said {
+    let (wanted, output): (Vec<&str>, Vec<&str>) =
+        (wanted.lines().collect(), output.lines().collect());
+    if wanted == output {
         return Ok(());
     }
-    let at = wanted.iter().zip(&said).take_while(|(a, b)| a == b).count();
+    let at = wanted.iter().zip(&output).take_while(|(a, b)| a == b).count();
     let show = |lines: &[&str], mark: &str| -> String {
         lines.iter().skip(at).take(6).map(|line| format!("{mark} {line}\n")).collect()
     };
@@ -209,34 +210,36 @@ fn compare(part: &str, said: &str) -> Result<(), String> {
         at + 1,
         wanted.len(),
         show(&wanted, "-"),
-        show(&said, "+")
+        show(&output, "+")
     ))
 }
 
 /// One client never reads while another floods the group. The sender must not be blocked, and the
 /// engine's queue for the stalled client must stay bounded.
-fn stalled(walk: &mut Walk) -> io::Result<()> {
-    let tree = walk.lab.tree(1).to_owned();
-    two(walk, CONF, &tree, true)?;
+fn stalled(runner: &mut Walk) -> io::Result<()> {
+    let tree = runner.lab.tree(1).to_owned();
+    start_two_nodes(runner, CONF, &tree, true)?;
     let stall = format!("WATCH_SECONDS=30 exec {PROGRAM} stalled");
-    walk.lab.start(1, &["/bin/sh", "-c", &stall], "/var/log/stalled.out")?;
+    runner.lab.start(1, &["/bin/sh", "-c", &stall], "/var/log/stalled.out")?;
     for round in 1..=3 {
-        walk.step(
-            &format!("a stalled client holds up nobody ({round})"),
-            1,
-            &format!("{PROGRAM} flood"),
-        )
-        .has(&["sent 5000, received 5000, out of order 0"])
-        .check();
+        runner
+            .step(
+                &format!("a stalled client holds up nobody ({round})"),
+                1,
+                &format!("{PROGRAM} flood"),
+            )
+            .has(&["sent 5000, received 5000, out of order 0"])
+            .check();
     }
     let memory = "awk '/^VmRSS/ {print $2}' /proc/$(cat /run/corosync.pid)/status";
-    let said = walk.lab.sh(1, memory)?.text;
-    let result = match said.trim().parse::<u64>() {
+    let output = runner.lab.sh(1, memory)?.text;
+    let result = match output.trim().parse::<u64>() {
         Ok(kb) if kb < STALLED_KB => Ok(()),
-        _ => Err(format!("the engine takes {} kB", said.trim())),
+        _ => Err(format!("the engine takes {} kB", output.trim())),
     };
-    walk.verdict("what waits for a stalled client is bounded", result);
-    walk.step("a client that never reads is disconnected, and told", 1, "cat /var/log/stalled.out")
+    runner.verdict("what waits for a stalled client is bounded", result);
+    runner
+        .step("a client that never reads is disconnected, and told", 1, "cat /var/log/stalled.out")
         .has(&["read *, out of order 0, then CS_ERR_LIBRARY"])
         .within(45)
         .check();

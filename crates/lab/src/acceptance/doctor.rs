@@ -6,24 +6,25 @@ use super::{HANDBOOK_CONF, MODERN_CONF, Walk};
 
 const ASK: &str = "quorate doctor --peers --verbose";
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
-    before_the_start(walk)?;
-    different_nodes(walk)?;
-    beside_the_engine(walk)
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+    before_the_start(runner)?;
+    different_nodes(runner)?;
+    beside_the_engine(runner)
 }
 
-fn answer_on(walk: &Walk, hosts: &[usize]) -> io::Result<()> {
+fn answer_on(runner: &Walk, hosts: &[usize]) -> io::Result<()> {
     for n in hosts {
-        walk.lab.start(*n, &["quorate", "doctor", "--answer"], "/var/log/doctor.log")?;
+        runner.lab.start(*n, &["quorate", "doctor", "--answer"], "/var/log/doctor.log")?;
     }
     Ok(())
 }
 
 /// The handbook's configuration has no node list, so peers are discovered by multicast.
-fn before_the_start(walk: &mut Walk) -> io::Result<()> {
-    (1..=3).try_for_each(|n| walk.lab.power_on(n))?;
-    answer_on(walk, &[2, 3])?;
-    walk.step("doctors find each other by multicast", 1, ASK)
+fn before_the_start(runner: &mut Walk) -> io::Result<()> {
+    (1..=3).try_for_each(|n| runner.lab.power_on(n))?;
+    answer_on(runner, &[2, 3])?;
+    runner
+        .step("doctors find each other by multicast", 1, ASK)
         .has(&["pacemaker02 answers", "pacemaker03 answers", "up to 1500 bytes"])
         .lacks(&["PROBLEM"])
         .within(10)
@@ -32,17 +33,18 @@ fn before_the_start(walk: &mut Walk) -> io::Result<()> {
 }
 
 /// A node list, with mismatched configurations and a path MTU that is too small.
-fn different_nodes(walk: &mut Walk) -> io::Result<()> {
+fn different_nodes(runner: &mut Walk) -> io::Result<()> {
     let conf = MODERN_CONF.to_owned();
     for n in 1..=3 {
-        walk.lab.power_off(n)?;
-        walk.lab.reset(n, if n == 2 { "" } else { MODERN_CONF })?;
-        walk.lab.power_on(n)?;
+        runner.lab.power_off(n)?;
+        runner.lab.reset(n, if n == 2 { "" } else { MODERN_CONF })?;
+        runner.lab.power_on(n)?;
     }
     let other = conf.replace("token: 1000", "token: 3000");
-    std::fs::write(walk.lab.host(2).disk().join("etc/corosync/corosync.conf"), other)?;
-    answer_on(walk, &[2])?;
-    walk.step("another configuration is named, a silent node too", 1, ASK)
+    std::fs::write(runner.lab.host(2).disk().join("etc/corosync/corosync.conf"), other)?;
+    answer_on(runner, &[2])?;
+    runner
+        .step("another configuration is named, a silent node too", 1, ASK)
         .fails()
         .has(&[
             "pacemaker02 has a different configuration: totem.token differ",
@@ -50,18 +52,20 @@ fn different_nodes(walk: &mut Walk) -> io::Result<()> {
             "UDP port 5405",
         ])
         .check();
-    answer_on(walk, &[3])?;
-    walk.step("the way back is closed", 3, "ip route add blackhole 192.168.100.10").check();
-    walk.step(
-        "who cannot send hears nothing back",
-        3,
-        "pkill -INT -f '[d]octor --answer'; sleep 0.2; quorate doctor --peers --seconds 3",
-    )
-    .fails()
-    .has(&["no reply from pacemaker01"])
-    .check();
-    walk.step("a narrow interface", 2, "ip link set eth0 mtu 1300").check();
-    walk.step("the largest packet that passes is found", 1, ASK)
+    answer_on(runner, &[3])?;
+    runner.step("the way back is closed", 3, "ip route add blackhole 192.168.100.10").check();
+    runner
+        .step(
+            "who cannot send hears nothing back",
+            3,
+            "pkill -INT -f '[d]octor --answer'; sleep 0.2; quorate doctor --peers --seconds 3",
+        )
+        .fails()
+        .has(&["no reply from pacemaker01"])
+        .check();
+    runner.step("a narrow interface", 2, "ip link set eth0 mtu 1300").check();
+    runner
+        .step("the largest packet that passes is found", 1, ASK)
         .fails()
         .has(&["bytes get to pacemaker02 and back, those of", "set totem.netmtu:"])
         .within(10)
@@ -69,23 +73,26 @@ fn different_nodes(walk: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-fn beside_the_engine(walk: &mut Walk) -> io::Result<()> {
+fn beside_the_engine(runner: &mut Walk) -> io::Result<()> {
     for n in 1..=3 {
-        walk.lab.power_off(n)?;
-        walk.lab.reset(n, HANDBOOK_CONF)?;
+        runner.lab.power_off(n)?;
+        runner.lab.reset(n, HANDBOOK_CONF)?;
     }
-    walk.everything_on()?;
-    walk.step("a running cluster without fencing devices", 1, "quorate doctor --verbose")
+    runner.everything_on()?;
+    runner
+        .step("a running cluster without fencing devices", 1, "quorate doctor --verbose")
         .fails()
         .has(&["3 members", "there is no fencing device: no resource will start"])
         .within(20)
         .check();
-    answer_on(walk, &[2])?;
-    walk.step("peers are asked beside the engine's port", 1, ASK)
+    answer_on(runner, &[2])?;
+    runner
+        .step("peers are asked beside the engine's port", 1, ASK)
         .any_status()
         .has(&["3 members", "(192.168.100.11) answers"])
         .check();
-    walk.step("findings for programs", 1, "quorate doctor --json")
+    runner
+        .step("findings for programs", 1, "quorate doctor --json")
         .fails()
         .has(&["\"format\": \"quorate-doctor\"", "\"level\": \"problem\""])
         .check();

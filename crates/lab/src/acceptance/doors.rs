@@ -14,7 +14,7 @@ const ACCOUNTS: &str = "add() { mkdir -p /tmp/$1; chown $2:$3 /tmp/$1; \
 
 /// Shell functions that run a command as each user. `helper` has `haclient` as a supplementary
 /// group.
-const PEOPLE: &str = "root() { \"$@\"; }; \
+const USER_WRAPPERS: &str = "root() { \"$@\"; }; \
     as() { u=$1; g=$2; shift 2; setpriv --reuid $u --regid $g \"$@\"; }; \
     cluster() { as hacluster haclient --clear-groups \"$@\"; }; \
     member() { as 1501 haclient --clear-groups env HOME=/tmp/member \"$@\"; }; \
@@ -23,7 +23,7 @@ const PEOPLE: &str = "root() { \"$@\"; }; \
 
 /// A command and its exit status for root, `hacluster`, a primary member of `haclient`, a
 /// supplementary member, and a non-member.
-const CELLS: &[(&str, [u8; 5])] = &[
+const EXPECTED_STATUSES: &[(&str, [u8; 5])] = &[
     ("corosync-cmapctl -g totem.version", [0, 0, 0, 1, 1]),
     ("corosync-cfgtool -s", [0, 0, 0, 1, 1]),
     ("corosync-quorumtool -l", [0, 0, 0, 1, 1]),
@@ -40,61 +40,65 @@ const CELLS: &[(&str, [u8; 5])] = &[
     ("stonith_admin -D no-such-device", [0, 0, 4, 4, 102]),
 ];
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
-    walk.everything_on()?;
-    walk.step("accounts of every kind", 1, ACCOUNTS).check();
-    for (command, wanted) in CELLS {
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+    runner.everything_on()?;
+    runner.step("accounts of every kind", 1, ACCOUNTS).check();
+    for (command, wanted) in EXPECTED_STATUSES {
         let line = format!(
-            "{PEOPLE} s=; for p in root cluster member helper stranger; do \
+            "{USER_WRAPPERS} s=; for p in root cluster member helper stranger; do \
              $p timeout 30 {command} >/dev/null 2>&1; s=\"$s $?\"; done; echo \"statuses:$s.\""
         );
         let wanted: Vec<String> = wanted.iter().map(u8::to_string).collect();
         let wanted = format!("statuses: {}.", wanted.join(" "));
-        walk.step(&format!("`{command}`: who may"), 1, &line).has(&[&wanted]).check();
+        runner.step(&format!("`{command}`: who may"), 1, &line).has(&[&wanted]).check();
     }
-    refusals(walk);
-    roles(walk);
-    files(walk);
-    signals(walk);
-    lines(walk);
+    refusals(runner);
+    roles(runner);
+    files(runner);
+    signals(runner);
+    lines(runner);
     Ok(())
 }
 
 /// A rejected user gets an error message with advice.
-fn refusals(walk: &mut Walk) {
+fn refusals(runner: &mut Walk) {
     for command in ["crm_mon -1", "cibadmin -Q", "crmadmin -D", "stonith_admin -B pacemaker02"] {
-        walk.step(
-            &format!("`{command}` tells a stranger why not"),
-            1,
-            &line_of("stranger", command),
-        )
-        .fails()
-        .has(&["Permission denied", "members of group haclient"])
-        .lacks(&["not connected"])
-        .check();
+        runner
+            .step(
+                &format!("`{command}` tells a stranger why not"),
+                1,
+                &as_user("stranger", command),
+            )
+            .fails()
+            .has(&["Permission denied", "members of group haclient"])
+            .lacks(&["not connected"])
+            .check();
     }
-    walk.step("the engine's tools do, too", 1, &line_of("stranger", "corosync-cmapctl"))
+    runner
+        .step("the engine's tools do, too", 1, &as_user("stranger", "corosync-cmapctl"))
         .fails()
         .has(&["CS_ERR_ACCESS", "uidgid"])
         .check();
-    walk.step("nobody was fenced", 1, "crm_mon -1")
+    runner
+        .step("nobody was fenced", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
         .check();
-    walk.step(
-        "a member keeps shadow copies at home",
-        1,
-        &line_of(
-            "member",
-            "crm_shadow -b -c doors; stat -c '%a %U %n' /tmp/member/.cib /tmp/member/.cib/*",
-        ),
-    )
-    .has(&["700 member /tmp/member/.cib", "640 member /tmp/member/.cib/shadow.doors"])
-    .check();
+    runner
+        .step(
+            "a member keeps shadow copies at home",
+            1,
+            &as_user(
+                "member",
+                "crm_shadow -b -c doors; stat -c '%a %U %n' /tmp/member/.cib /tmp/member/.cib/*",
+            ),
+        )
+        .has(&["700 member /tmp/member/.cib", "640 member /tmp/member/.cib/shadow.doors"])
+        .check();
 }
 
 /// Wraps a command line so that it runs as the given user.
-fn line_of(who: &str, command: &str) -> String {
-    format!("{PEOPLE} {who} {command}")
+fn as_user(who: &str, command: &str) -> String {
+    format!("{USER_WRAPPERS} {who} {command}")
 }
 
 /// An ACL role that may read everything and write only one option.
@@ -103,12 +107,12 @@ const ROLE: &str = "<configuration><acls><acl_role id=\"operator\">\
     <acl_permission id=\"operator-writes\" kind=\"write\" xpath=\"//nvpair[@id=&apos;doors&apos;]\"/>\
     </acl_role><acl_target id=\"helper\"><role id=\"operator\"/></acl_target></acls></configuration>";
 
-fn roles(walk: &mut Walk) {
+fn roles(runner: &mut Walk) {
     let line = format!(
         "cibadmin -M -c -X '{ROLE}' && crm_attribute -n doors -i doors -v open && \
          crm_attribute -n enable-acl -v true"
     );
-    walk.step("a role for the helper", 1, &line).check();
+    runner.step("a role for the helper", 1, &line).check();
     let commands = [
         ("cibadmin -Q", 0),
         ("crm_attribute -n doors -i doors -v shut", 0),
@@ -119,54 +123,58 @@ fn roles(walk: &mut Walk) {
         ("stonith_admin -D no-such-device", 4),
     ];
     for (command, status) in commands {
-        let line = line_of("helper", &format!("{command} >/dev/null 2>&1; echo status $?."));
-        walk.step(&format!("with a role: `{command}`"), 1, &line)
+        let line = as_user("helper", &format!("{command} >/dev/null 2>&1; echo status $?."));
+        runner
+            .step(&format!("with a role: `{command}`"), 1, &line)
             .has(&[&format!("status {status}.")])
             .check();
     }
-    walk.step("an attribute that the role does not allow stays out of the CIB", 1, &{
-        let set = line_of("helper", "attrd_updater -n doors-of-helper -U 1");
-        format!(
-            "{set} && attrd_updater -n doors-of-root -U 1 && sleep 1; \
+    runner
+        .step("an attribute that the role does not allow stays out of the CIB", 1, &{
+            let set = as_user("helper", "attrd_updater -n doors-of-helper -U 1");
+            format!(
+                "{set} && attrd_updater -n doors-of-root -U 1 && sleep 1; \
              cibadmin -Q -o status | grep -o 'name=\"doors-of-[a-z]*'"
-        )
-    })
-    .has(&["doors-of-root"])
-    .lacks(&["doors-of-helper"])
-    .within(20)
-    .check();
-    walk.step("access control is off again", 1, "crm_attribute -n enable-acl -D").check();
+            )
+        })
+        .has(&["doors-of-root"])
+        .lacks(&["doors-of-helper"])
+        .within(20)
+        .check();
+    runner.step("access control is off again", 1, "crm_attribute -n enable-acl -D").check();
 }
 
-fn files(walk: &mut Walk) {
-    let dc = walk.dc(1).unwrap_or(1);
-    walk.step(
-        "saved inputs are the group's to read, the log its to write",
-        dc,
-        "cd /var/lib/pacemaker; stat -c '%a %U:%G %n' pengine/* cib/cib.xml cib/cib.last \
+fn files(runner: &mut Walk) {
+    let dc = runner.dc(1).unwrap_or(1);
+    runner
+        .step(
+            "saved inputs are the group's to read, the log its to write",
+            dc,
+            "cd /var/lib/pacemaker; stat -c '%a %U:%G %n' pengine/* cib/cib.xml cib/cib.last \
          /var/log/pacemaker /var/log/pacemaker/pacemaker.log",
-    )
-    .has(&[
-        "640 hacluster:haclient pengine/pe-*.bz2",
-        "640 hacluster:haclient pengine/pe-*.last",
-        "600 hacluster:haclient cib/cib.xml",
-        "640 hacluster:haclient cib/cib.last",
-        "770 hacluster:haclient /var/log/pacemaker",
-        "660 hacluster:haclient /var/log/pacemaker/pacemaker.log",
-    ])
-    .check();
-    walk.step(
-        "nobody else may open a connection's files",
-        1,
-        "find /dev/shm -name 'qb-*' -perm /007",
-    )
-    .lacks(&["qb-"])
-    .check();
+        )
+        .has(&[
+            "640 hacluster:haclient pengine/pe-*.bz2",
+            "640 hacluster:haclient pengine/pe-*.last",
+            "600 hacluster:haclient cib/cib.xml",
+            "640 hacluster:haclient cib/cib.last",
+            "770 hacluster:haclient /var/log/pacemaker",
+            "660 hacluster:haclient /var/log/pacemaker/pacemaker.log",
+        ])
+        .check();
+    runner
+        .step(
+            "nobody else may open a connection's files",
+            1,
+            "find /dev/shm -name 'qb-*' -perm /007",
+        )
+        .lacks(&["qb-"])
+        .check();
 }
 
-fn signals(walk: &mut Walk) {
+fn signals(runner: &mut Walk) {
     let daemons = "d=$(pgrep -f '^(pacemakerd|/usr/lib/pacemaker/)' | sort | tr '\\n' ' ')";
-    walk.step(
+    runner.step(
         "no daemon dies of a signal for the flight recorder",
         1,
         &format!(
@@ -176,28 +184,30 @@ fn signals(walk: &mut Walk) {
     )
     .has(&["daemons: 7"])
     .check();
-    walk.step(
-        "each has written two files",
-        1,
-        "cd /var/lib/pacemaker/blackbox; ls; echo files: $(ls | grep -c '\\.[12]$')",
-    )
-    .has(&["pacemaker-controld-*.2", "pacemakerd-*.1", "files: 14"])
-    .within(20)
-    .check();
+    runner
+        .step(
+            "each has written two files",
+            1,
+            "cd /var/lib/pacemaker/blackbox; ls; echo files: $(ls | grep -c '\\.[12]$')",
+        )
+        .has(&["pacemaker-controld-*.2", "pacemakerd-*.1", "files: 14"])
+        .within(20)
+        .check();
 }
 
 /// Newlines and terminal control characters are escaped in the log.
-fn lines(walk: &mut Walk) {
-    walk.step(
-        "control characters are escaped in the log",
-        1,
-        "attrd_updater -n colour -U \"$(printf '\\033[31mred\\nforged line')\"; \
+fn lines(runner: &mut Walk) {
+    runner
+        .step(
+            "control characters are escaped in the log",
+            1,
+            "attrd_updater -n colour -U \"$(printf '\\033[31mred\\nforged line')\"; \
          cd /var/log/pacemaker; echo raw: $(grep -c \"$(printf '\\033')\" pacemaker.log).; \
          echo forged: $(grep -c '^forged' pacemaker.log).; grep colour pacemaker.log",
-    )
-    .any_status()
-    .has(&["raw: 0.", "forged: 0.", "colour*\\033[31mred"])
-    .lacks(&["\u{1b}"])
-    .within(20)
-    .check();
+        )
+        .any_status()
+        .has(&["raw: 0.", "forged: 0.", "colour*\\033[31mred"])
+        .lacks(&["\u{1b}"])
+        .within(20)
+        .check();
 }

@@ -4,7 +4,7 @@ use std::io;
 
 use super::{HANDBOOK_CONF, MODERN_CONF, Walk};
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     for (name, conf) in [
         ("the handbook's (2.x)", HANDBOOK_CONF),
         ("the details' (2.x, secauth)", include_str!("../../conf/details.conf")),
@@ -13,43 +13,48 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
         ("a node list (3.x, udpu)", MODERN_CONF),
     ] {
         for n in 1..=3 {
-            walk.lab.reset(n, conf)?;
-            walk.lab.power_on(n)?;
+            runner.lab.reset(n, conf)?;
+            runner.lab.power_on(n)?;
             // `secauth: on` requires a key; all hosts share one.
-            std::fs::write(walk.lab.host(n).disk().join("etc/corosync/authkey"), [7u8; 256])?;
-            walk.lab.start_engine(n)?;
+            std::fs::write(runner.lab.host(n).disk().join("etc/corosync/authkey"), [7u8; 256])?;
+            runner.lab.start_engine(n)?;
         }
-        walk.step(&format!("{name}: three nodes form"), 1, "corosync-cmapctl runtime.members")
+        runner
+            .step(&format!("{name}: three nodes form"), 1, "corosync-cmapctl runtime.members")
             .has(&["members.*.status (str) = joined"])
             .within(20)
             .check();
-        walk.step(
-            &format!("{name}: all three are members"),
-            1,
-            "corosync-cmapctl | grep -c '^runtime.members.*status (str) = joined'",
-        )
-        .has(&["3"])
-        .within(20)
-        .check();
+        runner
+            .step(
+                &format!("{name}: all three are members"),
+                1,
+                "corosync-cmapctl | grep -c '^runtime.members.*status (str) = joined'",
+            )
+            .has(&["3"])
+            .within(20)
+            .check();
     }
     // The last configuration takes IDs and names from the node list.
-    walk.step("node list: ids and names", 1, "corosync-quorumtool -l")
+    runner
+        .step("node list: ids and names", 1, "corosync-quorumtool -l")
         .has(&["Nodeid*Votes*Name", "1*1*pacemaker01 (local)", "3*1*pacemaker03"])
         .within(10)
         .any_status()
         .check();
 
     for n in 1..=3 {
-        walk.lab.reset(n, HANDBOOK_CONF)?;
-        walk.lab.power_on(n)?;
-        walk.lab.start_engine(n)?;
+        runner.lab.reset(n, HANDBOOK_CONF)?;
+        runner.lab.power_on(n)?;
+        runner.lab.start_engine(n)?;
     }
-    walk.step("handbook: quorate", 1, "corosync-quorumtool -s")
+    runner
+        .step("handbook: quorate", 1, "corosync-quorumtool -s")
         .has(&["Quorate:*Yes", "Nodes:*3", "Expected votes:*3"])
         .any_status()
         .within(20)
         .check();
-    walk.step("handbook: quorumtool -l", 1, "corosync-quorumtool -l")
+    runner
+        .step("handbook: quorumtool -l", 1, "corosync-quorumtool -l")
         .has(&[
             "Membership information",
             "Nodeid*Votes*Name",
@@ -58,7 +63,8 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
             "1084777484*1*pacemaker03",
         ])
         .check();
-    walk.step("handbook: cfgtool -s -a, as it is typed there", 1, "corosync-cfgtool -s -a")
+    runner
+        .step("handbook: cfgtool -s -a, as it is typed there", 1, "corosync-cfgtool -s -a")
         .has(&[
             "Local node ID 1084777482",
             "RING ID 0",
@@ -66,7 +72,8 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
             "status*= ring 0 active with no faults",
         ])
         .check();
-    walk.step("handbook: cfgtool -s", 1, "corosync-cfgtool -s")
+    runner
+        .step("handbook: cfgtool -s", 1, "corosync-cfgtool -s")
         .has(&[
             "Local node ID 1084777482, transport udp",
             "LINK ID 0",
@@ -75,7 +82,8 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
             "nodeid:*1084777483:*connected",
         ])
         .check();
-    walk.step("handbook: cmapctl", 1, "corosync-cmapctl")
+    runner
+        .step("handbook: cmapctl", 1, "corosync-cmapctl")
         .has(&[
             "aisexec.group (str) = root",
             "amf.mode (str) = disabled",
@@ -99,7 +107,8 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
             "totem.vsftype (str) = none",
         ])
         .check();
-    walk.step("handbook: the log", 1, "cat /var/log/corosync.out")
+    runner
+        .step("handbook: the log", 1, "cat /var/log/corosync.out")
         .has(&[
             "Corosync Cluster Engine",
             "notice*[TOTEM ] A new membership (*) was formed. Members joined: 1084777482",
@@ -108,21 +117,24 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
             "notice*[MAIN  ] Completed service synchronization, ready to provide service.",
         ])
         .check();
-    walk.step("cmapctl sets, gets and deletes", 1, "corosync-cmapctl -s a.b u32 7 && corosync-cmapctl -g a.b && corosync-cmapctl -d a.b && ! corosync-cmapctl -g a.b")
+    runner.step("cmapctl sets, gets and deletes", 1, "corosync-cmapctl -s a.b u32 7 && corosync-cmapctl -g a.b && corosync-cmapctl -d a.b && ! corosync-cmapctl -g a.b")
         .has(&["a.b (u32) = 7"])
         .check();
-    walk.step("keygen", 1, "corosync-keygen -k /tmp/key && stat -c %a,%s /tmp/key")
+    runner
+        .step("keygen", 1, "corosync-keygen -k /tmp/key && stat -c %a,%s /tmp/key")
         .has(&["Writing corosync key to /tmp/key", "400,"])
         .check();
-    walk.step("cpgtool", 1, "corosync-cpgtool").check();
-    walk.lab.power_off(3)?;
-    walk.step("a dead node leaves", 1, "corosync-quorumtool -l")
+    runner.step("cpgtool", 1, "corosync-cpgtool").check();
+    runner.lab.power_off(3)?;
+    runner
+        .step("a dead node leaves", 1, "corosync-quorumtool -l")
         .has(&["1084777482*pacemaker01 (local)", "1084777483*pacemaker02"])
         .lacks(&["pacemaker03"])
         .within(15)
         .check();
-    walk.lab.power_off(2)?;
-    walk.step("alone there is no quorum", 1, "corosync-quorumtool -s")
+    runner.lab.power_off(2)?;
+    runner
+        .step("alone there is no quorum", 1, "corosync-quorumtool -s")
         .has(&["Quorate:*No", "Nodes:*1"])
         .any_status()
         .within(15)

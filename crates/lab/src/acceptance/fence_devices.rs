@@ -39,48 +39,51 @@ fencing_topology pacemaker03: plugged
 
 const SECRET: &str = "hush-of-the-switch";
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     if !has_cluster_glue() {
         println!("     cluster-glue is not installed here: a stand-in for its command is used");
     }
     for n in 1..=3 {
-        walk.lab.reset(n, super::MODERN_CONF)?;
-        agents(walk, n)?;
+        runner.lab.reset(n, super::MODERN_CONF)?;
+        agents(runner, n)?;
     }
-    walk.lab.share("switch", include_str!("../../agents/switch"))?;
-    walk.everything_on()?;
-    ssh(walk)?;
-    fs::write(walk.lab.shared().join("devices.crm"), CONFIGURATION)?;
-    walk.step("devices of all origins", 1, "crm configure load update /run/lab/devices.crm")
+    runner.lab.share("switch", include_str!("../../agents/switch"))?;
+    runner.everything_on()?;
+    ssh(runner)?;
+    fs::write(runner.lab.shared().join("devices.crm"), CONFIGURATION)?;
+    runner
+        .step("devices of all origins", 1, "crm configure load update /run/lab/devices.crm")
         .check();
-    known(walk);
-    plugins(walk);
-    secrets(walk);
-    let plugged = fence(walk, 1, 3, "--reboot");
-    walk.verdict("a plugin fences", plugged);
-    walk.step("  it was the plugin", 1, "grep -c 'plugin reset pacemaker03' /run/lab/fence.log")
+    registered_devices(runner);
+    plugins(runner);
+    secrets(runner);
+    let plugged = fence(runner, 1, 3, "--reboot");
+    runner.verdict("a plugin fences", plugged);
+    runner
+        .step("  it was the plugin", 1, "grep -c 'plugin reset pacemaker03' /run/lab/fence.log")
         .has(&["1"])
         .check();
-    mixed(walk)
+    mixed(runner)
 }
 
 fn has_cluster_glue() -> bool {
     Path::new("/usr/sbin/stonith").exists()
 }
 
-fn agents(walk: &Walk, n: usize) -> io::Result<()> {
+fn agents(runner: &Walk, n: usize) -> io::Result<()> {
     let stand_in = if has_cluster_glue() { &[] } else { STAND_IN };
-    AGENTS.iter().chain(stand_in).try_for_each(|(path, text)| walk.lab.add_to_usr(n, path, text))
+    AGENTS.iter().chain(stand_in).try_for_each(|(path, text)| runner.lab.add_to_usr(n, path, text))
 }
 
 /// Every node registers the devices it may use, wherever they are started.
-fn known(walk: &mut Walk) {
+fn registered_devices(runner: &mut Walk) {
     for (n, has, lacks) in [
         (1, &["templated", "sealed", "plugged"][..], &["grouped"][..]),
         (2, &["templated", "sealed", "plugged", "grouped"], &[]),
         (3, &["sealed", "plugged", "grouped"], &["templated"]),
     ] {
-        walk.step(&format!("  as {} may use them", name(n)), n, "stonith_admin -L")
+        runner
+            .step(&format!("  as {} may use them", name(n)), n, "stonith_admin -L")
             .has(has)
             .lacks(lacks)
             .within(30)
@@ -88,14 +91,15 @@ fn known(walk: &mut Walk) {
     }
 }
 
-fn plugins(walk: &mut Walk) {
+fn plugins(runner: &mut Walk) {
     for (what, line, has) in [
         ("is listed", "crm_resource --list-agents stonith", "external/switch"),
         ("  also here", "stonith_admin -I", "external/switch"),
         ("has metadata", "stonith_admin -M -a external/switch", "*name=\"hostlist\"*"),
         ("runs", "crm_mon -1", "plugged*stonith:external/switch*Started"),
     ] {
-        walk.step(&format!("a plugin of cluster-glue {what}"), 1, line)
+        runner
+            .step(&format!("a plugin of cluster-glue {what}"), 1, line)
             .has(&[has])
             .within(30)
             .check();
@@ -103,57 +107,61 @@ fn plugins(walk: &mut Walk) {
 }
 
 /// The agent gets the secret, on each node and for each action.
-fn secrets(walk: &mut Walk) {
+fn secrets(runner: &mut Walk) {
     let line = format!(
         "{PATH} cibsecret delete sealed passwd; {PATH} cibsecret set sealed passwd {SECRET} && \
          crm_resource --wait && cibadmin -Q -o resources"
     );
-    walk.step("a fence device with a secret", 1, &line).has(&["*value=\"lrm://\"*"]).check();
+    runner.step("a fence device with a secret", 1, &line).has(&["*value=\"lrm://\"*"]).check();
     for n in 1..=3 {
         let line = "stonith_admin --list-targets sealed";
-        walk.step(&format!("  {} can use it", name(n)), n, line)
+        runner
+            .step(&format!("  {} can use it", name(n)), n, line)
             .has(&["pacemaker01"])
             .within(20)
             .check();
-        let told = format!("grep '{}: .*action=list.*passwd={SECRET}' /run/lab/fence.log", name(n));
-        walk.step("    with the secret", n, &told).check();
+        let details =
+            format!("grep '{}: .*action=list.*passwd={SECRET}' /run/lab/fence.log", name(n));
+        runner.step("    with the secret", n, &details).check();
     }
-    walk.step("  no agent was given the placeholder", 1, "grep -c lrm: /run/lab/fence.log")
+    runner
+        .step("  no agent was given the placeholder", 1, "grep -c lrm: /run/lab/fence.log")
         .has(&["0"])
         .fails()
         .check();
     let file = "/var/lib/pacemaker/lrm/secrets/sealed/passwd";
     let line = format!("rm {file} && stonith_admin --list-targets sealed");
-    walk.step("  where it is missing, the device is not used", 2, &line).fails().check();
-    walk.step("    and the log says which file", 2, "cat /var/log/pacemaker/pacemaker.log")
+    runner.step("  where it is missing, the device is not used", 2, &line).fails().check();
+    runner
+        .step("    and the log says which file", 2, "cat /var/log/pacemaker/pacemaker.log")
         .has(&[&format!("*sealed*{file}: No such file*crm resource secret sealed set passwd*")])
         .check();
 }
 
 /// Requests fencing of `target` on `asker`, and carries out the agent's power request.
-fn fence(walk: &mut Walk, asker: usize, target: usize, action: &str) -> Result<(), String> {
-    let said = |error: io::Error| error.to_string();
-    let shared = walk.lab.shared();
+fn fence(runner: &mut Walk, requester: usize, target: usize, action: &str) -> Result<(), String> {
+    let output = |error: io::Error| error.to_string();
+    let shared = runner.lab.shared();
     let (order, end) = (shared.join("orders").join(name(target)), shared.join("end"));
     let _ = fs::remove_file(&end);
     let witness = if target == 1 { 3 } else { 1 };
-    let before = history(walk, witness).len();
+    let before = history(runner, witness).len();
     let line = format!(
         "stonith_admin {action} {} --timeout 60 >/run/lab/said 2>&1; echo $? >/run/lab/end.new; \
          mv /run/lab/end.new /run/lab/end",
         name(target)
     );
-    walk.lab.start(asker, &["/bin/sh", "-c", &line], "/var/log/fence.out").map_err(said)?;
-    let patience = Duration::from_secs(60);
-    wait_until(patience, || order.exists()).ok_or_else(|| {
+    runner.lab.start(requester, &["/bin/sh", "-c", &line], "/var/log/fence.out").map_err(output)?;
+    let timeout = Duration::from_secs(60);
+    wait_until(timeout, || order.exists()).ok_or_else(|| {
         let why = fs::read_to_string(shared.join("said")).unwrap_or_default();
         format!("no agent asks for {} to be switched off: {why}", name(target))
     })?;
-    walk.lab.power_off(target).map_err(said)?;
-    fs::remove_file(&order).map_err(said)?;
-    if asker != target {
-        wait_until(patience, || end.exists()).ok_or("the command does not end")?;
-        let status = fs::read_to_string(&end).map_err(said)?;
+    runner.lab.power_off(target).map_err(output)?;
+    fs::remove_file(&order).map_err(output)?;
+    if requester != target {
+        wait_until(timeout, || end.exists()).ok_or("the command does not end")?;
+        let status = fs::read_to_string(&end).map_err(output)?;
         if status.trim() != "0" {
             let why = fs::read_to_string(shared.join("said")).unwrap_or_default();
             return Err(format!("status {}{why}", status));
@@ -161,70 +169,72 @@ fn fence(walk: &mut Walk, asker: usize, target: usize, action: &str) -> Result<(
     }
     // A target that rejoins before its peers have the result would be notified of its own fencing
     // and leave.
-    wait_until(patience, || history(walk, witness).len() > before)
+    wait_until(timeout, || history(runner, witness).len() > before)
         .ok_or("the others do not hear of the result")?;
     if order.exists() {
         return Err("it is switched off once more".into());
     }
-    walk.power_on(target).and_then(|()| walk.lab.start_cluster(target)).map_err(said)
+    runner.power_on(target).and_then(|()| runner.lab.start_cluster(target)).map_err(output)
 }
 
 /// Runs Debian's Pacemaker on one node. Both implementations must request, execute and report
 /// fencing alike.
-fn mixed(walk: &mut Walk) -> io::Result<()> {
+fn mixed(runner: &mut Walk) -> io::Result<()> {
     if !["corosync", "pacemakerd"].iter().all(|name| Path::new("/usr/sbin").join(name).exists()) {
         println!("SKIPPED: Debian's corosync and pacemaker are not installed here, so NO fencing");
         println!("         between theirs and ours is tested (apt-get install pacemaker)");
         return Ok(());
     }
-    let Some(debian) = super::mixed::debian_tree(walk)? else { return Ok(()) };
-    let ours = walk.lab.tree(2).to_owned();
-    let result = beside_debian(walk, &debian);
-    walk.lab.reset(2, super::MODERN_CONF)?;
-    walk.lab.set_tree(2, &ours, true);
+    let Some(debian) = super::mixed::debian_tree(runner)? else { return Ok(()) };
+    let ours = runner.lab.tree(2).to_owned();
+    let result = beside_debian(runner, &debian);
+    runner.lab.reset(2, super::MODERN_CONF)?;
+    runner.lab.set_tree(2, &ours, true);
     result
 }
 
-fn beside_debian(walk: &mut Walk, debian: &Path) -> io::Result<()> {
+fn beside_debian(runner: &mut Walk, debian: &Path) -> io::Result<()> {
     for n in 1..=3 {
-        walk.lab.power_off(n)?;
+        runner.lab.power_off(n)?;
     }
     // The node gets the CIB from its peers.
-    walk.lab.reset(2, super::MODERN_CONF)?;
-    walk.lab.set_tree(2, debian, false);
-    agents(walk, 2)?;
-    walk.everything_on()?;
-    walk.step("Debian's Pacemaker is on host 2", 2, "pacemakerd --version")
+    runner.lab.reset(2, super::MODERN_CONF)?;
+    runner.lab.set_tree(2, debian, false);
+    agents(runner, 2)?;
+    runner.everything_on()?;
+    runner
+        .step("Debian's Pacemaker is on host 2", 2, "pacemakerd --version")
         .has(&["Pacemaker 2.*"])
         .check();
-    for (what, asker, target) in [
+    for (what, requester, target) in [
         ("Debian's asks, ours is the target", 2, 3),
         ("ours asks, Debian's is the target", 1, 2),
         ("ours asks for itself", 3, 3),
         ("Debian's asks for itself", 2, 2),
     ] {
         let all = "Online: [ pacemaker01 pacemaker02 pacemaker03 ]";
-        walk.step("  all are there", 1, "crm_mon -1").has(&[all]).within(60).check();
-        walk.step("  and know the devices", asker, "stonith_admin -L")
+        runner.step("  all are there", 1, "crm_mon -1").has(&[all]).within(60).check();
+        runner
+            .step("  and know the devices", requester, "stonith_admin -L")
             .has(&["plugged"])
             .within(30)
             .check();
-        let result = fence(walk, asker, target, "--reboot");
+        let result = fence(runner, requester, target, "--reboot");
         let failed = result.is_err();
-        walk.verdict(what, result);
+        runner.verdict(what, result);
         if failed {
             // The remaining cases would only time out.
             return Ok(());
         }
     }
-    same_history(walk);
+    same_history(runner);
     Ok(())
 }
 
 /// A host's history of completed fencing operations.
-fn history(walk: &Walk, n: usize) -> Vec<String> {
-    let said = walk.lab.sh(n, "stonith_admin --history '*' --verbose");
-    let text = said.map(|said| said.text).unwrap_or_default();
+fn history(runner: &Walk, n: usize) -> Vec<String> {
+    let output = runner.lab.sh(n, "stonith_admin --history '*' --verbose");
+    let text = output.map(|output| output.text).unwrap_or_default();
     let mut lines: Vec<String> =
         text.lines().filter(|line| line.contains("completed=")).map(str::to_owned).collect();
     lines.sort();
@@ -232,12 +242,12 @@ fn history(walk: &Walk, n: usize) -> Vec<String> {
 }
 
 /// Both implementations have the same history once the DC has synchronized it.
-fn same_history(walk: &mut Walk) {
+fn same_history(runner: &mut Walk) {
     let (mut one, mut two) = (Vec::new(), Vec::new());
     let same = wait_until(Duration::from_secs(60), || {
-        (one, two) = (history(walk, 1), history(walk, 2));
+        (one, two) = (history(runner, 1), history(runner, 2));
         one.len() >= 4 && one == two
     });
-    let told = || format!("ours:\n{}\nDebian's:\n{}", one.join("\n"), two.join("\n"));
-    walk.verdict("both remember the same", same.map(|_| ()).ok_or_else(told));
+    let details = || format!("ours:\n{}\nDebian's:\n{}", one.join("\n"), two.join("\n"));
+    runner.verdict("both remember the same", same.map(|_| ()).ok_or_else(details));
 }

@@ -12,9 +12,9 @@ const AGENT: &str = include_str!("../../agents/fence_lab_switch");
 const SWITCH: &str = include_str!("../../agents/switch");
 const NODES: &str = "pcmk_host_list=\"pacemaker01 pacemaker02 pacemaker03\"";
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
-    agents_everywhere(walk)?;
-    walk.everything_on()?;
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+    agents_everywhere(runner)?;
+    runner.everything_on()?;
     for line in [
         format!(
             "crm configure primitive broken stonith:fence_lab_switch params tag=broken fail=1 {NODES}"
@@ -26,25 +26,26 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
         "crm configure primitive d ocf:pacemaker:Dummy".to_owned(),
         "crm configure property stonith-enabled=true".to_owned(),
     ] {
-        walk.step(&line, 1, &line).check();
+        runner.step(&line, 1, &line).check();
     }
-    walk.step("all run", 1, "crm_mon -1")
+    runner
+        .step("all run", 1, "crm_mon -1")
         .has(&["broken*Started", "power*Started", "d*Started"])
         .within(40)
         .check();
     for n in 1..=3 {
-        walk.step("a device answers on every node", n, "stonith_admin --query power").check();
+        runner.step("a device answers on every node", n, "stonith_admin --query power").check();
     }
-    let target = coordinator(walk)?;
-    unfencing(walk, target)
+    let target = coordinator(runner)?;
+    unfencing(runner, target)
 }
 
 /// Puts the agents where the fencers look for them. The hosts are off.
-pub(super) fn agents_everywhere(walk: &Walk) -> io::Result<()> {
-    walk.lab.share("switch", SWITCH)?;
+pub(super) fn agents_everywhere(runner: &Walk) -> io::Result<()> {
+    runner.lab.share("switch", SWITCH)?;
     for n in 1..=3 {
         for name in ["fence_lab_switch", "fence_lab_disk"] {
-            walk.lab.add_to_usr(n, &format!("sbin/{name}"), AGENT)?;
+            runner.lab.add_to_usr(n, &format!("sbin/{name}"), AGENT)?;
         }
     }
     Ok(())
@@ -52,56 +53,58 @@ pub(super) fn agents_everywhere(walk: &Walk) -> io::Result<()> {
 
 /// The DC requests its own fencing from a device that cuts the power at once but replies late. The
 /// new DC requests fencing of the same node; one operation must serve both requests.
-fn coordinator(walk: &mut Walk) -> io::Result<usize> {
-    let dc = walk.dc(1).ok_or_else(|| io::Error::other("there is no coordinator"))?;
+fn coordinator(runner: &mut Walk) -> io::Result<usize> {
+    let dc = runner.dc(1).ok_or_else(|| io::Error::other("there is no coordinator"))?;
     let other = if dc == 1 { 2 } else { 1 };
     let line = format!("stonith_admin --reboot {} >/dev/null 2>&1 &", name(dc));
-    walk.step("the coordinator has itself fenced", dc, &line).check();
-    let order = walk.lab.shared().join("orders").join(name(dc));
+    runner.step("the coordinator has itself fenced", dc, &line).check();
+    let order = runner.lab.shared().join("orders").join(name(dc));
     let asked = wait_until(Duration::from_secs(40), || order.exists());
-    walk.verdict(
+    runner.verdict(
         "  after the first level failed, the second one cuts its power",
         asked.map(|_| ()).ok_or_else(|| "nobody asked for it".into()),
     );
-    walk.lab.power_off(dc)?;
+    runner.lab.power_off(dc)?;
     std::fs::remove_file(&order)?;
-    walk.step("  the others go on", other, "crm_mon -1")
+    runner
+        .step("  the others go on", other, "crm_mon -1")
         .has(&[&format!("OFFLINE: [ {} ]", name(dc)), "d*Started"])
         .lacks(&["UNCLEAN"])
         .within(60)
         .check();
-    walk.step("  and settle", other, "crm_resource --wait").within(60).check();
+    runner.step("  and settle", other, "crm_resource --wait").within(60).check();
     let switched = format!("reboot {} by", name(dc));
-    let log = walk.step("  each device was used once", other, "cat /run/lab/fence.log").check();
+    let log = runner.step("  each device was used once", other, "cat /run/lab/fence.log").check();
     let lines: Vec<&str> = log.lines().filter(|line| line.contains(&switched)).collect();
     let tags: Vec<&str> = lines.iter().filter_map(|line| line.split(' ').next_back()).collect();
     // The broken one is tried twice.
     let good = tags == ["broken", "broken", "power"];
-    walk.verdict("  one reboot", if good { Ok(()) } else { Err(lines.join("\n")) });
-    walk.step("  it is in the history", other, &format!("stonith_admin --history {}", name(dc)))
+    runner.verdict("  one reboot", if good { Ok(()) } else { Err(lines.join("\n")) });
+    runner
+        .step("  it is in the history", other, &format!("stonith_admin --history {}", name(dc)))
         .has(&[&format!("reboot of {} successful", name(dc)), "1 event found"])
         .check();
     Ok(dc)
 }
 
 /// Simulates a disk reservation device: each node unfences itself.
-fn unfencing(walk: &mut Walk, back: usize) -> io::Result<()> {
+fn unfencing(runner: &mut Walk, back: usize) -> io::Result<()> {
     let line = format!(
         "crm configure primitive disk stonith:fence_lab_disk params tag=disk {NODES} \
          meta provides=unfencing"
     );
     let other = if back == 1 { 2 } else { 1 };
-    walk.step(&line, other, &line).check();
-    walk.everything_on()?;
+    runner.step(&line, other, &line).check();
+    runner.everything_on()?;
     let every: Vec<String> =
         (1..=3).map(|n| format!("{}: on {} by disk", name(n), name(n))).collect();
     let every: Vec<&str> = every.iter().map(String::as_str).collect();
-    let log = walk
+    let log = runner
         .step("each node is unfenced by itself", other, "cat /run/lab/fence.log")
         .has(&every)
         .within(60)
         .check();
     let strange = log.lines().find(|line| line.ends_with("by disk") && !every.contains(line));
-    walk.verdict("  by nobody else", strange.map_or(Ok(()), |line| Err(line.to_owned())));
+    runner.verdict("  by nobody else", strange.map_or(Ok(()), |line| Err(line.to_owned())));
     Ok(())
 }

@@ -26,48 +26,51 @@ const KILLED: &str = "cd /tmp; cibadmin --empty > k.xml; export CIB_file=/tmp/k.
     cibadmin -Q > all.xml && xmllint --noout k.xml && echo whole $whole; \
     crm_attribute -n last -v 1; echo copies $(ls -A /tmp | grep -c 'k.xml.new')";
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     // Keep pcs visible if it is installed; all other upstream commands stay hidden.
     let with_pcs = Path::new("/usr/sbin/pcs").exists();
     if with_pcs {
-        let tree = walk.lab.tree(1).to_owned();
-        walk.lab.set_tree(1, &tree, false);
+        let tree = runner.lab.tree(1).to_owned();
+        runner.lab.set_tree(1, &tree, false);
     }
-    walk.power_on(1)?;
-    walk.step("the file stays the same one", 1, HELD_OPEN)
+    runner.power_on(1)?;
+    runner
+        .step("the file stays the same one", 1, HELD_OPEN)
         .has(&["same file", "still a link", "seen 1"])
         .check();
-    walk.step("two tools at once lose nothing", 1, TOGETHER).has(&["pairs 20"]).check();
-    walk.step("a killed tool leaves one whole document", 1, KILLED)
+    runner.step("two tools at once lose nothing", 1, TOGETHER).has(&["pairs 20"]).check();
+    runner
+        .step("a killed tool leaves one whole document", 1, KILLED)
         .any_status()
         .has(&["whole 20", "copies 0"])
         .check();
-    encodings(walk);
+    encodings(runner);
     if with_pcs {
-        pcs(walk);
+        pcs(runner);
     } else {
         println!("     pcs is not installed: IT IS NOT TRIED on our tools");
     }
     Ok(())
 }
 
-fn encodings(walk: &mut Walk) {
+fn encodings(runner: &mut Walk) {
     let text = "<?xml version=\"1.0\" encoding=\"NAME\"?>\\n<cib description=\"caf\u{e9}\"><configuration>\
                 <crm_config/><nodes/><resources/><constraints/></configuration></cib>";
     for encoding in ["ISO-8859-1", "windows-1252", "UTF-16", "UTF-16LE", "UTF-8"] {
         let text = text.replace("NAME", encoding);
-        walk.step(
-            &format!("a document in {encoding}"),
-            1,
-            &format!(
-                "printf '{text}' | iconv -f UTF-8 -t {encoding} > /tmp/e.xml; \
+        runner
+            .step(
+                &format!("a document in {encoding}"),
+                1,
+                &format!(
+                    "printf '{text}' | iconv -f UTF-8 -t {encoding} > /tmp/e.xml; \
                  CIB_file=/tmp/e.xml cibadmin -Q"
-            ),
-        )
-        .has(&["*description=\"caf\u{e9}\"*"])
-        .check();
+                ),
+            )
+            .has(&["*description=\"caf\u{e9}\"*"])
+            .check();
     }
-    walk.step(
+    runner.step(
         "one in an encoding that it does not declare",
         1,
         "printf '<cib>\\n<a b=\"caf\\351\"/></cib>' > /tmp/e.xml; CIB_file=/tmp/e.xml cibadmin -Q",
@@ -78,26 +81,28 @@ fn encodings(walk: &mut Walk) {
 }
 
 /// The commands with which pcs changes a file through our tools.
-fn pcs(walk: &mut Walk) {
-    walk.step(
-        "a document for pcs",
-        1,
-        "cibadmin --empty | sed 's#<nodes/>#<nodes><node id=\"1\" uname=\"pacemaker01\"/>\
+fn pcs(runner: &mut Walk) {
+    runner
+        .step(
+            "a document for pcs",
+            1,
+            "cibadmin --empty | sed 's#<nodes/>#<nodes><node id=\"1\" uname=\"pacemaker01\"/>\
          <node id=\"2\" uname=\"pacemaker02\"/></nodes>#' > /tmp/p.xml",
-    )
-    .check();
+        )
+        .check();
     for (line, found) in [
         ("resource create one ocf:heartbeat:Dummy", "<primitive*id=\"one\"*"),
         ("resource create two ocf:heartbeat:Dummy clone", "<clone id=\"two-clone\"*"),
         ("resource ban one pacemaker02", "<rsc_location*id=\"cli-ban-one-on-pacemaker02\"*"),
         ("property set maintenance-mode=true", "*name=\"maintenance-mode\" value=\"true\"*"),
     ] {
-        walk.step(
-            &format!("pcs -f FILE {line}"),
-            1,
-            &format!("pcs -f /tmp/p.xml {line} && cat /tmp/p.xml"),
-        )
-        .has(&[&format!("*{}", found.trim_start_matches('*'))])
-        .check();
+        runner
+            .step(
+                &format!("pcs -f FILE {line}"),
+                1,
+                &format!("pcs -f /tmp/p.xml {line} && cat /tmp/p.xml"),
+            )
+            .has(&[&format!("*{}", found.trim_start_matches('*'))])
+            .check();
     }
 }

@@ -24,34 +24,36 @@ fn crm(words: &str) -> String {
     format!("crm {words}")
 }
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     let log = "logging {\n    to_logfile: yes\n    logfile: /var/log/corosync.log";
     let conf = MODERN_CONF.replace("logging {", log);
     for n in 1..=3 {
-        walk.lab.reset(n, &conf)?;
+        runner.lab.reset(n, &conf)?;
     }
-    walk.everything_on()?;
-    ssh(walk)?;
+    runner.everything_on()?;
+    ssh(runner)?;
     let line = "crm configure property stonith-enabled=false && \
                 crm configure rsc_defaults resource-stickiness=100 && \
                 printf 'primitive web ocf:pacemaker:Dummy op monitor interval=2s\\n\
                 primitive mail ocf:pacemaker:Dummy op monitor interval=2s\\ngroup shop web mail\\n' | \
                 crm configure && crm_resource --wait";
-    walk.step("two services", 1, line).within(20).check();
-    let Some(victim) = walk.place_of(1, "web") else {
+    runner.step("two services", 1, line).within(20).check();
+    let Some(victim) = runner.host_of(1, "web") else {
         return Err(io::Error::other("no host says that it runs web"));
     };
-    walk.step("nothing has failed yet", victim, &crm("history </dev/null"))
+    runner
+        .step("nothing has failed yet", victim, &crm("history </dev/null"))
         .has(&["Nothing has failed since"])
         .check();
-    walk.lab.power_off(victim)?;
+    runner.lab.power_off(victim)?;
     let others: Vec<usize> = (1..=3).filter(|n| *n != victim).collect();
-    walk.step("the services are elsewhere", others[0], "crm_resource --wait; crm_mon -1")
+    runner
+        .step("the services are elsewhere", others[0], "crm_resource --wait; crm_mon -1")
         .has(&[&format!("OFFLINE: [[] {} ]", name(victim)).replace("[[]", "["), "mail*Started"])
         .within(30)
         .check();
     for n in &others {
-        let told = walk
+        let summary = runner
             .step(&format!("{} tells what happened", name(*n)), *n, &crm("history </dev/null"))
             .has(&[
                 "Incident of *ago, over after *",
@@ -64,66 +66,76 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
             ])
             .lacks(&["WARNING"])
             .check();
-        let lines = told.lines().count();
+        let lines = summary.lines().count();
         let result = if lines <= 10 { Ok(()) } else { Err(format!("{lines} lines")) };
-        walk.verdict("  in ten lines at most", result);
+        runner.verdict("  in ten lines at most", result);
     }
-    pages(walk, others[0], victim);
-    let Some(place) = walk.place_of(others[0], "web") else {
+    pages(runner, others[0], victim);
+    let Some(place) = runner.host_of(others[0], "web") else {
         return Err(io::Error::other("no host says that it runs web now"));
     };
     for n in &others {
-        walk.step("  which was two minutes ago", *n, AGE).check();
+        runner.step("  which was two minutes ago", *n, AGE).check();
     }
-    walk.step("a service dies", place, "rm /run/Dummy-mail.state; sleep 4; crm_resource --wait")
+    runner
+        .step("a service dies", place, "rm /run/Dummy-mail.state; sleep 4; crm_resource --wait")
         .within(10)
         .check();
-    walk.step("  that is told now", others[1], &crm("history refresh && crm history incident"))
+    runner
+        .step("  that is told now", others[1], &crm("history refresh && crm history incident"))
         .has(&[&format!("failed *monitor of mail on {}: not running", name(place))])
         .has(&[&format!("away *mail * s: on {} again", name(place))])
         .lacks(&["was lost"])
         .check();
-    report(walk, others[0], place);
+    report(runner, others[0], place);
     Ok(())
 }
 
-fn pages(walk: &mut Walk, n: usize, victim: usize) {
+fn pages(runner: &mut Walk, n: usize, victim: usize) {
     let lost = name(victim);
-    walk.step("crm history info", n, &crm("history info"))
+    runner
+        .step("crm history info", n, &crm("history info"))
         .has(&["Source: live", "Groups: shop", "Resources: web mail", "Transitions: *0"])
         .check();
-    walk.step("crm history transitions", n, &crm("history transitions"))
+    runner
+        .step("crm history transitions", n, &crm("history transitions"))
         .has(&["*pe-input-* mail*web"])
         .check();
-    walk.step("crm history transition", n, &crm("history transition 0"))
+    runner
+        .step("crm history transition", n, &crm("history transition 0"))
         .has(&["Transition Summary:", "Transition pacemaker0*:pe-*", "total * actions: *Complete"])
         .check();
-    walk.step("crm history resource", n, &crm("history resource web"))
+    runner
+        .step("crm history resource", n, &crm("history resource web"))
         .has(&["Result of start operation for web on*ok"])
         .lacks(&["operation for mail on"])
         .check();
-    walk.step("crm history node", n, &crm(&format!("history node {lost}")))
+    runner
+        .step("crm history node", n, &crm(&format!("history node {lost}")))
         .has(&[&format!("Node {lost} state is now lost")])
         .check();
-    walk.step("crm history diff", n, &crm("history diff 0 live")).check();
-    walk.step("crm history show", n, &crm("history show 0 status")).has(&["web*Dummy"]).check();
+    runner.step("crm history diff", n, &crm("history diff 0 live")).check();
+    runner.step("crm history show", n, &crm("history show 0 status")).has(&["web*Dummy"]).check();
 }
 
-fn report(walk: &mut Walk, n: usize, place: usize) {
+fn report(runner: &mut Walk, n: usize, place: usize) {
     let line = format!("cd /var/tmp && {PATH} crm report -f -1H all && tar tjf all.tar.bz2");
-    walk.step("crm report", n, &line)
+    runner
+        .step("crm report", n, &line)
         .has(&["The report is saved in /var/tmp/all.tar.bz2", "all/description.txt"])
         .has(&["all/pacemaker0*/pengine/pe-input-*", "all/pacemaker0*/crm_verify.txt"])
         .check();
     let line =
         "cd /var/tmp && crm -H all.tar.bz2 history incident && crm -H all.tar.bz2 history info";
-    walk.step("  tells the same", n, line)
+    runner
+        .step("  tells the same", n, line)
         .has(&[&format!("failed *monitor of mail on {}: not running", name(place))])
         .has(&["Source: all.tar.bz2", "Nodes: pacemaker0* pacemaker0*"])
         .check();
     let line = "cd /var/tmp && printf 'history\\nsource all.tar.bz2\\nsession save friday\\n' | crm && \
                 printf 'history\\nsession load friday\\nsource\\ntransition log 0\\n' | crm";
-    walk.step("  and is kept under a name", n, line)
+    runner
+        .step("  and is kept under a name", n, line)
         .has(&["Current source: /var/tmp/all.tar.bz2", "*Calculated transition*"])
         .check();
 }

@@ -10,7 +10,7 @@ use super::Walk;
 use super::knet::KEY;
 
 /// An old cluster of pacemaker01 and pacemaker02, whose service prefers the first.
-struct Old {
+struct OldCluster {
     name: &'static str,
     /// Names and contents of the old configuration files.
     files: &'static [(&'static str, &'static str)],
@@ -18,9 +18,9 @@ struct Old {
     /// An address of the service.
     address: &'static str,
     /// Whether the service fails back when its preferred node returns.
-    goes_home: bool,
+    fails_back: bool,
     /// Additional checks to run while both nodes are up.
-    also: fn(&mut Walk),
+    extra_checks: fn(&mut Walk),
 }
 
 const HOSTS: (&str, &str) = ("hosts", "192.168.100.10 pacemaker01\n192.168.100.11 pacemaker02\n");
@@ -35,8 +35,8 @@ status) test -f /run/oldweb || exit 3 ;;
 esac
 ";
 
-const OLD: &[Old] = &[
-    Old {
+const OLD: &[OldCluster] = &[
+    OldCluster {
         name: "Heartbeat",
         files: &[
             HOSTS,
@@ -51,10 +51,10 @@ const OLD: &[Old] = &[
         ],
         args: "ha.cf authkeys haresources hosts",
         address: "192.168.100.91",
-        goes_home: false,
-        also: |_| {},
+        fails_back: false,
+        extra_checks: |_| {},
     },
-    Old {
+    OldCluster {
         name: "cman",
         files: &[
             HOSTS,
@@ -76,10 +76,10 @@ const OLD: &[Old] = &[
         ],
         args: "cluster.conf hosts",
         address: "192.168.100.92",
-        goes_home: true,
-        also: |_| {},
+        fails_back: true,
+        extra_checks: |_| {},
     },
-    Old {
+    OldCluster {
         name: "keepalived",
         files: &[
             HOSTS,
@@ -96,10 +96,10 @@ const OLD: &[Old] = &[
         ],
         args: "pacemaker01=both.conf pacemaker02=both.conf hosts",
         address: "192.168.100.93",
-        goes_home: true,
-        also: keepalived_checks,
+        fails_back: true,
+        extra_checks: keepalived_checks,
     },
-    Old {
+    OldCluster {
         name: "the plug-in",
         files: &[
             HOSTS,
@@ -124,93 +124,96 @@ const OLD: &[Old] = &[
         ],
         args: "corosync.conf old.crm hosts",
         address: "192.168.100.94",
-        goes_home: true,
-        also: |_| {},
+        fails_back: true,
+        extra_checks: |_| {},
     },
 ];
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
-    OLD.iter().try_for_each(|old| moves_over(walk, old))
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+    OLD.iter().try_for_each(|old| migrate(runner, old))
 }
 
-fn moves_over(walk: &mut Walk, old: &Old) -> io::Result<()> {
+fn migrate(runner: &mut Walk, old: &OldCluster) -> io::Result<()> {
     let name = old.name;
-    walk.lab.reset(1, super::MODERN_CONF)?;
-    walk.lab.power_on(1)?;
-    let folder = walk.lab.host(1).disk().join("etc/old");
+    runner.lab.reset(1, super::MODERN_CONF)?;
+    runner.lab.power_on(1)?;
+    let folder = runner.lab.host(1).disk().join("etc/old");
     fs::create_dir_all(&folder)?;
     for (file, text) in old.files {
         fs::write(folder.join(file), text)?;
     }
     let line =
         format!("cd /etc/old && quorate import --output new {} && cat new/report.txt", old.args);
-    walk.step(&format!("{name}: its files are imported"), 1, &line)
+    runner
+        .step(&format!("{name}: its files are imported"), 1, &line)
         .has(&["Read new/report.txt first", "How to change over"])
         .check();
     let result = |file: &str| fs::read_to_string(folder.join("new").join(file));
     let (conf, definitions) = (result("corosync.conf")?, result("cluster.crm")?);
     for n in [1, 2] {
-        walk.lab.reset(n, &conf)?;
-        on(walk, n)?;
+        runner.lab.reset(n, &conf)?;
+        on(runner, n)?;
     }
-    fs::write(walk.lab.host(1).disk().join("etc/cluster.crm"), definitions)?;
-    walk.step("  two nodes form a cluster", 1, "crm_mon -1")
+    fs::write(runner.lab.host(1).disk().join("etc/cluster.crm"), definitions)?;
+    runner
+        .step("  two nodes form a cluster", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 ]"])
         .within(60)
         .check();
     let load = "crm configure load update /etc/cluster.crm && crm_verify -L && corosync -t";
-    walk.step("  the result loads and is valid", 1, load).check();
-    serves(walk, 1, 1, "  the service runs on the node that it prefers", old);
-    (old.also)(walk);
-    walk.lab.power_off(1)?;
-    serves(walk, 2, 2, "  that node's power is cut: the other one serves", old);
-    on(walk, 1)?;
-    walk.step("  the node is back", 2, "crm_mon -1")
+    runner.step("  the result loads and is valid", 1, load).check();
+    serves(runner, 1, 1, "  the service runs on the node that it prefers", old);
+    (old.extra_checks)(runner);
+    runner.lab.power_off(1)?;
+    serves(runner, 2, 2, "  that node's power is cut: the other one serves", old);
+    on(runner, 1)?;
+    runner
+        .step("  the node is back", 2, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 ]"])
         .within(60)
         .check();
-    if old.goes_home {
-        serves(walk, 2, 1, "  the service goes home", old);
+    if old.fails_back {
+        serves(runner, 2, 1, "  the service goes home", old);
     } else {
-        walk.step("  everything is settled", 2, "crm_resource --wait").check();
-        serves(walk, 2, 2, "  the service stays where it is", old);
+        runner.step("  everything is settled", 2, "crm_resource --wait").check();
+        serves(runner, 2, 2, "  the service stays where it is", old);
     }
     for n in [1, 2] {
-        walk.lab.power_off(n)?;
+        runner.lab.power_off(n)?;
     }
     Ok(())
 }
 
 /// Powers a host on, with the authkey and the init script installed.
-fn on(walk: &mut Walk, n: usize) -> io::Result<()> {
-    walk.lab.power_on(n)?;
-    let etc = walk.lab.host(n).disk().join("etc");
+fn on(runner: &mut Walk, n: usize) -> io::Result<()> {
+    runner.lab.power_on(n)?;
+    let etc = runner.lab.host(n).disk().join("etc");
     fs::write(etc.join("corosync/authkey"), KEY)?;
     fs::create_dir_all(etc.join("init.d"))?;
     let script = etc.join("init.d/oldweb");
     fs::write(&script, SERVICE)?;
     fs::set_permissions(&script, fs::Permissions::from_mode(0o755))?;
-    walk.lab.start_cluster(n)
+    runner.lab.start_cluster(n)
 }
 
 /// Checks that all resources run on a host and that its interface has the address.
-fn serves(walk: &mut Walk, asked: usize, host: usize, what: &str, old: &Old) {
+fn serves(runner: &mut Walk, asked: usize, host: usize, what: &str, old: &OldCluster) {
     let other = 3 - host;
     let elsewhere = format!("Started {}", crate::lab::name(other));
     let here = format!("IPaddr2):*Started {}", crate::lab::name(host));
-    walk.step(what, asked, "crm_mon -1").has(&[&here]).lacks(&[&elsewhere]).within(40).check();
+    runner.step(what, asked, "crm_mon -1").has(&[&here]).lacks(&[&elsewhere]).within(40).check();
     let line = "ip -4 -br address show eth0";
-    walk.step("    with its address", host, line).has(&[old.address]).within(5).check();
+    runner.step("    with its address", host, line).has(&[old.address]).within(5).check();
 }
 
 /// The address moves away while a tracked check fails, and returns when it recovers.
-fn keepalived_checks(walk: &mut Walk) {
+fn keepalived_checks(runner: &mut Walk) {
     const ADDRESS: &str = "ip -4 -br address show eth0";
     const OWN: &str = "192.168.100.93";
-    walk.step("  notify_master was called", 1, "test -e /run/is-master").within(10).check();
-    walk.step("  its check fails there", 1, "touch /run/ill").check();
-    walk.step("    the address moves", 2, ADDRESS).has(&[OWN]).within(30).check();
-    walk.step("    notify_backup was called", 1, "test ! -e /run/is-master").check();
-    walk.step("  the check is good again", 1, "rm /run/ill").check();
-    walk.step("    the address returns", 1, ADDRESS).has(&[OWN]).within(30).check();
+    runner.step("  notify_master was called", 1, "test -e /run/is-master").within(10).check();
+    runner.step("  its check fails there", 1, "touch /run/ill").check();
+    runner.step("    the address moves", 2, ADDRESS).has(&[OWN]).within(30).check();
+    runner.step("    notify_backup was called", 1, "test ! -e /run/is-master").check();
+    runner.step("  the check is good again", 1, "rm /run/ill").check();
+    runner.step("    the address returns", 1, ADDRESS).has(&[OWN]).within(30).check();
 }

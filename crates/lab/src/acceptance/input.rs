@@ -17,16 +17,16 @@ const DAEMONS: &str = "pgrep -f '^(corosync|pacemakerd|/[^ ]*/lib/pacemaker/)'";
 /// How long the noise lasts; `QUORATE_NOISE_SECONDS` sets another (the full ten minutes: 600).
 const NOISE: Duration = Duration::from_secs(20);
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
-    broken_configurations(walk)?;
-    walk.lab.reset(1, HANDBOOK_CONF)?;
-    walk.everything_on()?;
-    broken_updates(walk);
-    noise(walk)
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+    broken_configurations(runner)?;
+    runner.lab.reset(1, HANDBOOK_CONF)?;
+    runner.everything_on()?;
+    broken_updates(runner);
+    noise(runner)
 }
 
-fn broken_configurations(walk: &mut Walk) -> io::Result<()> {
-    walk.lab.power_on(1)?;
+fn broken_configurations(runner: &mut Walk) -> io::Result<()> {
+    runner.lab.power_on(1)?;
     for (what, conf, patterns) in [
         (
             "a value that is no number",
@@ -45,33 +45,39 @@ fn broken_configurations(walk: &mut Walk) -> io::Result<()> {
             vec!["corosync.conf:4", "transport udpu"],
         ),
     ] {
-        std::fs::write(walk.lab.host(1).disk().join("etc/corosync/corosync.conf"), conf)?;
-        walk.step(&format!("corosync -t refuses {what}"), 1, "corosync -t")
+        std::fs::write(runner.lab.host(1).disk().join("etc/corosync/corosync.conf"), conf)?;
+        runner
+            .step(&format!("corosync -t refuses {what}"), 1, "corosync -t")
             .fails()
             .has(&patterns)
             .check();
-        walk.step(
-            &format!("corosync -f refuses {what}"),
-            1,
-            "timeout 5 corosync -f; s=$?; echo status $s; exit $s",
-        )
-        .fails()
-        .has(&patterns)
-        .lacks(&["status 124"])
-        .check();
+        runner
+            .step(
+                &format!("corosync -f refuses {what}"),
+                1,
+                "timeout 5 corosync -f; s=$?; echo status $s; exit $s",
+            )
+            .fails()
+            .has(&patterns)
+            .lacks(&["status 124"])
+            .check();
     }
     Ok(())
 }
 
-fn broken_updates(walk: &mut Walk) {
-    walk.step(
-        "fencing is off for this one",
-        1,
-        "crm configure property stonith-enabled=false && crm_resource --wait",
-    )
-    .check();
-    let before =
-        walk.lab.sh(1, "cibadmin -Q -o configuration").map(|said| said.text).unwrap_or_default();
+fn broken_updates(runner: &mut Walk) {
+    runner
+        .step(
+            "fencing is off for this one",
+            1,
+            "crm configure property stonith-enabled=false && crm_resource --wait",
+        )
+        .check();
+    let before = runner
+        .lab
+        .sh(1, "cibadmin -Q -o configuration")
+        .map(|output| output.text)
+        .unwrap_or_default();
     for (what, xml) in [
         ("an unknown element", "<nonsense id=\"x\"/>"),
         ("a primitive without a class", "<primitive id=\"x\" type=\"Dummy\"/>"),
@@ -81,73 +87,77 @@ fn broken_updates(walk: &mut Walk) {
         ),
         ("half an element", "<primitive id=\"x\" class=\"ocf\""),
     ] {
-        walk.step(
-            &format!("cibadmin refuses {what}"),
-            1,
-            &format!("cibadmin -C -o resources -X '{xml}'"),
-        )
-        .fails()
-        .check();
+        runner
+            .step(
+                &format!("cibadmin refuses {what}"),
+                1,
+                &format!("cibadmin -C -o resources -X '{xml}'"),
+            )
+            .fails()
+            .check();
     }
-    walk.step("cibadmin refuses a dangling reference", 1, "cibadmin -C -o constraints -X '<rsc_location id=\"l\" rsc=\"nosuch\" node=\"pacemaker01\" score=\"1\"/>'")
+    runner.step("cibadmin refuses a dangling reference", 1, "cibadmin -C -o constraints -X '<rsc_location id=\"l\" rsc=\"nosuch\" node=\"pacemaker01\" score=\"1\"/>'")
         .fails()
         .check();
-    let after =
-        walk.lab.sh(1, "cibadmin -Q -o configuration").map(|said| said.text).unwrap_or_default();
+    let after = runner
+        .lab
+        .sh(1, "cibadmin -Q -o configuration")
+        .map(|output| output.text)
+        .unwrap_or_default();
     let same = if before == after && !after.is_empty() {
         Ok(())
     } else {
         Err("the configuration changed".to_owned())
     };
-    walk.verdict("nothing changed", same);
+    runner.verdict("nothing changed", same);
 }
 
 /// Random bytes at the totem port of every host and at the IPC sockets of one.
-fn noise(walk: &mut Walk) -> io::Result<()> {
+fn noise(runner: &mut Walk) -> io::Result<()> {
     let span = std::env::var("QUORATE_NOISE_SECONDS")
         .ok()
         .and_then(|text| text.parse().ok())
         .map_or(NOISE, Duration::from_secs);
-    let pids = |walk: &Walk| {
-        let said = walk.lab.sh(1, &format!("{DAEMONS} | sort"));
-        said.map(|said| said.text).unwrap_or_default()
+    let pids = |runner: &Walk| {
+        let output = runner.lab.sh(1, &format!("{DAEMONS} | sort"));
+        output.map(|output| output.text).unwrap_or_default()
     };
-    let before = pids(walk);
-    let memory_before = memory(walk);
+    let before = pids(runner);
+    let memory_before = memory(runner);
     let seconds = span.as_secs();
     let until = Instant::now() + span;
     let udp = std::thread::spawn(move || udp_noise(until));
     let storm = format!("quorate ipc-storm -d {seconds} {IPC_NAMES}");
-    walk.step(&format!("random bytes at the IPC sockets for {seconds} s"), 1, &storm).check();
+    runner.step(&format!("random bytes at the IPC sockets for {seconds} s"), 1, &storm).check();
     let packets = udp.join().unwrap_or(0);
     let enough =
         if packets > 100 { Ok(()) } else { Err(format!("{packets} packets are no flood")) };
-    walk.verdict(&format!("{packets} random packets at the totem ports"), enough);
-    let after = pids(walk);
+    runner.verdict(&format!("{packets} random packets at the totem ports"), enough);
+    let after = pids(runner);
     let alive = if before == after && before.lines().count() >= 8 {
         Ok(())
     } else {
         Err(format!("before: {before}\nafter: {after}"))
     };
-    walk.verdict("no daemon died of it", alive);
-    let grown = growth(&memory_before, &memory(walk));
-    walk.verdict("no daemon grew by it", grown);
+    runner.verdict("no daemon died of it", alive);
+    let grown = growth(&memory_before, &memory(runner));
+    runner.verdict("no daemon grew by it", grown);
     let formed = wait_until(Duration::from_secs(30), || {
-        walk.lab
-            .sh(1, "crm_mon -1")
-            .is_ok_and(|said| said.text.contains("Online: [ pacemaker01 pacemaker02 pacemaker03 ]"))
+        runner.lab.sh(1, "crm_mon -1").is_ok_and(|output| {
+            output.text.contains("Online: [ pacemaker01 pacemaker02 pacemaker03 ]")
+        })
     });
-    walk.verdict("the cluster is whole", formed.map(|_| ()).ok_or_else(|| "it is not".into()));
+    runner.verdict("the cluster is whole", formed.map(|_| ()).ok_or_else(|| "it is not".into()));
     Ok(())
 }
 
 /// Private dirty memory of each daemon on the first host, in KiB.
-fn memory(walk: &Walk) -> Vec<(String, u64)> {
+fn memory(runner: &Walk) -> Vec<(String, u64)> {
     let line = format!(
         "for d in $({DAEMONS}); do k=$(awk '/^Private_Dirty:/ {{print $2}}' /proc/$d/smaps_rollup); \
          echo \"$k $(tr '\\0' ' ' </proc/$d/cmdline)\"; done"
     );
-    let text = walk.lab.sh(1, &line).map(|said| said.text).unwrap_or_default();
+    let text = runner.lab.sh(1, &line).map(|output| output.text).unwrap_or_default();
     text.lines()
         .filter_map(|line| {
             let (kilobytes, command) = line.split_once(' ')?;

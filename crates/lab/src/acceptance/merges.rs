@@ -10,46 +10,49 @@ use crate::lab::name;
 /// Default number of rounds.
 const ROUNDS: usize = 6;
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     let rounds =
         std::env::var("QUORATE_MERGES").ok().and_then(|n| n.parse().ok()).unwrap_or(ROUNDS);
-    walk.everything_on()?;
+    runner.everything_on()?;
     for line in [
         "crm_attribute -n stonith-enabled -v false",
         "crm configure primitive d ocf:pacemaker:Dummy op monitor interval=5s timeout=20s",
         "crm_resource --wait",
     ] {
-        walk.step(line, 1, line).check();
+        runner.step(line, 1, line).check();
     }
     for round in 0..rounds {
-        let lonely = match round % 3 {
-            0 => walk.dc(1).unwrap_or(1),
-            1 => walk.place_of(1, "d").unwrap_or(1),
+        let isolated = match round % 3 {
+            0 => runner.dc(1).unwrap_or(1),
+            1 => runner.host_of(1, "d").unwrap_or(1),
             _ => round / 3 % 3 + 1,
         };
-        merge(walk, lonely)?;
+        merge(runner, isolated)?;
     }
     Ok(())
 }
 
 /// Isolates a host until both partitions have a DC, then reconnects it.
-fn merge(walk: &mut Walk, lonely: usize) -> io::Result<()> {
-    let others: Vec<usize> = (1..=3).filter(|n| *n != lonely).collect();
-    walk.lab.partition(&[lonely])?;
-    walk.step(&format!("{} is cut off", name(lonely)), lonely, "crm_mon -1")
+fn merge(runner: &mut Walk, isolated: usize) -> io::Result<()> {
+    let others: Vec<usize> = (1..=3).filter(|n| *n != isolated).collect();
+    runner.lab.partition(&[isolated])?;
+    runner
+        .step(&format!("{} is cut off", name(isolated)), isolated, "crm_mon -1")
         .has(&[
-            &format!("Current DC: {}*WITHOUT quorum", name(lonely)),
-            &format!("Online: [ {} ]", name(lonely)),
+            &format!("Current DC: {}*WITHOUT quorum", name(isolated)),
+            &format!("Online: [ {} ]", name(isolated)),
         ])
         .within(60)
         .check();
-    walk.step("  the others go on", others[0], "crm_mon -1")
-        .has(&["partition with quorum", &format!("OFFLINE: [ {} ]", name(lonely)), "d*Started"])
+    runner
+        .step("  the others go on", others[0], "crm_mon -1")
+        .has(&["partition with quorum", &format!("OFFLINE: [ {} ]", name(isolated)), "d*Started"])
         .within(60)
         .check();
-    walk.lab.heal()?;
-    for n in [lonely, others[0], others[1]] {
-        walk.step(&format!("  mended, says {}", name(n)), n, "crm_mon -1")
+    runner.lab.heal()?;
+    for n in [isolated, others[0], others[1]] {
+        runner
+            .step(&format!("  mended, says {}", name(n)), n, "crm_mon -1")
             .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]", "partition with quorum"])
             .within(60)
             .check();
@@ -57,10 +60,10 @@ fn merge(walk: &mut Walk, lonely: usize) -> io::Result<()> {
     let state = "crm_resource --wait; find /run /var/run /tmp -name 'Dummy-d.state' 2>/dev/null";
     let mut runs = 0;
     for n in 1..=3 {
-        runs += usize::from(walk.lab.sh(n, state)?.text.contains("Dummy-d.state"));
+        runs += usize::from(runner.lab.sh(n, state)?.text.contains("Dummy-d.state"));
     }
     let verdict =
         if runs == 1 { Ok(()) } else { Err(format!("the resource runs on {runs} nodes")) };
-    walk.verdict("  the resource runs once", verdict);
+    runner.verdict("  the resource runs once", verdict);
     Ok(())
 }

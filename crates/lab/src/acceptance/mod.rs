@@ -40,7 +40,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use crate::lab::{Lab, Said};
+use crate::lab::{CommandOutput, Lab};
 use score::Score;
 
 /// A scenario's name, description and entry point.
@@ -55,7 +55,7 @@ const SCENARIOS: &[Scenario] = &[
     ("pload", "the load test that ends engines of both kinds", pload::run),
     ("mixed", "rings of ours and Debian's engines: order, faults, replacement", mixed::run),
     ("handbook", "the handbook, command by command; power cuts", handbook::run),
-    ("handbook-knet", "the handbook on encrypted links", handbook::run_on_links),
+    ("handbook-knet", "the handbook on encrypted links", handbook::run_on_knet),
     ("notes", "groups, rules, standby, clones, promotable clones, services", notes::run),
     ("faults", "failing resources, partitions, killed daemons", faults::run),
     ("events", "alerts, systemd units, suicide, questions without a DC", events::run),
@@ -117,11 +117,11 @@ const NEEDS: &[(&str, &str)] = &[
 ];
 
 /// Scenarios with parts that plain hosts skip.
-const IN_PART: &[&str] = &["faults", "events", "text"];
+const PARTLY_SKIPPED: &[&str] = &["faults", "events", "text"];
 
 /// Whether a scenario skips some parts on plain hosts.
 pub(crate) fn is_partial(scenario: &str) -> bool {
-    IN_PART.contains(&scenario)
+    PARTLY_SKIPPED.contains(&scenario)
 }
 
 /// What a scenario needs that plain hosts do not have.
@@ -143,35 +143,35 @@ pub fn run(tree: &Path, names: &[String]) -> io::Result<bool> {
             known.join(", ")
         )));
     }
-    let mut walk = Walk {
+    let mut runner = Walk {
         lab: Lab::new(3, tree, HANDBOOK_CONF)?,
         tree: tree.to_owned(),
         log_folder: String::new(),
-        on_links: false,
+        uses_knet: false,
         score: Score::default(),
     };
     for (name, about, scenario) in SCENARIOS {
         if !names.is_empty() && !names.iter().any(|wanted| wanted == name) {
             continue;
         }
-        if let Some(what) = needs(name).filter(|_| walk.lab.is_plain()) {
-            walk.score.skipped.push(format!("{name} needs {what}"));
+        if let Some(what) = needs(name).filter(|_| runner.lab.is_plain()) {
+            runner.score.skipped.push(format!("{name} needs {what}"));
             continue;
         }
         println!("== {name}: {about}");
-        walk.log_folder = (*name).to_owned();
+        runner.log_folder = (*name).to_owned();
         let begun = Instant::now();
         for n in 1..=3 {
-            walk.lab.reset(n, HANDBOOK_CONF)?;
+            runner.lab.reset(n, HANDBOOK_CONF)?;
         }
-        walk.on_links = false;
-        if let Err(error) = scenario(&mut walk) {
-            walk.verdict(name, Err(format!("the scenario could not go on: {error}")));
+        runner.uses_knet = false;
+        if let Err(error) = scenario(&mut runner) {
+            runner.verdict(name, Err(format!("the scenario could not go on: {error}")));
         }
         println!("   ({:.0} s)", begun.elapsed().as_secs_f64());
     }
-    println!("{}", walk.score);
-    Ok(walk.score.is_good())
+    println!("{}", runner.score);
+    Ok(runner.score.is_good())
 }
 
 /// The handbook's configuration, verbatim.
@@ -187,7 +187,7 @@ pub(crate) const KNET_CONF: &str = include_str!("../../conf/knet.conf");
 pub(crate) struct Walk {
     pub lab: Lab,
     /// Whether the hosts use knet: two networks, a key, and node IDs 1, 2, 3.
-    pub on_links: bool,
+    pub uses_knet: bool,
     /// The installed tree under test. Logs are saved next to it.
     tree: PathBuf,
     /// The folder below `acceptance-logs` for the logs of failed steps.
@@ -197,7 +197,7 @@ pub(crate) struct Walk {
 
 /// One step under construction: a command on a host and what its output must look like.
 pub(crate) struct Step<'a> {
-    walk: &'a mut Walk,
+    runner: &'a mut Walk,
     name: String,
     host: usize,
     line: String,
@@ -218,7 +218,7 @@ impl Walk {
     /// A step: the shell line `line` on host `n`.
     pub(crate) fn step(&mut self, name: &str, host: usize, line: &str) -> Step<'_> {
         Step {
-            walk: self,
+            runner: self,
             name: name.to_owned(),
             host,
             line: line.to_owned(),
@@ -265,17 +265,17 @@ impl Walk {
         for n in 1..=self.lab.hosts().len() {
             for log in ["pacemaker/pacemaker.log", "cluster/corosync.log"] {
                 let line = format!("cat /var/log/{log}");
-                let Ok(said) = self.lab.sh(n, &line) else { continue };
+                let Ok(output) = self.lab.sh(n, &line) else { continue };
                 let kept = folder.join(format!(
                     "{}-{}-{}",
                     self.score.failed.len(),
                     crate::lab::name(n),
                     log.rsplit('/').next().unwrap_or(log)
                 ));
-                let _ = std::fs::write(kept, format!("# {failed}\n{}", said.text));
+                let _ = std::fs::write(kept, format!("# {failed}\n{}", output.text));
                 if self.score.failed.len() == 1 {
                     println!("     {}: end of {log}:", crate::lab::name(n));
-                    for line in tail(&said.text, 12).lines() {
+                    for line in tail(&output.text, 12).lines() {
                         println!("     | {line}");
                     }
                 }
@@ -284,25 +284,25 @@ impl Walk {
     }
 
     /// The host that runs a resource, as host `asked` sees it.
-    pub(crate) fn place_of(&self, asked: usize, resource: &str) -> Option<usize> {
-        let said = self.lab.sh(asked, &format!("crm_resource -W -r {resource}")).ok()?;
-        (1..=3).find(|n| said.text.contains(&format!("is running on: {}", crate::lab::name(*n))))
+    pub(crate) fn host_of(&self, asked: usize, resource: &str) -> Option<usize> {
+        let output = self.lab.sh(asked, &format!("crm_resource -W -r {resource}")).ok()?;
+        (1..=3).find(|n| output.text.contains(&format!("is running on: {}", crate::lab::name(*n))))
     }
 
     /// The DC, as host `asked` sees it.
     pub(crate) fn dc(&self, asked: usize) -> Option<usize> {
-        let said = self.lab.sh(asked, "crmadmin -D").ok()?;
-        (1..=3).find(|n| said.text.contains(&crate::lab::name(*n)))
+        let output = self.lab.sh(asked, "crmadmin -D").ok()?;
+        (1..=3).find(|n| output.text.contains(&crate::lab::name(*n)))
     }
 
     /// Powers a host on, adding the key and second network if the scenario needs them.
     pub(crate) fn power_on(&mut self, n: usize) -> io::Result<()> {
-        if self.on_links { knet::power_on(self, n, &knet::KEY) } else { self.lab.power_on(n) }
+        if self.uses_knet { knet::power_on(self, n, &knet::KEY) } else { self.lab.power_on(n) }
     }
 
     /// The id of a host's engine.
     pub(crate) fn node_id(&self, n: usize) -> u32 {
-        if self.on_links { n as u32 } else { self.lab.host(n).node_id() }
+        if self.uses_knet { n as u32 } else { self.lab.host(n).node_id() }
     }
 
     /// Powers on every host that is off and starts all its daemons.
@@ -356,11 +356,10 @@ impl Step<'_> {
     pub(crate) fn check(self) -> String {
         let begun = Instant::now();
         loop {
-            let said = self.walk.lab.sh(self.host, &self.line).unwrap_or_else(|error| Said {
-                status: 255,
-                text: format!("could not be run: {error}"),
+            let output = self.runner.lab.sh(self.host, &self.line).unwrap_or_else(|error| {
+                CommandOutput { status: 255, text: format!("could not be run: {error}") }
             });
-            let problem = self.problem(&said);
+            let problem = self.problem(&output);
             if problem.is_none() || begun.elapsed() >= self.within {
                 let result = match problem {
                     None => Ok(()),
@@ -368,12 +367,12 @@ impl Step<'_> {
                         "{}# {}   (status {})\n{problem}{}",
                         crate::lab::name(self.host),
                         self.line,
-                        said.status,
-                        tail(&said.text, 25)
+                        output.status,
+                        tail(&output.text, 25)
                     )),
                 };
-                self.walk.verdict(&self.name, result);
-                return said.text;
+                self.runner.verdict(&self.name, result);
+                return output.text;
             }
             // Each attempt starts processes: poll less often in a long wait.
             std::thread::sleep(
@@ -382,22 +381,22 @@ impl Step<'_> {
         }
     }
 
-    fn problem(&self, said: &Said) -> Option<String> {
+    fn problem(&self, output: &CommandOutput) -> Option<String> {
         let mut text = String::new();
-        let translate = |pattern: &String| self.walk.lab.translate(self.host, pattern);
+        let translate = |pattern: &String| self.runner.lab.translate(self.host, pattern);
         for pattern in self.has.iter().map(translate) {
-            if !said.text.lines().any(|line| matches(line, &pattern)) {
+            if !output.text.lines().any(|line| matches(line, &pattern)) {
                 text.push_str(&format!("missing: {pattern}\n"));
             }
         }
         for pattern in self.lacks.iter().map(translate) {
-            if said.text.lines().any(|line| matches(line, &pattern)) {
+            if output.text.lines().any(|line| matches(line, &pattern)) {
                 text.push_str(&format!("should not be there: {pattern}\n"));
             }
         }
         match self.status {
-            Status::Ok if said.status != 0 => text.push_str("it should succeed\n"),
-            Status::Fails if said.status == 0 => text.push_str("it should fail\n"),
+            Status::Ok if output.status != 0 => text.push_str("it should succeed\n"),
+            Status::Fails if output.status == 0 => text.push_str("it should fail\n"),
             _ => {}
         }
         (!text.is_empty()).then_some(text)
@@ -423,11 +422,11 @@ pub(crate) fn matches(line: &str, pattern: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{IN_PART, NEEDS, SCENARIOS, matches};
+    use super::{NEEDS, PARTLY_SKIPPED, SCENARIOS, matches};
 
     #[test]
-    fn what_is_needed_is_needed_by_a_scenario() {
-        for name in NEEDS.iter().map(|(name, _)| name).chain(IN_PART) {
+    fn requirements_name_existing_scenarios() {
+        for name in NEEDS.iter().map(|(name, _)| name).chain(PARTLY_SKIPPED) {
             assert!(SCENARIOS.iter().any(|(known, ..)| known == name), "{name}");
         }
     }

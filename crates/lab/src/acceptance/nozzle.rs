@@ -10,44 +10,46 @@ use super::{KNET_CONF, Walk, knet, mixed};
 
 const SECTION: &str = "\nnozzle {\n    name: noz0\n    ipaddr: 192.168.50.0\n    ipprefix: 24\n}\n";
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     if fs::OpenOptions::new().read(true).write(true).open("/dev/net/tun").is_err() {
         println!("SKIPPED: /dev/net/tun cannot be opened here, so NO nozzle device is tested");
         return Ok(());
     }
     let conf = format!("{KNET_CONF}{SECTION}");
     for n in 1..=3 {
-        start(walk, n, &conf)?;
+        start(runner, n, &conf)?;
     }
     for n in 1..=3 {
-        walk.step("the device has the node's addresses", n, "ip address show noz0")
+        runner
+            .step("the device has the node's addresses", n, "ip address show noz0")
             .has(&[&format!("54:54:01:00:00:0{n}"), &format!("inet 192.168.50.{n}/24")])
             .within(10)
             .check();
     }
-    walk.step("scripts ran, in order", 2, "cat /var/log/nozzle-scripts")
+    runner
+        .step("scripts ran, in order", 2, "cat /var/log/nozzle-scripts")
         .has(&["pre-up.d state DOWN", "up.d state UNKNOWN"])
         .within(10)
         .check();
-    talk(walk, "hosts talk over it", 1, 2);
-    talk(walk, "and back", 2, 1);
-    walk.lab.plug_link(2, 0, false)?;
-    talk(walk, "they go on when a network is lost", 1, 2);
-    walk.lab.plug_link(2, 0, true)?;
-    reloads(walk, &conf)?;
-    beside_debian(walk, &conf)
+    transfer(runner, "hosts talk over it", 1, 2);
+    transfer(runner, "and back", 2, 1);
+    runner.lab.plug_link(2, 0, false)?;
+    transfer(runner, "they go on when a network is lost", 1, 2);
+    runner.lab.plug_link(2, 0, true)?;
+    reloads(runner, &conf)?;
+    beside_debian(runner, &conf)
 }
 
 /// Starts a host and its engine, with up/down scripts that log their calls.
-fn start(walk: &mut Walk, n: usize, conf: &str) -> io::Result<()> {
-    walk.lab.reset(n, conf)?;
-    knet::power_on(walk, n, &knet::KEY)?;
-    let scripts = walk.lab.host(n).disk().join("etc/corosync/updown.d");
+fn start(runner: &mut Walk, n: usize, conf: &str) -> io::Result<()> {
+    runner.lab.reset(n, conf)?;
+    knet::power_on(runner, n, &knet::KEY)?;
+    let scripts = runner.lab.host(n).disk().join("etc/corosync/updown.d");
     for moment in ["pre-up.d", "up.d", "down.d", "post-down.d"] {
         script(&scripts.join(moment), moment)?;
     }
-    walk.lab.start_engine(n)?;
-    walk.lab.start(n, &["quorate", "lab-sshd"], "/var/log/sshd.out")
+    runner.lab.start_engine(n)?;
+    runner.lab.start(n, &["quorate", "lab-sshd"], "/var/log/sshd.out")
 }
 
 fn script(dir: &Path, moment: &str) -> io::Result<()> {
@@ -59,54 +61,56 @@ fn script(dir: &Path, moment: &str) -> io::Result<()> {
 }
 
 /// Transfers a few megabytes between two hosts over the nozzle device.
-fn talk(walk: &mut Walk, name: &str, from: usize, to: usize) {
+fn transfer(runner: &mut Walk, name: &str, from: usize, to: usize) {
     let line = format!(
         "head -c 5000000 /dev/urandom > /tmp/sent && md5sum < /tmp/sent > /tmp/sum && \
          timeout 20 quorate lab-ssh 192.168.50.{to} 'hostname; md5sum' < /tmp/sent > /tmp/said && \
          grep -F \"$(cat /tmp/sum)\" /tmp/said && cat /tmp/said"
     );
-    walk.step(name, from, &line).has(&[&crate::lab::name(to)]).within(30).check();
+    runner.step(name, from, &line).has(&[&crate::lab::name(to)]).within(30).check();
 }
 
-fn reload(walk: &mut Walk, name: &str, conf: &str, look: &str, has: &[&str]) -> io::Result<()> {
-    fs::write(walk.lab.host(1).disk().join("etc/corosync/corosync.conf"), conf)?;
-    walk.step("a reload", 1, "corosync-cfgtool -R").has(&["Done"]).check();
-    walk.step(name, 1, look).has(has).any_status().within(10).check();
+fn reload(runner: &mut Walk, name: &str, conf: &str, look: &str, has: &[&str]) -> io::Result<()> {
+    fs::write(runner.lab.host(1).disk().join("etc/corosync/corosync.conf"), conf)?;
+    runner.step("a reload", 1, "corosync-cfgtool -R").has(&["Done"]).check();
+    runner.step(name, 1, look).has(has).any_status().within(10).check();
     Ok(())
 }
 
-fn reloads(walk: &mut Walk, conf: &str) -> io::Result<()> {
+fn reloads(runner: &mut Walk, conf: &str) -> io::Result<()> {
     let (device, log) = ("ip address show noz0 2>&1", "tail -n 25 /var/log/corosync.out");
     let moved = conf.replace("192.168.50.0", "192.168.60.0");
-    reload(walk, "gives it another address", &moved, device, &["inet 192.168.60.1/24"])?;
+    reload(runner, "gives it another address", &moved, device, &["inet 192.168.60.1/24"])?;
     let wrong = conf.replace("ipprefix: 24", "ipprefix: 31");
     let text = "error*[TOTEM ] nozzle IP address prefix must be >= 8 and <= 30 (got 31)";
-    reload(walk, "with a mistake is told", &wrong, log, &[text])?;
-    walk.step("and changes nothing", 1, device).has(&["inet 192.168.60.1/24"]).check();
-    reload(walk, "takes it away", KNET_CONF, device, &["does not exist"])?;
-    walk.step("after the scripts for that", 1, "tail -n 2 /var/log/nozzle-scripts")
+    reload(runner, "with a mistake is told", &wrong, log, &[text])?;
+    runner.step("and changes nothing", 1, device).has(&["inet 192.168.60.1/24"]).check();
+    reload(runner, "takes it away", KNET_CONF, device, &["does not exist"])?;
+    runner
+        .step("after the scripts for that", 1, "tail -n 2 /var/log/nozzle-scripts")
         .has(&["down.d state UNKNOWN", "post-down.d state DOWN"])
         .within(10)
         .check();
-    reload(walk, "brings it back", conf, device, &["inet 192.168.50.1/24"])?;
-    talk(walk, "and hosts talk again", 2, 1);
+    reload(runner, "brings it back", conf, device, &["inet 192.168.50.1/24"])?;
+    transfer(runner, "and hosts talk again", 2, 1);
     Ok(())
 }
 
-fn beside_debian(walk: &mut Walk, conf: &str) -> io::Result<()> {
-    let Some(debian) = mixed::debian_tree(walk)? else { return Ok(()) };
-    let ours = walk.lab.tree(3).to_owned();
-    walk.lab.power_off(3)?;
-    walk.lab.set_tree(3, &debian, false);
-    start(walk, 3, conf)?;
-    walk.step("Debian's engine joins, with its device", 3, "corosync -v; ip address show noz0")
+fn beside_debian(runner: &mut Walk, conf: &str) -> io::Result<()> {
+    let Some(debian) = mixed::debian_tree(runner)? else { return Ok(()) };
+    let ours = runner.lab.tree(3).to_owned();
+    runner.lab.power_off(3)?;
+    runner.lab.set_tree(3, &debian, false);
+    start(runner, 3, conf)?;
+    runner
+        .step("Debian's engine joins, with its device", 3, "corosync -v; ip address show noz0")
         .has(&["Corosync Cluster Engine, version '3", "inet 192.168.50.3/24"])
         .lacks(&["Quorate"])
         .within(20)
         .check();
-    talk(walk, "ours talks to Debian's", 1, 3);
-    talk(walk, "Debian's talks to ours", 3, 2);
-    walk.lab.power_off(3)?;
-    walk.lab.set_tree(3, &ours, true);
+    transfer(runner, "ours talks to Debian's", 1, 3);
+    transfer(runner, "Debian's talks to ours", 3, 2);
+    runner.lab.power_off(3)?;
+    runner.lab.set_tree(3, &ours, true);
     Ok(())
 }

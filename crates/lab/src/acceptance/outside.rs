@@ -9,8 +9,8 @@ use std::io;
 use super::Walk;
 use crate::lab::{address, name};
 
-const RIGHT: &str = "right-or-nothing";
-const ANNS: &str = "what-ann-knows";
+const PASSWORD: &str = "right-or-nothing";
+const ANN_PASSWORD: &str = "what-ann-knows";
 /// The host that clients connect to.
 const SERVER: usize = 1;
 /// The host that has a certificate and requires one from clients.
@@ -28,44 +28,44 @@ fn outside(port: u16, user: &str, password: &str, line: &str) -> String {
     )
 }
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     for n in [SERVER, CERTIFIED] {
-        walk.power_on(n)?;
-        accounts(walk, n);
+        runner.power_on(n)?;
+        accounts(runner, n);
     }
-    certificates(walk);
+    certificates(runner);
     for n in [SERVER, CERTIFIED] {
-        walk.lab.start_cluster(n)?;
+        runner.lab.start_cluster(n)?;
     }
-    walk.everything_on()?;
-    walk.step("no fencing here", 1, "crm configure property stonith-enabled=false").check();
+    runner.everything_on()?;
+    runner.step("no fencing here", 1, "crm configure property stonith-enabled=false").check();
     for (what, port) in [("TLS", 4001), ("clear text", 4000)] {
-        access(walk, what, port);
+        access(runner, what, port);
     }
-    certified(walk);
-    rights(walk);
-    strangers(walk);
+    certified(runner);
+    acls(runner);
+    unauthenticated_clients(runner);
     Ok(())
 }
 
 /// `ann` may administer the cluster, `bob` may not. PAM checks passwords against a list.
-fn accounts(walk: &mut Walk, n: usize) {
-    let list = format!("hacluster:{RIGHT}\\nann:{ANNS}\\nbob:{ANNS}\\n");
-    let judge = "#!/bin/sh\\npassword=$(tr -d \"\\\\000\")\\n\
+fn accounts(runner: &mut Walk, n: usize) {
+    let list = format!("hacluster:{PASSWORD}\\nann:{ANN_PASSWORD}\\nbob:{ANN_PASSWORD}\\n");
+    let checker = "#!/bin/sh\\npassword=$(tr -d \"\\\\000\")\\n\
                  exec grep -qx \"$PAM_USER:$password\" /etc/lab-passwords\\n";
     let service = "auth required pam_exec.so expose_authtok quiet /etc/lab-judge\\n\
                    account required pam_permit.so\\n";
     let line = format!(
-        "printf '{list}' >/etc/lab-passwords && printf '{judge}' >/etc/lab-judge && \
+        "printf '{list}' >/etc/lab-passwords && printf '{checker}' >/etc/lab-judge && \
          chmod 755 /etc/lab-judge && printf '{service}' >/etc/pam.d/login && \
          printf 'ann:x:7001:7001::/:/bin/sh\\nbob:x:7002:7002::/:/bin/sh\\n' >>/etc/passwd && \
          sed -i '/^haclient:/s/:\\([^:]*\\)$/:ann,\\1/' /etc/group && grep ^haclient: /etc/group"
     );
-    walk.step(&format!("accounts on {}", name(n)), n, &line).has(&["haclient:*ann*"]).check();
+    runner.step(&format!("accounts on {}", name(n)), n, &line).has(&["haclient:*ann*"]).check();
 }
 
 /// Creates a CA, two certificates signed by it, and a self-signed certificate.
-fn certificates(walk: &mut Walk) {
+fn certificates(runner: &mut Walk) {
     let key = "openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes";
     let line = format!(
         "mkdir -p /run/lab/tls && cd /run/lab/tls && exec 2>openssl.log && \
@@ -78,20 +78,21 @@ fn certificates(walk: &mut Walk) {
          for what in ca_file=ca.pem cert_file=node.pem key_file=node.key; do \
          echo PCMK_${{what%=*}}=/run/lab/tls/${{what#*=}}; done | tee /etc/default/pacemaker"
     );
-    walk.step("certificates", CERTIFIED, &line).has(&["PCMK_key_file=*node.key"]).check();
+    runner.step("certificates", CERTIFIED, &line).has(&["PCMK_key_file=*node.key"]).check();
 }
 
 /// Both client and server must present a certificate signed by the CA.
-fn certified(walk: &mut Walk) {
+fn certified(runner: &mut Walk) {
     let call = |ca: &str, who: &str| {
         let files = format!(
             "cd /run/lab/tls; export CIB_ca_file=$PWD/{ca}.pem CIB_cert_file=$PWD/{who}.pem \
              CIB_key_file=$PWD/{who}.key CIB_server={}; crm_attribute -n x -G",
             address(CERTIFIED)
         );
-        outside(4001, "hacluster", RIGHT, &files)
+        outside(4001, "hacluster", PASSWORD, &files)
     };
-    walk.step("certificates of one authority", OUTSIDE, &call("ca", "tool"))
+    runner
+        .step("certificates of one authority", OUTSIDE, &call("ca", "tool"))
         .has(&["*value=4000"])
         .within(30)
         .check();
@@ -99,119 +100,134 @@ fn certified(walk: &mut Walk) {
         ("  a client that another one signed is refused", "ca", "other"),
         ("  a server that another one signed is refused", "other", "tool"),
     ] {
-        walk.step(what, OUTSIDE, &call(ca, who)).fails().lacks(&["*value=4000"]).within(30).check();
+        runner
+            .step(what, OUTSIDE, &call(ca, who))
+            .fails()
+            .lacks(&["*value=4000"])
+            .within(30)
+            .check();
     }
     let line = format!("CIB_server={} crm_attribute -n x -G", address(CERTIFIED));
-    let line = outside(4001, "hacluster", RIGHT, &line);
-    walk.step("  and so is one without", OUTSIDE, &line)
+    let line = outside(4001, "hacluster", PASSWORD, &line);
+    runner
+        .step("  and so is one without", OUTSIDE, &line)
         .fails()
         .lacks(&["*value=4000"])
         .within(30)
         .check();
 }
 
-fn access(walk: &mut Walk, what: &str, port: u16) {
+fn access(runner: &mut Walk, what: &str, port: u16) {
     let attribute = if port == 4000 { "remote-clear-port" } else { "remote-tls-port" };
-    let line = outside(port, "hacluster", RIGHT, "cibadmin -Q -o nodes");
-    walk.step(&format!("{what}: nobody listens yet"), OUTSIDE, &line)
+    let line = outside(port, "hacluster", PASSWORD, "cibadmin -Q -o nodes");
+    runner
+        .step(&format!("{what}: nobody listens yet"), OUTSIDE, &line)
         .fails()
         .has(&["*Transport endpoint is not connected"])
         .within(30)
         .check();
     let open = format!("cibadmin -M -X '<cib {attribute}=\"{port}\"/>'");
-    walk.step(&format!("{what}: the port is configured"), 2, &open).check();
-    walk.step("  and open", OUTSIDE, &line).has(&[&name(2)]).within(20).check();
+    runner.step(&format!("{what}: the port is configured"), 2, &open).check();
+    runner.step("  and open", OUTSIDE, &line).has(&[&name(2)]).within(20).check();
     let line = outside(
         port,
         "hacluster",
-        RIGHT,
+        PASSWORD,
         &format!("crm_attribute -n x -v {port} && crm_attribute -n x -G && crm_mon -1"),
     );
-    walk.step("  a change, and the status", OUTSIDE, &line)
+    runner
+        .step("  a change, and the status", OUTSIDE, &line)
         .has(&[&format!("*value={port}"), "*Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
         .within(30)
         .check();
-    walk.step("  the change is everywhere", 2, "crm_attribute -n x -G")
+    runner
+        .step("  the change is everywhere", 2, "crm_attribute -n x -G")
         .has(&[&format!("*value={port}")])
         .within(10)
         .check();
     let line = outside(
         port,
         "hacluster",
-        RIGHT,
+        PASSWORD,
         "cibadmin -Q >/tmp/all.xml && cibadmin -R -x /tmp/all.xml && cibadmin -B && \
          cibadmin -C -o resources -X '<primitive id=\"x\"/>'",
     );
-    walk.step("  a whole document, and one that is refused", OUTSIDE, &line)
+    runner
+        .step("  a whole document, and one that is refused", OUTSIDE, &line)
         .fails()
         .has(&["*Update does not conform to the configured schema"])
         .within(30)
         .check();
     for (who, user, password) in [
         ("a wrong password", "hacluster", "wrong"),
-        ("nobody known", "nobody-knows", RIGHT),
-        ("no member of haclient", "bob", ANNS),
+        ("nobody known", "nobody-knows", PASSWORD),
+        ("no member of haclient", "bob", ANN_PASSWORD),
     ] {
         let line = outside(port, user, password, "cibadmin -Q");
-        walk.step(&format!("  {who} is refused"), OUTSIDE, &line)
+        runner
+            .step(&format!("  {who} is refused"), OUTSIDE, &line)
             .fails()
             .has(&["*Protocol error"])
             .lacks(&["*<cib *"])
             .within(30)
             .check();
     }
-    let line = format!("! grep -rE '{RIGHT}|{ANNS}' /var/log /var/lib/pacemaker");
-    walk.step("  no password is in a log", SERVER, &line).check();
+    let line = format!("! grep -rE '{PASSWORD}|{ANN_PASSWORD}' /var/log /var/lib/pacemaker");
+    runner.step("  no password is in a log", SERVER, &line).check();
 }
 
 /// ACLs apply to remote clients.
-fn rights(walk: &mut Walk) {
+fn acls(runner: &mut Walk) {
     let line = "crm configure property enable-acl=true && cibadmin -C -o configuration -X \
                 '<acls><acl_role id=\"look\"><acl_permission id=\"look-all\" kind=\"read\" xpath=\"/cib\"/>\
                 </acl_role><acl_target id=\"ann\"><role id=\"look\"/></acl_target></acls>'";
-    walk.step("ann may look", 1, line).check();
-    let line = outside(4001, "ann", ANNS, "crm_attribute -n x -G");
-    walk.step("  and does", OUTSIDE, &line).has(&["*value=4000"]).within(30).check();
+    runner.step("ann may look", 1, line).check();
+    let line = outside(4001, "ann", ANN_PASSWORD, "crm_attribute -n x -G");
+    runner.step("  and does", OUTSIDE, &line).has(&["*value=4000"]).within(30).check();
     for words in ["-n x -v anns", "-n x -D"] {
-        let line = outside(4001, "ann", ANNS, &format!("crm_attribute {words}"));
-        walk.step(&format!("  not more: crm_attribute {words}"), OUTSIDE, &line)
+        let line = outside(4001, "ann", ANN_PASSWORD, &format!("crm_attribute {words}"));
+        runner
+            .step(&format!("  not more: crm_attribute {words}"), OUTSIDE, &line)
             .fails()
             .has(&["*Permission denied*"])
             .within(30)
             .check();
     }
-    walk.step("  nothing changed", 1, "crm_attribute -n x -G").has(&["*value=4000"]).check();
+    runner.step("  nothing changed", 1, "crm_attribute -n x -G").has(&["*value=4000"]).check();
 }
 
 /// Unauthenticated connections time out and do not block valid clients.
-fn strangers(walk: &mut Walk) {
+fn unauthenticated_clients(runner: &mut Walk) {
     let server = address(SERVER);
     let hold = format!(
         "for n in $(seq 40); do bash -c 'exec 3<>/dev/tcp/{server}/4001; timeout 60 cat <&3; \
          [ $? != 124 ] || echo one stayed' & done; wait"
     );
-    walk.step("forty strangers who say nothing are sent away", OUTSIDE, &hold)
+    runner
+        .step("forty strangers who say nothing are sent away", OUTSIDE, &hold)
         .lacks(&["stayed"])
         .check();
     let noise = format!(
         "for port in 4000 4001; do for n in 1 2 3 4 5 6 7 8; do \
          timeout 20 bash -c 'head -c 50000 /dev/urandom >/dev/tcp/{server}/'$port; done; done; true"
     );
-    walk.step("random bytes at both ports", OUTSIDE, &noise).check();
-    let line = outside(4001, "hacluster", RIGHT, "crm_attribute -n x -G");
+    runner.step("random bytes at both ports", OUTSIDE, &noise).check();
+    let line = outside(4001, "hacluster", PASSWORD, "crm_attribute -n x -G");
     // Retry: the last of those connections may still count towards the limit.
-    walk.step("  then who has the password comes in", OUTSIDE, &line)
+    runner
+        .step("  then who has the password comes in", OUTSIDE, &line)
         .has(&["*value=4000"])
         .within(60)
         .check();
     let line = "cibadmin -M -X '<cib remote-clear-port=\"4002\"/>'";
-    walk.step("another port", 1, line).check();
-    let line = outside(4000, "hacluster", RIGHT, "cibadmin -Q");
-    walk.step("  the old one is closed", OUTSIDE, &line)
+    runner.step("another port", 1, line).check();
+    let line = outside(4000, "hacluster", PASSWORD, "cibadmin -Q");
+    runner
+        .step("  the old one is closed", OUTSIDE, &line)
         .fails()
         .has(&["*Transport endpoint is not connected"])
         .within(20)
         .check();
-    let line = outside(4002, "hacluster", RIGHT, "CIB_encrypted=false crm_attribute -n x -G");
-    walk.step("  the new one is open", OUTSIDE, &line).has(&["*value=4000"]).within(20).check();
+    let line = outside(4002, "hacluster", PASSWORD, "CIB_encrypted=false crm_attribute -n x -G");
+    runner.step("  the new one is open", OUTSIDE, &line).has(&["*value=4000"]).within(20).check();
 }

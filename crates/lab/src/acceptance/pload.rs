@@ -7,37 +7,40 @@ use super::{KNET_CONF, Walk, knet, mixed};
 
 const PHRASE: &str = "i_totally_understand_pload_will_crash_my_cluster_and_kill_corosync_on_exit";
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
-    let ours = walk.lab.tree(3).to_owned();
-    let debian = mixed::debian_tree(walk)?;
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+    let ours = runner.lab.tree(3).to_owned();
+    let debian = mixed::debian_tree(runner)?;
     for n in 1..=3 {
         if let Some(debian) = debian.as_ref().filter(|_| n == 3) {
-            walk.lab.set_tree(n, debian, false);
+            runner.lab.set_tree(n, debian, false);
         }
-        walk.lab.reset(n, KNET_CONF)?;
-        knet::power_on(walk, n, &knet::KEY)?;
-        walk.lab.start_engine(n)?;
+        runner.lab.reset(n, KNET_CONF)?;
+        knet::power_on(runner, n, &knet::KEY)?;
+        runner.lab.start_engine(n)?;
     }
-    walk.step("three nodes form", 1, "corosync-quorumtool -s")
+    runner
+        .step("three nodes form", 1, "corosync-quorumtool -s")
         .has(&["Nodes:*3"])
         .any_status()
         .within(30)
         .check();
     let set = |key: &str, value: &str| format!("corosync-cmapctl -s pload.{key} {value}");
     let (count, size) = (set("count", "u32 50000"), set("size", "u32 400"));
-    walk.step(
-        "it is prepared, and `yes` does not begin it",
-        1,
-        &format!(
-            "{count} && {size} && {} && sleep 1 && corosync-cmapctl runtime.services.pload",
-            set("start", "str yes")
-        ),
-    )
-    .has(&["runtime.services.pload.0.tx (u64) = 0", "runtime.services.pload.1.rx (u64) = 0"])
-    .check();
-    walk.step("the phrase does", 1, &set("start", &format!("str {PHRASE}"))).any_status().check();
+    runner
+        .step(
+            "it is prepared, and `yes` does not begin it",
+            1,
+            &format!(
+                "{count} && {size} && {} && sleep 1 && corosync-cmapctl runtime.services.pload",
+                set("start", "str yes")
+            ),
+        )
+        .has(&["runtime.services.pload.0.tx (u64) = 0", "runtime.services.pload.1.rx (u64) = 0"])
+        .check();
+    runner.step("the phrase does", 1, &set("start", &format!("str {PHRASE}"))).any_status().check();
     for n in 1..=3 {
-        walk.step("each engine counts, and ends", n, "cat /var/log/corosync.out; pidof corosync")
+        runner
+            .step("each engine counts, and ends", n, "cat /var/log/corosync.out; pidof corosync")
             .has(&[
                 "notice*[PLOAD ] 50000 Writes 400 bytes per write*seconds runtime*TP/S*MB/S.",
                 "warning*[PLOAD ] Stopping corosync the hard way",
@@ -46,7 +49,7 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
             .within(40)
             .check();
     }
-    walk.lab.power_off(3)?;
-    walk.lab.set_tree(3, &ours, true);
+    runner.lab.power_off(3)?;
+    runner.lab.set_tree(3, &ours, true);
     Ok(())
 }

@@ -5,33 +5,36 @@ use std::time::Duration;
 
 use super::Walk;
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
-    walk.everything_on()?;
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+    runner.everything_on()?;
     let line =
         "crm_attribute -n stonith-enabled -v false && crm_attribute -n shutdown-lock -v true";
-    walk.step(line, 1, line).check();
-    nothing_to_wait_for(walk);
-    circle(walk)
+    runner.step(line, 1, line).check();
+    nothing_to_wait_for(runner);
+    repeated_failure(runner)
 }
 
 /// The DC must not wait for a result that it already has, or for a monitor with a long start delay.
-fn nothing_to_wait_for(walk: &mut Walk) {
+fn nothing_to_wait_for(runner: &mut Walk) {
     let line = "crm configure primitive a ocf:pacemaker:Dummy op monitor interval=10s";
-    walk.step("a resource under shutdown-lock", 1, line).check();
-    walk.step("  starts without delay", 1, "crm_mon -1")
+    runner.step("a resource under shutdown-lock", 1, line).check();
+    runner
+        .step("  starts without delay", 1, "crm_mon -1")
         .has(&["a*Started pacemaker0"])
         .within(30)
         .check();
     let line = "crm configure primitive late ocf:pacemaker:Dummy \
                 op monitor interval=10s start-delay=6min timeout=20s";
-    walk.step("a monitor that begins in six minutes", 1, line).check();
-    walk.step("  keeps nobody waiting", 1, "crmadmin -S $(crmadmin -D | sed 's/.*: //;s/ .*//')")
+    runner.step("a monitor that begins in six minutes", 1, line).check();
+    runner
+        .step("  keeps nobody waiting", 1, "crmadmin -S $(crmadmin -D | sed 's/.*: //;s/ .*//')")
         .has(&["S_IDLE"])
         .within(30)
         .check();
     let line = "crm configure primitive next ocf:pacemaker:Dummy";
-    walk.step("  the next resource", 1, line).check();
-    walk.step("  starts, too", 1, "crm_mon -1")
+    runner.step("  the next resource", 1, line).check();
+    runner
+        .step("  starts, too", 1, "crm_mon -1")
         .has(&["late*Started pacemaker0", "next*Started pacemaker0"])
         .within(30)
         .check();
@@ -40,44 +43,48 @@ fn nothing_to_wait_for(walk: &mut Walk) {
 /// Prints the number of transitions so far.
 const TRANSITIONS: &str = "cat /var/log/pacemaker/pacemaker.log | grep -c 'Processing graph'";
 
-fn circle(walk: &mut Walk) -> io::Result<()> {
-    let dc = walk.dc(1).unwrap_or(1);
+fn repeated_failure(runner: &mut Walk) -> io::Result<()> {
+    let dc = runner.dc(1).unwrap_or(1);
     for line in [
         "crm configure property start-failure-is-fatal=false",
         "crm configure primitive broken ocf:pacemaker:Dummy params fail_start_on=pacemaker02",
         "crm configure location there broken inf: pacemaker02",
     ] {
-        walk.step(line, 1, line).check();
+        runner.step(line, 1, line).check();
     }
-    const STORY: &str = "broken_start_0 fails again and again on pacemaker02";
-    walk.step("a start that fails for ever is slowed down, and crm_mon says so", 3, "crm_mon -1")
-        .has(&[&format!("Slowed down: {STORY} (* times); "), "a*Started", "late*Started"])
+    const WARNING: &str = "broken_start_0 fails again and again on pacemaker02";
+    runner
+        .step("a start that fails for ever is slowed down, and crm_mon says so", 3, "crm_mon -1")
+        .has(&[&format!("Slowed down: {WARNING} (* times); "), "a*Started", "late*Started"])
         .within(90)
         .check();
-    walk.step("  its XML, too", 1, "crm_mon --output-as=xml")
-        .has(&[&format!("<error>{STORY}")])
+    runner
+        .step("  its XML, too", 1, "crm_mon --output-as=xml")
+        .has(&[&format!("<error>{WARNING}")])
         .within(20)
         .check();
-    let count = |walk: &Walk| -> io::Result<u32> {
-        Ok(walk.lab.sh(dc, TRANSITIONS)?.text.trim().parse().unwrap_or(0))
+    let count = |runner: &Walk| -> io::Result<u32> {
+        Ok(runner.lab.sh(dc, TRANSITIONS)?.text.trim().parse().unwrap_or(0))
     };
-    let before = count(walk)?;
+    let before = count(runner)?;
     std::thread::sleep(Duration::from_secs(8));
-    let n = count(walk)? - before;
+    let n = count(runner)? - before;
     let few = if n <= 6 { Ok(()) } else { Err(format!("{n} transitions in 8 seconds")) };
-    walk.verdict("  few transitions", few);
-    let line = format!("grep -c '{STORY}' /var/log/pacemaker/pacemaker.log");
-    walk.step("  one line in the log", dc, &line).has(&["1"]).lacks(&["2", "3", "4"]).check();
+    runner.verdict("  few transitions", few);
+    let line = format!("grep -c '{WARNING}' /var/log/pacemaker/pacemaker.log");
+    runner.step("  one line in the log", dc, &line).has(&["1"]).lacks(&["2", "3", "4"]).check();
 
     let line = "crm configure primitive other ocf:pacemaker:Dummy";
-    walk.step("meanwhile another resource", 1, line).check();
-    walk.step("  starts at once", 1, "crm_mon -1")
+    runner.step("meanwhile another resource", 1, line).check();
+    runner
+        .step("  starts at once", 1, "crm_mon -1")
         .has(&["other*Started pacemaker0"])
         .within(20)
         .check();
     let line = "crm_resource -r broken -p fail_start_on -v nobody";
-    walk.step("the cause is removed", 1, line).check();
-    walk.step("  the resource starts, and nothing is slowed down", 1, "crm_mon -1")
+    runner.step("the cause is removed", 1, line).check();
+    runner
+        .step("  the resource starts, and nothing is slowed down", 1, "crm_mon -1")
         .has(&["broken*Started pacemaker02"])
         .lacks(&["Slowed down"])
         .within(30)

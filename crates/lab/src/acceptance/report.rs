@@ -14,50 +14,52 @@ const IN_CIB: &str = "hush-in-the-cib";
 const IN_FILE: &str = "hush-in-a-file";
 const OLD: &str = "hush-of-yesterday";
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
-    walk.everything_on()?;
-    ssh(walk)?;
-    walk.step("no fencing here", 1, "crm configure property stonith-enabled=false").check();
-    secrets(walk);
-    logs(walk);
-    report(walk);
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+    runner.everything_on()?;
+    ssh(runner)?;
+    runner.step("no fencing here", 1, "crm configure property stonith-enabled=false").check();
+    secrets(runner);
+    logs(runner);
+    report(runner);
     Ok(())
 }
 
 /// Every host can reach the others.
-pub(super) fn ssh(walk: &mut Walk) -> io::Result<()> {
+pub(super) fn ssh(runner: &mut Walk) -> io::Result<()> {
     let line = "mkdir -p /run/lab/bin && cd /run/lab/bin && for name in ssh scp; do \
                 printf '#!/bin/sh\\nexec quorate lab-%s \"$@\"\\n' $name >$name; chmod 755 $name; done";
     for n in 1..=3 {
-        walk.step("stand-ins for ssh and scp", n, line).check();
+        runner.step("stand-ins for ssh and scp", n, line).check();
     }
     for n in 1..=3 {
         let line = format!("{PATH} exec quorate lab-sshd");
-        walk.lab.start(n, &["/bin/sh", "-c", &line], "/var/log/sshd.out")?;
+        runner.lab.start(n, &["/bin/sh", "-c", &line], "/var/log/sshd.out")?;
     }
     for n in 2..=3 {
         let line = format!("{PATH} ssh {} -- uname -n", name(n));
-        walk.step("  they get to other hosts", 1, &line).has(&[&name(n)]).within(10).check();
+        runner.step("  they get to other hosts", 1, &line).has(&[&name(n)]).within(10).check();
     }
     Ok(())
 }
 
-fn secrets(walk: &mut Walk) {
+fn secrets(runner: &mut Walk) {
     // The agent records its parameters.
     let line = "crm configure primitive keen ocf:pacemaker:Dummy params passwd=plain-to-see \
                 envfile=/run/lab/keen meta target-role=Stopped && crm_resource --wait";
-    walk.step("a resource with a password", 1, line).within(20).check();
+    runner.step("a resource with a password", 1, line).within(20).check();
     let line = format!(
         "{PATH} cibsecret delete keen passwd && {PATH} cibsecret set keen passwd {IN_FILE}"
     );
-    walk.step("cibsecret set", 1, &line)
+    runner
+        .step("cibsecret set", 1, &line)
         // Nodes are listed in CIB order, which depends on when they joined.
         .has(&[
             "INFO: syncing /var/lib/pacemaker/lrm/secrets/keen/passwd to * pacemaker02 *...",
             "INFO: syncing /var/lib/pacemaker/lrm/secrets/keen/passwd to * pacemaker03 *...",
         ])
         .check();
-    walk.step("  the CIB has it not", 1, "cibadmin -Q -o resources")
+    runner
+        .step("  the CIB has it not", 1, "cibadmin -Q -o resources")
         .has(&["name=\"passwd\" value=\"lrm://\""])
         .lacks(&[IN_FILE])
         .check();
@@ -66,13 +68,13 @@ fn secrets(walk: &mut Walk) {
                     file=/var/lib/pacemaker/lrm/secrets/keen/passwd && \
                     test \"$(stat -c '%a %u' $file)\" = \"600 $(id -u)\"";
         let line = format!("export {PATH}; {line}");
-        walk.step(&format!("  {} has it", name(n)), n, &line).has(&[IN_FILE]).check();
+        runner.step(&format!("  {} has it", name(n)), n, &line).has(&[IN_FILE]).check();
     }
     let line = "crm_resource -r keen --meta -p target-role -v Started && \
                 crm_resource --move -r keen -N pacemaker03 --force && crm_resource --wait";
-    walk.step("the agent gets it, on a node it was brought to", 1, line).within(20).check();
+    runner.step("the agent gets it, on a node it was brought to", 1, line).within(20).check();
     let line = format!("grep -x OCF_RESKEY_passwd={IN_FILE} /run/lab/keen");
-    walk.step("  its very bytes", 3, &line).within(10).check();
+    runner.step("  its very bytes", 3, &line).within(10).check();
     for (name, commands) in [
         ("unstash and stash", "unstash keen passwd|stash keen passwd"),
         ("-C leaves the CIB alone", "-C set other key v|-C get other key|-C delete other key"),
@@ -80,23 +82,26 @@ fn secrets(walk: &mut Walk) {
     ] {
         let line: Vec<String> =
             commands.split('|').map(|words| format!("{PATH} cibsecret {words}")).collect();
-        walk.step(&format!("cibsecret: {name}"), 1, &line.join(" && ")).lacks(&["ERROR"]).check();
+        runner.step(&format!("cibsecret: {name}"), 1, &line.join(" && ")).lacks(&["ERROR"]).check();
     }
     let line = format!("{PATH} cibsecret get keen passwd");
-    walk.step("  after which it is still there", 3, &line).has(&[IN_FILE]).check();
+    runner.step("  after which it is still there", 3, &line).has(&[IN_FILE]).check();
     let line = format!("{PATH} crm resource secret keen show passwd");
-    walk.step("  as the shell shows it", 2, &line).has(&[IN_FILE]).check();
+    runner.step("  as the shell shows it", 2, &line).has(&[IN_FILE]).check();
     let line = format!("{PATH} cibsecret get keen nosuch; [ $? = 78 ]");
-    walk.step("cibsecret: what is no secret", 1, &line).has(&["ERROR: *nothing to check"]).check();
+    runner
+        .step("cibsecret: what is no secret", 1, &line)
+        .has(&["ERROR: *nothing to check"])
+        .check();
 }
 
 /// Creates old and current logs that contain secrets.
-fn logs(walk: &mut Walk) {
+fn logs(runner: &mut Walk) {
     let line = format!(
         "crm configure primitive plain ocf:pacemaker:Dummy params passwd={OLD} && \
          crm_resource -r plain -p passwd -v {IN_CIB} && crm_resource --wait"
     );
-    walk.step("a password in the CIB, and one that was there", 1, &line).within(20).check();
+    runner.step("a password in the CIB, and one that was there", 1, &line).within(20).check();
     for n in 1..=3 {
         let line = format!(
             "now=$(date '+%b %e %T') && cd /var/log && \
@@ -104,14 +109,15 @@ fn logs(walk: &mut Walk) {
              echo \"$now $(uname -n) agent: connect passwd={OLD}, then -p {IN_CIB}\" >messages.1 && \
              gzip messages.1"
         );
-        walk.step(&format!("logs on {}", name(n)), n, &line).check();
+        runner.step(&format!("logs on {}", name(n)), n, &line).check();
     }
 }
 
-fn report(walk: &mut Walk) {
+fn report(runner: &mut Walk) {
     let from = "-f \"$(date -d '-1 hour' '+%F %T')\"";
     let line = format!("cd /var/tmp && {PATH} crm_report {from} all && tar xjf all.tar.bz2");
-    walk.step("crm_report collects three nodes", 1, &line)
+    runner
+        .step("crm_report collects three nodes", 1, &line)
         .has(&["Collected results are available in /var/tmp/all.tar.bz2"])
         .lacks(&["WARN"])
         .check();
@@ -120,22 +126,24 @@ fn report(walk: &mut Walk) {
                     sysinfo.txt report.out RUNNING pacemaker.log.extract.txt \
                     messages.extract.txt analysis.txt; do ls -s $file | grep -v '^0 [^R]'; done && \
                     grep -c . messages.extract.txt && cat messages.extract.txt";
-        walk.step(
-            &format!("  {} is there", name(n)),
-            1,
-            &format!("cd /var/tmp/all/{} && {line}", name(n)),
-        )
-        .has(&["cib.xml", "cib.txt", "crm_mon.txt", "corosync.conf", "corosync.dump"])
-        .has(&["members.txt", "sysinfo.txt", "report.out", "RUNNING", "analysis.txt"])
-        .has(&[
-            "pacemaker.log.extract.txt",
-            &format!("{} agent: ERROR: login with ****** failed", name(n)),
-        ])
-        .has(&["connect passwd=******"])
-        .check();
+        runner
+            .step(
+                &format!("  {} is there", name(n)),
+                1,
+                &format!("cd /var/tmp/all/{} && {line}", name(n)),
+            )
+            .has(&["cib.xml", "cib.txt", "crm_mon.txt", "corosync.conf", "corosync.dump"])
+            .has(&["members.txt", "sysinfo.txt", "report.out", "RUNNING", "analysis.txt"])
+            .has(&[
+                "pacemaker.log.extract.txt",
+                &format!("{} agent: ERROR: login with ****** failed", name(n)),
+            ])
+            .has(&["connect passwd=******"])
+            .check();
     }
     let line = "cd /var/tmp/all && ls */pengine/*.bz2 | wc -l | grep -v '^0$' && cat analysis.txt";
-    walk.step("  and what the scheduler was given", 1, line)
+    runner
+        .step("  and what the scheduler was given", 1, line)
         .has(&["Diff members.txt... OK", "Diff corosync.conf... OK", "Diff cib.xml... "])
         .has(&["Log pattern matches from pacemaker03:"])
         .check();
@@ -143,13 +151,14 @@ fn report(walk: &mut Walk) {
         "cd /var/tmp/all && find . -name '*.bz2' -exec bunzip2 {{}} + && \
          for secret in {IN_CIB} {IN_FILE} {OLD}; do ! grep -r $secret . || exit 1; done"
     );
-    walk.step("  but no secret", 1, &line).check();
+    runner.step("  but no secret", 1, &line).check();
     let line = format!(
         "cd /var/tmp && {PATH} crm_report {from} -n 'pacemaker01 pacemaker02 nowhere' some && \
          tar xjf some.tar.bz2 && ls some && \
          crm_report {from} -S -M -d one && ls one && crm_report -S {from} -d one; [ $? = 1 ]"
     );
-    walk.step("nodes that are named; one that is nowhere", 1, &line)
+    runner
+        .step("nodes that are named; one that is nowhere", 1, &line)
         .has(&["WARN: nowhere is not part of this report", "pacemaker02", "already exists"])
         .lacks(&["pacemaker03"])
         .check();

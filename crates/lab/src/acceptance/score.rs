@@ -56,7 +56,7 @@ mod tests {
     use super::Score;
 
     #[test]
-    fn what_is_printed_can_be_added_up() {
+    fn printed_scores_can_be_summed() {
         let score = Score {
             passed: 12,
             failed: vec!["a node joins".into()],

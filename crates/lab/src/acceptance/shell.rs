@@ -28,22 +28,22 @@ for unit; do case $unit in --*) continue;; esac
 done
 "#;
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     for n in 1..=3 {
-        walk.lab.reset(n, MODERN_CONF)?;
+        runner.lab.reset(n, MODERN_CONF)?;
     }
-    walk.everything_on()?;
+    runner.everything_on()?;
     for n in 1..=3 {
         let line = format!(
             "mkdir -p /run/lab/bin && cat >/run/lab/bin/systemctl <<'END'\n{SYSTEMCTL}END\n\
              chmod 755 /run/lab/bin/systemctl"
         );
-        walk.step("a stand-in for systemctl", n, &line).check();
+        runner.step("a stand-in for systemctl", n, &line).check();
     }
-    ssh(walk)?;
-    services(walk);
-    files(walk);
-    configuration(walk);
+    ssh(runner)?;
+    services(runner);
+    files(runner);
+    configuration(runner);
     Ok(())
 }
 
@@ -52,67 +52,81 @@ fn crm(words: &str) -> String {
     format!("{PATH} crm {words}")
 }
 
-fn services(walk: &mut Walk) {
-    walk.step("crm cluster status", 1, &crm("cluster status"))
+fn services(runner: &mut Walk) {
+    runner
+        .step("crm cluster status", 1, &crm("cluster status"))
         .has(&["Name: modern", "corosync *disabled/active", "nodeid: *3:*connected"])
         .check();
-    walk.step("crm cluster enable --all", 1, &crm("cluster enable --all"))
+    runner
+        .step("crm cluster enable --all", 1, &crm("cluster enable --all"))
         .has(&["INFO: Cluster services enabled on pacemaker03"])
         .check();
-    walk.step("  it is", 3, "ls /run/lab/enabled-pacemakerd").check();
-    walk.step("crm cluster stop NODE", 1, &crm("cluster stop pacemaker03"))
+    runner.step("  it is", 3, "ls /run/lab/enabled-pacemakerd").check();
+    runner
+        .step("crm cluster stop NODE", 1, &crm("cluster stop pacemaker03"))
         .has(&["INFO: Cluster services stopped on pacemaker03"])
         .check();
-    walk.step("  the others notice", 1, "crm_mon -1")
+    runner
+        .step("  the others notice", 1, "crm_mon -1")
         .has(&["OFFLINE: [ pacemaker03 ]"])
         .within(20)
         .check();
-    walk.step("crm cluster stop --all, from there", 3, &crm("cluster stop --all"))
+    runner
+        .step("crm cluster stop --all, from there", 3, &crm("cluster stop --all"))
         .has(&[
             "INFO: Cluster services already stopped on pacemaker03",
             "INFO: Cluster services stopped on pacemaker01",
             "INFO: Cluster services stopped on pacemaker02",
         ])
         .check();
-    walk.step("  no daemon is left", 1, "! pidof corosync pacemakerd pacemaker-based").check();
-    walk.step("crm cluster wait_for_startup gives up", 1, &crm("cluster wait_for_startup 1"))
+    runner.step("  no daemon is left", 1, "! pidof corosync pacemakerd pacemaker-based").check();
+    runner
+        .step("crm cluster wait_for_startup gives up", 1, &crm("cluster wait_for_startup 1"))
         .has(&["was not online within 1 s"])
         .fails()
         .check();
-    walk.step("crm corosync status without an engine", 1, &crm("corosync status"))
+    runner
+        .step("crm corosync status without an engine", 1, &crm("corosync status"))
         .has(&["corosync.service is not running!"])
         .fails()
         .check();
     let line = format!("{} && {}", crm("cluster start --all"), crm("cluster wait_for_startup"));
-    walk.step("crm cluster start --all, and wait", 1, &line)
+    runner
+        .step("crm cluster start --all, and wait", 1, &line)
         .has(&["INFO: Cluster services started on pacemaker03", "Node List:"])
         .check();
-    walk.step("  they are back", 1, "crm_mon -1")
+    runner
+        .step("  they are back", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
         .within(60)
         .check();
-    walk.step("a stranger is not started", 1, &crm("cluster start nosuch"))
+    runner
+        .step("a stranger is not started", 1, &crm("cluster start nosuch"))
         .has(&["ERROR: cluster.start: Node \"nosuch\" is not a cluster node"])
         .fails()
         .check();
-    walk.step("a node is in one cluster", 1, &crm("cluster init -y"))
+    runner
+        .step("a node is in one cluster", 1, &crm("cluster init -y"))
         .has(&["this host is already in use", "ERROR: cluster.init: nothing was changed"])
         .fails()
         .check();
 }
 
-fn files(walk: &mut Walk) {
-    walk.step("crm cluster run", 1, &crm("cluster run 'uname -n; id -u'"))
+fn files(runner: &mut Walk) {
+    runner
+        .step("crm cluster run", 1, &crm("cluster run 'uname -n; id -u'"))
         .has(&["INFO: [pacemaker02]", "pacemaker03"])
         .lacks(&["ERROR"])
         .check();
     let line = format!("echo one >/etc/motd && {}", crm("cluster copy /etc/motd"));
-    walk.step("crm cluster copy", 1, &line)
+    runner
+        .step("crm cluster copy", 1, &line)
         .has(&["INFO: pacemaker02", "INFO: pacemaker03"])
         .check();
-    walk.step("  it is there", 3, "grep -x one /etc/motd").check();
-    walk.step("  and another here", 1, "echo two >/etc/motd").check();
-    walk.step("crm cluster diff", 1, &crm("cluster diff /etc/motd"))
+    runner.step("  it is there", 3, "grep -x one /etc/motd").check();
+    runner.step("  and another here", 1, "echo two >/etc/motd").check();
+    runner
+        .step("crm cluster diff", 1, &crm("cluster diff /etc/motd"))
         .has(&["--- pacemaker02", "+++ pacemaker01", "-one", "+two"])
         .check();
     let folder = "/tmp/scripts/greet";
@@ -123,39 +137,45 @@ fn files(walk: &mut Walk) {
          printf '{script}' >{folder}/main.yml && {}",
         crm("--scriptdir=/tmp/scripts script run greet word=hello")
     );
-    walk.step("crm script run", 1, &line)
+    runner
+        .step("crm script run", 1, &line)
         .has(&["INFO: Install file on nodes", "INFO: Run shell command"])
         .lacks(&["ERROR"])
         .check();
-    walk.step("  it was done everywhere", 3, "grep -x 'we say hello' /etc/motd").check();
+    runner.step("  it was done everywhere", 3, "grep -x 'we say hello' /etc/motd").check();
 }
 
-fn configuration(walk: &mut Walk) {
+fn configuration(runner: &mut Walk) {
     let conf = "/etc/corosync/corosync.conf";
-    walk.step("what the engine would refuse is refused", 1, &crm("corosync set totem.token soon"))
+    runner
+        .step("what the engine would refuse is refused", 1, &crm("corosync set totem.token soon"))
         .has(&["stays as it was*totem.token*expected to be integer"])
         .fails()
         .check();
     let line = format!("chmod 640 {conf} && {}", crm("corosync set totem.token 2500"));
-    walk.step("crm corosync set", 1, &line).check();
-    walk.step("  the rest of the file stays", 1, &format!("stat -c %a {conf}; cat {conf}"))
+    runner.step("crm corosync set", 1, &line).check();
+    runner
+        .step("  the rest of the file stays", 1, &format!("stat -c %a {conf}; cat {conf}"))
         .has(&["640", "    token: 2500", "        ring0_addr: 192.168.100.12"])
         .check();
     let line = format!("{} && {}", crm("corosync push"), crm("corosync reload"));
-    walk.step("crm corosync push and reload", 1, &line).has(&["INFO: pacemaker02"]).check();
-    walk.step("  another engine has it", 3, "corosync-cmapctl totem.token")
+    runner.step("crm corosync push and reload", 1, &line).has(&["INFO: pacemaker02"]).check();
+    runner
+        .step("  another engine has it", 3, "corosync-cmapctl totem.token")
         .has(&["= 2500"])
         .within(10)
         .check();
-    walk.step("crm corosync diff", 2, &crm("corosync diff")).lacks(&["+++"]).check();
+    runner.step("crm corosync diff", 2, &crm("corosync diff")).lacks(&["+++"]).check();
     let add = "corosync add-node 192.168.100.13 pacemaker04";
     let line =
         format!("{} && {} && {}", crm(add), crm(add), crm("corosync get nodelist.node.nodeid"));
-    walk.step("crm corosync add-node, twice", 1, &line)
+    runner
+        .step("crm corosync add-node, twice", 1, &line)
         .has(&["WARNING: 192.168.100.13 already in corosync.conf", "4"])
         .check();
-    walk.step("crm corosync pull", 1, &crm("corosync pull pacemaker02")).check();
-    walk.step("  brings back what was there", 1, &format!("grep -c 192.168.100.13 {conf}"))
+    runner.step("crm corosync pull", 1, &crm("corosync pull pacemaker02")).check();
+    runner
+        .step("  brings back what was there", 1, &format!("grep -c 192.168.100.13 {conf}"))
         .has(&["0"])
         .fails()
         .check();

@@ -8,15 +8,16 @@ use super::{MODERN_CONF, Walk};
 const LISTEN: &str = "import socket, time; s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); \
                       s.bind(('192.168.100.10', 5405)); time.sleep(3600)";
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
-    walk.lab.reset(1, MODERN_CONF)?;
-    walk.lab.power_on(1)?;
-    launcher_alone(walk);
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+    runner.lab.reset(1, MODERN_CONF)?;
+    runner.lab.power_on(1)?;
+    launcher_alone(runner);
     let conf = "/etc/corosync/corosync.conf";
     let line = format!(
         "sed '0,/ring0_addr/s//ring0_adr/' {conf} >/tmp/misspelt; corosync -t -c /tmp/misspelt"
     );
-    walk.step("a misspelt key is named with its line, and the right one", 1, &line)
+    runner
+        .step("a misspelt key is named with its line, and the right one", 1, &line)
         .has(&[
             "/tmp/misspelt:10: key `nodelist.node.ring0_adr` is not known: is `ring0_addr` meant?",
         ])
@@ -24,22 +25,24 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
         .check();
     let line =
         format!("printf '\\357\\273\\277' | cat - {conf} >/tmp/marked; corosync -t -c /tmp/marked");
-    walk.step("a file with a byte-order mark is read", 1, &line).check();
+    runner.step("a file with a byte-order mark is read", 1, &line).check();
     let line = format!("sed 's/$/\\r/' {conf} >/tmp/dos; corosync -t -c /tmp/dos");
-    walk.step("and one with line ends of Windows", 1, &line).check();
+    runner.step("and one with line ends of Windows", 1, &line).check();
     let line = format!("iconv -t UTF-16 {conf} >/tmp/wide; corosync -t -c /tmp/wide");
-    walk.step("UTF-16 is named as such", 1, &line).has(&["saved as UTF-16"]).fails().check();
+    runner.step("UTF-16 is named as such", 1, &line).has(&["saved as UTF-16"]).fails().check();
 
     let line = format!(
         "sed 's,to_syslog: no,to_logfile: yes\\n logfile: /var/log/no/such.log,' {conf} >/tmp/log; \
          quorate doctor -c /tmp/log"
     );
-    walk.step("the doctor misses the folder of the log", 1, &line)
+    runner
+        .step("the doctor misses the folder of the log", 1, &line)
         .has(&["the folder for its log, /var/log/no, is missing"])
         .fails()
         .check();
-    walk.lab.start(1, &["python3", "-c", LISTEN], "/var/log/listen.out")?;
-    walk.step("and sees who has the port", 1, "quorate doctor")
+    runner.lab.start(1, &["python3", "-c", LISTEN], "/var/log/listen.out")?;
+    runner
+        .step("and sees who has the port", 1, "quorate doctor")
         .has(&["another program uses UDP port 5405 on 192.168.100.10"])
         .fails()
         .within(10)
@@ -47,14 +50,15 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-fn launcher_alone(walk: &mut Walk) {
+fn launcher_alone(runner: &mut Walk) {
     for signal in ["INT", "TERM"] {
         // 124: it ended by that signal; 137: it had to be killed.
         let line = format!("timeout -s {signal} -k 5 2 pacemakerd; test $? = 124");
         let name = format!("pacemakerd without corosync ends on SIG{signal}");
-        walk.step(&name, 1, &line).check();
+        runner.step(&name, 1, &line).check();
     }
-    walk.step("  and said what it waited for", 1, "cat /var/log/pacemaker/pacemaker.log")
+    runner
+        .step("  and said what it waited for", 1, "cat /var/log/pacemaker/pacemaker.log")
         .has(&["notice: Waiting for Corosync, for 15 seconds at most"])
         .check();
 }

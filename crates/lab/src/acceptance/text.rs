@@ -27,59 +27,63 @@ esac
 "#;
 
 /// An agent that prints 60 MB instead of metadata.
-const TALKER: &str = "#!/bin/sh\nhead -c 60000000 /dev/zero | tr '\\0' x\n";
+const VERBOSE_AGENT: &str = "#!/bin/sh\nhead -c 60000000 /dev/zero | tr '\\0' x\n";
 
 /// Exits with 0 if there is a byte that no XML may have.
 const HAS_CONTROLS: &str = "LC_ALL=C grep -q '[[:cntrl:]]'";
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     for n in 1..=3 {
-        for (name, script) in [("coloured", AGENT), ("talker", TALKER)] {
-            walk.lab.add_to_usr(n, &format!("lib/ocf/resource.d/lab/{name}"), script)?;
+        for (name, script) in [("coloured", AGENT), ("talker", VERBOSE_AGENT)] {
+            runner.lab.add_to_usr(n, &format!("lib/ocf/resource.d/lab/{name}"), script)?;
         }
     }
-    old_document(walk)?;
-    walk.everything_on()?;
-    walk.step("fencing is off for this one", 1, "crm configure property stonith-enabled=false")
+    old_document(runner)?;
+    runner.everything_on()?;
+    runner
+        .step("fencing is off for this one", 1, "crm configure property stonith-enabled=false")
         .check();
-    values(walk);
-    agents(walk);
-    reasons(walk);
+    values(runner);
+    agents(runner);
+    reasons(runner);
     Ok(())
 }
 
 /// A document as older versions wrote it, with a control character in it.
-fn old_document(walk: &mut Walk) -> io::Result<()> {
-    walk.power_on(1)?;
-    walk.step(
-        "a document of old holds a raw control character",
-        1,
-        "mkdir -p /var/lib/pacemaker/cib && cd /var/lib/pacemaker/cib && \
+fn old_document(runner: &mut Walk) -> io::Result<()> {
+    runner.power_on(1)?;
+    runner
+        .step(
+            "a document of old holds a raw control character",
+            1,
+            "mkdir -p /var/lib/pacemaker/cib && cd /var/lib/pacemaker/cib && \
          cibadmin --empty > /tmp/old.xml && CIB_file=/tmp/old.xml crm_attribute -n old -v @red && \
          sed 's/@red/\\x1b[31mred/; s/ epoch=\"[0-9]*\"/ epoch=\"90\"/' /tmp/old.xml > cib.xml && \
          chown -R hacluster:haclient . ; grep -c \"$(printf '\\033')\" cib.xml",
-    )
-    .has(&["1"])
-    .check();
-    walk.lab.start_cluster(1)?;
-    walk.step("it is read, and escaped", 1, "crm_attribute -n old -G -q")
+        )
+        .has(&["1"])
+        .check();
+    runner.lab.start_cluster(1)?;
+    runner
+        .step("it is read, and escaped", 1, "crm_attribute -n old -G -q")
         .has(&["\\033[31mred"])
         .within(60)
         .check();
-    walk.step(
-        "the file is in order, which is said once",
-        1,
-        &format!(
-            "sed 's/\\t/ /g' /var/lib/pacemaker/cib/cib.xml | {HAS_CONTROLS} && exit 1; \
+    runner
+        .step(
+            "the file is in order, which is said once",
+            1,
+            &format!(
+                "sed 's/\\t/ /g' /var/lib/pacemaker/cib/cib.xml | {HAS_CONTROLS} && exit 1; \
              echo said $(grep -c 'octal numbers' /var/log/pacemaker/pacemaker.log)"
-        ),
-    )
-    .has(&["said 1"])
-    .check();
+            ),
+        )
+        .has(&["said 1"])
+        .check();
     Ok(())
 }
 
-fn values(walk: &mut Walk) {
+fn values(runner: &mut Walk) {
     for (what, set, get) in [
         (
             "an option",
@@ -100,41 +104,50 @@ fn values(walk: &mut Walk) {
             "crm_attribute -n raw -G -q",
         ),
     ] {
-        walk.step(&format!("{what} with a control character"), 1, set).any_status().check();
-        walk.step(&format!("{what} has it as a number"), 1, get)
+        runner.step(&format!("{what} with a control character"), 1, set).any_status().check();
+        runner
+            .step(&format!("{what} has it as a number"), 1, get)
             .has(&["*\\033[31mred*"])
             .within(20)
             .check();
     }
-    walk.step("line ends survive", 1, "crm_attribute -n two -v \"$(printf 'a\\nb\\tc')\"").check();
-    walk.step("as stored for scripts", 2, "crm_attribute -n two -G -q").has(&["a", "b\tc"]).check();
-    walk.step("in one line for people", 2, "crm_attribute -n two -G")
+    runner
+        .step("line ends survive", 1, "crm_attribute -n two -v \"$(printf 'a\\nb\\tc')\"")
+        .check();
+    runner
+        .step("as stored for scripts", 2, "crm_attribute -n two -G -q")
+        .has(&["a", "b\tc"])
+        .check();
+    runner
+        .step("in one line for people", 2, "crm_attribute -n two -G")
         .has(&["*value=a\\nb\\tc"])
         .check();
 }
 
-fn agents(walk: &mut Walk) {
-    walk.step("a service that fails in colours", 1, "cibadmin -C -o resources -X '<primitive id=\"tbad\" class=\"ocf\" provider=\"lab\" type=\"coloured\"/>'")
+fn agents(runner: &mut Walk) {
+    runner.step("a service that fails in colours", 1, "cibadmin -C -o resources -X '<primitive id=\"tbad\" class=\"ocf\" provider=\"lab\" type=\"coloured\"/>'")
         .check();
-    walk.step("its reason is shown escaped", 2, "crm_mon -1")
+    runner
+        .step("its reason is shown escaped", 2, "crm_mon -1")
         .has(&["*cannot start: \\033[31mport in use\\033[0m\\007 caf\\351*"])
         .within(60)
         .check();
-    walk.step(
+    runner.step(
         "the document is one for everybody",
         2,
         &format!("cibadmin -Q > /tmp/all.xml; xmllint --noout /tmp/all.xml && ! {HAS_CONTROLS} /tmp/all.xml"),
     )
     .check();
-    walk.step("the cluster goes on", 1, "crm_resource --wait --timeout=60").within(60).check();
-    walk.step("60 MB of metadata", 1, "crm_resource --show-metadata ocf:lab:talker")
+    runner.step("the cluster goes on", 1, "crm_resource --wait --timeout=60").within(60).check();
+    runner
+        .step("60 MB of metadata", 1, "crm_resource --show-metadata ocf:lab:talker")
         .fails()
         .has(&["*too long*"])
         .check();
 }
 
-fn full_disk(walk: &mut Walk) {
-    walk.step(
+fn full_disk(runner: &mut Walk) {
+    runner.step(
         "a full disk is named, and the file is the old one",
         1,
         "mkdir -p /mnt/full && mount -t tmpfs -o size=16k none /mnt/full && \
@@ -149,11 +162,11 @@ fn full_disk(walk: &mut Walk) {
 }
 
 /// Error messages include the underlying cause.
-fn reasons(walk: &mut Walk) {
-    if walk.can("text: a full disk", "mounts") {
-        full_disk(walk);
+fn reasons(runner: &mut Walk) {
+    if runner.can("text: a full disk", "mounts") {
+        full_disk(runner);
     }
-    walk.step(
+    runner.step(
         "a document that is not well-formed is named with the place",
         1,
         "printf '<cib>\\n  <a>\\n</cib>' > /tmp/bad.xml; CIB_file=/tmp/bad.xml crm_attribute -n a -G",
@@ -161,7 +174,7 @@ fn reasons(walk: &mut Walk) {
     .fails()
     .has(&["/tmp/bad.xml: not well-formed: line 3*</a>*"])
     .check();
-    walk.step(
+    runner.step(
         "a request over the limit is told how to raise it",
         1,
         "{ printf '<primitive id=\"big\" class=\"ocf\" provider=\"heartbeat\" type=\"Dummy\" description=\"'; \
@@ -171,12 +184,13 @@ fn reasons(walk: &mut Walk) {
     .fails()
     .has(&["*131072*PCMK_ipc_buffer=*"])
     .check();
-    walk.step(
-        "300 MB of nothing is refused at once",
-        1,
-        "truncate -s 300M /tmp/nothing.xml; CIB_file=/tmp/nothing.xml timeout 5 crm_mon -1",
-    )
-    .fails()
-    .has(&["*no text*"])
-    .check();
+    runner
+        .step(
+            "300 MB of nothing is refused at once",
+            1,
+            "truncate -s 300M /tmp/nothing.xml; CIB_file=/tmp/nothing.xml timeout 5 crm_mon -1",
+        )
+        .fails()
+        .has(&["*no text*"])
+        .check();
 }

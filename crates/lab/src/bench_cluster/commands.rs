@@ -15,7 +15,7 @@ const TIMED: &str =
 impl Cluster<'_> {
     /// Runs each command on an idle cluster with one resource.
     pub(super) fn commands(&mut self) -> io::Result<()> {
-        self.ask(1, "crm configure primitive d ocf:pacemaker:Dummy")?;
+        self.run_checked(1, "crm configure primitive d ocf:pacemaker:Dummy")?;
         self.idle(1)?;
         // Make sure that the first move below changes the node. Ignore the error if `d` is already
         // here.
@@ -37,11 +37,11 @@ impl Cluster<'_> {
             for command in commands.iter().cycle().take(TIMES) {
                 self.idle(1)?;
                 let line = format!("bash -c '{}'", TIMED.replace("COMMAND", command));
-                let said = self.ask(1, &line)?;
+                let output = self.run_checked(1, &line)?;
                 // The command's standard error follows the time.
-                let time = said.lines().next().unwrap_or_default();
+                let time = output.lines().next().unwrap_or_default();
                 let microseconds: f64 = time.trim().parse().map_err(|_| {
-                    io::Error::other(format!("`{command}`: expected a time, found `{said}`"))
+                    io::Error::other(format!("`{command}`: expected a time, found `{output}`"))
                 })?;
                 self.table.note(&format!("`{what}`, ms"), self.side, microseconds / 1000.0);
             }

@@ -13,7 +13,7 @@ use super::Cluster;
 use crate::lab::name;
 
 const CLIENTS: usize = 5;
-const CHANGING: Duration = Duration::from_secs(60);
+const CHANGE_PERIOD: Duration = Duration::from_secs(60);
 /// Delay before the joining node is powered on.
 const JOINS_AFTER: Duration = Duration::from_secs(10);
 
@@ -21,9 +21,9 @@ impl Cluster<'_> {
     pub(super) fn with_document(&mut self, megabytes: usize) -> io::Result<()> {
         let nodes = self.size.nodes;
         self.step("the document is loaded", |c| {
-            let made_up = made_up(nodes, megabytes * 1_000_000);
+            let generated = generated(nodes, megabytes * 1_000_000);
             c.replace(
-                &made_up,
+                &generated,
                 &[("stop-all-resources", "true"), ("enable-startup-probes", "false")],
             )?;
             c.idle(1)
@@ -46,14 +46,14 @@ impl Cluster<'_> {
             for (client, child) in clients.into_iter().enumerate() {
                 changes += c.count(client, child)?;
             }
-            let done = begun + CHANGING;
+            let done = begun + CHANGE_PERIOD;
             c.idle(1)?;
             Ok(done)
         })?;
         self.table.note(
             "changes a second, by 5 clients at once (cibadmin -M)",
             self.side,
-            changes as f64 / CHANGING.as_secs_f64(),
+            changes as f64 / CHANGE_PERIOD.as_secs_f64(),
         );
         if let Some(joined) = joined {
             self.table.note(
@@ -68,7 +68,7 @@ impl Cluster<'_> {
     /// Starts a client on host `n` that increments an option for a minute and prints a line per
     /// acknowledged change.
     fn change(&self, n: usize, client: usize) -> io::Result<Child> {
-        let seconds = CHANGING.as_secs();
+        let seconds = CHANGE_PERIOD.as_secs();
         let set = format!("bench-{client}");
         let line = format!(
             "n=0; timeout {seconds} sh -c 'while :; do n=$((n+1)); cibadmin -M -c -o \
@@ -85,10 +85,11 @@ impl Cluster<'_> {
 
     /// Counts a client's changes and checks that the last acknowledged one is in the CIB.
     fn count(&self, client: usize, child: Child) -> io::Result<usize> {
-        let said = child.wait_with_output()?;
-        let said = String::from_utf8_lossy(&said.stdout);
-        let last: usize = said.lines().last().and_then(|line| line.parse().ok()).unwrap_or(0);
-        let there = self.ask(1, &format!("crm_attribute -t crm_config -n bench-{client} -G -q"));
+        let output = child.wait_with_output()?;
+        let output = String::from_utf8_lossy(&output.stdout);
+        let last: usize = output.lines().last().and_then(|line| line.parse().ok()).unwrap_or(0);
+        let there =
+            self.run_checked(1, &format!("crm_attribute -t crm_config -n bench-{client} -G -q"));
         let there = there.ok().and_then(|text| text.trim().parse().ok()).unwrap_or(0);
         if there < last {
             let host = name(1);
@@ -96,12 +97,12 @@ impl Cluster<'_> {
                 "a change is lost: client {client} was told of {last}, {host} has {there}"
             )));
         }
-        Ok(said.lines().count())
+        Ok(output.lines().count())
     }
 }
 
 /// The text of a document of about that many bytes: resources, their operations and constraints.
-fn made_up(nodes: usize, bytes: usize) -> String {
+fn generated(nodes: usize, bytes: usize) -> String {
     const SOME: usize = 1000;
     let of = |resources| big(nodes, resources, State::Start);
     of(SOME * bytes / of(SOME).len())
@@ -112,9 +113,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn made_up_documents_have_their_size() {
+    fn generated_cib_has_requested_size() {
         for megabytes in [1, 3] {
-            let length = made_up(3, megabytes * 1_000_000).len();
+            let length = generated(3, megabytes * 1_000_000).len();
             let off = length.abs_diff(megabytes * 1_000_000);
             assert!(off < megabytes * 50_000, "{megabytes} MB: {length} bytes");
         }

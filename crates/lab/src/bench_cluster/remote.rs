@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use xml::Element;
 
-use super::{Cluster, PATIENCE};
+use super::{Cluster, TIMEOUT};
 use crate::bench::Side;
 use crate::demo::engine_conf_with_token;
 use crate::lab::{address, name, wait_until};
@@ -16,12 +16,12 @@ impl Cluster<'_> {
         let nodes = self.size.nodes;
         let daemon = self.remote_daemon()?;
         for n in 1..=nodes {
-            self.bring_key(n)?;
+            self.install_key(n)?;
         }
         for n in nodes + 1..=nodes + remote {
             self.lab.reset(n, &engine_conf_with_token(nodes, std::time::Duration::from_secs(1)))?;
             self.lab.set_tree(n, tree, self.side == Side::Ours);
-            self.bring_key(n)?;
+            self.install_key(n)?;
             self.lab.power_on(n)?;
             self.lab.start(n, &[&daemon], "/var/log/pacemaker-remoted.out")?;
         }
@@ -55,7 +55,7 @@ impl Cluster<'_> {
         Ok("/run/lab/pacemaker-remoted".to_owned())
     }
 
-    fn bring_key(&self, n: usize) -> io::Result<()> {
+    fn install_key(&self, n: usize) -> io::Result<()> {
         let folder = self.lab.host(n).disk().join("etc/pacemaker");
         std::fs::create_dir_all(&folder)?;
         std::fs::write(folder.join("authkey"), "a key for measurements, of no secrecy at all")
@@ -65,8 +65,9 @@ impl Cluster<'_> {
     fn all_online(&self, n: usize, remote: usize) -> io::Result<()> {
         let begun = Instant::now();
         let mut there = 0;
-        wait_until(PATIENCE, || {
-            there = self.lab.sh(n, "timeout 30 crm_mon -1").map_or(0, |said| online(&said.text));
+        wait_until(TIMEOUT, || {
+            there =
+                self.lab.sh(n, "timeout 30 crm_mon -1").map_or(0, |output| online(&output.text));
             there == remote
         })
         .map(drop)

@@ -19,26 +19,26 @@
 
 use std::collections::BTreeMap;
 
-use crate::talk::is_in_parts;
+use crate::talk::is_fragmented;
 
-use super::record::{Event, MessageId, Record, Ring, Why};
+use super::record::{Cause, Event, MessageId, Record, Ring};
 
 /// Maximum number of violations reported per kind.
-const TOLD: usize = 6;
+const REPORTED_MAX: usize = 6;
 /// How many messages from our engine a new member may miss: the one in transit when it joined, and
 /// a few delivered before its join was announced.
-const LACKED_MAX: usize = 4;
+const MISSED_MAX: usize = 4;
 
 /// Returns the violations found in these records.
 pub(crate) fn check(records: &[Record]) -> Vec<String> {
     let mut found = Vec::new();
     for record in records {
-        found.extend(senders(record).into_iter().take(TOLD));
+        found.extend(senders(record).into_iter().take(REPORTED_MAX));
         found.extend(own(record));
     }
-    found.extend(order(records).into_iter().take(TOLD));
-    found.extend(memberships(records).into_iter().take(TOLD));
-    found.extend(synchrony(records).into_iter().take(TOLD));
+    found.extend(order(records).into_iter().take(REPORTED_MAX));
+    found.extend(memberships(records).into_iter().take(REPORTED_MAX));
+    found.extend(synchrony(records).into_iter().take(REPORTED_MAX));
     found
 }
 
@@ -65,7 +65,7 @@ fn senders(record: &Record) -> Vec<String> {
                 present.insert(*node, (*pid, Expect::Any));
             }
             Event::Joined { node, pid, why } => {
-                let expect = if *why == Why::Itself { Expect::First } else { Expect::Any };
+                let expect = if *why == Cause::Process { Expect::First } else { Expect::Any };
                 present.insert(*node, (*pid, expect));
             }
             Event::Left { node, pid, .. } => {
@@ -79,7 +79,7 @@ fn senders(record: &Record) -> Vec<String> {
             }
             Event::Ring { .. } => {}
             Event::Message(id) => {
-                let known = highest.get(&(id.node, id.life)).copied();
+                let known = highest.get(&(id.node, id.incarnation)).copied();
                 let why = match present.get(&id.node).map(|(_, expect)| *expect) {
                     None => Some("from no member".to_owned()),
                     Some(Expect::First) if id.count != 0 => Some("is its first".to_owned()),
@@ -88,16 +88,18 @@ fn senders(record: &Record) -> Vec<String> {
                     }
                     Some(Expect::After(last)) => {
                         let next = MessageId { count: last.count.wrapping_add(1), ..last };
-                        let is_let_pass =
-                            || known.is_none_or(|known| id.count > known) && forgets(record, at);
-                        (*id != next && !is_let_pass()).then(|| format!("after {last:?}"))
+                        let is_tolerated = || {
+                            known.is_none_or(|known| id.count > known) && may_omit_leave(record, at)
+                        };
+                        (*id != next && !is_tolerated()).then(|| format!("after {last:?}"))
                     }
                 };
                 if let Some(why) = why {
                     found.push(format!("{record}: {id:?} {why}"));
                 }
                 present.entry(id.node).and_modify(|(_, expect)| *expect = Expect::After(*id));
-                highest.insert((id.node, id.life), known.map_or(id.count, |k| k.max(id.count)));
+                highest
+                    .insert((id.node, id.incarnation), known.map_or(id.count, |k| k.max(id.count)));
             }
         }
     }
@@ -106,7 +108,7 @@ fn senders(record: &Record) -> Vec<String> {
 
 /// Whether Debian's engine may have omitted a leave near this event: ring numbers were skipped at
 /// or between the surrounding memberships.
-fn forgets(record: &Record, at: usize) -> bool {
+fn may_omit_leave(record: &Record, at: usize) -> bool {
     let ring = |event: &Event| match event {
         Event::Ring { ring, .. } => Some(*ring),
         _ => None,
@@ -127,7 +129,9 @@ fn skips(from: Ring, to: Ring) -> bool {
 
 fn own(record: &Record) -> Option<String> {
     let sent = record.ended?;
-    let own = record.messages().filter(|id| (id.node, id.life) == (record.node, record.life));
+    let own = record
+        .messages()
+        .filter(|id| (id.node, id.incarnation) == (record.node, record.incarnation));
     let delivered = own.count();
     (delivered != sent as usize)
         .then(|| format!("{record}: sent {sent}, delivered {delivered} of them"))
@@ -171,7 +175,7 @@ fn memberships(records: &[Record]) -> Vec<String> {
 
 /// Two consecutive memberships and the members that moved between them together.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-struct Passage {
+struct ViewChange {
     from: Ring,
     to: Ring,
     survivors: Vec<u32>,
@@ -179,13 +183,13 @@ struct Passage {
 
 /// An event delivered between two memberships.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Thing {
+enum Delivery {
     Message(MessageId),
     Joined { node: u32, pid: u32 },
     Left { node: u32 },
 }
 
-struct Leg<'a> {
+struct Interval<'a> {
     record: &'a Record,
     /// Whether the client joined during this interval.
     is_first: bool,
@@ -193,13 +197,13 @@ struct Leg<'a> {
     /// messages: it cannot reassemble one that was already partly sent, nor those that share its
     /// packets (`totem.md` §8.4).
     fresh: Vec<u32>,
-    things: Vec<Thing>,
+    deliveries: Vec<Delivery>,
 }
 
-fn legs(record: &Record) -> Vec<(Passage, Leg<'_>)> {
+fn intervals(record: &Record) -> Vec<(ViewChange, Interval<'_>)> {
     let mut found = Vec::new();
     let mut from: Option<(Ring, Vec<u32>)> = None;
-    let mut things = Vec::new();
+    let mut deliveries = Vec::new();
     let mut lost = Vec::new();
     // New nodes in this interval and in the next.
     let (mut fresh, mut coming) = (Vec::new(), Vec::new());
@@ -211,30 +215,32 @@ fn legs(record: &Record) -> Vec<(Passage, Leg<'_>)> {
     for event in &record.events[start..] {
         match event {
             Event::Present { .. } | Event::Garbled { .. } => {}
-            Event::Message(id) if is_in_parts(id.count) => {}
-            Event::Message(id) => things.push(Thing::Message(*id)),
-            Event::Joined { node, pid, why: Why::Itself } => {
-                things.push(Thing::Joined { node: *node, pid: *pid });
+            Event::Message(id) if is_fragmented(id.count) => {}
+            Event::Message(id) => deliveries.push(Delivery::Message(*id)),
+            Event::Joined { node, pid, why: Cause::Process } => {
+                deliveries.push(Delivery::Joined { node: *node, pid: *pid });
             }
-            Event::Left { node, why: Why::Itself, .. } => things.push(Thing::Left { node: *node }),
+            Event::Left { node, why: Cause::Process, .. } => {
+                deliveries.push(Delivery::Left { node: *node })
+            }
             Event::Joined { node, .. } => coming.push(*node),
             Event::Left { node, .. } => lost.push(*node),
             Event::Ring { ring, members } => {
-                let things = std::mem::take(&mut things);
+                let deliveries = std::mem::take(&mut deliveries);
                 let lost = std::mem::take(&mut lost);
                 // A node counts as new until a message from it is delivered.
-                let has_spoken = |node: &u32| {
-                    things
-                        .iter()
-                        .any(|thing| matches!(thing, Thing::Message(id) if id.node == *node))
+                let has_sent = |node: &u32| {
+                    deliveries.iter().any(
+                        |delivery| matches!(delivery, Delivery::Message(id) if id.node == *node),
+                    )
                 };
-                coming.extend(fresh.iter().filter(|node| !has_spoken(node)));
+                coming.extend(fresh.iter().filter(|node| !has_sent(node)));
                 let was_fresh = std::mem::replace(&mut fresh, std::mem::take(&mut coming));
-                let is_told_again = from.as_ref().is_some_and(|(from, _)| from == ring);
-                if from.is_none() || is_told_again {
+                let is_repeated = from.as_ref().is_some_and(|(from, _)| from == ring);
+                if from.is_none() || is_repeated {
                     fresh.clone_from(members);
                 }
-                if is_told_again {
+                if is_repeated {
                     // A client that joins during synchronisation gets the membership twice, at once
                     // and on completion. Start at the second.
                     is_first = false;
@@ -246,8 +252,11 @@ fn legs(record: &Record) -> Vec<(Passage, Leg<'_>)> {
                         continue;
                     }
                     survivors.retain(|node| !lost.contains(node) && members.contains(node));
-                    let passage = Passage { from, to: *ring, survivors };
-                    found.push((passage, Leg { record, is_first, fresh: was_fresh, things }));
+                    let view_change = ViewChange { from, to: *ring, survivors };
+                    found.push((
+                        view_change,
+                        Interval { record, is_first, fresh: was_fresh, deliveries },
+                    ));
                     is_first = false;
                 }
             }
@@ -257,18 +266,19 @@ fn legs(record: &Record) -> Vec<(Passage, Leg<'_>)> {
 }
 
 fn synchrony(records: &[Record]) -> Vec<String> {
-    let mut together: BTreeMap<Passage, Vec<Leg<'_>>> = BTreeMap::new();
-    for (passage, leg) in records.iter().flat_map(legs) {
-        together.entry(passage).or_default().push(leg);
+    let mut together: BTreeMap<ViewChange, Vec<Interval<'_>>> = BTreeMap::new();
+    for (view_change, interval) in records.iter().flat_map(intervals) {
+        together.entry(view_change).or_default().push(interval);
     }
     let is_ours = |id: &MessageId| {
-        let is_it = |record: &&Record| (record.node, record.life) == (id.node, id.life);
+        let is_it =
+            |record: &&Record| (record.node, record.incarnation) == (id.node, id.incarnation);
         records.iter().find(is_it).is_some_and(|record| !record.is_debian)
     };
     let mut found = Vec::new();
-    for (passage, legs) in &together {
-        for (at, one) in legs.iter().enumerate() {
-            for other in &legs[..at] {
+    for (view_change, intervals) in &together {
+        for (at, one) in intervals.iter().enumerate() {
+            for other in &intervals[..at] {
                 let (mine, theirs) = (since_join(one, other), since_join(other, one));
                 found.extend(too_early(mine, theirs, other, is_ours));
                 found.extend(too_early(theirs, mine, one, is_ours));
@@ -282,8 +292,8 @@ fn synchrony(records: &[Record]) -> Vec<String> {
                      number {place}: {:?}, {:?}",
                     one.record,
                     other.record,
-                    passage.from,
-                    passage.to,
+                    view_change.from,
+                    view_change.to,
                     mine.len(),
                     theirs.len(),
                     mine.get(place),
@@ -296,49 +306,53 @@ fn synchrony(records: &[Record]) -> Vec<String> {
 }
 
 /// The events of `one` since `other` joined; all of them if `other` was already a member.
-fn since_join<'a>(one: &'a Leg<'_>, other: &Leg<'_>) -> &'a [Thing] {
+fn since_join<'a>(one: &'a Interval<'_>, other: &Interval<'_>) -> &'a [Delivery] {
     let (node, pid) = (other.record.node, other.record.pid);
-    let joined = one.things.iter().rposition(|thing| *thing == Thing::Joined { node, pid });
+    let joined =
+        one.deliveries.iter().rposition(|delivery| *delivery == Delivery::Joined { node, pid });
     match joined {
         // The new member starts at the membership event that directly follows its own join.
-        Some(at) if other.is_first => &one.things[at + 1..],
-        _ => &one.things,
+        Some(at) if other.is_first => &one.deliveries[at + 1..],
+        _ => &one.deliveries,
     }
 }
 
 /// Omits the initial messages that `other` may have missed from new nodes.
-fn whole(things: &[Thing], theirs: &[Thing], other: &Leg<'_>) -> Vec<Thing> {
-    things.iter().filter(|thing| early(thing, theirs, other).is_none()).copied().collect()
+fn whole(deliveries: &[Delivery], theirs: &[Delivery], other: &Interval<'_>) -> Vec<Delivery> {
+    deliveries.iter().filter(|delivery| early(delivery, theirs, other).is_none()).copied().collect()
 }
 
 /// Whether an event is an initial message that `other` may have missed.
-fn early(thing: &Thing, theirs: &[Thing], other: &Leg<'_>) -> Option<MessageId> {
-    let message = |thing: &Thing| match thing {
-        Thing::Message(id) => Some(*id),
-        Thing::Joined { .. } | Thing::Left { .. } => None,
+fn early(delivery: &Delivery, theirs: &[Delivery], other: &Interval<'_>) -> Option<MessageId> {
+    let message = |delivery: &Delivery| match delivery {
+        Delivery::Message(id) => Some(*id),
+        Delivery::Joined { .. } | Delivery::Left { .. } => None,
     };
-    let id = message(thing).filter(|id| other.fresh.contains(&id.node))?;
+    let id = message(delivery).filter(|id| other.fresh.contains(&id.node))?;
     let first = theirs.iter().filter_map(message).find(|there| there.node == id.node);
-    let is_early = first.is_none_or(|first| first.life == id.life && id.count < first.count);
+    let is_early =
+        first.is_none_or(|first| first.incarnation == id.incarnation && id.count < first.count);
     is_early.then_some(id)
 }
 
 /// Our engine sends the rest of a partly sent message in separate packets, so new members miss only
 /// that message. `is_ours` selects the senders that use our engine.
 fn too_early(
-    things: &[Thing],
-    theirs: &[Thing],
-    other: &Leg<'_>,
+    deliveries: &[Delivery],
+    theirs: &[Delivery],
+    other: &Interval<'_>,
     is_ours: impl Fn(&MessageId) -> bool,
 ) -> Option<String> {
-    let has_spoken = |id: &MessageId| {
-        theirs.iter().any(|thing| matches!(thing, Thing::Message(there) if there.node == id.node))
+    let has_sent = |id: &MessageId| {
+        theirs
+            .iter()
+            .any(|delivery| matches!(delivery, Delivery::Message(there) if there.node == id.node))
     };
-    let lacked = things.iter().filter_map(|thing| early(thing, theirs, other));
-    let lacked: Vec<MessageId> = lacked.filter(|id| is_ours(id) && has_spoken(id)).collect();
-    (lacked.len() > LACKED_MAX).then(|| {
-        let (record, count) = (other.record, lacked.len());
-        format!("{record}: came in the midst of a message and lacks {count}, from {:?}", lacked[0])
+    let missed = deliveries.iter().filter_map(|delivery| early(delivery, theirs, other));
+    let missed: Vec<MessageId> = missed.filter(|id| is_ours(id) && has_sent(id)).collect();
+    (missed.len() > MISSED_MAX).then(|| {
+        let (record, count) = (other.record, missed.len());
+        format!("{record}: came in the midst of a message and lacks {count}, from {:?}", missed[0])
     })
 }
 
@@ -347,8 +361,8 @@ mod tests {
     use super::*;
 
     /// Builds a record from comma-separated events.
-    fn record(node: u32, life: u32, line: &str) -> Record {
-        let text = format!("me {node} {life} {}\n{}\n", node * 10, line.replace(", ", "\n"));
+    fn record(node: u32, incarnation: u32, line: &str) -> Record {
+        let text = format!("me {node} {incarnation} {}\n{}\n", node * 10, line.replace(", ", "\n"));
         Record::parse(&text).unwrap()
     }
 
@@ -363,13 +377,13 @@ mod tests {
     }
 
     #[test]
-    fn what_is_right_is_right() {
+    fn consistent_records_pass() {
         assert_eq!(two(str::to_owned), Vec::<String>::new());
         assert_eq!(check(&[]), Vec::<String>::new());
     }
 
     #[test]
-    fn every_broken_promise_is_named() {
+    fn every_violation_is_reported() {
         let cases = [
             ("m 2 0 1, ", "", "Message"),                           // a gap
             ("m 2 0 0, m 1 0 1", "m 1 0 1, m 2 0 0", "same place"), // another order
@@ -392,7 +406,7 @@ mod tests {
 
     /// Only Debian's engine may omit a leave.
     #[test]
-    fn what_debian_forgets_is_let_pass() {
+    fn omitted_leave_is_tolerated_on_debian() {
         let line = "p 1 10, j 2 20 1, r 1 4 1 2, m 1 0 0, m 1 0 4, l 3 30 0, r 1 16 1 2, m 1 0 7";
         let ours = record(2, 0, line);
         assert_eq!(check(std::slice::from_ref(&ours)).len(), 2);
@@ -402,7 +416,7 @@ mod tests {
     }
 
     #[test]
-    fn a_talker_that_joins_is_heard_from_its_first_message() {
+    fn new_sender_must_start_at_zero() {
         let one = "j 1 10 1, r 1 4 1 2, j 2 20 1, m 2 7 1, end 0";
         let found = check(&[record(1, 0, one)]);
         assert_eq!(found.len(), 1, "{found:?}");
@@ -410,7 +424,7 @@ mod tests {
     }
 
     #[test]
-    fn who_came_in_the_midst_is_compared_from_there() {
+    fn late_member_is_compared_from_its_join() {
         let old = "j 1 10 1, r 1 4 1 2, m 1 0 0, j 2 20 1, m 1 0 1, m 1 0 2, r 1 8 1 2";
         let new = "r 1 4 1 2, p 1 10, j 2 20 1, r 1 4 1 2, m 1 0 1, m 1 0 2, r 1 8 1 2";
         assert_eq!(check(&[record(1, 0, old), record(2, 0, new)]), Vec::<String>::new());
@@ -440,7 +454,7 @@ mod tests {
     }
 
     #[test]
-    fn a_newcomer_may_lack_few() {
+    fn missed_messages_are_limited() {
         let many = |from: u32| (from..9).map(|n| format!("m 1 0 {n}, ")).collect::<String>();
         let one = format!("j 1 10 1, r 1 4 1, j 2 20 0, r 1 8 1 2, {}r 1 12 1 2", many(0));
         let two = |from| {
@@ -459,7 +473,7 @@ mod tests {
     }
 
     #[test]
-    fn who_parted_in_between_is_not_compared() {
+    fn partitioned_members_are_not_compared() {
         // Node 2 lost node 1 in between, so their deliveries may differ.
         let one = "j 1 10 1, r 1 4 1 2, j 2 20 1, m 2 0 0, r 1 8 1 2";
         let two = "j 2 20 1, r 1 4 1 2, m 2 0 0, m 2 0 1, l 1 10 0, j 1 10 0, r 1 8 1 2";

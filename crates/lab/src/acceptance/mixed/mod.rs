@@ -41,26 +41,26 @@ const TRANSPORTS: [Transport; 5] = [
 ];
 
 /// Generous, because the machine may be busy.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// Incarnation numbers reserved for each start of a test client.
-const LIVES: usize = 1000;
+const INCARNATIONS_PER_START: usize = 1000;
 /// Messages per second from each node after the initial burst.
 const RATE: &str = "150";
 
 /// Settings from the environment.
-struct Wish {
+struct Settings {
     messages: usize,
     seconds: u64,
     seed: u64,
     only: String,
 }
 
-impl Wish {
-    fn read() -> Wish {
+impl Settings {
+    fn read() -> Settings {
         let number = |name: &str, default: u64| {
             std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(default)
         };
-        Wish {
+        Settings {
             messages: number("QUORATE_MIXED_MESSAGES", 3000) as usize,
             seconds: number("QUORATE_MIXED_SECONDS", 20),
             seed: number("QUORATE_MIXED_SEED", 1),
@@ -69,53 +69,53 @@ impl Wish {
     }
 }
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
-    let Some(debian) = debian_tree(walk)? else { return Ok(()) };
-    let ours = walk.lab.tree(1).to_owned();
-    let wish = Wish::read();
-    let result = rings(walk, &wish, &ours, &debian);
-    walk.lab.set_weather(None);
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+    let Some(debian) = debian_tree(runner)? else { return Ok(()) };
+    let ours = runner.lab.tree(1).to_owned();
+    let settings = Settings::read();
+    let result = rings(runner, &settings, &ours, &debian);
+    runner.lab.set_impairment(None);
     for n in 1..=3 {
-        walk.lab.power_off(n)?;
-        walk.lab.set_tree(n, &ours, true);
+        runner.lab.power_off(n)?;
+        runner.lab.set_tree(n, &ours, true);
     }
     result
 }
 
 /// Builds a tree with only the lab's own commands, for hosts that run Debian's engine. Prints a
 /// notice and returns `None` if that engine is not installed.
-pub(super) fn debian_tree(walk: &Walk) -> io::Result<Option<PathBuf>> {
+pub(super) fn debian_tree(runner: &Walk) -> io::Result<Option<PathBuf>> {
     if !Path::new("/usr/sbin/corosync").exists() {
         println!("SKIPPED: Debian's corosync is not installed here, so NO mixed ring is tested");
         println!("         (apt-get install corosync, with a policy-rc.d that forbids starts)");
         return Ok(None);
     }
-    let debian = walk.lab.shared().join("debian");
+    let debian = runner.lab.shared().join("debian");
     fs::create_dir_all(debian.join("usr/bin"))?;
-    fs::copy(walk.lab.tree(1).join("usr/bin/quorate"), debian.join("usr/bin/quorate"))?;
+    fs::copy(runner.lab.tree(1).join("usr/bin/quorate"), debian.join("usr/bin/quorate"))?;
     Ok(Some(debian))
 }
 
-fn rings(walk: &mut Walk, wish: &Wish, ours: &Path, debian: &Path) -> io::Result<()> {
-    type Plot = fn(&mut Ring<'_>, &Wish) -> Result<(), String>;
-    let mut plots: Vec<(String, &Transport, &[usize], Plot)> = Vec::new();
+fn rings(runner: &mut Walk, settings: &Settings, ours: &Path, debian: &Path) -> io::Result<()> {
+    type Case = fn(&mut Ring<'_>, &Settings) -> Result<(), String>;
+    let mut cases: Vec<(String, &Transport, &[usize], Case)> = Vec::new();
     for transport in &TRANSPORTS {
         for nodes in [&[2][..], &[1, 3]] {
             let name = format!("{}, {} of ours + {}", transport.name, nodes.len(), 3 - nodes.len());
-            plots.push((name, transport, nodes, kills_and_parts));
+            cases.push((name, transport, nodes, power_cuts_and_partition));
         }
     }
-    plots.push(("rolling replacement on knet".into(), &TRANSPORTS[3], &[], replace));
-    plots.push(("rolling replacement on udpu".into(), &TRANSPORTS[1], &[], replace));
-    plots.push(("random faults on knet".into(), &TRANSPORTS[3], &[1, 3], storm::run));
-    plots.push(("random faults on udpu".into(), &TRANSPORTS[1], &[2], storm::run));
-    for (name, transport, nodes, plot) in plots {
-        if !name.contains(&wish.only) {
+    cases.push(("rolling replacement on knet".into(), &TRANSPORTS[3], &[], replace));
+    cases.push(("rolling replacement on udpu".into(), &TRANSPORTS[1], &[], replace));
+    cases.push(("random faults on knet".into(), &TRANSPORTS[3], &[1, 3], storm::run));
+    cases.push(("random faults on udpu".into(), &TRANSPORTS[1], &[2], storm::run));
+    for (name, transport, nodes, case) in cases {
+        if !name.contains(&settings.only) {
             continue;
         }
-        walk.lab.set_weather(None);
-        let mut ring = Ring::new(walk, transport, nodes, ours, debian)?;
-        let result = plot(&mut ring, wish).and_then(|()| ring.judge());
+        runner.lab.set_impairment(None);
+        let mut ring = Ring::new(runner, transport, nodes, ours, debian)?;
+        let result = case(&mut ring, settings).and_then(|()| ring.verify());
         let result = match result {
             Ok(text) => {
                 println!("     {text}");
@@ -123,14 +123,14 @@ fn rings(walk: &mut Walk, wish: &Wish, ours: &Path, debian: &Path) -> io::Result
             }
             Err(why) => Err(format!("{why}\n{}", ring.logs(&name))),
         };
-        walk.verdict(&name, result);
+        runner.verdict(&name, result);
     }
     Ok(())
 }
 
 /// Three hosts, each with an engine and a test client.
 pub(super) struct Ring<'a> {
-    pub walk: &'a mut Walk,
+    pub runner: &'a mut Walk,
     transport: &'a Transport,
     ours: &'a Path,
     /// Where the clients write their records.
@@ -149,46 +149,48 @@ struct Status {
 impl<'a> Ring<'a> {
     /// Three hosts, those of `nodes` with our engine, all off.
     fn new(
-        walk: &'a mut Walk,
+        runner: &'a mut Walk,
         transport: &'a Transport,
         nodes: &[usize],
         ours: &'a Path,
         debian: &'a Path,
     ) -> io::Result<Ring<'a>> {
-        let dir = walk.lab.shared().join("talk");
+        let dir = runner.lab.shared().join("talk");
         match fs::remove_dir_all(&dir) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => fs::create_dir(&dir)?,
         }
         for n in 1..=3 {
-            walk.lab.reset(n, &conf(transport))?;
+            runner.lab.reset(n, &conf(transport))?;
             let is_ours = nodes.contains(&n);
-            walk.lab.set_tree(n, if is_ours { ours } else { debian }, is_ours);
+            runner.lab.set_tree(n, if is_ours { ours } else { debian }, is_ours);
         }
-        Ok(Ring { walk, transport, ours, dir, is_debian: vec![false] })
+        Ok(Ring { runner, transport, ours, dir, is_debian: vec![false] })
     }
 
     /// Starts a host, its engine and its client. The first `burst` messages are sent at full speed.
     pub fn switch_on(&mut self, n: usize, burst: usize, members: usize) -> Result<(), String> {
         (|| {
-            let lab = &mut self.walk.lab;
+            let lab = &mut self.runner.lab;
             lab.power_on(n)?;
             if self.transport.links > 1 {
                 lab.second_cable(n)?;
             }
             fs::write(lab.host(n).disk().join("etc/corosync/authkey"), KEY)?;
             lab.start_engine(n)?;
-            let life = self.is_debian.len() * LIVES;
+            let incarnation = self.is_debian.len() * INCARNATIONS_PER_START;
             self.is_debian.push(lab.tree(n) != self.ours);
-            let (life, burst, members) = (life.to_string(), burst.to_string(), members.to_string());
-            let words = ["quorate", "lab-talk", "/run/lab/talk", &life, &burst, &members, RATE];
+            let (incarnation, burst, members) =
+                (incarnation.to_string(), burst.to_string(), members.to_string());
+            let words =
+                ["quorate", "lab-talk", "/run/lab/talk", &incarnation, &burst, &members, RATE];
             lab.start(n, &words, "/var/log/talk.out")
         })()
         .map_err(|error: io::Error| format!("switching on host {n}: {error}"))
     }
 
     pub fn switch_off(&mut self, n: usize) -> Result<(), String> {
-        let off = self.walk.lab.power_off(n);
+        let off = self.runner.lab.power_off(n);
         off.map_err(|error| format!("switching off host {n}: {error}"))?;
         // Remove the stale status file.
         match fs::remove_file(self.dir.join(format!("status.{n}"))) {
@@ -199,14 +201,14 @@ impl<'a> Ring<'a> {
 
     /// Cuts a host off from the others.
     pub fn part(&mut self, n: usize) -> Result<(), String> {
-        let lab = &mut self.walk.lab;
+        let lab = &mut self.runner.lab;
         let second = if self.transport.links > 1 { lab.plug_link(n, 1, false) } else { Ok(()) };
         second.and_then(|()| lab.partition(&[n])).map_err(|error| format!("partition: {error}"))
     }
 
     /// Heals the partition.
     pub fn merge(&mut self, n: usize) -> Result<(), String> {
-        let lab = &mut self.walk.lab;
+        let lab = &mut self.runner.lab;
         let second = if self.transport.links > 1 { lab.plug_link(n, 1, true) } else { Ok(()) };
         second.and_then(|()| lab.heal()).map_err(|error| format!("heal: {error}"))
     }
@@ -219,9 +221,14 @@ impl<'a> Ring<'a> {
     }
 
     /// Waits until the clients on these hosts see the given number of members.
-    pub fn see(&self, what: &str, hosts: &[usize], members: usize) -> Result<(), String> {
+    pub fn wait_for_members(
+        &self,
+        what: &str,
+        hosts: &[usize],
+        members: usize,
+    ) -> Result<(), String> {
         let sees = |n: &usize| self.status(*n).is_some_and(|status| status.members == members);
-        wait_until(PATIENCE, || hosts.iter().all(sees)).map(|_| ()).ok_or_else(|| {
+        wait_until(TIMEOUT, || hosts.iter().all(sees)).map(|_| ()).ok_or_else(|| {
             let seen: Vec<String> = hosts
                 .iter()
                 .map(|n| {
@@ -238,12 +245,12 @@ impl<'a> Ring<'a> {
         for n in 1..=3 {
             self.switch_on(n, burst, 3)?;
         }
-        self.see("the ring forms", &[1, 2, 3], 3)?;
+        self.wait_for_members("the ring forms", &[1, 2, 3], 3)?;
         // Keep waiting as long as there is progress.
         let mut last = 0;
         loop {
             let own = |n: usize| self.status(n).map_or(0, |status| status.own);
-            if wait_until(PATIENCE, || (1..=3).all(|n| own(n) >= burst)).is_some() {
+            if wait_until(TIMEOUT, || (1..=3).all(|n| own(n) >= burst)).is_some() {
                 return Ok(());
             }
             let sum = (1..=3).map(own).sum();
@@ -255,11 +262,11 @@ impl<'a> Ring<'a> {
     }
 
     /// Stops the clients, checks their records, and returns statistics.
-    fn judge(&mut self) -> Result<String, String> {
-        self.see("at the end", &[1, 2, 3], 3)?;
+    fn verify(&mut self) -> Result<String, String> {
+        self.wait_for_members("at the end", &[1, 2, 3], 3)?;
         fs::write(self.dir.join("stop"), "").map_err(|error| error.to_string())?;
         let mut records = Vec::new();
-        wait_until(PATIENCE, || {
+        wait_until(TIMEOUT, || {
             records = self.records().unwrap_or_default();
             records.iter().filter(|record| record.ended.is_some()).count() == 3
         });
@@ -290,20 +297,21 @@ impl<'a> Ring<'a> {
     }
 
     fn records(&self) -> Result<Vec<Record>, String> {
-        let said = |error: io::Error| error.to_string();
+        let output = |error: io::Error| error.to_string();
         let mut records = Vec::new();
-        for entry in fs::read_dir(&self.dir).map_err(said)? {
-            let entry = entry.map_err(said)?;
+        for entry in fs::read_dir(&self.dir).map_err(output)? {
+            let entry = entry.map_err(output)?;
             let name = entry.file_name().to_string_lossy().into_owned();
             if name.starts_with("record.") {
-                let text = fs::read_to_string(entry.path()).map_err(said)?;
+                let text = fs::read_to_string(entry.path()).map_err(output)?;
                 let mut record = Record::parse(&text).map_err(|why| format!("{name}: {why}"))?;
-                let engine = self.is_debian.get(record.life as usize / LIVES);
+                let engine =
+                    self.is_debian.get(record.incarnation as usize / INCARNATIONS_PER_START);
                 record.is_debian = engine.copied().unwrap_or(false);
                 records.push(record);
             }
         }
-        records.sort_by_key(|record| (record.node, record.life));
+        records.sort_by_key(|record| (record.node, record.incarnation));
         Ok(records)
     }
 
@@ -314,7 +322,7 @@ impl<'a> Ring<'a> {
             text.push_str(&self.keep(&Path::new(&dir).join(name.replace(['/', ' '], "-"))));
         }
         for n in 1..=3 {
-            let log = self.walk.lab.host(n).disk().join("var/log/corosync.out");
+            let log = self.runner.lab.host(n).disk().join("var/log/corosync.out");
             let log = fs::read_to_string(log).unwrap_or_default();
             text.push_str(&format!("host {n}:\n{}\n", super::tail(&log, 12)));
         }
@@ -330,7 +338,7 @@ impl<'a> Ring<'a> {
                 fs::copy(entry.path(), dir.join(entry.file_name()))?;
             }
             for n in 1..=3 {
-                let log = self.walk.lab.host(n).disk().join("var/log/corosync.out");
+                let log = self.runner.lab.host(n).disk().join("var/log/corosync.out");
                 fs::copy(log, dir.join(format!("corosync.{n}.log")))?;
             }
             Ok(())
@@ -343,42 +351,42 @@ impl<'a> Ring<'a> {
 }
 
 /// Power-cycles each node, then partitions the network, all under load.
-fn kills_and_parts(ring: &mut Ring<'_>, wish: &Wish) -> Result<(), String> {
-    ring.begin(wish.messages.div_ceil(3))?;
+fn power_cuts_and_partition(ring: &mut Ring<'_>, settings: &Settings) -> Result<(), String> {
+    ring.begin(settings.messages.div_ceil(3))?;
     for n in 1..=3 {
         let others: Vec<usize> = (1..=3).filter(|other| *other != n).collect();
         ring.switch_off(n)?;
-        ring.see(&format!("host {n} is switched off"), &others, 2)?;
+        ring.wait_for_members(&format!("host {n} is switched off"), &others, 2)?;
         ring.switch_on(n, 0, 1)?;
-        ring.see(&format!("host {n} comes back"), &[1, 2, 3], 3)?;
+        ring.wait_for_members(&format!("host {n} comes back"), &[1, 2, 3], 3)?;
     }
     ring.part(1)?;
-    ring.see("the network parts", &[2, 3], 2)?;
-    ring.see("the network parts", &[1], 1)?;
+    ring.wait_for_members("the network parts", &[2, 3], 2)?;
+    ring.wait_for_members("the network parts", &[1], 1)?;
     ring.merge(1)?;
-    ring.see("the network is one again", &[1, 2, 3], 3)
+    ring.wait_for_members("the network is one again", &[1, 2, 3], 3)
 }
 
 /// Replaces Debian's engine with ours, node by node.
-fn replace(ring: &mut Ring<'_>, wish: &Wish) -> Result<(), String> {
-    ring.begin(wish.messages.div_ceil(3))?;
+fn replace(ring: &mut Ring<'_>, settings: &Settings) -> Result<(), String> {
+    ring.begin(settings.messages.div_ceil(3))?;
     for n in 1..=3 {
         let others: Vec<usize> = (1..=3).filter(|other| *other != n).collect();
         let end = "kill -TERM $(cat /run/corosync.pid); while pidof corosync; do sleep 0.05; done";
-        let said = ring.walk.lab.sh(n, &format!("timeout 30 sh -c '{end}'"));
-        let said = said.map_err(|error| error.to_string())?;
-        if !said.is_ok() {
-            return Err(format!("the engine of host {n} does not end: {}", said.text));
+        let output = ring.runner.lab.sh(n, &format!("timeout 30 sh -c '{end}'"));
+        let output = output.map_err(|error| error.to_string())?;
+        if !output.is_ok() {
+            return Err(format!("the engine of host {n} does not end: {}", output.text));
         }
-        ring.see(&format!("host {n} leaves"), &others, 2)?;
+        ring.wait_for_members(&format!("host {n} leaves"), &others, 2)?;
         ring.switch_off(n)?;
-        ring.walk.lab.set_tree(n, ring.ours, true);
+        ring.runner.lab.set_tree(n, ring.ours, true);
         ring.switch_on(n, 0, 1)?;
-        ring.see(&format!("host {n} comes back with our engine"), &[1, 2, 3], 3)?;
-        let said = ring.walk.lab.sh(n, "corosync -v");
-        let said = said.map_err(|error| error.to_string())?;
-        if !said.text.contains("Quorate") {
-            return Err(format!("host {n} does not run ours: {}", said.text));
+        ring.wait_for_members(&format!("host {n} comes back with our engine"), &[1, 2, 3], 3)?;
+        let output = ring.runner.lab.sh(n, "corosync -v");
+        let output = output.map_err(|error| error.to_string())?;
+        if !output.text.contains("Quorate") {
+            return Err(format!("host {n} does not run ours: {}", output.text));
         }
     }
     Ok(())

@@ -8,7 +8,7 @@ use std::fmt;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct MessageId {
     pub node: u32,
-    pub life: u32,
+    pub incarnation: u32,
     pub count: u32,
 }
 
@@ -21,9 +21,9 @@ pub(crate) struct Ring {
 
 /// Why a process joined or left the group.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Why {
+pub(crate) enum Cause {
     /// The process itself joined or left. This event is ordered with the messages.
-    Itself,
+    Process,
     /// Its node joined or left the ring.
     Node,
 }
@@ -39,12 +39,12 @@ pub(crate) enum Event {
     Joined {
         node: u32,
         pid: u32,
-        why: Why,
+        why: Cause,
     },
     Left {
         node: u32,
         pid: u32,
-        why: Why,
+        why: Cause,
     },
     Message(MessageId),
     /// A corrupted message.
@@ -62,7 +62,7 @@ pub(crate) enum Event {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Record {
     pub node: u32,
-    pub life: u32,
+    pub incarnation: u32,
     pub pid: u32,
     pub events: Vec<Event>,
     /// Whether the engine was Debian's, for which [`super::check`] tolerates omitted leaves.
@@ -73,7 +73,7 @@ pub(crate) struct Record {
 
 impl fmt::Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "node {} life {}", self.node, self.life)
+        write!(f, "node {} life {}", self.node, self.incarnation)
     }
 }
 
@@ -94,7 +94,7 @@ impl Record {
         let mut id = || number().and_then(|n| u32::try_from(n).ok());
         let event = match kind {
             "me" => {
-                (self.node, self.life, self.pid) = (id()?, id()?, id()?);
+                (self.node, self.incarnation, self.pid) = (id()?, id()?, id()?);
                 return Some(());
             }
             "end" => {
@@ -104,7 +104,7 @@ impl Record {
             "p" => Event::Present { node: id()?, pid: id()? },
             "j" => Event::Joined { node: id()?, pid: id()?, why: why(id()?) },
             "l" => Event::Left { node: id()?, pid: id()?, why: why(id()?) },
-            "m" => Event::Message(MessageId { node: id()?, life: id()?, count: id()? }),
+            "m" => Event::Message(MessageId { node: id()?, incarnation: id()?, count: id()? }),
             "bad" => Event::Garbled { node: id()? },
             "r" => {
                 let ring = Ring { node: id()?, seq: number()? };
@@ -127,8 +127,8 @@ impl Record {
 }
 
 /// 1: by itself, 0: with its node.
-fn why(word: u32) -> Why {
-    if word == 0 { Why::Node } else { Why::Itself }
+fn why(word: u32) -> Cause {
+    if word == 0 { Cause::Node } else { Cause::Process }
 }
 
 #[cfg(test)]
@@ -140,20 +140,23 @@ mod tests {
         let text =
             "me 1 2000 77\np 2 9\nj 1 77 1\nr 1 8 1 2\nm 2 0 5\nbad 2\nl 2 9 0\nend 3\nm 1 20";
         let record = Record::parse(text).unwrap();
-        assert_eq!((record.node, record.life, record.pid, record.ended), (1, 2000, 77, Some(3)));
+        assert_eq!(
+            (record.node, record.incarnation, record.pid, record.ended),
+            (1, 2000, 77, Some(3))
+        );
         let expected = [
             Event::Present { node: 2, pid: 9 },
-            Event::Joined { node: 1, pid: 77, why: Why::Itself },
+            Event::Joined { node: 1, pid: 77, why: Cause::Process },
             Event::Ring { ring: Ring { node: 1, seq: 8 }, members: vec![1, 2] },
-            Event::Message(MessageId { node: 2, life: 0, count: 5 }),
+            Event::Message(MessageId { node: 2, incarnation: 0, count: 5 }),
             Event::Garbled { node: 2 },
-            Event::Left { node: 2, pid: 9, why: Why::Node },
+            Event::Left { node: 2, pid: 9, why: Cause::Node },
         ];
         assert_eq!(record.events, expected);
     }
 
     #[test]
-    fn what_is_no_record_is_refused() {
+    fn invalid_records_are_rejected() {
         for text in ["m 1 2\n", "x\n", "m 1 2 99999999999\n", "r 1\n", "r 1 2 x\n", "\n\n"] {
             assert!(Record::parse(text).is_err(), "{text:?}");
         }

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use super::{Ring, Wish};
-use crate::cable::Weather;
+use super::{Ring, Settings};
+use crate::cable::Impairment;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Fault {
@@ -17,16 +17,16 @@ enum Fault {
     /// The engine is stopped for a while.
     Pause(usize),
     /// One host is cut off from the others.
-    Part(usize),
+    Partition(usize),
     /// Frame loss (per thousand) and maximum delay (in milliseconds).
-    Weather(u32, u32),
+    Impairment(u32, u32),
 }
 
 /// A small generator: the same seed, the same faults.
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
-    fn roll(&mut self, sides: u64) -> u64 {
+impl Rng {
+    fn below(&mut self, sides: u64) -> u64 {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
         self.0 ^= self.0 << 17;
@@ -34,37 +34,38 @@ impl Dice {
     }
 
     fn fault(&mut self) -> Fault {
-        let host = 1 + self.roll(3) as usize;
-        match self.roll(10) {
+        let host = 1 + self.below(3) as usize;
+        match self.below(10) {
             0..2 => Fault::Power(host),
             2..4 => Fault::Kill(host),
             4 => Fault::Pause(host),
-            5..7 => Fault::Part(host),
-            _ => Fault::Weather(self.roll(200) as u32, self.roll(20) as u32),
+            5..7 => Fault::Partition(host),
+            _ => Fault::Impairment(self.below(200) as u32, self.below(20) as u32),
         }
     }
 
     fn millis(&mut self, from: u64, to: u64) -> Duration {
-        Duration::from_millis(from + self.roll(to - from))
+        Duration::from_millis(from + self.below(to - from))
     }
 }
 
-pub(super) fn run(ring: &mut Ring<'_>, wish: &Wish) -> Result<(), String> {
-    let weather = Arc::new(Weather::default());
-    ring.walk.lab.set_weather(Some(weather.clone()));
+pub(super) fn run(ring: &mut Ring<'_>, settings: &Settings) -> Result<(), String> {
+    let impairment = Arc::new(Impairment::default());
+    ring.runner.lab.set_impairment(Some(impairment.clone()));
     ring.begin(100)?;
-    let mut dice = Dice(wish.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
+    let mut rng = Rng(settings.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
     let begun = Instant::now();
     let mut faults = Vec::new();
-    while begun.elapsed() < Duration::from_secs(wish.seconds.div_ceil(2)) {
-        let fault = dice.fault();
+    while begun.elapsed() < Duration::from_secs(settings.seconds.div_ceil(2)) {
+        let fault = rng.fault();
         faults.push(fault);
-        let long = dice.millis(100, 3000);
-        let result = happen(ring, &weather, fault, long);
+        let long = rng.millis(100, 3000);
+        let result = inject(ring, &impairment, fault, long);
         result.map_err(|error| format!("{fault:?}: {error}"))?;
-        sleep(dice.millis(0, 2000));
+        sleep(rng.millis(0, 2000));
     }
-    ring.see("after the storm", &[1, 2, 3], 3).map_err(|why| format!("{why}\nafter {faults:?}"))?;
+    ring.wait_for_members("after the storm", &[1, 2, 3], 3)
+        .map_err(|why| format!("{why}\nafter {faults:?}"))?;
     println!(
         "     {} faults, the last ones {:?}",
         faults.len(),
@@ -73,17 +74,17 @@ pub(super) fn run(ring: &mut Ring<'_>, wish: &Wish) -> Result<(), String> {
     Ok(())
 }
 
-fn happen(
+fn inject(
     ring: &mut Ring<'_>,
-    weather: &Weather,
+    impairment: &Impairment,
     fault: Fault,
     long: Duration,
 ) -> Result<(), String> {
-    let said = |error: io::Error| error.to_string();
+    let output = |error: io::Error| error.to_string();
     let signal = |ring: &Ring<'_>, n: usize, name: &str| {
         // The engine may not be running at this point, which is harmless.
         let line = format!("kill -{name} $(cat /run/corosync.pid)");
-        ring.walk.lab.sh(n, &line).map(|_| ()).map_err(said)
+        ring.runner.lab.sh(n, &line).map(|_| ()).map_err(output)
     };
     match fault {
         Fault::Power(n) => {
@@ -94,22 +95,22 @@ fn happen(
         Fault::Kill(n) => {
             signal(ring, n, "KILL")?;
             sleep(long);
-            ring.walk.lab.start_engine(n).map_err(said)
+            ring.runner.lab.start_engine(n).map_err(output)
         }
         Fault::Pause(n) => {
             signal(ring, n, "STOP")?;
             sleep(long);
             signal(ring, n, "CONT")
         }
-        Fault::Part(n) => {
+        Fault::Partition(n) => {
             ring.part(n)?;
             sleep(long);
             ring.merge(n)
         }
-        Fault::Weather(loss, delay) => {
-            weather.set(loss, Duration::from_millis(delay.into()));
+        Fault::Impairment(loss, delay) => {
+            impairment.set(loss, Duration::from_millis(delay.into()));
             sleep(long);
-            weather.set(0, Duration::ZERO);
+            impairment.set(0, Duration::ZERO);
             Ok(())
         }
     }
@@ -120,10 +121,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seed_is_a_storm() {
+    fn seed_determines_the_faults() {
         let storm = |seed| {
-            let mut dice = Dice(seed);
-            (0..200).map(|_| dice.fault()).collect::<Vec<_>>()
+            let mut rng = Rng(seed);
+            (0..200).map(|_| rng.fault()).collect::<Vec<_>>()
         };
         assert_eq!(storm(3), storm(3));
         assert_ne!(storm(3), storm(5));
@@ -131,7 +132,7 @@ mod tests {
         assert!(is(|fault| matches!(fault, Fault::Power(2))));
         assert!(is(|fault| matches!(fault, Fault::Kill(1))));
         assert!(is(|fault| matches!(fault, Fault::Pause(_))));
-        assert!(is(|fault| matches!(fault, Fault::Part(3))));
-        assert!(is(|fault| matches!(fault, Fault::Weather(..))));
+        assert!(is(|fault| matches!(fault, Fault::Partition(3))));
+        assert!(is(|fault| matches!(fault, Fault::Impairment(..))));
     }
 }

@@ -8,7 +8,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use super::super::{Walk, mixed};
-use super::{bring_key, debian, two_nodes};
+use super::{debian, install_key, two_nodes};
 
 const AGENT: &str = "/usr/lib/ocf/resource.d/heartbeat/podman";
 /// Path of Debian's remote daemon, on the hosts and in containers.
@@ -20,14 +20,14 @@ const KEY: &str = "a key for tests, of no secrecy at all";
 
 /// The status and history of a cluster.
 #[derive(Debug, PartialEq, Eq)]
-struct Account {
+struct Snapshot {
     /// `crm_mon -1`, without versions and times.
     shown: Vec<String>,
     /// Each record of its history: node, resource and operation, result.
     history: Vec<String>,
 }
 
-pub(in super::super) fn run(walk: &mut Walk) -> io::Result<()> {
+pub(in super::super) fn run(runner: &mut Walk) -> io::Result<()> {
     let Some(podman) = std::env::var_os("QUORATE_PODMAN").filter(|path| Path::new(path).exists())
     else {
         println!("SKIPPED: QUORATE_PODMAN names no stand-in for podman, so NO bundle is tried");
@@ -37,7 +37,7 @@ pub(in super::super) fn run(walk: &mut Walk) -> io::Result<()> {
         println!("SKIPPED: there is no {AGENT} (package resource-agents), so NO bundle is tried");
         return Ok(());
     }
-    let programs = walk.lab.shared().join("bin");
+    let programs = runner.lab.shared().join("bin");
     std::fs::create_dir_all(&programs)?;
     std::fs::copy(podman, programs.join("stand-in"))?;
     std::fs::write(programs.join("podman"), PODMAN)?;
@@ -45,10 +45,10 @@ pub(in super::super) fn run(walk: &mut Walk) -> io::Result<()> {
         std::fs::set_permissions(programs.join(program), std::fs::Permissions::from_mode(0o755))?;
     }
 
-    let ours = walk.lab.tree(1).to_owned();
-    let mine = life(walk, None)?;
+    let ours = runner.lab.tree(1).to_owned();
+    let mine = lifecycle(runner, None)?;
     let theirs = debian::remoted();
-    let debian = match mixed::debian_tree(walk)? {
+    let debian = match mixed::debian_tree(runner)? {
         Some(tree) if Path::new("/usr/sbin/pacemakerd").exists() && Path::new(&theirs).exists() => {
             tree
         }
@@ -61,23 +61,23 @@ pub(in super::super) fn run(walk: &mut Walk) -> io::Result<()> {
         }
     };
     for n in 1..=2 {
-        walk.lab.set_tree(n, &debian, false);
+        runner.lab.set_tree(n, &debian, false);
     }
-    let other = life(walk, Some(Path::new(&theirs)));
+    let other = lifecycle(runner, Some(Path::new(&theirs)));
     for n in 1..=2 {
-        walk.lab.power_off(n)?;
-        walk.lab.set_tree(n, &ours, true);
+        runner.lab.power_off(n)?;
+        runner.lab.set_tree(n, &ours, true);
     }
     for ((when, mine), (_, other)) in mine.iter().zip(&other?) {
         let result = if mine == other { Ok(()) } else { Err(difference(mine, other)) };
-        walk.verdict(&format!("Debian's cluster tells the same of a bundle {when}"), result);
+        runner.verdict(&format!("Debian's cluster tells the same of a bundle {when}"), result);
     }
     Ok(())
 }
 
-fn difference(mine: &Account, other: &Account) -> String {
-    let only = |of: &Account, not: &Account, whose: &str| {
-        let lines = |account: &Account| [&account.shown[..], &account.history].concat();
+fn difference(mine: &Snapshot, other: &Snapshot) -> String {
+    let only = |of: &Snapshot, not: &Snapshot, whose: &str| {
+        let lines = |snapshot: &Snapshot| [&snapshot.shown[..], &snapshot.history].concat();
         let known = lines(not);
         let lines = lines(of).into_iter().filter(|line| !known.contains(line));
         lines.map(|line| format!("\n  only {whose}: {line}")).collect::<String>()
@@ -87,25 +87,29 @@ fn difference(mine: &Account, other: &Account) -> String {
 
 /// Starts a bundle, kills a container and waits for recovery. `remoted` replaces our daemon in the
 /// containers.
-fn life(walk: &mut Walk, remoted: Option<&Path>) -> io::Result<Vec<(&'static str, Account)>> {
+fn lifecycle(
+    runner: &mut Walk,
+    remoted: Option<&Path>,
+) -> io::Result<Vec<(&'static str, Snapshot)>> {
     for n in 1..=2 {
-        walk.lab.reset(n, &two_nodes())?;
-        bring_key(walk, n, KEY)?;
+        runner.lab.reset(n, &two_nodes())?;
+        install_key(runner, n, KEY)?;
         if let Some(remoted) = remoted {
-            let folder = walk.lab.host(n).disk().join("var/opt");
+            let folder = runner.lab.host(n).disk().join("var/opt");
             std::fs::create_dir_all(&folder)?;
             std::fs::copy(remoted, folder.join("pacemaker-remoted"))?;
         }
-        walk.lab.power_on(n)?;
-        walk.lab.start_engine(n)?;
+        runner.lab.power_on(n)?;
+        runner.lab.start_engine(n)?;
         let path = "PATH=/run/lab/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-        walk.lab.start(
+        runner.lab.start(
             n,
             &["/usr/bin/env", path, "pacemakerd", "-f"],
             "/var/log/pacemakerd.out",
         )?;
     }
-    walk.step("a cluster of two", 1, "crm_mon -1")
+    runner
+        .step("a cluster of two", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 ]"])
         .within(90)
         .check();
@@ -119,36 +123,36 @@ fn life(walk: &mut Walk, remoted: Option<&Path>) -> io::Result<Vec<(&'static str
          <op id='app-u' name='monitor' interval='6s' role='Unpromoted'/></operations></primitive>\
          </bundle>\""
     );
-    walk.step("a bundle with a promotable service", 1, &line).check();
-    let well = ["b-0*Promoted*pacemaker0", "b-1*Unpromoted*pacemaker0"];
-    walk.step("it runs in containers on both", 1, "crm_mon -1").has(&well).within(90).check();
-    let mut told = vec![("that runs", account(walk)?)];
+    runner.step("a bundle with a promotable service", 1, &line).check();
+    let healthy = ["b-0*Promoted*pacemaker0", "b-1*Unpromoted*pacemaker0"];
+    runner.step("it runs in containers on both", 1, "crm_mon -1").has(&healthy).within(90).check();
+    let mut snapshots = vec![("that runs", snapshot(runner)?)];
 
     let line =
         "PATH=/run/lab/bin:$PATH podman kill b-podman-1 || PATH=/run/lab/bin:$PATH podman ps";
-    let Some(place) = walk.place_of(1, "b-podman-1") else {
-        walk.verdict("the second container runs", Err("it runs nowhere".to_owned()));
-        return Ok(told);
+    let Some(place) = runner.host_of(1, "b-podman-1") else {
+        runner.verdict("the second container runs", Err("it runs nowhere".to_owned()));
+        return Ok(snapshots);
     };
-    walk.step("a container dies", place, line).check();
+    runner.step("a container dies", place, line).check();
     let line = "crm_mon -1rf";
-    walk.step("the cluster notices", 1, line).has(&["b-1: *fail-count=1"]).within(90).check();
+    runner.step("the cluster notices", 1, line).has(&["b-1: *fail-count=1"]).within(90).check();
     let line = "crm_resource --wait --timeout=60; crm_resource --cleanup; crm_resource --wait \
                 --timeout=60; crm_mon -1";
-    walk.step("it is started again", 1, line).has(&well).check();
-    told.push(("that has lost a container", account(walk)?));
-    Ok(told)
+    runner.step("it is started again", 1, line).has(&healthy).check();
+    snapshots.push(("that has lost a container", snapshot(runner)?));
+    Ok(snapshots)
 }
 
-fn account(walk: &Walk) -> io::Result<Account> {
-    walk.lab.sh(1, "crm_resource --wait --timeout=60")?;
-    let shown = walk.lab.sh(1, "crm_mon -1r")?.text;
+fn snapshot(runner: &Walk) -> io::Result<Snapshot> {
+    runner.lab.sh(1, "crm_resource --wait --timeout=60")?;
+    let shown = runner.lab.sh(1, "crm_mon -1r")?.text;
     let shown = shown.lines().map(str::trim).filter(|line| {
         let varies =
             ["Status of pacemakerd", "* Current DC", "* Last updated", "* Last change", "* Stack"];
         !line.is_empty() && !varies.iter().any(|start| line.starts_with(start))
     });
-    let status = walk.lab.sh(1, "cibadmin -Q -o status")?.text;
+    let status = runner.lab.sh(1, "cibadmin -Q -o status")?.text;
     let status = xml::parse(&status).map_err(|error| {
         io::Error::new(io::ErrorKind::InvalidData, format!("{error}: {status}"))
     })?;
@@ -166,5 +170,5 @@ fn account(walk: &Walk) -> io::Result<Account> {
         }
     }
     history.sort();
-    Ok(Account { shown: shown.map(str::to_owned).collect(), history })
+    Ok(Snapshot { shown: shown.map(str::to_owned).collect(), history })
 }

@@ -5,34 +5,34 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::super::{Walk, mixed};
-use super::{DAEMON, FAR, hosts_with_a_key, start_far, two_nodes};
+use super::{DAEMON, REMOTE_HOST, hosts_with_a_key, start_remoted, two_nodes};
 
 /// How long to watch a cluster that should stay idle.
 const WATCHED: Duration = Duration::from_secs(3);
 
 /// Host 1 runs Debian's cluster, host 2 is ours and joins; host 3 is a remote node, first of theirs,
 /// then of ours.
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     if !Path::new("/usr/sbin/pacemakerd").exists() {
         println!(
             "SKIPPED: Debian's pacemaker is not installed here, so NO remote node is tried beside it"
         );
         return Ok(());
     }
-    let Some(debian) = mixed::debian_tree(walk)? else { return Ok(()) };
-    let ours = walk.lab.tree(1).to_owned();
+    let Some(debian) = mixed::debian_tree(runner)? else { return Ok(()) };
+    let ours = runner.lab.tree(1).to_owned();
     let theirs = remoted();
     if Path::new(&theirs).exists() {
         // Hosts do not see where it was unpacked.
-        std::fs::copy(theirs, walk.lab.shared().join("pacemaker-remoted"))?;
+        std::fs::copy(theirs, runner.lab.shared().join("pacemaker-remoted"))?;
         println!("   Debian's remote daemon");
-        together(walk, [&debian, &ours, &debian], "/run/lab/pacemaker-remoted")?;
+        together(runner, [&debian, &ours, &debian], "/run/lab/pacemaker-remoted")?;
     } else {
         println!("SKIPPED: there is no {theirs}, so NO remote node of Debian's is tested");
         println!("         (`make test` fetches it; its package excludes that of cluster nodes)");
     }
     println!("   our remote daemon");
-    together(walk, [&debian, &ours, &ours], DAEMON)
+    together(runner, [&debian, &ours, &ours], DAEMON)
 }
 
 /// Debian's remote daemon: installed, or taken out of its package.
@@ -40,26 +40,27 @@ pub(super) fn remoted() -> String {
     std::env::var("QUORATE_REMOTED").unwrap_or_else(|_| "/usr/sbin/pacemaker-remoted".to_owned())
 }
 
-fn together(walk: &mut Walk, trees: [&Path; 3], daemon: &str) -> io::Result<()> {
+fn together(runner: &mut Walk, trees: [&Path; 3], daemon: &str) -> io::Result<()> {
     let ours = trees[1];
     for (n, tree) in (1..).zip(trees) {
-        walk.lab.reset(n, &two_nodes())?;
-        walk.lab.set_tree(n, tree, tree == ours);
+        runner.lab.reset(n, &two_nodes())?;
+        runner.lab.set_tree(n, tree, tree == ours);
     }
-    let result = remote_stays(walk, daemon);
+    let result = remote_stays(runner, daemon);
     for n in 1..=3 {
-        walk.lab.power_off(n)?;
-        walk.lab.set_tree(n, ours, true);
+        runner.lab.power_off(n)?;
+        runner.lab.set_tree(n, ours, true);
     }
     result
 }
 
-fn remote_stays(walk: &mut Walk, daemon: &str) -> io::Result<()> {
-    hosts_with_a_key(walk)?;
-    start_far(walk, daemon)?;
-    walk.lab.start_cluster(1)?;
+fn remote_stays(runner: &mut Walk, daemon: &str) -> io::Result<()> {
+    hosts_with_a_key(runner)?;
+    start_remoted(runner, daemon)?;
+    runner.lab.start_cluster(1)?;
     let online = "RemoteOnline: [ rem ]";
-    walk.step("Debian's cluster of one", 1, "crm_mon -1")
+    runner
+        .step("Debian's cluster of one", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 ]"])
         .within(90)
         .check();
@@ -70,28 +71,36 @@ fn remote_stays(walk: &mut Walk, daemon: &str) -> io::Result<()> {
                 </operations></primitive>'; cibadmin -C -o resources -X '<primitive \
                 id=\"far\" class=\"ocf\" provider=\"pacemaker\" type=\"Dummy\"/>'; cibadmin -C -o \
                 constraints -X '<rsc_location id=\"l\" rsc=\"far\" node=\"rem\" score=\"INFINITY\"/>'";
-    walk.step("with a remote node", 1, line).check();
-    let well = [online, "far*Started rem"];
-    walk.step("a resource runs there", 1, "crm_mon -1").has(&well).within(60).check();
-    walk.step("tools there know the node's name", FAR, "crm_node -n").has(&["rem"]).check();
-    walk.lab.start_cluster(2)?;
+    runner.step("with a remote node", 1, line).check();
+    let healthy = [online, "far*Started rem"];
+    runner.step("a resource runs there", 1, "crm_mon -1").has(&healthy).within(60).check();
+    runner
+        .step("tools there know the node's name", REMOTE_HOST, "crm_node -n")
+        .has(&["rem"])
+        .check();
+    runner.lab.start_cluster(2)?;
     let both = ["Online: [ pacemaker01 pacemaker02 ]", online, "far*Started rem"];
-    walk.step("a node of ours joins", 2, "crm_mon -1").has(&both).within(60).check();
-    is_quiet(walk, "and changes nothing");
+    runner.step("a node of ours joins", 2, "crm_mon -1").has(&both).within(60).check();
+    is_quiet(runner, "and changes nothing");
     for node in ["pacemaker02", "pacemaker01"] {
         let line = format!(
             "crm_resource --move -r rem -N {node} && crm_resource --wait --timeout=40 && \
              crm_resource --clear -r rem && crm_mon -1"
         );
         let there = format!("rem*Started {node}");
-        walk.step(&format!("the connection moves to {node}"), 1, &line)
+        runner
+            .step(&format!("the connection moves to {node}"), 1, &line)
             .has(&[&there])
             .has(&both)
             .check();
     }
     let controller = "kill -9 $(pidof pacemaker-controld)";
-    walk.step("Debian's controller dies, ours becomes the DC", 1, controller).any_status().check();
-    walk.step("the remote node is back with it", 2, "crm_mon -1")
+    runner
+        .step("Debian's controller dies, ours becomes the DC", 1, controller)
+        .any_status()
+        .check();
+    runner
+        .step("the remote node is back with it", 2, "crm_mon -1")
         .has(&["Current DC: pacemaker02"])
         .has(&both)
         .within(90)
@@ -99,25 +108,25 @@ fn remote_stays(walk: &mut Walk, daemon: &str) -> io::Result<()> {
     let again = "crm_resource -r far -m -p target-role -v Stopped; crm_resource --wait --timeout=40; \
                  crm_resource -r far -m -p target-role -v Started; crm_resource --wait --timeout=40; \
                  crm_mon -1";
-    walk.step("our DC has resources stopped and started there", 2, again).has(&well).check();
-    walk.step("tools there work on", FAR, "crm_node -n").has(&["rem"]).within(10).check();
-    is_quiet(walk, "our DC is content");
+    runner.step("our DC has resources stopped and started there", 2, again).has(&healthy).check();
+    runner.step("tools there work on", REMOTE_HOST, "crm_node -n").has(&["rem"]).within(10).check();
+    is_quiet(runner, "our DC is content");
     Ok(())
 }
 
 /// Transitions that the three schedulers have computed since their start.
-fn transitions(walk: &Walk) -> usize {
+fn transitions(runner: &Walk) -> usize {
     let count = "ls /var/lib/pacemaker/pengine | grep -c pe-input";
-    let on = |n| walk.lab.sh(n, count).ok()?.text.trim().parse::<usize>().ok();
+    let on = |n| runner.lab.sh(n, count).ok()?.text.trim().parse::<usize>().ok();
     (1..=3).filter_map(on).sum()
 }
 
 /// Checks that the cluster stays idle.
-fn is_quiet(walk: &mut Walk, name: &str) {
-    let _ = walk.lab.sh(1, "crm_resource --wait --timeout=30");
-    let before = transitions(walk);
+fn is_quiet(runner: &mut Walk, name: &str) {
+    let _ = runner.lab.sh(1, "crm_resource --wait --timeout=30");
+    let before = transitions(runner);
     std::thread::sleep(WATCHED);
-    let n = transitions(walk) - before;
+    let n = transitions(runner) - before;
     let result = if n <= 1 { Ok(()) } else { Err(format!("{n} transitions in {WATCHED:?}")) };
-    walk.verdict(name, result);
+    runner.verdict(name, result);
 }

@@ -6,22 +6,23 @@
 use std::io;
 
 use super::super::{Walk, fencing};
-use super::{DAEMON, FAR, hosts_with_a_key, start_far, two_nodes};
+use super::{DAEMON, REMOTE_HOST, hosts_with_a_key, start_remoted, two_nodes};
 use crate::lab::name;
 
-const WELL: [&str; 2] = ["RemoteOnline: [ far ]", "svc*Started far"];
+const HEALTHY: [&str; 2] = ["RemoteOnline: [ far ]", "svc*Started far"];
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     for n in 1..=3 {
-        walk.lab.reset(n, &two_nodes())?;
+        runner.lab.reset(n, &two_nodes())?;
     }
-    fencing::agents_everywhere(walk)?;
-    hosts_with_a_key(walk)?;
-    start_far(walk, DAEMON)?;
+    fencing::agents_everywhere(runner)?;
+    hosts_with_a_key(runner)?;
+    start_remoted(runner, DAEMON)?;
     for n in 1..=2 {
-        walk.lab.start_cluster(n)?;
+        runner.lab.start_cluster(n)?;
     }
-    walk.step("a cluster of two with fencing", 1, "crm_mon -1")
+    runner
+        .step("a cluster of two with fencing", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 ]"])
         .within(60)
         .check();
@@ -38,35 +39,44 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
          property stonith-enabled=true"
     );
     let line = format!("printf '%s\\n' '{lines}' | crm configure load update -");
-    walk.step("a remote node, a disk that nodes are let at, a switch", 1, &line).check();
-    walk.step("the remote node runs its service", 1, "crm_mon -1").has(&WELL).within(60).check();
-    walk.step("it was unfenced before", 1, UNFENCED).has(&["on far by power"]).check();
-    lost(walk)?;
-    locked(walk)
+    runner.step("a remote node, a disk that nodes are let at, a switch", 1, &line).check();
+    runner
+        .step("the remote node runs its service", 1, "crm_mon -1")
+        .has(&HEALTHY)
+        .within(60)
+        .check();
+    runner.step("it was unfenced before", 1, UNFENCED).has(&["on far by power"]).check();
+    lost(runner)?;
+    locked(runner)
 }
 
 /// Prints and clears the fence agents' log.
 const UNFENCED: &str = "cat /run/lab/fence.log; rm /run/lab/fence.log";
 
-fn lost(walk: &mut Walk) -> io::Result<()> {
-    walk.lab.power_off(FAR)?;
-    walk.step("the remote node is lost: its power is cut", 1, "cat /run/lab/fence.log")
+fn lost(runner: &mut Walk) -> io::Result<()> {
+    runner.lab.power_off(REMOTE_HOST)?;
+    runner
+        .step("the remote node is lost: its power is cut", 1, "cat /run/lab/fence.log")
         .has(&["reboot far by power"])
         .within(60)
         .check();
-    let order = walk.lab.shared().join("orders/far");
-    walk.lab.power_on(FAR)?;
-    start_far(walk, DAEMON)?;
+    let order = runner.lab.shared().join("orders/far");
+    runner.lab.power_on(REMOTE_HOST)?;
+    start_remoted(runner, DAEMON)?;
     std::fs::remove_file(&order)?;
-    walk.step("it is back, and its service with it", 1, "crm_mon -1").has(&WELL).within(90).check();
-    walk.step("it was unfenced again", 1, UNFENCED).has(&["on far by power"]).check();
+    runner
+        .step("it is back, and its service with it", 1, "crm_mon -1")
+        .has(&HEALTHY)
+        .within(90)
+        .check();
+    runner.step("it was unfenced again", 1, UNFENCED).has(&["on far by power"]).check();
     Ok(())
 }
 
 /// `shutdown-lock` keeps resources on a stopped node, but remote connections are exempt.
-fn locked(walk: &mut Walk) -> io::Result<()> {
-    let Some(holder) = walk.place_of(1, "far") else {
-        walk.verdict("somebody holds the connection", Err("nobody does".to_owned()));
+fn locked(runner: &mut Walk) -> io::Result<()> {
+    let Some(holder) = runner.host_of(1, "far") else {
+        runner.verdict("somebody holds the connection", Err("nobody does".to_owned()));
         return Ok(());
     };
     let other = 3 - holder;
@@ -76,16 +86,17 @@ fn locked(walk: &mut Walk) -> io::Result<()> {
          crm configure location likes home 100: {}; crm_resource --wait",
         name(holder)
     );
-    walk.step("a resource beside the connection, and locks at shutdown", other, &line).check();
+    runner.step("a resource beside the connection, and locks at shutdown", other, &line).check();
     let line = "kill $(pidof pacemakerd); while pidof pacemakerd; do sleep 0.1; done";
-    walk.step("the node with both shuts down", holder, line).within(1).check();
+    runner.step("the node with both shuts down", holder, line).within(1).check();
     let connection = format!("far*Started {}", name(other));
-    walk.step("the resource waits for it; the connection goes on elsewhere", other, "crm_mon -1r")
+    runner
+        .step("the resource waits for it; the connection goes on elsewhere", other, "crm_mon -1r")
         .has(&["home*Stopped*LOCKED", &connection])
-        .has(&WELL)
+        .has(&HEALTHY)
         .within(60)
         .check();
     let line = "! grep 'rsc:svc action:stop' /var/log/pacemaker/pacemaker.log";
-    walk.step("the service on the remote node did not notice", FAR, line).check();
+    runner.step("the service on the remote node did not notice", REMOTE_HOST, line).check();
     Ok(())
 }

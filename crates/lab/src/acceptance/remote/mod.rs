@@ -14,14 +14,14 @@ use std::io;
 use super::{MODERN_CONF, Walk};
 
 /// The host outside of the cluster.
-const FAR: usize = 3;
+const REMOTE_HOST: usize = 3;
 
 const DAEMON: &str = "/usr/sbin/pacemaker-remoted";
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
-    ours::run(walk)?;
-    fenced::run(walk)?;
-    debian::run(walk)
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+    ours::run(runner)?;
+    fenced::run(runner)?;
+    debian::run(runner)
 }
 
 /// The modern configuration without its third node.
@@ -34,21 +34,21 @@ fn two_nodes() -> String {
 }
 
 /// Powers the hosts on with a shared key, without starting daemons.
-fn hosts_with_a_key(walk: &mut Walk) -> io::Result<()> {
+fn hosts_with_a_key(runner: &mut Walk) -> io::Result<()> {
     for n in 1..=3 {
-        walk.lab.power_on(n)?;
-        bring_key(walk, n, "a key for tests, of no secrecy at all")?;
+        runner.lab.power_on(n)?;
+        install_key(runner, n, "a key for tests, of no secrecy at all")?;
     }
     Ok(())
 }
 
-fn bring_key(walk: &Walk, n: usize, key: &str) -> io::Result<()> {
-    let folder = walk.lab.host(n).disk().join("etc/pacemaker");
+fn install_key(runner: &Walk, n: usize, key: &str) -> io::Result<()> {
+    let folder = runner.lab.host(n).disk().join("etc/pacemaker");
     std::fs::create_dir_all(&folder)?;
     std::fs::write(folder.join("authkey"), key)
 }
 
 /// Starts the remote node's daemon.
-fn start_far(walk: &Walk, program: &str) -> io::Result<()> {
-    walk.lab.start(FAR, &[program], "/var/log/pacemaker-remoted.out")
+fn start_remoted(runner: &Walk, program: &str) -> io::Result<()> {
+    runner.lab.start(REMOTE_HOST, &[program], "/var/log/pacemaker-remoted.out")
 }

@@ -3,71 +3,79 @@
 use std::io;
 
 use super::super::Walk;
-use super::{DAEMON, FAR, bring_key, hosts_with_a_key, start_far, two_nodes};
+use super::{DAEMON, REMOTE_HOST, hosts_with_a_key, install_key, start_remoted, two_nodes};
 
 const ONLINE: &str = "RemoteOnline: [ far ]";
 const OFFLINE: &str = "RemoteOFFLINE: [ far ]";
 const RUNS: &str = "svc*Started far";
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     for n in 1..=3 {
-        walk.lab.reset(n, &two_nodes())?;
+        runner.lab.reset(n, &two_nodes())?;
     }
-    hosts_with_a_key(walk)?;
-    tools_alone(walk)?;
+    hosts_with_a_key(runner)?;
+    tools_alone(runner)?;
     for n in 1..=2 {
-        walk.lab.start_cluster(n)?;
+        runner.lab.start_cluster(n)?;
     }
-    walk.step("a cluster of two", 1, "crm_mon -1")
+    runner
+        .step("a cluster of two", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 ]"])
         .within(60)
         .check();
-    joins(walk);
-    tools(walk);
-    failures(walk)?;
-    leaves(walk)?;
-    wrong_key(walk)?;
-    guest(walk)
+    joins(runner);
+    tools(runner);
+    failures(runner)?;
+    leaves(runner)?;
+    wrong_key(runner)?;
+    guest(runner)
 }
 
 /// Tests the daemon before any controller has connected.
-fn tools_alone(walk: &mut Walk) -> io::Result<()> {
-    walk.step("a port that is none is refused", FAR, &format!("{DAEMON} -p 99999"))
+fn tools_alone(runner: &mut Walk) -> io::Result<()> {
+    runner
+        .step("a port that is none is refused", REMOTE_HOST, &format!("{DAEMON} -p 99999"))
         .fails()
         .has(&["'99999' is not a valid port"])
         .check();
-    start_far(walk, DAEMON)?;
+    start_remoted(runner, DAEMON)?;
     let line = "crm_node -n";
-    walk.step("without a controller tools say where they are", FAR, line)
+    runner
+        .step("without a controller tools say where they are", REMOTE_HOST, line)
         .fails()
         .has(&["Remote I/O error"])
         .within(20)
         .check();
-    walk.step(
-        "a second daemon does not get far",
-        FAR,
-        &format!("PCMK_stderr=yes {DAEMON} -p 4000"),
-    )
-    .fails()
-    .has(&["Address already in use"])
-    .check();
+    runner
+        .step(
+            "a second daemon does not get far",
+            REMOTE_HOST,
+            &format!("PCMK_stderr=yes {DAEMON} -p 4000"),
+        )
+        .fails()
+        .has(&["Address already in use"])
+        .check();
     Ok(())
 }
 
-fn joins(walk: &mut Walk) {
+fn joins(runner: &mut Walk) {
     let line = "crm configure property stonith-enabled=false; \
                 crm configure primitive far ocf:pacemaker:remote params server=192.168.100.12 \
                 op monitor interval=3s meta allow-migrate=true; \
                 crm configure primitive svc ocf:pacemaker:Dummy op monitor interval=2s; \
                 crm configure location there svc inf: far";
-    walk.step("a remote node, and a service that belongs there", 1, line).check();
-    let well = [ONLINE, RUNS];
-    walk.step("it is online and runs the service", 1, "crm_mon -1").has(&well).within(30).check();
-    walk.step("the agent runs there, not here", FAR, "ls /run/Dummy-svc.state").check();
+    runner.step("a remote node, and a service that belongs there", 1, line).check();
+    let healthy = [ONLINE, RUNS];
+    runner
+        .step("it is online and runs the service", 1, "crm_mon -1")
+        .has(&healthy)
+        .within(30)
+        .check();
+    runner.step("the agent runs there, not here", REMOTE_HOST, "ls /run/Dummy-svc.state").check();
 }
 
 /// Tests the tools that users and agents run on a remote node.
-fn tools(walk: &mut Walk) {
+fn tools(runner: &mut Walk) {
     for (name, line, has) in [
         ("its name", "crm_node -n", "far"),
         ("the whole state", "crm_mon -1", RUNS),
@@ -92,112 +100,136 @@ fn tools(walk: &mut Walk) {
             "3",
         ),
     ] {
-        walk.step(&format!("on the remote node: {name}"), FAR, line).has(&[has]).within(5).check();
+        runner
+            .step(&format!("on the remote node: {name}"), REMOTE_HOST, line)
+            .has(&[has])
+            .within(5)
+            .check();
     }
     let both = "crm_attribute -N far -n rack -G; attrd_updater -n mood -Q -N far";
-    walk.step("cluster nodes see the same", 1, both).has(&["value=7", "value=\"good\""]).check();
+    runner.step("cluster nodes see the same", 1, both).has(&["value=7", "value=\"good\""]).check();
 }
 
 /// Checks that the service was never stopped on the remote node.
-fn never_stopped(walk: &mut Walk, name: &str) {
+fn never_stopped(runner: &mut Walk, name: &str) {
     let line = "! grep 'rsc:svc action:stop' /var/log/pacemaker/pacemaker.log";
-    walk.step(name, FAR, line).check();
+    runner.step(name, REMOTE_HOST, line).check();
 }
 
-fn failures(walk: &mut Walk) -> io::Result<()> {
-    let Some(holder) = walk.place_of(1, "far") else {
-        walk.verdict("somebody holds the connection", Err("nobody does".to_owned()));
+fn failures(runner: &mut Walk) -> io::Result<()> {
+    let Some(holder) = runner.host_of(1, "far") else {
+        runner.verdict("somebody holds the connection", Err("nobody does".to_owned()));
         return Ok(());
     };
     let other = 3 - holder;
     let line = format!("crm_resource --move -r far -N pacemaker0{other} && crm_resource --wait");
-    walk.step("the connection moves", 1, &line).check();
+    runner.step("the connection moves", 1, &line).check();
     let there = format!("far*Started pacemaker0{other}");
-    walk.step("and is there", 1, "crm_mon -1").has(&[&there, ONLINE, RUNS]).within(30).check();
-    walk.step("tools work on", FAR, "crm_node -n").has(&["far"]).within(10).check();
-    never_stopped(walk, "the service did not notice");
+    runner.step("and is there", 1, "crm_mon -1").has(&[&there, ONLINE, RUNS]).within(30).check();
+    runner.step("tools work on", REMOTE_HOST, "crm_node -n").has(&["far"]).within(10).check();
+    never_stopped(runner, "the service did not notice");
 
-    walk.lab.power_off(other)?;
+    runner.lab.power_off(other)?;
     let there = format!("far*Started pacemaker0{holder}");
-    walk.step("the node with the connection is lost: the other one connects", holder, "crm_mon -1")
+    runner
+        .step("the node with the connection is lost: the other one connects", holder, "crm_mon -1")
         .has(&[&there, ONLINE, RUNS])
         .within(60)
         .check();
-    never_stopped(walk, "the service did not notice that either");
-    walk.lab.power_on(other)?;
-    walk.lab.start_cluster(other)?;
-    walk.step("two nodes again", 1, "crm_mon -1")
+    never_stopped(runner, "the service did not notice that either");
+    runner.lab.power_on(other)?;
+    runner.lab.start_cluster(other)?;
+    runner
+        .step("two nodes again", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 ]", ONLINE])
         .within(60)
         .check();
-    walk.step("the way is free again", 1, "crm_resource --clear -r far").check();
+    runner.step("the way is free again", 1, "crm_resource --clear -r far").check();
 
     let line = "rm /run/Dummy-svc.state";
-    walk.step("the service fails", FAR, line).check();
-    walk.step("and is started again where it was", 1, "crm_mon -1rf")
+    runner.step("the service fails", REMOTE_HOST, line).check();
+    runner
+        .step("and is started again where it was", 1, "crm_mon -1rf")
         .has(&["svc:*fail-count=1", RUNS])
         .within(30)
         .check();
-    walk.step("the file is there again", FAR, "ls /run/Dummy-svc.state").within(10).check();
+    runner
+        .step("the file is there again", REMOTE_HOST, "ls /run/Dummy-svc.state")
+        .within(10)
+        .check();
 
-    walk.step("the daemon is killed", FAR, "kill -9 $(pidof pacemaker-remoted)").check();
-    walk.step("the cluster notices", 1, "crm_mon -1").has(&[OFFLINE]).within(30).check();
-    start_far(walk, DAEMON)?;
-    walk.step("it is back", 1, "crm_mon -1").has(&[ONLINE, RUNS]).within(90).check();
+    runner.step("the daemon is killed", REMOTE_HOST, "kill -9 $(pidof pacemaker-remoted)").check();
+    runner.step("the cluster notices", 1, "crm_mon -1").has(&[OFFLINE]).within(30).check();
+    start_remoted(runner, DAEMON)?;
+    runner.step("it is back", 1, "crm_mon -1").has(&[ONLINE, RUNS]).within(90).check();
     Ok(())
 }
 
 /// The remote node shuts down cleanly and rejoins.
-fn leaves(walk: &mut Walk) -> io::Result<()> {
+fn leaves(runner: &mut Walk) -> io::Result<()> {
     let line = "kill $(pidof pacemaker-remoted); while pidof pacemaker-remoted; do sleep 0.1; done; \
                 ! ls /run/Dummy-svc.state";
-    walk.step("the daemon ends once its service is stopped", FAR, line).within(1).check();
-    walk.step("the service runs elsewhere meanwhile", 1, "crm_mon -1r")
+    runner.step("the daemon ends once its service is stopped", REMOTE_HOST, line).within(1).check();
+    runner
+        .step("the service runs elsewhere meanwhile", 1, "crm_mon -1r")
         .has(&[OFFLINE, "svc*Started pacemaker0"])
         .within(30)
         .check();
-    start_far(walk, DAEMON)?;
+    start_remoted(runner, DAEMON)?;
     // Otherwise the cluster would reconnect only at the next recheck or CIB change.
-    walk.step("it starts again, and somebody says so", 1, "crm_resource --refresh -r far").check();
-    walk.step("the remote node is back, and the service on it", 1, "crm_mon -1")
+    runner
+        .step("it starts again, and somebody says so", 1, "crm_resource --refresh -r far")
+        .check();
+    runner
+        .step("the remote node is back, and the service on it", 1, "crm_mon -1")
         .has(&[ONLINE, RUNS])
         .within(60)
         .check();
     Ok(())
 }
 
-fn wrong_key(walk: &mut Walk) -> io::Result<()> {
-    walk.step("the connection is stopped", 1, "crm resource stop far; crm_resource --wait").check();
-    bring_key(walk, FAR, "another key")?;
-    walk.step("with another key it is started in vain", 1, "crm resource start far; crm_mon -1r")
+fn wrong_key(runner: &mut Walk) -> io::Result<()> {
+    runner
+        .step("the connection is stopped", 1, "crm resource stop far; crm_resource --wait")
+        .check();
+    install_key(runner, REMOTE_HOST, "another key")?;
+    runner
+        .step("with another key it is started in vain", 1, "crm resource start far; crm_mon -1r")
         .any_status()
         .check();
-    walk.step("and says why", 1, "crm_mon -1rf").has(&["far start*key"]).within(60).check();
-    bring_key(walk, FAR, "a key for tests, of no secrecy at all")?;
-    walk.step("with the right one it works after a clean-up", 1, "crm_resource -C -r far").check();
-    walk.step("the remote node is back", 1, "crm_mon -1").has(&[ONLINE, RUNS]).within(60).check();
+    runner.step("and says why", 1, "crm_mon -1rf").has(&["far start*key"]).within(60).check();
+    install_key(runner, REMOTE_HOST, "a key for tests, of no secrecy at all")?;
+    runner
+        .step("with the right one it works after a clean-up", 1, "crm_resource -C -r far")
+        .check();
+    runner.step("the remote node is back", 1, "crm_mon -1").has(&[ONLINE, RUNS]).within(60).check();
     Ok(())
 }
 
 /// The third host stands for a virtual machine.
-fn guest(walk: &mut Walk) -> io::Result<()> {
+fn guest(runner: &mut Walk) -> io::Result<()> {
     let line = "crm resource stop svc far; crm_resource --wait; crm configure delete there svc far; \
                 crm configure primitive vm ocf:pacemaker:Dummy op monitor interval=5s \
                 meta remote-node=inside remote-addr=192.168.100.12; \
                 crm configure primitive app ocf:pacemaker:Dummy op monitor interval=2s; \
                 crm configure location within app inf: inside";
-    walk.step("a virtual machine with a guest node", 1, line).check();
-    let well = ["GuestOnline: [ inside ]", "app*Started inside"];
-    walk.step("an application runs in it", 1, "crm_mon -1r").has(&well).within(60).check();
-    walk.step("tools know that they are inside", FAR, "crm_node -n").has(&["inside"]).check();
-    walk.step("the daemon inside dies", FAR, "kill -9 $(pidof pacemaker-remoted)").check();
-    start_far(walk, DAEMON)?;
+    runner.step("a virtual machine with a guest node", 1, line).check();
+    let healthy = ["GuestOnline: [ inside ]", "app*Started inside"];
+    runner.step("an application runs in it", 1, "crm_mon -1r").has(&healthy).within(60).check();
+    runner
+        .step("tools know that they are inside", REMOTE_HOST, "crm_node -n")
+        .has(&["inside"])
+        .check();
+    runner
+        .step("the daemon inside dies", REMOTE_HOST, "kill -9 $(pidof pacemaker-remoted)")
+        .check();
+    start_remoted(runner, DAEMON)?;
     let line = "grep -h 'Result of stop operation for vm' /var/log/pacemaker/pacemaker.log";
-    let Some(place) = walk.place_of(1, "vm") else {
-        walk.verdict("the virtual machine runs", Err("it runs nowhere".to_owned()));
+    let Some(place) = runner.host_of(1, "vm") else {
+        runner.verdict("the virtual machine runs", Err("it runs nowhere".to_owned()));
         return Ok(());
     };
-    walk.step("so the virtual machine is started again", place, line).within(60).check();
-    walk.step("and the application in it", 1, "crm_mon -1r").has(&well).within(60).check();
+    runner.step("so the virtual machine is started again", place, line).within(60).check();
+    runner.step("and the application in it", 1, "crm_mon -1r").has(&healthy).within(60).check();
     Ok(())
 }

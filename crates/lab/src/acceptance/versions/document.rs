@@ -58,8 +58,8 @@ pub(super) fn comparable(lab: &Lab, n: usize) -> Lines {
 }
 
 fn read(lab: &Lab, n: usize, line: &str) -> Result<Element, String> {
-    let said = lab.sh(n, line).map_err(|error| error.to_string())?;
-    xml::parse(&said.text).map_err(|error| format!("{}: {error}: {}", name(n), said.text))
+    let output = lab.sh(n, line).map_err(|error| error.to_string())?;
+    xml::parse(&output.text).map_err(|error| format!("{}: {error}: {}", name(n), output.text))
 }
 
 fn write(element: &Element, depth: usize, lines: &mut Vec<String>) {
@@ -122,7 +122,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn documents_are_compared_without_who_wrote_them() {
+    fn comparison_ignores_the_last_writer() {
         let lines = |text: &str| {
             let mut lines = Vec::new();
             write(&xml::parse(text).unwrap(), 0, &mut lines);

@@ -29,7 +29,7 @@ use crate::system;
 const CONF: &str = include_str!("../../../conf/versions.conf");
 
 /// In seconds. The machine may be busy, and a Pacemaker that starts alone waits 20 s for a DC.
-const PATIENCE: u64 = 120;
+const TIMEOUT: u64 = 120;
 
 /// Stops a node cleanly.
 const STOP: &str = "kill $(pidof pacemakerd); while pidof pacemakerd >/dev/null; do sleep 0.1; done; \
@@ -48,15 +48,15 @@ pub(super) fn selected_parts() -> Vec<String> {
         .collect()
 }
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
-    let ours = walk.lab.tree(1).to_owned();
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+    let ours = runner.lab.tree(1).to_owned();
     let folder = std::env::var_os("QUORATE_SYSTEMS")
         .map_or_else(|| ours.parent().unwrap_or(Path::new("/")).join("systems"), PathBuf::from);
     let selected = selected_parts();
-    let bare = walk.lab.shared().join("bare");
+    let bare = runner.lab.shared().join("bare");
     fs::create_dir_all(bare.join("usr"))?;
-    walk.lab.share("switch", include_str!("../../../agents/switch"))?;
-    let newest = match systems::look(&folder, systems::NEWEST) {
+    runner.lab.share("switch", include_str!("../../../agents/switch"))?;
+    let newest = match systems::locate(&folder, systems::NEWEST) {
         Found::System(system) => Some(system),
         Found::Missing(_) => None,
     };
@@ -66,20 +66,20 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
             if !selected.contains(&name) {
                 continue;
             }
-            let system = match systems::look(&folder, expected.folder) {
+            let system = match systems::locate(&folder, expected.folder) {
                 Found::System(system) => system,
                 Found::Missing(why) => {
-                    walk.score.skipped.push(format!("{name}: {why}"));
+                    runner.score.skipped.push(format!("{name}: {why}"));
                     continue;
                 }
             };
             println!("   {name} ({}, feature set {})", expected.about, system.set);
-            walk.log_folder = format!("versions-{}-{title}", expected.folder);
+            runner.log_folder = format!("versions-{}-{title}", expected.folder);
             // Discard the fencing requests of the previous part.
-            let _ = fs::remove_file(walk.lab.shared().join("fence.log"));
-            let _ = fs::remove_dir_all(walk.lab.shared().join("orders"));
+            let _ = fs::remove_file(runner.lab.shared().join("fence.log"));
+            let _ = fs::remove_dir_all(runner.lab.shared().join("orders"));
             let mut cluster = Cluster {
-                walk: &mut *walk,
+                runner: &mut *runner,
                 ours: &ours,
                 bare: &bare,
                 system: &system,
@@ -87,13 +87,13 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
                 fenced: 0,
             };
             if let Err(error) = part(&mut cluster) {
-                cluster.walk.verdict(&name, Err(format!("it could not go on: {error}")));
+                cluster.runner.verdict(&name, Err(format!("it could not go on: {error}")));
             }
         }
     }
     for n in 1..=3 {
-        walk.lab.power_off(n)?;
-        walk.lab.set_tree(n, &ours, true);
+        runner.lab.power_off(n)?;
+        runner.lab.set_tree(n, &ours, true);
     }
     Ok(())
 }
@@ -113,7 +113,7 @@ enum Role {
 
 /// Three hosts and the release to test against.
 struct Cluster<'a> {
-    walk: &'a mut Walk,
+    runner: &'a mut Walk,
     ours: &'a Path,
     bare: &'a Path,
     system: &'a System,
@@ -125,7 +125,7 @@ struct Cluster<'a> {
 impl Cluster<'_> {
     /// Powers a host off and selects the software for its next start. `fresh` also wipes its disk.
     fn set(&mut self, n: usize, role: Role, fresh: bool) -> io::Result<()> {
-        let lab = &mut self.walk.lab;
+        let lab = &mut self.runner.lab;
         lab.power_off(n)?;
         if fresh {
             lab.reset(n, CONF)?;
@@ -149,24 +149,24 @@ impl Cluster<'_> {
 
     fn agent(&self, n: usize) -> io::Result<()> {
         let text = include_str!("../../../agents/fence_lab_switch");
-        self.walk.lab.add_to_usr(n, "sbin/fence_lab_switch", text)
+        self.runner.lab.add_to_usr(n, "sbin/fence_lab_switch", text)
     }
 
     fn start(&mut self, n: usize) -> io::Result<()> {
-        self.walk.lab.power_on(n)?;
-        self.walk.lab.start_cluster(n)
+        self.runner.lab.power_on(n)?;
+        self.runner.lab.start_cluster(n)
     }
 
     /// Stops a host's daemons cleanly and powers it off.
     fn stop(&mut self, n: usize) -> io::Result<()> {
-        let line = format!("timeout {PATIENCE} sh -c '{STOP}'");
-        self.walk.step(&format!("{} stops in order", name(n)), n, &line).check();
-        self.walk.lab.power_off(n)
+        let line = format!("timeout {TIMEOUT} sh -c '{STOP}'");
+        self.runner.step(&format!("{} stops in order", name(n)), n, &line).check();
+        self.runner.lab.power_off(n)
     }
 
     /// Checks that each of these hosts sees exactly these hosts online. A failure aborts the part.
     fn online(&mut self, what: &str, hosts: &[usize]) -> io::Result<()> {
-        let failed = self.walk.score.failed.len();
+        let failed = self.runner.score.failed.len();
         let mut names: Vec<String> = hosts.iter().map(|n| name(*n)).collect();
         names.sort();
         let line = format!("Online: [ {} ]", names.join(" "));
@@ -175,13 +175,13 @@ impl Cluster<'_> {
         for n in hosts {
             let what =
                 if *n == hosts[0] { what.to_owned() } else { format!("  as {} sees it", name(*n)) };
-            self.walk
+            self.runner
                 .step(&what, *n, "crm_mon -1")
                 .has(&[&line])
                 .lacks(lacks)
-                .within(PATIENCE)
+                .within(TIMEOUT)
                 .check();
-            if self.walk.score.failed.len() > failed {
+            if self.runner.score.failed.len() > failed {
                 return Err(io::Error::other("the nodes are not one cluster"));
             }
         }
@@ -192,32 +192,33 @@ impl Cluster<'_> {
     /// Waits on the DC. `crm_resource --wait` plans by itself, and that of Pacemaker 3 takes the
     /// digests of an older DC for changed parameters.
     fn wait_until_idle(&mut self, host: usize) {
-        let dc = self.walk.dc(host).unwrap_or(host);
-        self.walk
+        let dc = self.runner.dc(host).unwrap_or(host);
+        self.runner
             .step("  the cluster becomes idle", dc, "crm_resource --wait --timeout=60")
             .check();
     }
 
     /// Configures resources and a fence device that logs every request.
     fn configure(&mut self, n: usize) -> io::Result<()> {
-        fs::write(self.walk.lab.shared().join("configuration.xml"), document::CONFIGURATION)?;
+        fs::write(self.runner.lab.shared().join("configuration.xml"), document::CONFIGURATION)?;
         let line = "cibadmin --modify --scope configuration --xml-file /run/lab/configuration.xml";
-        self.walk.step("it gets resources", n, line).within(20).check();
-        self.walk
+        self.runner.step("it gets resources", n, line).within(20).check();
+        self.runner
             .step("  which run", n, "crm_mon -1")
             .has(&["power*Started", "quote*Started", "* Started: [ pacemaker01 pacemaker02*"])
-            .within(PATIENCE)
+            .within(TIMEOUT)
             .check();
         Ok(())
     }
 
     /// Checks that no unexpected fencing was requested.
     fn nothing_fenced(&mut self) {
-        let log = fs::read_to_string(self.walk.lab.shared().join("fence.log")).unwrap_or_default();
+        let log =
+            fs::read_to_string(self.runner.lab.shared().join("fence.log")).unwrap_or_default();
         let orders: Vec<&str> = log.lines().filter(|line| !line.contains(": on ")).collect();
         let is_good = orders.len() == self.fenced;
         let result = if is_good { Ok(()) } else { Err(orders.join("\n")) };
-        self.walk.verdict("no other node was fenced", result);
+        self.runner.verdict("no other node was fenced", result);
         // Report each unexpected request only once.
         self.fenced = orders.len();
     }
@@ -227,7 +228,7 @@ impl Cluster<'_> {
         let mut difference = String::new();
         let same = wait_until(Duration::from_secs(60), || {
             let documents: Vec<_> =
-                hosts.iter().map(|n| document::comparable(&self.walk.lab, *n)).collect();
+                hosts.iter().map(|n| document::comparable(&self.runner.lab, *n)).collect();
             let other = documents.windows(2).position(|two| two[0] != two[1] || two[0].is_err());
             if let Some(at) = other {
                 difference = document::difference(&documents[at], &documents[at + 1]);
@@ -236,24 +237,24 @@ impl Cluster<'_> {
             other.is_none()
         });
         let result = same.map(|_| ()).ok_or(difference);
-        self.walk.verdict("the CIB is the same on all nodes", result);
+        self.runner.verdict("the CIB is the same on all nodes", result);
     }
 
     /// Checks that no resource or monitor on these hosts was stopped or restarted.
     fn untouched(&mut self, what: &str, asked: usize, hosts: &[usize], before: &[String]) {
-        let after = document::operations(&self.walk.lab, asked, hosts);
+        let after = document::operations(&self.runner.lab, asked, hosts);
         let lost: Vec<&String> = before.iter().filter(|line| !after.contains(line)).collect();
         let result = if lost.is_empty() {
             Ok(())
         } else {
             Err(format!("these are not as they were: {lost:#?}\nnow: {after:#?}"))
         };
-        self.walk.verdict(what, result);
+        self.runner.verdict(what, result);
     }
 
     /// Checks that host `asked` reports host `n` as the DC.
     fn dc_is(&mut self, asked: usize, n: usize) {
-        self.walk
+        self.runner
             .step(&format!("the DC is {}", name(n)), asked, "crmadmin -D")
             .has(&[&name(n)])
             .within(60)

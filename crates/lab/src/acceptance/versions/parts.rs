@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::rolling::{self, replace};
 use super::systems::Kind;
-use super::{Cluster, PATIENCE, Role, programs, remote};
+use super::{Cluster, Role, TIMEOUT, programs, remote};
 use crate::lab::{name, wait_until};
 
 type Part = fn(&mut Cluster<'_>) -> io::Result<()>;
@@ -25,18 +25,18 @@ pub(super) const ALL: &[(&str, Part)] = &[
 /// implementation acts as DC and as attribute writer.
 fn join(cluster: &mut Cluster<'_>) -> io::Result<()> {
     three_of_theirs(cluster)?;
-    let first = cluster.walk.dc(3).unwrap_or(1);
+    let first = cluster.runner.dc(3).unwrap_or(1);
     let ours = if first == 3 { 2 } else { 3 };
     let second = 6 - first - ours;
     replace(cluster, "ours takes the place of one", ours, Role::Ours)?;
-    alike(cluster, ours);
+    check_compatible(cluster, ours);
     attributes(cluster, first, "on theirs");
     attributes(cluster, ours, "on ours");
     // The oldest node becomes the DC when all others were restarted.
     replace(cluster, "the DC is restarted", first, Role::Theirs)?;
     replace(cluster, "so is the other one", second, Role::Theirs)?;
     cluster.dc_is(first, ours);
-    alike(cluster, ours);
+    check_compatible(cluster, ours);
     attributes(cluster, first, "on theirs, with our DC");
     attributes(cluster, ours, "on ours, with our DC");
     if cluster.system.kind == Kind::Distribution {
@@ -44,7 +44,7 @@ fn join(cluster: &mut Cluster<'_>) -> io::Result<()> {
         cluster.online("ours is stopped: one of theirs is the DC again", &[first, second])?;
         old_document(cluster, ours)?;
         cluster.online("it is back, with an old CIB on its disk", &[first, second, ours])?;
-        alike(cluster, ours);
+        check_compatible(cluster, ours);
     }
     cluster.nothing_fenced();
     Ok(())
@@ -60,10 +60,10 @@ fn three_of_theirs(cluster: &mut Cluster<'_>) -> io::Result<()> {
 }
 
 /// Checks that the cluster does not report mixed versions or rejected CIB updates.
-fn alike(cluster: &mut Cluster<'_>, ours: usize) {
+fn check_compatible(cluster: &mut Cluster<'_>, ours: usize) {
     let other = if ours == 1 { 2 } else { 1 };
     cluster
-        .walk
+        .runner
         .step("versions are not called mixed", other, "crm_mon -1")
         .lacks(&["*ixed"])
         .check();
@@ -71,7 +71,7 @@ fn alike(cluster: &mut Cluster<'_>, ours: usize) {
                 grep -o 'value=\"[^\"]*\"' | sort | uniq -c";
     let set = format!("3 value=\"{}\"", cluster.system.set);
     cluster
-        .walk
+        .runner
         .step("all nodes speak one feature set", other, line)
         .has(&[&set])
         .within(20)
@@ -79,7 +79,7 @@ fn alike(cluster: &mut Cluster<'_>, ours: usize) {
     let line = "grep -i 'digest mis\\|failed to apply\\|could not apply' /var/log/pacemaker/pacemaker.log | tail -n 3";
     for n in 1..=3 {
         cluster
-            .walk
+            .runner
             .step(&format!("no copy of the CIB was refused on {}", name(n)), n, line)
             .lacks(&["*"])
             .any_status()
@@ -89,17 +89,18 @@ fn alike(cluster: &mut Cluster<'_>, ours: usize) {
 
 /// Transient attributes from the tools of one host.
 fn attributes(cluster: &mut Cluster<'_>, n: usize, what: &str) {
-    let walk = &mut cluster.walk;
+    let runner = &mut cluster.runner;
     let line = "wait=; attrd_updater --help-all | grep -q -- --wait && wait=--wait=cluster; \
                 timeout 10 attrd_updater -n now -U 1 $wait && \
                 timeout 10 attrd_updater -n late -U 2 -d 2s && \
                 timeout 10 attrd_updater -n private -U 3 -p";
-    walk.step(&format!("attributes are set {what}"), n, line).check();
+    runner.step(&format!("attributes are set {what}"), n, line).check();
     for asked in 1..=3 {
         let line = "attrd_updater -Q -A -n now; attrd_updater -Q -A -n late; attrd_updater -Q -A -n private";
         let has =
             |key: &str, value: u8| format!("name=\"{key}\" host=\"{}\" value=\"{value}\"", name(n));
-        walk.step(&format!("  {} has them", name(asked)), asked, line)
+        runner
+            .step(&format!("  {} has them", name(asked)), asked, line)
             .has(&[&has("now", 1), &has("late", 2), &has("private", 3)])
             .within(15)
             .check();
@@ -108,22 +109,26 @@ fn attributes(cluster: &mut Cluster<'_>, n: usize, what: &str) {
         "cibadmin --query --xpath \"//node_state[@uname='{}']/transient_attributes\"",
         name(n)
     );
-    walk.step("  the CIB has them, but the private one", n, &line)
+    runner
+        .step("  the CIB has them, but the private one", n, &line)
         .has(&["name=\"now\"", "name=\"late\""])
         .lacks(&["name=\"private\""])
         .within(20)
         .check();
     // Pacemaker 2.1.5 has neither --utilization nor --pattern.
     let delete = if cluster.system.is_pacemaker_3() {
-        walk.step("  a utilization attribute is set", n, "attrd_updater -n slots -U 4 -z").check();
+        runner
+            .step("  a utilization attribute is set", n, "attrd_updater -n slots -U 4 -z")
+            .check();
         let query = "cibadmin --query --xpath //transient_attributes/utilization/nvpair";
-        walk.step("  the CIB has it", n, query).has(&["name=\"slots\""]).within(20).check();
+        runner.step("  the CIB has it", n, query).has(&["name=\"slots\""]).within(20).check();
         "attrd_updater -n slots -D -z && attrd_updater -P '^(now|late|private)$' -D"
     } else {
         "for a in now late private; do attrd_updater -n $a -D || exit; done"
     };
-    walk.step("  they are deleted", n, delete).check();
-    walk.step("  also from the CIB", n, &line)
+    runner.step("  they are deleted", n, delete).check();
+    runner
+        .step("  also from the CIB", n, &line)
         .lacks(&["name=\"now\"", "name=\"late\""])
         .any_status()
         .within(20)
@@ -134,7 +139,7 @@ fn attributes(cluster: &mut Cluster<'_>, n: usize, what: &str) {
 /// Gives a node a CIB from the oldest release, as if it had been offline for a long time.
 fn old_document(cluster: &mut Cluster<'_>, n: usize) -> io::Result<()> {
     cluster.set(n, Role::Ours, false)?;
-    cluster.walk.lab.power_on(n)?;
+    cluster.runner.lab.power_on(n)?;
     let folder = "/var/lib/pacemaker/cib";
     let line = format!(
         "rm -f {folder}/* && cibadmin --empty pacemaker-3.9 | \
@@ -143,8 +148,8 @@ fn old_document(cluster: &mut Cluster<'_>, n: usize) -> io::Result<()> {
          CIB_file={folder}/cib.xml cibadmin --replace --xml-file /tmp/old.xml && \
          chown -R hacluster:haclient {folder} && grep -c 3.16.1 {folder}/cib.xml"
     );
-    cluster.walk.step("a document of 3.16.1 is put on its disk", n, &line).has(&["1"]).check();
-    cluster.walk.lab.start_cluster(n)
+    cluster.runner.step("a document of 3.16.1 is put on its disk", n, &line).has(&["1"]).check();
+    cluster.runner.lab.start_cluster(n)
 }
 
 /// Our node starts the cluster, and the others join it.
@@ -162,11 +167,11 @@ fn found(cluster: &mut Cluster<'_>) -> io::Result<()> {
     cluster.same_document(&[1, 2, 3]);
     let line =
         "cibadmin --query | head -n 1 | grep -o 'crm_feature_set=\"[^\"]*\"' | cut -d '\"' -f 2";
-    let set = cluster.walk.step("the CIB has a feature set", 2, line).check();
+    let set = cluster.runner.step("the CIB has a feature set", 2, line).check();
     let newest = newer_of(set.trim(), &cluster.system.set);
     let is_good = newest == cluster.system.set;
     let result = if is_good { Ok(()) } else { Err(format!("it is {}", set.trim())) };
-    cluster.walk.verdict("  which theirs can read", result);
+    cluster.runner.verdict("  which theirs can read", result);
     cluster.nothing_fenced();
     Ok(())
 }
@@ -180,29 +185,29 @@ fn newer_of<'a>(one: &'a str, two: &'a str) -> &'a str {
 fn fencing(cluster: &mut Cluster<'_>) -> io::Result<()> {
     three_of_theirs(cluster)?;
     replace(cluster, "ours takes the place of one", 3, Role::Ours)?;
-    for (what, target, asker) in [
+    for (what, target, requester) in [
         ("the engine of one of theirs dies", 2, None),
         ("the engine of ours dies", 3, None),
         ("theirs has ours fenced", 3, Some(1)),
         ("ours has one of theirs fenced", 2, Some(3)),
     ] {
-        let result = fence(cluster, target, asker);
+        let result = fence(cluster, target, requester);
         let failed = result.is_err();
-        cluster.walk.verdict(what, result);
+        cluster.runner.verdict(what, result);
         if failed {
             return Ok(());
         }
         let lost = name(target);
         cluster
-            .walk
+            .runner
             .step("  the others know that it is off", 1, "crm_mon -1")
             .has(&[&format!("OFFLINE: [ {lost} ]")])
-            .within(PATIENCE)
+            .within(TIMEOUT)
             .check();
         let line = format!(
             "cibadmin --query --xpath \"//node_state[@uname='{lost}']/transient_attributes\""
         );
-        cluster.walk.step("  its attributes are gone", 1, &line).fails().within(30).check();
+        cluster.runner.step("  its attributes are gone", 1, &line).fails().within(30).check();
         cluster.start(target)?;
         cluster.online("  it is back", &[1, 2, 3])?;
     }
@@ -213,7 +218,7 @@ fn fencing(cluster: &mut Cluster<'_>) -> io::Result<()> {
         grep -oE ' (target|client)="[^."]*' | paste - - | sort -u | wc -l"#;
     for n in 1..=3 {
         cluster
-            .walk
+            .runner
             .step(&format!("{} remembers all four", name(n)), n, line)
             .has(&["4"])
             .within(60)
@@ -223,12 +228,12 @@ fn fencing(cluster: &mut Cluster<'_>) -> io::Result<()> {
     Ok(())
 }
 
-fn fence(cluster: &mut Cluster<'_>, target: usize, asker: Option<usize>) -> Result<(), String> {
-    let line = match asker {
+fn fence(cluster: &mut Cluster<'_>, target: usize, requester: Option<usize>) -> Result<(), String> {
+    let line = match requester {
         None => "kill -9 $(pidof corosync)".to_owned(),
         Some(_) => format!("stonith_admin --reboot {} --timeout 60", name(target)),
     };
-    fence_by(cluster, target, asker.unwrap_or(target), &line)
+    fence_by(cluster, target, requester.unwrap_or(target), &line)
 }
 
 /// Runs `line` on `host`, waits until the fence agent is called for `target`, and powers that off.
@@ -238,13 +243,17 @@ pub(super) fn fence_by(
     host: usize,
     line: &str,
 ) -> Result<(), String> {
-    let said = |error: io::Error| error.to_string();
-    let order = cluster.walk.lab.shared().join("orders").join(name(target));
-    cluster.walk.lab.start(host, &["/bin/sh", "-c", line], "/var/log/fence.out").map_err(said)?;
-    wait_until(Duration::from_secs(PATIENCE), || order.exists())
+    let output = |error: io::Error| error.to_string();
+    let order = cluster.runner.lab.shared().join("orders").join(name(target));
+    cluster
+        .runner
+        .lab
+        .start(host, &["/bin/sh", "-c", line], "/var/log/fence.out")
+        .map_err(output)?;
+    wait_until(Duration::from_secs(TIMEOUT), || order.exists())
         .ok_or("no agent asks for it to be switched off")?;
-    cluster.walk.lab.power_off(target).map_err(said)?;
-    fs::remove_file(&order).map_err(said)?;
+    cluster.runner.lab.power_off(target).map_err(output)?;
+    fs::remove_file(&order).map_err(output)?;
     cluster.fenced += 1;
     Ok(())
 }

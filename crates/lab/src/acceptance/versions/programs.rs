@@ -5,7 +5,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::{Cluster, PATIENCE, Role, parts, sbd};
+use super::{Cluster, Role, TIMEOUT, parts, sbd};
 use crate::lab::Lab;
 
 /// Commands whose answer does not depend on the host.
@@ -57,10 +57,10 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     }
     cluster.online("our daemons are on one of three nodes", &[1, 2, 3])?;
     cluster.configure(1)?;
-    cluster.walk.step("it comes to rest", 1, "crm_resource --wait --timeout=60").check();
+    cluster.runner.step("it comes to rest", 1, "crm_resource --wait --timeout=60").check();
     same_answers(cluster, "commands print the same on both");
     let line = "pcs resource disable quote --wait=60 && pcs resource enable quote --wait=60 && pcs status resources";
-    cluster.walk.step("pcs stops and starts a resource", 3, line).has(&["quote*Started"]).check();
+    cluster.runner.step("pcs stops and starts a resource", 3, line).has(&["quote*Started"]).check();
     // Far more than fits into one message.
     let attributes: String = (0..4000)
         .map(|n| {
@@ -68,11 +68,11 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
         })
         .collect();
     let text = format!("<cluster_property_set id=\"bulk\">{attributes}</cluster_property_set>");
-    fs::write(cluster.walk.lab.shared().join("bulk.xml"), &text)?;
+    fs::write(cluster.runner.lab.shared().join("bulk.xml"), &text)?;
     let line = "cibadmin --create --scope crm_config --xml-file /run/lab/bulk.xml";
-    cluster.walk.step(&format!("a write of {} KiB arrives", text.len() / 1024), 3, line).check();
+    cluster.runner.step(&format!("a write of {} KiB arrives", text.len() / 1024), 3, line).check();
     cluster
-        .walk
+        .runner
         .step("  on the other daemons", 1, "cibadmin --query | grep -c 'id=\"bulk-'")
         .has(&["4000"])
         .within(30)
@@ -80,12 +80,12 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     same_answers(cluster, "commands print the same with a large CIB");
     let line = "crm_resource --resource quote --set-parameter target-role --meta --parameter-value Stopped && \
                 crm_resource --wait --timeout=60";
-    cluster.walk.step("a resource is stopped through our daemons", 3, line).check();
+    cluster.runner.step("a resource is stopped through our daemons", 3, line).check();
     cluster
-        .walk
+        .runner
         .step("  and is", 1, "crm_mon -1r")
         .has(&["quote*Stopped"])
-        .within(PATIENCE)
+        .within(TIMEOUT)
         .check();
     cluster.same_document(&[1, 2, 3]);
     sbd::watch(cluster, 3)?;
@@ -101,12 +101,12 @@ fn fence_for_dlm(cluster: &mut Cluster<'_>) {
     let line = "ln -sf /usr/lib/*/libstonithd.so.*.*.* /tmp/libstonithd.so.26; \
                 LD_LIBRARY_PATH=/tmp dlm_stonith -n 2 -t $(date +%s); echo status $?";
     let result = parts::fence_by(cluster, 2, 3, line);
-    cluster.walk.verdict("dlm_stonith requests fencing from our fencer", result);
+    cluster.runner.verdict("dlm_stonith requests fencing from our fencer", result);
     cluster
-        .walk
+        .runner
         .step("  and receives the result", 3, "cat /var/log/fence.out")
         .has(&["status 0"])
-        .within(PATIENCE)
+        .within(TIMEOUT)
         .check();
 }
 
@@ -114,10 +114,10 @@ fn same_answers(cluster: &mut Cluster<'_>, what: &str) {
     let mut wrong = String::new();
     for line in LINES {
         let answer = |n: usize| {
-            let said = cluster.walk.lab.sh(n, &format!("timeout 30 {line}"));
-            said.map_or_else(
+            let output = cluster.runner.lab.sh(n, &format!("timeout 30 {line}"));
+            output.map_or_else(
                 |error| error.to_string(),
-                |said| format!("{}(status {})", told(&said.text), said.status),
+                |output| format!("{}(status {})", normalize(&output.text), output.status),
             )
         };
         let (theirs, ours) = (answer(1), answer(3));
@@ -130,11 +130,11 @@ fn same_answers(cluster: &mut Cluster<'_>, what: &str) {
         }
     }
     let result = if wrong.is_empty() { Ok(()) } else { Err(wrong) };
-    cluster.walk.verdict(what, result);
+    cluster.runner.verdict(what, result);
 }
 
 /// Removes the timestamp and local host name from a command's output.
-fn told(text: &str) -> String {
+fn normalize(text: &str) -> String {
     let own = |line: &&str| {
         !["ast updated", "last_update", "Last change", "last_change"]
             .iter()
@@ -145,10 +145,10 @@ fn told(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::told;
+    use super::normalize;
 
     #[test]
     fn the_time_does_not_count() {
-        assert_eq!(told("  * Last updated: now on n1\n  * Online\n"), "  * Online\n");
+        assert_eq!(normalize("  * Last updated: now on n1\n  * Online\n"), "  * Online\n");
     }
 }

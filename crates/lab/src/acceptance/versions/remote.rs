@@ -4,11 +4,11 @@ use std::fs;
 use std::io;
 use std::process::Command;
 
-use super::{CONF, Cluster, PATIENCE, Role};
+use super::{CONF, Cluster, Role, TIMEOUT};
 use crate::lab::name;
 
 /// The host outside of the cluster.
-const FAR: usize = 3;
+const REMOTE_HOST: usize = 3;
 
 /// Where `.ci/systems` puts the other release's daemon, whose package excludes that of cluster nodes.
 const THEIRS: &str = "/usr/local/lib/remoted/usr/sbin/pacemaker-remoted";
@@ -51,7 +51,7 @@ pub(super) fn with_key(cluster: &mut Cluster<'_>) -> io::Result<()> {
 }
 
 pub(super) fn with_certificates(cluster: &mut Cluster<'_>) -> io::Result<()> {
-    let folder = cluster.walk.lab.shared();
+    let folder = cluster.runner.lab.shared();
     let output = Command::new("sh").args(["-c", CERTIFICATES]).current_dir(folder).output()?;
     if !output.status.success() {
         let reason = String::from_utf8_lossy(&output.stderr);
@@ -75,46 +75,46 @@ fn together(
 ) -> io::Result<()> {
     let outside = if members == Role::Ours { Role::Theirs } else { Role::Ours };
     for n in 1..=3 {
-        cluster.set(n, if n == FAR { outside } else { members }, true)?;
-        let etc = cluster.walk.lab.host(n).disk().join("etc");
+        cluster.set(n, if n == REMOTE_HOST { outside } else { members }, true)?;
+        let etc = cluster.runner.lab.host(n).disk().join("etc");
         fs::write(etc.join("corosync/corosync.conf"), two_nodes())?;
         if credentials == Credentials::Key {
             fs::write(etc.join("pacemaker/authkey"), "a key for tests, of no secrecy at all")?;
         }
     }
     for n in [1, 2] {
-        let lab = &mut cluster.walk.lab;
+        let lab = &mut cluster.runner.lab;
         lab.power_on(n)?;
         lab.start_engine(n)?;
         lab.start(n, &credentials.command(&["pacemakerd", "-f"]), "/var/log/pacemakerd.out")?;
     }
-    cluster.walk.lab.power_on(FAR)?;
+    cluster.runner.lab.power_on(REMOTE_HOST)?;
     let command = credentials.command(&["PCMK_node_start_state=standby", daemon]);
-    cluster.walk.lab.start(FAR, &command, "/var/log/pacemaker-remoted.out")?;
+    cluster.runner.lab.start(REMOTE_HOST, &command, "/var/log/pacemaker-remoted.out")?;
     cluster.online(what, &[1, 2])?;
     cluster.configure(1)?;
     let line = format!("cibadmin --create --scope resources --xml-text '{REMOTE}'");
-    cluster.walk.step("  it is configured", 1, &line).check();
+    cluster.runner.step("  it is configured", 1, &line).check();
     // Pacemaker 2.1.5 neither sends nor reads the start state.
     if cluster.system.is_pacemaker_3() {
         cluster
-            .walk
+            .runner
             .step("  it starts in standby", 1, "crm_mon -1")
             .has(&["RemoteNode far: standby"])
-            .within(PATIENCE)
+            .within(TIMEOUT)
             .check();
-        cluster.walk.step("  it leaves standby", 1, "crm_attribute -N far -n standby -D").check();
+        cluster.runner.step("  it leaves standby", 1, "crm_attribute -N far -n standby -D").check();
     }
     let online = "RemoteOnline: [ far ]";
-    cluster.walk.step("  it is online", 1, "crm_mon -1").has(&[online]).within(PATIENCE).check();
+    cluster.runner.step("  it is online", 1, "crm_mon -1").has(&[online]).within(TIMEOUT).check();
     cluster
-        .walk
+        .runner
         .step("  and runs resources", 1, "crm_mon -1")
         .has(&["*Started: [ far pacemaker01 pacemaker02 ]"])
-        .within(PATIENCE)
+        .within(TIMEOUT)
         .check();
     let keep = "attrd_updater -n kept -U 1 -N far";
-    cluster.walk.step("  it has an attribute", 1, keep).check();
+    cluster.runner.step("  it has an attribute", 1, keep).check();
     for n in [2, 1] {
         let line = format!(
             "crm_resource --move -r far -N {node} && crm_resource --wait --timeout=60 && \
@@ -122,7 +122,7 @@ fn together(
             node = name(n)
         );
         cluster
-            .walk
+            .runner
             .step(&format!("  its connection moves to {}", name(n)), 1, &line)
             .has(&[online, &format!("far*Started {}", name(n)), "value=\"1\""])
             .check();

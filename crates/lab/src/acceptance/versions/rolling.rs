@@ -2,7 +2,7 @@
 
 use std::io;
 
-use super::{Cluster, PATIENCE, Role, document};
+use super::{Cluster, Role, TIMEOUT, document};
 
 /// Sets an attribute every second, for about as long as replacing a node takes.
 const LOAD: &str = "for i in $(seq 40); do timeout 20 attrd_updater -n load -U $i; sleep 1; done";
@@ -15,7 +15,7 @@ pub(super) fn replace(
     role: Role,
 ) -> io::Result<()> {
     let others: Vec<usize> = (1..=3).filter(|other| *other != n).collect();
-    let before = document::operations(&cluster.walk.lab, others[0], &others);
+    let before = document::operations(&cluster.runner.lab, others[0], &others);
     cluster.stop(n)?;
     cluster.set(n, role, false)?;
     cluster.start(n)?;
@@ -41,20 +41,23 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     {
         for n in 1..=3 {
             let other = if n == 1 { 2 } else { 1 };
-            cluster.walk.lab.start(other, &["/bin/sh", "-c", LOAD], "/var/log/load.out")?;
+            cluster.runner.lab.start(other, &["/bin/sh", "-c", LOAD], "/var/log/load.out")?;
             replace(cluster, what, n, role)?;
             if role == Role::Ours {
                 let set = format!("crm_feature_set=\"{}\"", cluster.system.set);
                 cluster
-                    .walk
+                    .runner
                     .step("  the old release could still return", n, "cibadmin --query | head -n 1")
                     .has(&[&set, "pacemaker-3.9"])
                     .check();
             }
-            cluster.walk.step("  a resource moves", other, "crm_resource --move -r quote").check();
+            cluster
+                .runner
+                .step("  a resource moves", other, "crm_resource --move -r quote")
+                .check();
             cluster.wait_until_idle(other);
             cluster
-                .walk
+                .runner
                 .step("  its ban is cleared", other, "crm_resource --clear -r quote")
                 .check();
         }
@@ -62,17 +65,17 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     cluster.nothing_fenced();
     let line = "cibadmin --upgrade --force && cibadmin --query | head -n 1";
     cluster
-        .walk
+        .runner
         .step("the CIB is upgraded at the end", 1, line)
         .has(&["pacemaker-4.0"])
         .within(60)
         .check();
     let set = cluster.newest.map_or("", |newest| newest.set.as_str());
     cluster
-        .walk
+        .runner
         .step("  and has the newest feature set", 1, "cibadmin --query | head -n 1")
         .has(&[&format!("crm_feature_set=\"{set}\"")])
-        .within(PATIENCE)
+        .within(TIMEOUT)
         .check();
     Ok(())
 }

@@ -15,12 +15,12 @@ const START: &str = "SBD_MOVE_TO_ROOT_CGROUP=no SBD_PACEMAKER=yes SBD_WATCHDOG_T
 const HEALTHY: [&str; 2] = ["Servant pcmk is healthy", "Servant cluster is healthy"];
 
 pub(super) fn watch(cluster: &mut Cluster<'_>, host: usize) -> io::Result<()> {
-    let walk = &mut cluster.walk;
+    let runner = &mut cluster.runner;
     // sbd logs only to syslog.
-    let syslog = UnixDatagram::bind(walk.lab.shared().join("syslog"))?;
+    let syslog = UnixDatagram::bind(runner.lab.shared().join("syslog"))?;
     syslog.set_nonblocking(true)?;
     let line = format!("chmod 666 /run/lab/syslog && ln -s /run/lab/syslog /dev/log && {START}");
-    walk.lab.start(host, &["/bin/sh", "-c", &line], "/var/log/sbd.out")?;
+    runner.lab.start(host, &["/bin/sh", "-c", &line], "/var/log/sbd.out")?;
     let mut log = String::new();
     let healthy = wait_until(Duration::from_secs(60), || {
         let mut message = [0; 1024];
@@ -31,11 +31,11 @@ pub(super) fn watch(cluster: &mut Cluster<'_>, host: usize) -> io::Result<()> {
         HEALTHY.iter().all(|line| log.contains(line))
     });
     drop(syslog);
-    fs::remove_file(walk.lab.shared().join("syslog"))?;
-    walk.verdict(
+    fs::remove_file(runner.lab.shared().join("syslog"))?;
+    runner.verdict(
         "sbd finds our engine and our resource manager healthy",
         healthy.map(drop).ok_or(log),
     );
-    walk.step("  it is stopped", host, "cat /var/log/sbd.out; pkill -KILL -x sbd").check();
+    runner.step("  it is stopped", host, "cat /var/log/sbd.out; pkill -KILL -x sbd").check();
     Ok(())
 }

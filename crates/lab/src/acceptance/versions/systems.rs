@@ -64,7 +64,7 @@ pub(super) enum Found {
     Missing(String),
 }
 
-pub(super) fn look(folder: &Path, name: &str) -> Found {
+pub(super) fn locate(folder: &Path, name: &str) -> Found {
     let path = folder.join(name);
     let (kind, output) = if path.join("etc/passwd").exists() {
         let words = [path.as_os_str(), "pacemakerd".as_ref(), "--features".as_ref()];
