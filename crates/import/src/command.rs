@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use base::CrmExit;
 use base::text::{shown, shown_lines};
 
-use crate::input::{Input, Refusal, decode};
+use crate::input::{ImportError, Input, decode};
 use crate::{Imported, import};
 
 const USAGE: &str = "\
@@ -43,53 +43,55 @@ Exit status: 0 done, 1 refused or not written, 64 wrong command line.
 const UNNAMED: &str = "cluster";
 
 #[derive(Debug, Default, PartialEq)]
-struct Wish {
+struct Options {
     output: Option<String>,
     files: Vec<String>,
     help: bool,
 }
 
-fn parse(args: &[String]) -> Result<Wish, String> {
-    let mut wish = Wish::default();
+fn parse(args: &[String]) -> Result<Options, String> {
+    let mut options = Options::default();
     let mut args = args.iter();
     let mut only_files = false;
     while let Some(arg) = args.next() {
         match arg.as_str() {
-            _ if only_files || !arg.starts_with('-') || arg == "-" => wish.files.push(arg.clone()),
+            _ if only_files || !arg.starts_with('-') || arg == "-" => {
+                options.files.push(arg.clone())
+            }
             "--" => only_files = true,
-            "-h" | "--help" => wish.help = true,
+            "-h" | "--help" => options.help = true,
             "-o" | "--output" => {
                 let value = args.next().ok_or_else(|| format!("`{arg}` needs a folder"))?;
-                wish.output = Some(value.clone());
+                options.output = Some(value.clone());
             }
             _ => match arg.strip_prefix("--output=") {
-                Some(value) => wish.output = Some(value.to_owned()),
+                Some(value) => options.output = Some(value.to_owned()),
                 None => return Err(format!("no option `{arg}`; --help lists them")),
             },
         }
     }
-    if wish.output.as_ref().is_some_and(String::is_empty) {
+    if options.output.as_ref().is_some_and(String::is_empty) {
         return Err("`--output` needs a folder".to_owned());
     }
-    if wish.files.is_empty() && !wish.help {
+    if options.files.is_empty() && !options.help {
         return Err("name the old cluster's files; --help says which".to_owned());
     }
-    Ok(wish)
+    Ok(options)
 }
 
 pub(crate) fn run(args: &[String]) -> i32 {
-    let wish = match parse(args.get(1..).unwrap_or_default()) {
-        Ok(wish) => wish,
+    let options = match parse(args.get(1..).unwrap_or_default()) {
+        Ok(options) => options,
         Err(why) => {
             eprintln!("quorate import: {}", shown(&why));
             return CrmExit::Usage.code();
         }
     };
-    if wish.help {
+    if options.help {
         print!("{USAGE}");
         return CrmExit::Ok.code();
     }
-    match perform(&wish) {
+    match perform(&options) {
         Ok(()) => CrmExit::Ok.code(),
         Err(why) => {
             eprintln!("quorate import: {}", shown_lines(&why));
@@ -98,16 +100,16 @@ pub(crate) fn run(args: &[String]) -> i32 {
     }
 }
 
-fn perform(wish: &Wish) -> Result<(), String> {
-    let inputs = inputs(&wish.files).map_err(|refusal| refusal.to_string())?;
-    let imported = import(inputs, &include).map_err(|refusal| refusal.to_string())?;
-    if wish.output.as_deref() == Some("-") {
+fn perform(options: &Options) -> Result<(), String> {
+    let inputs = inputs(&options.files).map_err(|error| error.to_string())?;
+    let imported = import(inputs, &include).map_err(|error| error.to_string())?;
+    if options.output.as_deref() == Some("-") {
         for (name, text, _) in results(&imported) {
             println!("#### {name}\n{}", shown_lines(text));
         }
         return Ok(());
     }
-    let folder = match &wish.output {
+    let folder = match &options.output {
         Some(folder) => PathBuf::from(folder),
         None => new_folder(&imported)?,
     };
@@ -171,7 +173,7 @@ fn write(folder: &Path, imported: &Imported) -> Result<(), String> {
     Ok(())
 }
 
-fn inputs(files: &[String]) -> Result<Vec<Input>, Refusal> {
+fn inputs(files: &[String]) -> Result<Vec<Input>, ImportError> {
     let mut found: Vec<Input> = Vec::new();
     for arg in files {
         // The file name itself may contain `=`.
@@ -182,7 +184,7 @@ fn inputs(files: &[String]) -> Result<Vec<Input>, Refusal> {
             _ => (None, arg.as_str()),
         };
         if node == Some("") {
-            return Err(Refusal::whole(arg, "the name of the node is missing in front of `=`"));
+            return Err(ImportError::whole(arg, "the name of the node is missing in front of `=`"));
         }
         let text = read(Path::new(path), path)?;
         let reading = 1 + found.iter().filter(|known| known.path == path).count();
@@ -191,21 +193,21 @@ fn inputs(files: &[String]) -> Result<Vec<Input>, Refusal> {
     Ok(found)
 }
 
-fn read(file: &Path, name: &str) -> Result<String, Refusal> {
+fn read(file: &Path, name: &str) -> Result<String, ImportError> {
     let refuse = |error: io::Error| {
         let why = if file.is_dir() {
             "it is a folder: name the files in it".to_owned()
         } else {
             error.to_string()
         };
-        Refusal::whole(name, why)
+        ImportError::whole(name, why)
     };
     let bytes = File::open(file).and_then(xml::read_bytes).map_err(refuse)?;
     decode(name, bytes)
 }
 
 /// Reads the files that match an `include` pattern in `keepalived.conf`.
-fn include(from: &str, pattern: &str) -> Result<Vec<Input>, Refusal> {
+fn include(from: &str, pattern: &str) -> Result<Vec<Input>, ImportError> {
     let folder = Path::new(from).parent().unwrap_or(Path::new(""));
     let mut paths =
         vec![if pattern.starts_with('/') { PathBuf::from("/") } else { folder.to_owned() }];
@@ -274,8 +276,8 @@ mod tests {
     #[test]
     fn command_lines() {
         let parse = |line: &str| parse(&line.split(' ').map(str::to_owned).collect::<Vec<_>>());
-        let wish = parse("--output=x a n=b -- -c").unwrap();
-        assert_eq!((wish.output.as_deref(), wish.files.len()), (Some("x"), 3));
+        let options = parse("--output=x a n=b -- -c").unwrap();
+        assert_eq!((options.output.as_deref(), options.files.len()), (Some("x"), 3));
         assert_eq!(parse("-o - a").unwrap().output.as_deref(), Some("-"));
         for bad in ["--what a", "a --output", "--output= a", "-o x"] {
             assert!(parse(bad).is_err(), "{bad}");

@@ -62,7 +62,7 @@ impl Hosts {
     }
 
     /// Records the outcome of each line.
-    pub fn settle(&self, ledger: &mut Ledger) {
+    pub fn record_outcome(&self, ledger: &mut Ledger) {
         for (at, (directive, address, _)) in self.lines.iter().enumerate() {
             match self.used.get(&at) {
                 Some(name) => {

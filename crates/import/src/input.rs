@@ -26,7 +26,7 @@ impl Input {
 /// An error that aborts the import.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{file}{}: {why}", line.map(|line| format!(":{line}")).unwrap_or_default())]
-pub struct Refusal {
+pub struct ImportError {
     pub file: String,
     /// Counted from 1.
     pub line: Option<usize>,
@@ -34,14 +34,14 @@ pub struct Refusal {
     pub why: String,
 }
 
-impl Refusal {
-    pub fn at(file: &File<'_>, line: usize, why: impl Into<String>) -> Refusal {
-        Refusal { file: file.name.to_owned(), line: Some(line), why: why.into() }
+impl ImportError {
+    pub fn at(file: &File<'_>, line: usize, why: impl Into<String>) -> ImportError {
+        ImportError { file: file.name.to_owned(), line: Some(line), why: why.into() }
     }
 
     /// An error without a line number.
-    pub fn whole(file: &str, why: impl Into<String>) -> Refusal {
-        Refusal { file: file.to_owned(), line: None, why: why.into() }
+    pub fn whole(file: &str, why: impl Into<String>) -> ImportError {
+        ImportError { file: file.to_owned(), line: None, why: why.into() }
     }
 }
 
@@ -262,7 +262,7 @@ fn xml_kind(mut text: &str) -> Option<Kind> {
 ///
 /// # Errors
 /// Invalid encoding, with the line number.
-pub fn decode(file: &str, bytes: Vec<u8>) -> Result<String, Refusal> {
+pub fn decode(file: &str, bytes: Vec<u8>) -> Result<String, ImportError> {
     let is_xml = bytes.trim_ascii_start().starts_with(b"<");
     let bytes = match bytes.as_slice() {
         // UTF-16 without a byte order mark.
@@ -277,18 +277,18 @@ pub fn decode(file: &str, bytes: Vec<u8>) -> Result<String, Refusal> {
         Err(xml::InputError::Foreign { .. }) if !is_xml && !bytes.starts_with(&[0xff, 0xfe]) => {
             without_foreign_comments(file, &bytes)?
         }
-        Err(error) => return Err(Refusal::whole(file, error.to_string())),
+        Err(error) => return Err(ImportError::whole(file, error.to_string())),
     };
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     if let Some(at) = text.find('\0') {
         let line = 1 + text[..at].matches('\n').count();
         let why = "a byte of zero: this is no text; save the file as UTF-8";
-        return Err(Refusal { file: file.to_owned(), line: Some(line), why: why.to_owned() });
+        return Err(ImportError { file: file.to_owned(), line: Some(line), why: why.to_owned() });
     }
     Ok(text)
 }
 
-fn without_foreign_comments(file: &str, bytes: &[u8]) -> Result<String, Refusal> {
+fn without_foreign_comments(file: &str, bytes: &[u8]) -> Result<String, ImportError> {
     let mut out = String::new();
     for (n, line) in bytes.split(|byte| *byte == b'\n').enumerate() {
         if n > 0 {
@@ -304,7 +304,7 @@ fn without_foreign_comments(file: &str, bytes: &[u8]) -> Result<String, Refusal>
                         good + 1,
                         line[good]
                     );
-                    return Err(Refusal { file: file.to_owned(), line: Some(n + 1), why });
+                    return Err(ImportError { file: file.to_owned(), line: Some(n + 1), why });
                 }
                 out.push_str(&base::text::from_bytes(line));
             }
@@ -332,7 +332,7 @@ pub fn placeholder(value: &str) -> Option<String> {
             && value.ends_with('@')
             && is_word(value.trim_matches('@'))
         || value.split([' ', ':', '/', ',']).any(|word| variable(word).is_some())
-        || value.split([' ', ':', '/', ',']).any(is_shouted);
+        || value.split([' ', ':', '/', ',']).any(is_uppercase_placeholder);
     is_template.then(|| {
         format!(
             "`{value}` is a placeholder of a template: put in the real value, then repeat the \
@@ -342,7 +342,7 @@ pub fn placeholder(value: &str) -> Option<String> {
 }
 
 /// Detects upper-case placeholders such as `VIRTUAL_IP` and `YOUR_INTERFACE`.
-fn is_shouted(word: &str) -> bool {
+fn is_uppercase_placeholder(word: &str) -> bool {
     const WHAT: &[&str] = &[
         "IP",
         "VIP",
@@ -376,7 +376,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn content_tells_the_kind() {
+    fn format_is_detected_from_content() {
         for (text, want) in [
             ("<?xml version='1.0'?>\n<!-- a -->\n<cluster name='a'/>", Some(Kind::Cman)),
             ("<cib/>", Some(Kind::Cib)),
@@ -404,7 +404,7 @@ mod tests {
     }
 
     #[test]
-    fn files_are_read_as_people_save_them() {
+    fn common_encodings_are_decoded() {
         let wide = |mark: &[u8]| {
             let bytes = "node a\r\n".encode_utf16().flat_map(u16::to_le_bytes);
             mark.iter().copied().chain(bytes).collect::<Vec<u8>>()
@@ -419,13 +419,13 @@ mod tests {
             assert_eq!(decode("f", bytes).unwrap(), "node a\n");
         }
         assert!(decode("f", b"a\n# caf\xe9\n".to_vec()).unwrap().starts_with("a\n# caf"));
-        let refusal = decode("f", b"a\ncaf\xe9 # b\n".to_vec()).unwrap_err();
-        assert_eq!((refusal.line, refusal.file.as_str()), (Some(2), "f"));
+        let error = decode("f", b"a\ncaf\xe9 # b\n".to_vec()).unwrap_err();
+        assert_eq!((error.line, error.file.as_str()), (Some(2), "f"));
         assert!(decode("f", b"abc\0d".to_vec()).is_err());
     }
 
     #[test]
-    fn templates_are_seen() {
+    fn placeholders_are_detected() {
         for value in
             ["{{ vip }}", "<interface>", "$VIP", "${VIP}/24", "VIRTUAL_IP", "@NODE@", "__IP__"]
         {

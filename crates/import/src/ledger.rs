@@ -18,11 +18,11 @@ pub enum List {
     /// Not converted.
     Dropped,
     /// Requires manual work.
-    ByHand,
+    Manual,
     /// Converted with the same behaviour.
     Carried,
     /// Had no effect in the old cluster either.
-    Useless,
+    NoEffect,
 }
 
 /// The consequence of ignoring a report entry. The report is sorted in this order.
@@ -38,7 +38,7 @@ pub enum Risk {
 
 /// How a directive was handled.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Fate {
+pub struct Outcome {
     pub list: List,
     pub risk: Risk,
     /// The replacement, or the reason for dropping the directive and what to do.
@@ -56,7 +56,7 @@ pub struct Entry {
     /// The directive itself, without secrets.
     pub text: String,
     /// `None` if no rule handled the directive.
-    pub fate: Option<Fate>,
+    pub outcome: Option<Outcome>,
     /// How often it was read.
     reads: usize,
 }
@@ -66,8 +66,8 @@ pub struct Entry {
 pub struct Ledger {
     entries: Vec<Entry>,
     places: HashMap<(String, usize, String, String), Vec<usize>>,
-    notes: Vec<Fate>,
-    headlines: Vec<Fate>,
+    notes: Vec<Outcome>,
+    headlines: Vec<Outcome>,
 }
 
 impl Ledger {
@@ -91,50 +91,50 @@ impl Ledger {
             line,
             head: head.to_owned(),
             text: text.to_owned(),
-            fate: None,
+            outcome: None,
             reads: file.reading,
         });
         Directive(at)
     }
 
-    fn settle(&mut self, directive: Directive, list: List, risk: Risk, what: String) {
+    fn record_outcome(&mut self, directive: Directive, list: List, risk: Risk, what: String) {
         // The first outcome wins, for example if several services share a definition.
-        self.entries[directive.0].fate.get_or_insert(Fate { list, risk, what });
+        self.entries[directive.0].outcome.get_or_insert(Outcome { list, risk, what });
     }
 
     /// Records a directive as converted with the same behaviour.
     pub fn carried(&mut self, directive: Directive, what: impl Into<String>) {
-        self.settle(directive, List::Carried, Risk::Low, what.into());
+        self.record_outcome(directive, List::Carried, Risk::Low, what.into());
     }
 
     /// Records a directive as converted with different behaviour.
     pub fn different(&mut self, directive: Directive, risk: Risk, what: impl Into<String>) {
-        self.settle(directive, List::Different, risk, what.into());
+        self.record_outcome(directive, List::Different, risk, what.into());
     }
 
     /// Records a directive as dropped, with the reason and advice.
     pub fn dropped(&mut self, directive: Directive, risk: Risk, why: impl Into<String>) {
-        self.settle(directive, List::Dropped, risk, why.into());
+        self.record_outcome(directive, List::Dropped, risk, why.into());
     }
 
     /// Records a directive as unnecessary in the new cluster.
     pub fn not_needed(&mut self, directive: Directive, why: &str) {
-        self.settle(directive, List::Dropped, Risk::Low, format!("not needed: {why}"));
+        self.record_outcome(directive, List::Dropped, Risk::Low, format!("not needed: {why}"));
     }
 
     /// Records a directive as requiring manual work.
     pub fn by_hand(&mut self, directive: Directive, risk: Risk, what: impl Into<String>) {
-        self.settle(directive, List::ByHand, risk, what.into());
+        self.record_outcome(directive, List::Manual, risk, what.into());
     }
 
     /// Records a directive as having had no effect in the old cluster.
-    pub fn useless(&mut self, directive: Directive, why: impl Into<String>) {
-        self.settle(directive, List::Useless, Risk::Low, why.into());
+    pub fn no_effect(&mut self, directive: Directive, why: impl Into<String>) {
+        self.record_outcome(directive, List::NoEffect, Risk::Low, why.into());
     }
 
     /// Adds a note that belongs to no directive. Duplicates are ignored.
     pub fn note(&mut self, list: List, risk: Risk, what: impl Into<String>) {
-        let note = Fate { list, risk, what: what.into() };
+        let note = Outcome { list, risk, what: what.into() };
         if !self.notes.contains(&note) {
             self.notes.push(note);
         }
@@ -142,19 +142,19 @@ impl Ledger {
 
     /// Adds a warning at the top of the report.
     pub fn headline(&mut self, risk: Risk, what: impl Into<String>) {
-        self.headlines.push(Fate { list: List::Different, risk, what: what.into() });
+        self.headlines.push(Outcome { list: List::Different, risk, what: what.into() });
     }
 
     /// The warnings for the top of the report, highest risk first.
-    pub fn headlines(&self) -> Vec<&Fate> {
-        let mut all: Vec<&Fate> = self.headlines.iter().collect();
-        all.sort_by_key(|fate| fate.risk);
+    pub fn headlines(&self) -> Vec<&Outcome> {
+        let mut all: Vec<&Outcome> = self.headlines.iter().collect();
+        all.sort_by_key(|outcome| outcome.risk);
         all
     }
 
     /// Adds a manual task that belongs to no directive.
     pub fn to_do(&mut self, risk: Risk, what: impl Into<String>) {
-        self.note(List::ByHand, risk, what);
+        self.note(List::Manual, risk, what);
     }
 
     /// All directives in the order they were read.
@@ -163,13 +163,13 @@ impl Ledger {
     }
 
     /// The notes that belong to no directive.
-    pub fn notes(&self) -> &[Fate] {
+    pub fn notes(&self) -> &[Outcome] {
         &self.notes
     }
 
     /// Whether a directive has an outcome.
-    pub fn is_settled(&self, directive: Directive) -> bool {
-        self.entries[directive.0].fate.is_some()
+    pub fn has_outcome(&self, directive: Directive) -> bool {
+        self.entries[directive.0].outcome.is_some()
     }
 }
 
@@ -206,9 +206,9 @@ mod tests {
         assert_eq!(ledger.entries().len(), 2, "a line can say the same twice");
         assert_eq!(ledger.read(&File { name: "a", reading: 2 }, 1, "", "x 1"), first);
         ledger.carried(first, "x: 1");
-        ledger.useless(first, "again");
-        assert_eq!(ledger.entries()[0].fate.as_ref().unwrap().what, "x: 1");
-        assert_eq!(ledger.entries()[1].fate, None);
+        ledger.no_effect(first, "again");
+        assert_eq!(ledger.entries()[0].outcome.as_ref().unwrap().what, "x: 1");
+        assert_eq!(ledger.entries()[1].outcome, None);
     }
 
     #[test]

@@ -24,7 +24,7 @@ mod texts;
 use base::Applet;
 
 use draft::{Draft, Hosts};
-pub use input::{Input, Kind, Refusal};
+pub use input::{ImportError, Input, Kind};
 pub use keepalived::Include;
 use ledger::Ledger;
 pub use report::System;
@@ -56,7 +56,7 @@ pub struct Imported {
 ///
 /// # Errors
 /// Invalid input, with the file and, if known, the line.
-pub fn import(inputs: Vec<Input>, include: Include<'_>) -> Result<Imported, Refusal> {
+pub fn import(inputs: Vec<Input>, include: Include<'_>) -> Result<Imported, ImportError> {
     let inputs = recognized(inputs)?;
     let mut draft = Draft::default();
     draft.hosts = Hosts::read(&inputs, &mut draft.ledger);
@@ -88,14 +88,14 @@ pub fn import(inputs: Vec<Input>, include: Include<'_>) -> Result<Imported, Refu
         Some(configuration) => {
             let why = "the resources are in the other files; a CIB belongs to a cluster with \
                        Pacemaker. Import it alone";
-            return Err(Refusal::whole(&configuration.path, why));
+            return Err(ImportError::whole(&configuration.path, why));
         }
         None => {
             let had_no_timeouts = system != System::Keepalived || has_script(&draft);
             rules::finish(&mut draft.cluster, &mut draft.ledger, had_no_timeouts);
         }
     }
-    draft.hosts.settle(&mut draft.ledger);
+    draft.hosts.record_outcome(&mut draft.ledger);
     rules::log_folder(&draft.cluster, &mut draft.ledger);
     let Draft { cluster, ledger, .. } = draft;
     Ok(Imported {
@@ -112,20 +112,20 @@ fn has_script(draft: &Draft) -> bool {
     draft.cluster.resources.primitives.iter().any(model::Primitive::can_be_slow)
 }
 
-fn recognized(inputs: Vec<Input>) -> Result<Vec<(Kind, Input)>, Refusal> {
+fn recognized(inputs: Vec<Input>) -> Result<Vec<(Kind, Input)>, ImportError> {
     let mut found = Vec::new();
     for input in inputs {
         let Some(kind) = input::kind(&input.text) else {
             let why = "neither a configuration of Heartbeat, cman, keepalived, Corosync or \
                        Pacemaker, nor a hosts file";
             let why = if input.text.trim().is_empty() { "the file is empty" } else { why };
-            return Err(Refusal::whole(&input.path, why));
+            return Err(ImportError::whole(&input.path, why));
         };
         if kind == Kind::O2cb {
             let why = "this is the cluster.conf of OCFS2, not of a cluster with services: there \
                        is nothing to import. \
                        /etc/ocfs2/cluster.conf stays as it is";
-            return Err(Refusal::whole(&input.path, why));
+            return Err(ImportError::whole(&input.path, why));
         }
         found.push((kind, input));
     }
@@ -133,7 +133,7 @@ fn recognized(inputs: Vec<Input>) -> Result<Vec<(Kind, Input)>, Refusal> {
 }
 
 /// Determines the source system. Files from different systems are an error.
-fn system(inputs: &[(Kind, Input)]) -> Result<System, Refusal> {
+fn system(inputs: &[(Kind, Input)]) -> Result<System, ImportError> {
     let mut found: Option<(System, &str)> = None;
     for (kind, input) in inputs {
         let system = match kind {
@@ -149,7 +149,7 @@ fn system(inputs: &[(Kind, Input)]) -> Result<System, Refusal> {
                     "a file of {system}, and {other} is one of {known}: import each cluster by \
                      itself, into a folder of its own"
                 );
-                return Err(Refusal::whole(&input.path, why));
+                return Err(ImportError::whole(&input.path, why));
             }
             _ => found = Some((system, &input.path)),
         }
@@ -158,7 +158,7 @@ fn system(inputs: &[(Kind, Input)]) -> Result<System, Refusal> {
     match found {
         Some((system, _)) => Ok(system),
         None if has_resources => Ok(System::Plugin),
-        None => Err(Refusal::whole(
+        None => Err(ImportError::whole(
             inputs.first().map_or("import", |(_, input)| input.path.as_str()),
             "a hosts file only gives addresses: name the old cluster's files, too",
         )),

@@ -71,7 +71,7 @@ pub struct Resources {
     /// Operation defaults.
     pub operations: Settings,
     /// All services, for rules that apply to each of them.
-    pub services: Vec<Placed>,
+    pub services: Vec<Service>,
     /// Ready-made crm shell text, if the old cluster ran Pacemaker.
     pub text: Option<String>,
 }
@@ -174,7 +174,7 @@ pub enum Score {
 
 /// The condition of a location rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Test {
+pub enum Condition {
     /// Attribute, comparison (`eq`, `ne`, `gt`), value.
     Is(String, &'static str, String),
     /// The attribute is defined.
@@ -184,11 +184,11 @@ pub enum Test {
 #[derive(Clone, Debug, PartialEq)]
 pub enum Constraint {
     /// A preference for a node.
-    Place { id: String, resource: String, score: Score, node: String },
+    Location { id: String, resource: String, score: Score, node: String },
     /// A preference for the nodes that match a condition.
-    Rule { id: String, resource: String, score: Score, test: Test },
+    Rule { id: String, resource: String, score: Score, test: Condition },
     /// A resource runs only where the other one does.
-    With {
+    Colocation {
         id: String,
         /// The dependent resource.
         resource: String,
@@ -196,7 +196,7 @@ pub enum Constraint {
         other: String,
     },
     /// One starts after the other.
-    After {
+    Order {
         id: String,
         /// The first resource, optionally with an action.
         first: String,
@@ -209,24 +209,24 @@ pub enum Constraint {
 
 /// What a service does when a more preferred node returns.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Stay {
+pub enum Failback {
     /// It fails back.
-    GoesHome,
+    Returns,
     /// It stays until its node fails.
     Stays,
     /// It stays, regardless of the weights of tracked checks.
-    AtAnyPrice,
+    AlwaysStays,
 }
 
 /// A service in the new cluster.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Placed {
+pub struct Service {
     /// The group, or the only member.
     pub target: String,
     /// Number of members.
     pub size: usize,
     /// What it does when a better node returns.
-    pub stay: Stay,
+    pub failback: Failback,
 }
 
 /// IDs in use. Resources, constraints and nodes share one namespace in the crm shell.
@@ -241,8 +241,8 @@ impl Names {
 
     /// Derives a valid, unique ID from a preferred name. Prefixes the kind if the name is taken or
     /// starts with a digit.
-    pub fn claim(&mut self, wish: &str, kind: &str) -> String {
-        let mut id = fit(wish, kind);
+    pub fn claim(&mut self, preferred_id: &str, kind: &str) -> String {
+        let mut id = sanitize(preferred_id, kind);
         if self.0.contains(&id) && !id.starts_with(&format!("{kind}-")) {
             id = format!("{kind}-{id}");
         }
@@ -250,8 +250,8 @@ impl Names {
     }
 
     /// Like [`claim`](Self::claim), but appends a number if the name is taken.
-    pub fn claim_numbered(&mut self, wish: &str, kind: &str) -> String {
-        let id = fit(wish, kind);
+    pub fn claim_numbered(&mut self, preferred_id: &str, kind: &str) -> String {
+        let id = sanitize(preferred_id, kind);
         self.numbered(id)
     }
 
@@ -267,9 +267,9 @@ impl Names {
 }
 
 /// Sanitizes a name for use as an ID.
-fn fit(wish: &str, kind: &str) -> String {
+fn sanitize(preferred_id: &str, kind: &str) -> String {
     let is_fit = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_' | '.');
-    let id: String = wish.trim().chars().map(|c| if is_fit(c) { c } else { '-' }).collect();
+    let id: String = preferred_id.trim().chars().map(|c| if is_fit(c) { c } else { '-' }).collect();
     if id.starts_with(|c: char| c.is_alphabetic() || c == '_') {
         id
     } else {
@@ -279,8 +279,8 @@ fn fit(wish: &str, kind: &str) -> String {
 
 impl Cluster {
     /// Adds a resource and returns its ID.
-    pub fn add(&mut self, mut primitive: Primitive, wish: &str, kind: &str) -> String {
-        let id = self.names.claim(wish, kind);
+    pub fn add(&mut self, mut primitive: Primitive, preferred_id: &str, kind: &str) -> String {
+        let id = self.names.claim(preferred_id, kind);
         primitive.id.clone_from(&id);
         self.resources.primitives.push(primitive);
         id
@@ -299,7 +299,7 @@ impl Cluster {
         &mut self,
         group: String,
         members: Vec<String>,
-        stay: Stay,
+        failback: Failback,
         meta: Settings,
     ) -> Option<String> {
         let target = match members.as_slice() {
@@ -321,7 +321,11 @@ impl Cluster {
                 group
             }
         };
-        self.resources.services.push(Placed { target: target.clone(), size: members.len(), stay });
+        self.resources.services.push(Service {
+            target: target.clone(),
+            size: members.len(),
+            failback,
+        });
         Some(target)
     }
 
@@ -340,34 +344,34 @@ impl Cluster {
     }
 
     /// Adds a location constraint for a node.
-    pub fn prefer(&mut self, wish: &str, resource: &str, score: Score, node: &str) {
+    pub fn prefer(&mut self, preferred_id: &str, resource: &str, score: Score, node: &str) {
         if score == Score::Points(0) {
             return;
         }
-        let id = self.names.claim(wish, "location");
+        let id = self.names.claim(preferred_id, "location");
         let (resource, node) = (resource.to_owned(), node.to_owned());
-        self.resources.constraints.push(Constraint::Place { id, resource, score, node });
+        self.resources.constraints.push(Constraint::Location { id, resource, score, node });
     }
 
     /// Adds a location constraint with a rule.
-    pub fn rule(&mut self, wish: &str, resource: &str, score: Score, test: Test) {
-        let id = self.names.claim(wish, "location");
+    pub fn rule(&mut self, preferred_id: &str, resource: &str, score: Score, test: Condition) {
+        let id = self.names.claim(preferred_id, "location");
         let resource = resource.to_owned();
         self.resources.constraints.push(Constraint::Rule { id, resource, score, test });
     }
 
     /// Adds a mandatory colocation.
-    pub fn with(&mut self, wish: &str, resource: &str, other: &str) {
-        let id = self.names.claim(wish, "colocation");
+    pub fn with(&mut self, preferred_id: &str, resource: &str, other: &str) {
+        let id = self.names.claim(preferred_id, "colocation");
         let (resource, other) = (resource.to_owned(), other.to_owned());
-        self.resources.constraints.push(Constraint::With { id, resource, other });
+        self.resources.constraints.push(Constraint::Colocation { id, resource, other });
     }
 
     /// Adds an order constraint.
-    pub fn after(&mut self, wish: &str, first: &str, then: &str, is_symmetrical: bool) {
-        let id = self.names.claim(wish, "order");
+    pub fn after(&mut self, preferred_id: &str, first: &str, then: &str, is_symmetrical: bool) {
+        let id = self.names.claim(preferred_id, "order");
         let (first, then) = (first.to_owned(), then.to_owned());
-        self.resources.constraints.push(Constraint::After { id, first, then, is_symmetrical });
+        self.resources.constraints.push(Constraint::Order { id, first, then, is_symmetrical });
     }
 
     /// Adds a node with the next number.
@@ -388,7 +392,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_unique_and_fit() {
+    fn ids_are_unique_and_valid() {
         let mut names = Names::default();
         names.reserve("db1");
         assert_eq!(names.claim("MySQL", "service"), "MySQL");

@@ -33,9 +33,9 @@ const WIDTH: usize = 100;
 const LISTS: &[(List, &str)] = &[
     (List::Different, "Different now"),
     (List::Dropped, "Not carried over"),
-    (List::ByHand, "To do by hand"),
+    (List::Manual, "To do by hand"),
     (List::Carried, "Carried over"),
-    (List::Useless, "Had no effect in the old cluster either"),
+    (List::NoEffect, "Had no effect in the old cluster either"),
 ];
 
 /// Reported for a directive that no rule handled.
@@ -46,14 +46,14 @@ const UNKNOWN: &str =
 struct Line<'a> {
     risk: Risk,
     place: String,
-    fate: &'a str,
+    outcome: &'a str,
 }
 
 /// The whole report.
 pub fn text(system: System, cluster: &Cluster, ledger: &Ledger) -> String {
     let mut out = String::new();
     let headlines = ledger.headlines();
-    headlines.iter().for_each(|fate| wrap(&mut out, "! ", &fate.what));
+    headlines.iter().for_each(|outcome| wrap(&mut out, "! ", &outcome.what));
     if !headlines.is_empty() {
         out.push('\n');
     }
@@ -80,11 +80,11 @@ pub fn text(system: System, cluster: &Cluster, ledger: &Ledger) -> String {
         lines.sort_by_key(|line| line.risk);
         let _ = write!(out, "\n{title}\n{}\n", "-".repeat(title.len()));
         for line in lines {
-            let mark = if *list == List::ByHand { "[ ] " } else { "  - " };
+            let mark = if *list == List::Manual { "[ ] " } else { "  - " };
             let text = if line.place.is_empty() {
-                line.fate.to_owned()
+                line.outcome.to_owned()
             } else {
-                format!("{}: {}", line.place, line.fate)
+                format!("{}: {}", line.place, line.outcome)
             };
             wrap(&mut out, mark, &text);
         }
@@ -104,14 +104,14 @@ fn name_of(node: &crate::model::Node) -> &str {
 /// The entries of one section: general notes first, then directives in input order. An element's
 /// attributes with the same outcome share an entry.
 fn of_list(ledger: &Ledger, list: List) -> Vec<Line<'_>> {
-    let notes = ledger.notes().iter().filter(|fate| fate.list == list);
+    let notes = ledger.notes().iter().filter(|outcome| outcome.list == list);
     let mut lines: Vec<Line<'_>> = notes
-        .map(|fate| Line { risk: fate.risk, place: String::new(), fate: &fate.what })
+        .map(|outcome| Line { risk: outcome.risk, place: String::new(), outcome: &outcome.what })
         .collect();
     let mut last: Option<&Entry> = None;
     for entry in ledger.entries() {
-        let (of, risk, what) = match &entry.fate {
-            Some(fate) => (fate.list, fate.risk, fate.what.as_str()),
+        let (of, risk, what) = match &entry.outcome {
+            Some(outcome) => (outcome.list, outcome.risk, outcome.what.as_str()),
             None => (List::Dropped, Risk::Service, UNKNOWN),
         };
         if of != list {
@@ -123,14 +123,14 @@ fn of_list(ledger: &Ledger, list: List) -> Vec<Line<'_>> {
                 && last.line == entry.line
                 && last.head == entry.head
         });
-        match lines.last_mut().filter(|line| continues && line.fate == what) {
+        match lines.last_mut().filter(|line| continues && line.outcome == what) {
             Some(line) => {
                 let _ = write!(line.place, " {}", entry.text);
             }
             None => {
                 let text = format!("{} {}", entry.head, entry.text);
                 let place = format!("{}:{} {}", entry.file, entry.line, text.trim());
-                lines.push(Line { risk, place, fate: what });
+                lines.push(Line { risk, place, outcome: what });
             }
         }
         last = Some(entry);

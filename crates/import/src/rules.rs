@@ -1,14 +1,14 @@
 //! Constants and conversion rules shared by all input formats.
 
 use crate::ledger::{Ledger, List, Risk};
-use crate::model::{Cluster, Primitive, Stay, pair};
+use crate::model::{Cluster, Failback, Primitive, pair};
 
 /// Location score per rank.
 pub const RANK: i64 = 100;
 /// In larger groups, the summed stickiness outweighs a ping node.
 const MEMBERS_MAX: usize = 99;
-const GOES_HOME: &str = "1";
-const STAYS: &str = "1000";
+const STICKINESS_FAILBACK: &str = "1";
+const STICKINESS_STAY: &str = "1000";
 /// With more ping nodes, the summed score reaches `INFINITY`.
 pub const PINGS_MAX: usize = 9;
 /// Score per ping node.
@@ -200,10 +200,10 @@ pub fn finish(cluster: &mut Cluster, ledger: &mut Ledger, had_no_timeouts: bool)
 
 fn stickiness(cluster: &mut Cluster, ledger: &mut Ledger) {
     let services = cluster.resources.services.clone();
-    let value = |stay: Stay, size: usize| match stay {
-        Stay::GoesHome => GOES_HOME,
-        Stay::Stays if size <= MEMBERS_MAX => STAYS,
-        Stay::Stays | Stay::AtAnyPrice => "INFINITY",
+    let value = |failback: Failback, size: usize| match failback {
+        Failback::Returns => STICKINESS_FAILBACK,
+        Failback::Stays if size <= MEMBERS_MAX => STICKINESS_STAY,
+        Failback::Stays | Failback::AlwaysStays => "INFINITY",
     };
     for service in services.iter().filter(|service| service.size > MEMBERS_MAX) {
         ledger.note(
@@ -218,7 +218,7 @@ fn stickiness(cluster: &mut Cluster, ledger: &mut Ledger) {
         );
     }
     let mut values: Vec<&str> =
-        services.iter().map(|service| value(service.stay, service.size)).collect();
+        services.iter().map(|service| value(service.failback, service.size)).collect();
     values.sort_unstable();
     values.dedup();
     match values.as_slice() {
@@ -226,7 +226,7 @@ fn stickiness(cluster: &mut Cluster, ledger: &mut Ledger) {
         [only] => cluster.resources.defaults.push(pair("resource-stickiness", only)),
         _ => {
             for service in services {
-                let stickiness = pair("resource-stickiness", value(service.stay, service.size));
+                let stickiness = pair("resource-stickiness", value(service.failback, service.size));
                 if let Some(meta) = cluster.meta(&service.target) {
                     meta.push(stickiness);
                 }
@@ -311,7 +311,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn silence_becomes_a_token() {
+    fn token_follows_detection_time() {
         assert_eq!(token(10_000, 2), (4540, false));
         assert_eq!(token(30_000, 2), (13_630, false));
         assert_eq!(token(3500, 2), (1590, false));

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use crm::words::quote;
 
-use crate::model::{Cluster, Constraint, Container, Primitive, Score, Settings, Test};
+use crate::model::{Cluster, Condition, Constraint, Container, Primitive, Score, Settings};
 
 /// Line continuation in the crm language.
 const BREAK: &str = " \\\n\t";
@@ -81,9 +81,9 @@ pub fn definitions(cluster: &Cluster) -> String {
     resources.groups.iter().for_each(|one| out.push_str(&container("group", one)));
     resources.clones.iter().for_each(|one| out.push_str(&container("clone", one)));
     let rank = |constraint: &&Constraint| match constraint {
-        Constraint::Place { .. } | Constraint::Rule { .. } => 0,
-        Constraint::With { .. } => 1,
-        Constraint::After { .. } => 2,
+        Constraint::Location { .. } | Constraint::Rule { .. } => 0,
+        Constraint::Colocation { .. } => 1,
+        Constraint::Order { .. } => 2,
     };
     let mut constraints: Vec<&Constraint> = resources.constraints.iter().collect();
     constraints.sort_by_key(rank);
@@ -173,22 +173,22 @@ fn score(score: &Score) -> String {
 
 fn constraint(one: &Constraint) -> String {
     match one {
-        Constraint::Place { id, resource, score: much, node } => {
+        Constraint::Location { id, resource, score: much, node } => {
             format!("location {id} {resource} {}: {}", score(much), quote(node))
         }
         Constraint::Rule { id, resource, score: much, test } => {
             let test = match test {
-                Test::Is(name, comparison, value) => {
+                Condition::Is(name, comparison, value) => {
                     format!("{name} {comparison} {}", quote(value))
                 }
-                Test::Defined(name) => format!("defined {name}"),
+                Condition::Defined(name) => format!("defined {name}"),
             };
             format!("location {id} {resource} rule {}: {test}", score(much))
         }
-        Constraint::With { id, resource, other } => {
+        Constraint::Colocation { id, resource, other } => {
             format!("colocation {id} inf: {resource} {other}")
         }
-        Constraint::After { id, first, then, is_symmetrical } => {
+        Constraint::Order { id, first, then, is_symmetrical } => {
             let way = if *is_symmetrical { "" } else { " symmetrical=false" };
             format!("order {id} Mandatory: {first} {then}{way}")
         }

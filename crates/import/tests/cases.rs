@@ -64,7 +64,7 @@ fn document(text: &str) -> Element {
 /// Renders a CIB without IDs, one object per line. References are replaced by their target's
 /// content.
 fn content(document: &Element) -> BTreeSet<String> {
-    fn say(element: &Element, names: &BTreeMap<String, String>) -> String {
+    fn describe(element: &Element, names: &BTreeMap<String, String>) -> String {
         const REFERENCES: &[&str] = &["rsc", "with-rsc", "first", "then"];
         let attributes =
             element.attrs().filter(|(name, _)| !matches!(*name, "id" | "interval-origin"));
@@ -75,7 +75,8 @@ fn content(document: &Element) -> BTreeSet<String> {
             })
             .collect();
         parts.sort();
-        let mut children: Vec<String> = element.children().map(|child| say(child, names)).collect();
+        let mut children: Vec<String> =
+            element.children().map(|child| describe(child, names)).collect();
         // Order matters only in groups.
         if element.name() != "group" {
             children.sort();
@@ -85,9 +86,9 @@ fn content(document: &Element) -> BTreeSet<String> {
     let none = BTreeMap::new();
     let with_ids =
         document.descendants().filter(|one| matches!(one.name(), "primitive" | "group" | "clone"));
-    let names = with_ids.map(|one| (one.id().unwrap().to_owned(), say(one, &none))).collect();
+    let names = with_ids.map(|one| (one.id().unwrap().to_owned(), describe(one, &none))).collect();
     let sections = document.child("configuration").unwrap().children();
-    sections.flat_map(Element::children).map(|object| say(object, &names)).collect()
+    sections.flat_map(Element::children).map(|object| describe(object, &names)).collect()
 }
 
 /// Lines of a `corosync.conf`, with the section that each is in.
@@ -152,7 +153,7 @@ impl Accounts for FirstNode {
 }
 
 /// Validates the file as `corosync -t` would on the first node.
-fn engine_takes(conf: &str) -> Result<(), String> {
+fn validate_conf(conf: &str) -> Result<(), String> {
     let nodes = corosync_conf::text::Conf::parse(conf.as_bytes()).unwrap().nodes();
     let names: Vec<String> = nodes.iter().map(|node| node.addresses[0].1.clone()).collect();
     let own = names[0].parse().unwrap_or("10.77.0.1".parse().unwrap());
@@ -220,14 +221,14 @@ fn all_load_and_every_directive_is_in_the_report() {
         write("report.txt", &imported.report);
         imported.corosync_conf.iter().for_each(|text| write("corosync.conf", text));
         imported.files.iter().for_each(|(file, text)| write(file, text));
-        if let Some(Err(why)) = imported.corosync_conf.as_deref().map(engine_takes) {
+        if let Some(Err(why)) = imported.corosync_conf.as_deref().map(validate_conf) {
             wrong.push(format!("{name}: corosync.conf: {why}"));
         }
         let words: Vec<&str> = imported.report.split_whitespace().collect();
         let report = words.join(" ");
         for entry in imported.ledger.entries() {
             let place = format!("{}:{} {} {}", entry.file, entry.line, entry.head, entry.text);
-            if entry.fate.is_none() {
+            if entry.outcome.is_none() {
                 wrong.push(format!("{name}: no rule takes {place}"));
             }
             let text: Vec<&str> = entry.text.split_whitespace().collect();
@@ -237,7 +238,7 @@ fn all_load_and_every_directive_is_in_the_report() {
         }
         // Every significant input line must be in the ledger.
         for input in inputs(&folder) {
-            for (line, text) in said(&input.text) {
+            for (line, text) in significant_lines(&input.text) {
                 let is_there = imported.ledger.entries().iter().any(|entry| {
                     entry.file == input.path
                         && (entry.line == line || entry.line < line && entry.text.contains(text))
@@ -252,7 +253,7 @@ fn all_load_and_every_directive_is_in_the_report() {
 }
 
 /// The lines that are neither comments nor section delimiters, in any format.
-fn said(text: &str) -> Vec<(usize, &str)> {
+fn significant_lines(text: &str) -> Vec<(usize, &str)> {
     let mut found = Vec::new();
     let mut in_comment = false;
     for (n, line) in text.lines().enumerate() {

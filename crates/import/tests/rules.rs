@@ -1,10 +1,10 @@
 //! Tests individual conversion rules with minimal configurations.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
-use import::{Imported, Input, Refusal};
+use import::{ImportError, Imported, Input};
 
 /// Imports files: `NODE=NAME` and text.
-fn import(files: &[(&str, &str)]) -> Result<Imported, Refusal> {
+fn import(files: &[(&str, &str)]) -> Result<Imported, ImportError> {
     let input = |(name, text): &(&str, &str)| {
         let (node, path) =
             name.split_once('=').map_or((None, *name), |(node, path)| (Some(node), path));
@@ -12,7 +12,7 @@ fn import(files: &[(&str, &str)]) -> Result<Imported, Refusal> {
         let reading = 1 + before.filter(|(known, _)| known.ends_with(path)).count();
         Input { path: path.into(), node: node.map(str::to_owned), text: (*text).into(), reading }
     };
-    let include = |_: &str, pattern: &str| -> Result<Vec<Input>, Refusal> {
+    let include = |_: &str, pattern: &str| -> Result<Vec<Input>, ImportError> {
         let is_there = pattern == "more.conf";
         let text = "vrrp_script more {\n script \"true\"\n}\n".to_owned();
         let file = Input { path: pattern.to_owned(), node: None, text, reading: 1 };
@@ -23,10 +23,10 @@ fn import(files: &[(&str, &str)]) -> Result<Imported, Refusal> {
 
 /// All output as one line, with whitespace collapsed.
 fn made(files: &[(&str, &str)]) -> String {
-    let imported = import(files).unwrap_or_else(|refusal| panic!("{refusal}"));
+    let imported = import(files).unwrap_or_else(|error| panic!("{error}"));
     for entry in imported.ledger.entries() {
         assert!(
-            entry.fate.is_some(),
+            entry.outcome.is_some(),
             "no rule takes {}:{} {} {}",
             entry.file,
             entry.line,
@@ -459,7 +459,7 @@ fn plug_in() {
 }
 
 #[test]
-fn refusals_name_their_place() {
+fn errors_name_file_and_line() {
     for (files, place, why) in [
         (vec![("ha.cf", "node a b\ndeadtime soon")], "ha.cf:2", "wants a time"),
         (vec![("ha.cf", HA), ("r", "a {{ vip }}")], "r:1", "placeholder"),
@@ -481,9 +481,9 @@ fn refusals_name_their_place() {
         (vec![("ha.cf", HA), ("k", "vrrp_instance V {\n}")], "k", "each cluster by itself"),
         (vec![("corosync.conf", "totem {\n version: 2")], "corosync.conf:1", "never closed"),
     ] {
-        let refusal =
+        let error =
             import(&files).err().unwrap_or_else(|| panic!("{files:?} is imported")).to_string();
-        assert!(refusal.starts_with(place) && refusal.contains(why), "{files:?}: {refusal}");
+        assert!(error.starts_with(place) && error.contains(why), "{files:?}: {error}");
     }
 }
 

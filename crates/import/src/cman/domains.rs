@@ -3,11 +3,11 @@
 
 use xml::Element;
 
-use super::book::Book;
+use super::attributes::Attributes;
 use super::ring::is_on;
 use crate::draft::Draft;
 use crate::ledger::Risk;
-use crate::model::{Cluster, Score, Stay};
+use crate::model::{Cluster, Failback, Score};
 use crate::rules::RANK;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -19,12 +19,12 @@ pub(super) struct Domain {
     ranks: i64,
     pub is_ordered: bool,
     pub is_restricted: bool,
-    pub stay: Stay,
+    pub failback: Failback,
 }
 
 pub(super) fn read(
     draft: &mut Draft,
-    book: &Book,
+    attrs: &Attributes,
     manager: &Element,
     used: &[&str],
 ) -> Vec<Domain> {
@@ -45,7 +45,7 @@ pub(super) fn read(
             let node = member.get("name").unwrap_or("");
             if cluster.has_node(node) {
                 found.push((node.to_owned(), priority(member)));
-                book.carried(
+                attrs.carried(
                     ledger,
                     member,
                     &["name"],
@@ -56,9 +56,9 @@ pub(super) fn read(
                 } else {
                     "the domain is not ordered"
                 };
-                book.carried(ledger, member, &["priority"], what);
+                attrs.carried(ledger, member, &["priority"], what);
             } else {
-                book.rest(ledger, member, |ledger, id| {
+                attrs.rest(ledger, member, |ledger, id| {
                     ledger.dropped(id, Risk::Low, format!("{node} is not a node of the cluster"));
                 });
             }
@@ -73,20 +73,20 @@ pub(super) fn read(
         let stays = is_on(element, "nofailback");
         if used.contains(&name.as_str()) {
             let what = if stays { "resource-stickiness=1000" } else { "resource-stickiness=1" };
-            book.carried(ledger, element, &["nofailback"], what);
-            book.carried(ledger, element, &["ordered"], "the scores of its location constraints");
-            book.carried(
+            attrs.carried(ledger, element, &["nofailback"], what);
+            attrs.carried(ledger, element, &["ordered"], "the scores of its location constraints");
+            attrs.carried(
                 ledger,
                 element,
                 &["restricted"],
                 "whether other nodes have the score -INFINITY",
             );
-            book.rest(ledger, element, |ledger, id| {
+            attrs.rest(ledger, element, |ledger, id| {
                 ledger.carried(id, "location constraints of its services")
             });
         } else {
-            book.below(ledger, element, |ledger, id| {
-                ledger.useless(id, format!("no service uses the domain {name}"));
+            attrs.below(ledger, element, |ledger, id| {
+                ledger.no_effect(id, format!("no service uses the domain {name}"));
             });
         }
         domains.push(Domain {
@@ -95,7 +95,7 @@ pub(super) fn read(
             ranks: i64::try_from(ranks.len()).unwrap_or(1),
             is_ordered,
             is_restricted: is_on(element, "restricted"),
-            stay: if stays { Stay::Stays } else { Stay::GoesHome },
+            failback: if stays { Failback::Stays } else { Failback::Returns },
         });
     }
     domains
@@ -115,7 +115,7 @@ impl Domain {
         let nodes: Vec<String> = cluster.nodes.iter().map(|node| node.name.clone()).collect();
         let is_member = |name: &String| self.members.iter().any(|(member, _)| member == name);
         let outside: Vec<&String> = nodes.iter().filter(|name| !is_member(name)).collect();
-        let wish = format!("{service}-domain");
+        let preferred_id = format!("{service}-domain");
         for (node, rank) in &self.members {
             let score = match (self.is_ordered, outside.is_empty()) {
                 (true, is_whole) => {
@@ -125,10 +125,10 @@ impl Domain {
                 (false, true) => 0,
                 (false, false) => RANK,
             };
-            cluster.prefer(&wish, target, Score::Points(score), node);
+            cluster.prefer(&preferred_id, target, Score::Points(score), node);
         }
         for node in outside.into_iter().filter(|_| self.is_restricted) {
-            cluster.prefer(&wish, target, Score::Never, node);
+            cluster.prefer(&preferred_id, target, Score::Never, node);
         }
     }
 }

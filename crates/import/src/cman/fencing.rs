@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use xml::Element;
 
-use super::book::Book;
+use super::attributes::Attributes;
 use crate::draft::Draft;
-use crate::input::Refusal;
+use crate::input::ImportError;
 use crate::ledger::Risk;
 use crate::model::{Primitive, Settings, pair};
 
@@ -35,7 +35,11 @@ struct Use {
     plugs: Vec<String>,
 }
 
-pub(super) fn import(draft: &mut Draft, book: &mut Book, root: &Element) -> Result<(), Refusal> {
+pub(super) fn import(
+    draft: &mut Draft,
+    attrs: &mut Attributes,
+    root: &Element,
+) -> Result<(), ImportError> {
     let devices: Vec<&Element> = root
         .children_named("fencedevices")
         .flat_map(|all| all.children_named("fencedevice"))
@@ -58,7 +62,7 @@ pub(super) fn import(draft: &mut Draft, book: &mut Book, root: &Element) -> Resu
                 let device = devices.iter().find(|device| device.get("name") == Some(wanted));
                 let Some(device) = device else {
                     let why = format!("no fencedevice is called `{wanted}`");
-                    return Err(book.refusal(used, why));
+                    return Err(attrs.error_at(used, why));
                 };
                 let at = uses.iter().position(|(known, _)| *known == wanted).unwrap_or_else(|| {
                     uses.push((device.get("name").unwrap_or(""), Vec::new()));
@@ -81,7 +85,7 @@ pub(super) fn import(draft: &mut Draft, book: &mut Book, root: &Element) -> Resu
         let agent = device.and_then(|device| device.get("agent")).unwrap_or("");
         if agent.is_empty() {
             let device = device.copied().unwrap_or(root);
-            return Err(book.refusal(device, format!("the fencedevice `{name}` names no agent")));
+            return Err(attrs.error_at(device, format!("the fencedevice `{name}` names no agent")));
         }
         make(draft, name, agent, of_device, &mut ids);
     }
@@ -93,8 +97,8 @@ pub(super) fn import(draft: &mut Draft, book: &mut Book, root: &Element) -> Resu
         let own = own.iter().map(|level| level.iter().filter_map(id).collect()).collect();
         draft.cluster.resources.topology.push((node, own));
     }
-    delay(draft, book, root);
-    settle(draft, book, root, &uses);
+    delay(draft, attrs, root);
+    record_outcome(draft, attrs, root, &uses);
     Ok(())
 }
 
@@ -193,18 +197,18 @@ fn make(
         } else {
             device.param("plug", one.plugs.concat()).param("pcmk_host_list", &one.node)
         };
-        let wish = if uses.len() > 1 {
+        let preferred_id = if uses.len() > 1 {
             format!("fence-{name}-{}", one.node)
         } else {
             format!("fence-{name}")
         };
-        let id = cluster.add(device, &wish, "fence");
+        let id = cluster.add(device, &preferred_id, "fence");
         ids.insert((name.to_owned(), one.node.clone()), id);
     }
 }
 
 /// Converts `post_fail_delay`, the time a failed node has to rejoin before it is fenced.
-fn delay(draft: &mut Draft, book: &Book, root: &Element) {
+fn delay(draft: &mut Draft, attrs: &Attributes, root: &Element) {
     let Draft { cluster, ledger, .. } = draft;
     let Some(daemon) = root.child("fence_daemon") else { return };
     let delay =
@@ -216,37 +220,42 @@ fn delay(draft: &mut Draft, book: &Book, root: &Element) {
         device.params.push(pair("pcmk_delay_base", format!("{delay}s")));
         count += 1;
     }
-    book.one(ledger, daemon, "post_fail_delay", |ledger, id| match (delay, count) {
+    attrs.one(ledger, daemon, "post_fail_delay", |ledger, id| match (delay, count) {
         (0, _) => ledger.carried(id, "a failed node is fenced at once"),
-        (_, 0) => ledger.useless(id, "no device fences a node"),
+        (_, 0) => ledger.no_effect(id, "no device fences a node"),
         _ => ledger.carried(id, "pcmk_delay_base of every device"),
     });
-    book.rest(ledger, daemon, |ledger, id| {
+    attrs.rest(ledger, daemon, |ledger, id| {
         ledger.not_needed(id, "the cluster's defaults do the same")
     });
 }
 
-fn settle(draft: &mut Draft, book: &Book, root: &Element, uses: &[(&str, Vec<Use>)]) {
+fn record_outcome(
+    draft: &mut Draft,
+    attrs: &Attributes,
+    root: &Element,
+    uses: &[(&str, Vec<Use>)],
+) {
     let ledger = &mut draft.ledger;
     for devices in root.children_named("fencedevices") {
-        book.rest(ledger, devices, |ledger, id| ledger.useless(id, "it names no device"));
+        attrs.rest(ledger, devices, |ledger, id| ledger.no_effect(id, "it names no device"));
     }
     for device in root.children_named("fencedevices").flat_map(Element::children) {
         let name = device.get("name").unwrap_or("");
         if uses.iter().any(|(known, _)| *known == name) {
-            book.carried(
+            attrs.carried(
                 ledger,
                 device,
                 &["option", "action"],
                 "the cluster tells the device what to do",
             );
-            book.rest(ledger, device, |ledger, id| {
+            attrs.rest(ledger, device, |ledger, id| {
                 ledger.carried(id, format!("the fence device {name}"))
             });
         } else {
-            book.rest(ledger, device, |ledger, id| {
+            attrs.rest(ledger, device, |ledger, id| {
                 let why = format!("no node refers to the device {name}, so it fenced nothing");
-                ledger.useless(id, why);
+                ledger.no_effect(id, why);
             });
         }
     }
@@ -254,35 +263,35 @@ fn settle(draft: &mut Draft, book: &Book, root: &Element, uses: &[(&str, Vec<Use
         for fence in node.children_named("fence") {
             for method in fence.children() {
                 if method.is_leaf() {
-                    book.rest(ledger, method, |ledger, id| {
-                        ledger.useless(id, "the method has no device")
+                    attrs.rest(ledger, method, |ledger, id| {
+                        ledger.no_effect(id, "the method has no device")
                     });
                 }
-                book.rest(ledger, method, |ledger, id| ledger.carried(id, "a fencing level"));
+                attrs.rest(ledger, method, |ledger, id| ledger.carried(id, "a fencing level"));
                 for device in method.children() {
                     if device.get("domain").is_some_and(|domain| domain.contains(' ')) {
-                        book.one(ledger, device, "domain", |ledger, id| {
+                        attrs.one(ledger, device, "domain", |ledger, id| {
                             let what = "a command in place of the guest's name never worked: its \
                                         last word is taken";
                             ledger.different(id, Risk::Service, what);
                         });
                     }
                     let name = device.get("name").unwrap_or("");
-                    book.carried(
+                    attrs.carried(
                         ledger,
                         device,
                         &["option", "action"],
                         "the cluster tells the device what to do",
                     );
-                    book.rest(ledger, device, |ledger, id| {
+                    attrs.rest(ledger, device, |ledger, id| {
                         ledger.carried(id, format!("the fence device {name}"))
                     });
                 }
             }
-            book.rest(ledger, fence, |ledger, id| ledger.useless(id, "it names no device"));
+            attrs.rest(ledger, fence, |ledger, id| ledger.no_effect(id, "it names no device"));
         }
         for unfence in node.children_named("unfence") {
-            book.below(ledger, unfence, |ledger, id| {
+            attrs.below(ledger, unfence, |ledger, id| {
                 ledger.not_needed(id, "agents that must give access back say so themselves");
             });
         }

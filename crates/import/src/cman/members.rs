@@ -46,7 +46,7 @@ impl<'a> Branch<'a> {
 
 /// Values that an element inherits from its ancestors.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Above {
+pub(super) struct Inherited {
     /// Mount point of the nearest file system.
     pub path: String,
     /// That file system's ID in NFS exports.
@@ -58,7 +58,7 @@ pub(super) struct Above {
 }
 
 /// The result of converting an element.
-pub(super) enum Made {
+pub(super) enum Converted {
     /// Resources in start order: primitive, preferred ID, kind.
     Resources(Vec<(Primitive, String, &'static str)>),
     /// The service runs where this DRBD device is promoted.
@@ -72,7 +72,7 @@ pub(super) enum Made {
 }
 
 /// Elements that map directly to an agent, with their renamed parameters.
-const PLAIN: &[(&str, &str, &[(&str, &str)])] = &[
+const DIRECT_MAPPINGS: &[(&str, &str, &[(&str, &str)])] = &[
     ("apache", "apache", &[("httpd_options", "options")]),
     ("mysql", "mysql", &[("config_file", "config"), ("mysqld_options", "additional_parameters")]),
     ("postgres-8", "pgsql", &[("config_file", "config"), ("postmaster_user", "pgdba")]),
@@ -121,13 +121,13 @@ const OWN: &[&str] = &[
 
 pub(super) fn made(
     branch: &Branch<'_>,
-    above: &Above,
+    above: &Inherited,
     ledger: &mut Ledger,
-) -> Result<Made, String> {
+) -> Result<Converted, String> {
     let get = |name: &str| branch.get(name).unwrap_or("");
     let name = branch.name();
-    let one = |agent: Primitive, wish: &str, kind| {
-        Ok(Made::Resources(vec![(agent, wish.to_owned(), kind)]))
+    let one = |agent: Primitive, preferred_id: &str, kind| {
+        Ok(Converted::Resources(vec![(agent, preferred_id.to_owned(), kind)]))
     };
     match branch.kind() {
         "ip" => {
@@ -159,7 +159,7 @@ pub(super) fn made(
                     ),
                 );
             }
-            one(watched(agent, !branch.is_on("quick_status")), name, "fs")
+            one(with_monitor(agent, !branch.is_on("quick_status")), name, "fs")
         }
         "clusterfs" => {
             let fstype = if get("fstype").is_empty() { "gfs2" } else { get("fstype") };
@@ -186,7 +186,7 @@ pub(super) fn made(
                     format!("{name}: it stayed mounted when its service left; now it is unmounted"),
                 );
             }
-            Ok(Made::Shared(watched(agent, true), name.to_owned()))
+            Ok(Converted::Shared(with_monitor(agent, true), name.to_owned()))
         }
         "netfs" => {
             let fstype = if get("fstype").is_empty() { "nfs" } else { get("fstype") };
@@ -212,7 +212,7 @@ pub(super) fn made(
                     ),
                 );
             }
-            one(watched(agent, true), name, "fs")
+            one(with_monitor(agent, true), name, "fs")
         }
         "bind-mount" => {
             let agent = Primitive::new("Filesystem")
@@ -220,9 +220,9 @@ pub(super) fn made(
                 .param("directory", get("mountpoint"))
                 .param("fstype", "none")
                 .param("options", "bind");
-            one(watched(agent, false), name, "fs")
+            one(with_monitor(agent, false), name, "fs")
         }
-        "nfsexport" => Ok(Made::Nothing),
+        "nfsexport" => Ok(Converted::Nothing),
         "nfsclient" => {
             let own = |name: &str, inherited: &str| match get(name) {
                 "" => inherited.to_owned(),
@@ -281,7 +281,7 @@ pub(super) fn made(
             );
             one(agent, name, "lvm")
         }
-        "drbd" => Ok(Made::Drbd(
+        "drbd" => Ok(Converted::Drbd(
             if get("resource").is_empty() { name } else { get("resource") }.to_owned(),
         )),
         "samba" | "smb" => {
@@ -296,17 +296,17 @@ pub(super) fn made(
             rules::check_script(ledger, "smb");
             one(rules::service("smb"), name, "samba")
         }
-        "oracledb" => Ok(Made::Resources(oracle(branch, ledger))),
+        "oracledb" => Ok(Converted::Resources(oracle(branch, ledger))),
         "vm" => one(guest(branch, ledger), name, "vm"),
-        kind => match PLAIN.iter().find(|(known, ..)| *known == kind) {
+        kind => match DIRECT_MAPPINGS.iter().find(|(known, ..)| *known == kind) {
             Some((_, agent, renamed)) => one(plain(branch, agent, renamed, ledger), name, "script"),
-            None => Ok(Made::Unknown),
+            None => Ok(Converted::Unknown),
         },
     }
 }
 
 /// Adds monitoring like rgmanager's, which checked the mount and by default also wrote a test file.
-fn watched(agent: Primitive, is_thorough: bool) -> Primitive {
+fn with_monitor(agent: Primitive, is_thorough: bool) -> Primitive {
     if is_thorough {
         agent.op("monitor", &[("interval", "60s"), ("OCF_CHECK_LEVEL", "20")])
     } else {

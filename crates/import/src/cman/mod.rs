@@ -1,6 +1,6 @@
 //! Imports the `cluster.conf` of cman and rgmanager.
 
-mod book;
+mod attributes;
 mod domains;
 mod exclusive;
 mod fencing;
@@ -11,21 +11,21 @@ mod services;
 use xml::Element;
 
 use crate::draft::Draft;
-use crate::input::{Input, Refusal};
+use crate::input::{ImportError, Input};
 use crate::ledger::Risk;
 use crate::model::Primitive;
 use crate::rules;
-use book::Book;
+use attributes::Attributes;
 
 /// Imports a `cluster.conf`; `others` are the copies from other nodes.
 ///
 /// # Errors
 /// Invalid input or dangling references.
-pub fn import(draft: &mut Draft, input: &Input, others: &[&Input]) -> Result<(), Refusal> {
+pub fn import(draft: &mut Draft, input: &Input, others: &[&Input]) -> Result<(), ImportError> {
     let root = parse(input)?;
-    let mut book = Book::new(input, &root, &mut draft.ledger)?;
+    let mut attrs = Attributes::new(input, &root, &mut draft.ledger)?;
     for other in others {
-        let their = Book::new(other, &parse(other)?, &mut draft.ledger)?;
+        let their = Attributes::new(other, &parse(other)?, &mut draft.ledger)?;
         if other.text.split_whitespace().ne(input.text.split_whitespace()) {
             let why = format!(
                 "it is not the same as {}: cman needs the same file on all nodes. Import the one \
@@ -33,15 +33,15 @@ pub fn import(draft: &mut Draft, input: &Input, others: &[&Input]) -> Result<(),
                  config_version alone",
                 input.path
             );
-            return Err(Refusal::whole(&other.path, why));
+            return Err(ImportError::whole(&other.path, why));
         }
         their.all(&mut draft.ledger, |ledger, id| {
             ledger.carried(id, format!("as in {}", input.path))
         });
     }
-    ring::import(draft, &mut book, &root)?;
-    fencing::import(draft, &mut book, &root)?;
-    services::import(draft, &mut book, &root)?;
+    ring::import(draft, &mut attrs, &root)?;
+    fencing::import(draft, &mut attrs, &root)?;
+    services::import(draft, &mut attrs, &root)?;
     let is_device = |one: &Primitive| one.agent.starts_with("stonith:");
     if !draft.cluster.resources.primitives.iter().any(is_device) {
         draft.ledger.headline(
@@ -53,7 +53,7 @@ pub fn import(draft: &mut Draft, input: &Input, others: &[&Input]) -> Result<(),
         );
     }
     for part in root.children() {
-        elsewhere(draft, &book, part);
+        elsewhere(draft, &attrs, part);
     }
     if draft.cluster.is_encrypted {
         rules::new_key(&mut draft.ledger);
@@ -61,15 +61,15 @@ pub fn import(draft: &mut Draft, input: &Input, others: &[&Input]) -> Result<(),
     Ok(())
 }
 
-fn parse(input: &Input) -> Result<Element, Refusal> {
+fn parse(input: &Input) -> Result<Element, ImportError> {
     xml::parse(&input.text).map_err(|error| {
         let line = usize::try_from(error.line).unwrap_or(1);
-        Refusal::at(&input.file(), line, format!("column {}: {}", error.column, error.what))
+        ImportError::at(&input.file(), line, format!("column {}: {}", error.column, error.what))
     })
 }
 
 /// Handles the sections that configure other programs.
-fn elsewhere(draft: &mut Draft, book: &Book, part: &Element) {
+fn elsewhere(draft: &mut Draft, attrs: &Attributes, part: &Element) {
     let ledger = &mut draft.ledger;
     let text = match part.name() {
         "dlm" | "gfs_controld" | "group" => {
@@ -86,10 +86,10 @@ fn elsewhere(draft: &mut Draft, book: &Book, part: &Element) {
                 .iter()
                 .filter_map(|name| Some(((*name).to_owned(), part.get(name)?.to_owned())));
             draft.cluster.sections.push(("uidgid".to_owned(), ids.collect()));
-            book.rest(ledger, part, |ledger, id| ledger.carried(id, "the section uidgid"));
+            attrs.rest(ledger, part, |ledger, id| ledger.carried(id, "the section uidgid"));
             return;
         }
         _ => return,
     };
-    book.below(ledger, part, |ledger, id| ledger.by_hand(id, Risk::Service, text));
+    attrs.below(ledger, part, |ledger, id| ledger.by_hand(id, Risk::Service, text));
 }

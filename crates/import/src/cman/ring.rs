@@ -2,9 +2,9 @@
 
 use xml::Element;
 
-use super::book::Book;
+use super::attributes::Attributes;
 use crate::draft::Draft;
-use crate::input::Refusal;
+use crate::input::ImportError;
 use crate::ledger::{List, Risk};
 use crate::model::{Settings, pair};
 use crate::rules::boolean;
@@ -20,29 +20,33 @@ pub(super) fn is_on(element: &Element, name: &str) -> bool {
     element.get(name).is_some_and(|value| value.is_empty() || boolean(value) == Some(true))
 }
 
-pub(super) fn import(draft: &mut Draft, book: &mut Book, root: &Element) -> Result<(), Refusal> {
+pub(super) fn import(
+    draft: &mut Draft,
+    attrs: &mut Attributes,
+    root: &Element,
+) -> Result<(), ImportError> {
     draft.cluster.is_encrypted = true;
     let name = root.get("name").filter(|name| !name.is_empty());
     draft.cluster.name = name.map(str::to_owned);
     let ledger = &mut draft.ledger;
-    book.carried(
+    attrs.carried(
         ledger,
         root,
         &["name"],
         "cluster_name; GFS2 file systems have it in their lock table",
     );
-    book.rest(ledger, root, |ledger, id| ledger.not_needed(id, "corosync.conf has none"));
-    nodes(draft, book, root)?;
+    attrs.rest(ledger, root, |ledger, id| ledger.not_needed(id, "corosync.conf has none"));
+    nodes(draft, attrs, root)?;
     let none = Element::new("none");
     let part = |name: &str| root.child(name).unwrap_or(&none).clone();
-    totem(draft, book, &part("totem"))?;
-    quorum(draft, book, &part("cman"), root.child("quorumd").is_some());
-    daemon(draft, book, &part("fence_daemon"));
-    logging(draft, book, &part("logging"));
+    totem(draft, attrs, &part("totem"))?;
+    quorum(draft, attrs, &part("cman"), root.child("quorumd").is_some());
+    daemon(draft, attrs, &part("fence_daemon"));
+    logging(draft, attrs, &part("logging"));
     Ok(())
 }
 
-fn nodes(draft: &mut Draft, book: &Book, root: &Element) -> Result<(), Refusal> {
+fn nodes(draft: &mut Draft, attrs: &Attributes, root: &Element) -> Result<(), ImportError> {
     let Draft { cluster, ledger, hosts } = draft;
     let all: Vec<&Element> = root
         .children_named("clusternodes")
@@ -52,17 +56,17 @@ fn nodes(draft: &mut Draft, book: &Book, root: &Element) -> Result<(), Refusal> 
     for element in &all {
         let name = element.get("name").filter(|name| !name.is_empty());
         let Some(name) = name else {
-            return Err(book.refusal(element, "a clusternode without a name"));
+            return Err(attrs.error_at(element, "a clusternode without a name"));
         };
         if cluster.has_node(name) {
-            return Err(book.refusal(element, format!("the node {name} is there already")));
+            return Err(attrs.error_at(element, format!("the node {name} is there already")));
         }
         let address = hosts.address_or_name(name);
         cluster.add_node(name, &address);
         let Some(node) = cluster.nodes.last_mut() else { continue };
         if let Some(text) = element.get("nodeid") {
             node.id = text.parse().ok().filter(|id| *id > 0).ok_or_else(|| {
-                book.refusal(element, format!("nodeid=\"{text}\" is not a number above 0"))
+                attrs.error_at(element, format!("nodeid=\"{text}\" is not a number above 0"))
             })?;
         }
         let votes = element.get("votes").and_then(|votes| votes.parse::<u32>().ok());
@@ -70,35 +74,35 @@ fn nodes(draft: &mut Draft, book: &Book, root: &Element) -> Result<(), Refusal> 
         if let Some(alternative) = element.child("altname") {
             if has_second && let Some(name) = alternative.get("name") {
                 node.addresses.push(hosts.address_or_name(name));
-                book.carried(ledger, alternative, &["name"], "ring1_addr");
+                attrs.carried(ledger, alternative, &["name"], "ring1_addr");
             } else {
-                book.one(ledger, alternative, "name", |ledger, id| {
+                attrs.one(ledger, alternative, "name", |ledger, id| {
                     let why = "not all nodes have an altname, and a second link needs an address \
                                of each. Add the \
                                missing ones to corosync.conf as ring1_addr";
                     ledger.dropped(id, Risk::Service, why);
                 });
             }
-            book.rest(ledger, alternative, |ledger, id| {
+            attrs.rest(ledger, alternative, |ledger, id| {
                 ledger.not_needed(id, "links of knet need no port of their own")
             });
         }
-        book.carried(
+        attrs.carried(
             ledger,
             element,
             &["name"],
             "name and ring0_addr: a host name on the cluster's network",
         );
-        book.carried(ledger, element, &["nodeid"], "nodeid");
-        book.carried(ledger, element, &["votes"], "quorum_votes");
-        book.rest(ledger, element, |ledger, id| {
+        attrs.carried(ledger, element, &["nodeid"], "nodeid");
+        attrs.carried(ledger, element, &["votes"], "quorum_votes");
+        attrs.rest(ledger, element, |ledger, id| {
             ledger.by_hand(id, Risk::Low, "dlm has a file of its own now: /etc/dlm/dlm.conf");
         });
     }
     let mut ids: Vec<u32> = cluster.nodes.iter().map(|node| node.id).collect();
     ids.sort_unstable();
     if ids.windows(2).any(|two| two[0] == two[1]) {
-        return Err(book.refusal(root, "two nodes have the same nodeid"));
+        return Err(attrs.error_at(root, "two nodes have the same nodeid"));
     }
     if cluster.nodes.is_empty() {
         cluster.lacks_nodes = true;
@@ -107,17 +111,17 @@ fn nodes(draft: &mut Draft, book: &Book, root: &Element) -> Result<(), Refusal> 
     Ok(())
 }
 
-fn totem(draft: &mut Draft, book: &Book, totem: &Element) -> Result<(), Refusal> {
+fn totem(draft: &mut Draft, attrs: &Attributes, totem: &Element) -> Result<(), ImportError> {
     let Draft { cluster, ledger, .. } = draft;
-    let number = |name: &str| -> Result<Option<u64>, Refusal> {
+    let number = |name: &str| -> Result<Option<u64>, ImportError> {
         let Some(text) = totem.get(name) else { return Ok(None) };
         let wrong =
-            || book.refusal(totem, format!("{name}=\"{text}\" is not a number of milliseconds"));
+            || attrs.error_at(totem, format!("{name}=\"{text}\" is not a number of milliseconds"));
         text.parse().map(Some).map_err(|_| wrong())
     };
     let token = number("token")?;
     cluster.totem.push(pair("token", token.unwrap_or(TOKEN)));
-    book.carried(ledger, totem, &["token"], "token");
+    attrs.carried(ledger, totem, &["token"], "token");
     if token.is_none() {
         let what = "no token is set: cman's default was 10 s, Corosync's is 3 s, so token: 10000";
         ledger.note(List::Carried, Risk::Low, what);
@@ -125,9 +129,9 @@ fn totem(draft: &mut Draft, book: &Book, totem: &Element) -> Result<(), Refusal>
     if let Some(consensus) = number("consensus")? {
         if consensus * 5 >= token.unwrap_or(TOKEN) * 6 {
             cluster.totem.push(pair("consensus", consensus));
-            book.carried(ledger, totem, &["consensus"], "consensus");
+            attrs.carried(ledger, totem, &["consensus"], "consensus");
         } else {
-            book.one(ledger, totem, "consensus", |ledger, id| {
+            attrs.one(ledger, totem, "consensus", |ledger, id| {
                 let what = "consensus must be 1.2 × token at least, and is that by default";
                 ledger.different(id, Risk::Low, what);
             });
@@ -136,24 +140,24 @@ fn totem(draft: &mut Draft, book: &Book, totem: &Element) -> Result<(), Refusal>
     for name in ["join", "fail_recv_const", "token_retransmits_before_loss_const"] {
         if let Some(value) = number(name)? {
             cluster.totem.push(pair(name, value));
-            book.carried(ledger, totem, &[name], name);
+            attrs.carried(ledger, totem, &[name], name);
         }
     }
     if totem.has("secauth") && !is_on(totem, "secauth") {
         cluster.is_encrypted = false;
         let what = "crypto_cipher: none, crypto_hash: none, as before. Safer: aes256 and sha256, \
                     with a key";
-        book.carried(ledger, totem, &["secauth"], what);
+        attrs.carried(ledger, totem, &["secauth"], what);
     } else {
-        book.carried(ledger, totem, &["secauth"], "crypto_cipher: aes256, crypto_hash: sha256");
+        attrs.carried(ledger, totem, &["secauth"], "crypto_cipher: aes256, crypto_hash: sha256");
     }
     if let Some(mode @ ("active" | "passive")) = totem.get("rrp_mode") {
         cluster.totem.push(pair("link_mode", mode));
-        book.carried(ledger, totem, &["rrp_mode"], "link_mode");
+        attrs.carried(ledger, totem, &["rrp_mode"], "link_mode");
     }
     if let Some(file) = totem.get("keyfile") {
         keyfile(draft, file);
-        book.carried(&mut draft.ledger, totem, &["keyfile"], "keyfile");
+        attrs.carried(&mut draft.ledger, totem, &["keyfile"], "keyfile");
     }
     let Draft { cluster, ledger, .. } = draft;
     for interface in totem.children_named("interface") {
@@ -161,12 +165,12 @@ fn totem(draft: &mut Draft, book: &Book, totem: &Element) -> Result<(), Refusal>
             let link = interface.get("ringnumber").and_then(|ring| ring.parse().ok()).unwrap_or(0);
             cluster.links.push((link, vec![pair("mcastport", port)]));
         }
-        book.carried(ledger, interface, &["mcastport"], "mcastport");
-        book.rest(ledger, interface, |ledger, id| {
+        attrs.carried(ledger, interface, &["mcastport"], "mcastport");
+        attrs.rest(ledger, interface, |ledger, id| {
             ledger.not_needed(id, "the node list has the addresses")
         });
     }
-    book.rest(ledger, totem, |ledger, id| {
+    attrs.rest(ledger, totem, |ledger, id| {
         ledger.not_needed(id, "Corosync's default does the same")
     });
     Ok(())
@@ -184,13 +188,13 @@ fn keyfile(draft: &mut Draft, file: &str) {
     );
 }
 
-fn quorum(draft: &mut Draft, book: &Book, cman: &Element, has_disk: bool) {
+fn quorum(draft: &mut Draft, attrs: &Attributes, cman: &Element, has_disk: bool) {
     let is_pair = draft.cluster.nodes.len() == 2;
     if let Some(file) = cman.get("keyfile") {
         keyfile(draft, file);
     }
     let Draft { cluster, ledger, .. } = draft;
-    book.carried(ledger, cman, &["keyfile"], "totem.keyfile");
+    attrs.carried(ledger, cman, &["keyfile"], "totem.keyfile");
     let votes: u32 = cluster.nodes.iter().map(|node| node.votes.unwrap_or(1)).sum();
     let two = is_on(cman, "two_node");
     if is_pair && !two && !has_disk {
@@ -204,11 +208,11 @@ fn quorum(draft: &mut Draft, book: &Book, cman: &Element, has_disk: bool) {
         );
     }
     if !is_pair && two {
-        book.one(ledger, cman, "two_node", |ledger, id| {
-            ledger.useless(id, "the cluster does not have two nodes");
+        attrs.one(ledger, cman, "two_node", |ledger, id| {
+            ledger.no_effect(id, "the cluster does not have two nodes");
         });
     }
-    book.carried(
+    attrs.carried(
         ledger,
         cman,
         &["two_node"],
@@ -217,7 +221,7 @@ fn quorum(draft: &mut Draft, book: &Book, cman: &Element, has_disk: bool) {
     if let Some(expected) = cman.get("expected_votes") {
         let is_own = expected.parse::<u32>().is_ok_and(|expected| expected != votes);
         if two || has_disk || is_pair || !is_own {
-            book.carried(
+            attrs.carried(
                 ledger,
                 cman,
                 &["expected_votes"],
@@ -225,7 +229,7 @@ fn quorum(draft: &mut Draft, book: &Book, cman: &Element, has_disk: bool) {
             );
         } else {
             cluster.quorum.push(pair("expected_votes", expected));
-            book.carried(ledger, cman, &["expected_votes"], "expected_votes");
+            attrs.carried(ledger, cman, &["expected_votes"], "expected_votes");
         }
     }
     if let Some(port) = cman.get("port").filter(|port| *port != "5405") {
@@ -234,9 +238,9 @@ fn quorum(draft: &mut Draft, book: &Book, cman: &Element, has_disk: bool) {
             None => cluster.links.insert(0, (0, vec![pair("mcastport", port)])),
         }
     }
-    book.carried(ledger, cman, &["port"], "mcastport");
+    attrs.carried(ledger, cman, &["port"], "mcastport");
     for part in cman.descendants() {
-        book.rest(ledger, part, |ledger, id| {
+        attrs.rest(ledger, part, |ledger, id| {
             ledger.not_needed(
                 id,
                 "the ring sends to the addresses of the node list, and has none of cman's settings",
@@ -246,7 +250,7 @@ fn quorum(draft: &mut Draft, book: &Book, cman: &Element, has_disk: bool) {
 }
 
 /// Converts `fence_daemon`, except for `post_fail_delay`.
-fn daemon(draft: &mut Draft, book: &Book, daemon: &Element) {
+fn daemon(draft: &mut Draft, attrs: &Attributes, daemon: &Element) {
     let Draft { cluster, ledger, .. } = draft;
     match daemon.get("post_join_delay").and_then(|delay| delay.parse::<i64>().ok()) {
         Some(-1) => {
@@ -256,7 +260,7 @@ fn daemon(draft: &mut Draft, book: &Book, daemon: &Element) {
             }
             cluster.quorum.retain(|(name, _)| name != "wait_for_all");
             cluster.quorum.push(pair("wait_for_all", "1"));
-            book.carried(
+            attrs.carried(
                 ledger,
                 daemon,
                 &["post_join_delay"],
@@ -266,14 +270,14 @@ fn daemon(draft: &mut Draft, book: &Book, daemon: &Element) {
         }
         Some(delay) if delay > DC_DEADTIME => {
             cluster.resources.properties.push(pair("dc-deadtime", format!("{delay}s")));
-            book.carried(
+            attrs.carried(
                 ledger,
                 daemon,
                 &["post_join_delay"],
                 "dc-deadtime: how long a node that starts waits for others",
             );
         }
-        _ => book.carried(
+        _ => attrs.carried(
             ledger,
             daemon,
             &["post_join_delay"],
@@ -282,7 +286,7 @@ fn daemon(draft: &mut Draft, book: &Book, daemon: &Element) {
     }
     if is_on(daemon, "clean_start") {
         cluster.resources.properties.push(pair("startup-fencing", "false"));
-        book.one(ledger, daemon, "clean_start", |ledger, id| {
+        attrs.one(ledger, daemon, "clean_start", |ledger, id| {
             let what = "startup-fencing=false: nodes that are not seen at the start are taken for \
                         off, as before. If \
                         one of them runs its services, DATA CAN BE LOST. Safer: `crm configure \
@@ -291,9 +295,9 @@ fn daemon(draft: &mut Draft, book: &Book, daemon: &Element) {
             ledger.different(id, Risk::Data, what);
         });
     }
-    book.carried(ledger, daemon, &["clean_start"], "startup-fencing=true, the default");
+    attrs.carried(ledger, daemon, &["clean_start"], "startup-fencing=true, the default");
     for name in ["skip_undefined", "override_path", "override_time"] {
-        book.one(ledger, daemon, name, |ledger, id| {
+        attrs.one(ledger, daemon, name, |ledger, id| {
             ledger.not_needed(
                 id,
                 "`stonith_admin --confirm NODE` does what `fence_ack_manual NODE` did",
@@ -302,7 +306,7 @@ fn daemon(draft: &mut Draft, book: &Book, daemon: &Element) {
     }
 }
 
-fn logging(draft: &mut Draft, book: &Book, logging: &Element) {
+fn logging(draft: &mut Draft, attrs: &Attributes, logging: &Element) {
     const KEYS: &[(&str, &str)] = &[
         ("to_syslog", "to_syslog"),
         ("syslog_facility", "syslog_facility"),
@@ -335,7 +339,7 @@ fn logging(draft: &mut Draft, book: &Book, logging: &Element) {
         own.push(pair("logfile", LOG));
     }
     for (old, new) in KEYS {
-        book.carried(ledger, logging, &[old], new);
+        attrs.carried(ledger, logging, &[old], new);
     }
     for daemon in logging.children_named("logging_daemon") {
         let name = daemon.get("name").unwrap_or("");
@@ -351,11 +355,11 @@ fn logging(draft: &mut Draft, book: &Book, logging: &Element) {
                     own.extend(settings);
                 }
             }
-            book.rest(ledger, daemon, |ledger, id| {
+            attrs.rest(ledger, daemon, |ledger, id| {
                 ledger.carried(id, "the same key in logging or logger_subsys")
             });
         } else if is_on(daemon, "debug") {
-            book.rest(ledger, daemon, |ledger, id| {
+            attrs.rest(ledger, daemon, |ledger, id| {
                 let what = format!(
                     "{name} is gone. If you need as much detail from what replaces it: \
                      PCMK_debug=yes in \
@@ -364,9 +368,9 @@ fn logging(draft: &mut Draft, book: &Book, logging: &Element) {
                 ledger.by_hand(id, Risk::Low, what);
             });
         } else {
-            book.rest(ledger, daemon, |ledger, id| ledger.not_needed(id, "this daemon is gone"));
+            attrs.rest(ledger, daemon, |ledger, id| ledger.not_needed(id, "this daemon is gone"));
         }
     }
-    book.rest(ledger, logging, |ledger, id| ledger.not_needed(id, "not a setting of the log"));
+    attrs.rest(ledger, logging, |ledger, id| ledger.not_needed(id, "not a setting of the log"));
     cluster.logging = own;
 }

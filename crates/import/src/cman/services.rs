@@ -4,19 +4,19 @@ use std::collections::BTreeMap;
 
 use xml::Element;
 
-use super::book::Book;
+use super::attributes::Attributes;
 use super::domains::{self, Domain};
 use super::exclusive;
-use super::members::{Above, Branch, Made, made};
+use super::members::{Branch, Converted, Inherited, made};
 use super::ring::is_on;
 use crate::draft::Draft;
-use crate::input::Refusal;
+use crate::input::ImportError;
 use crate::ledger::{List, Risk};
-use crate::model::{Primitive, Score, Settings, Stay, Test, pair};
+use crate::model::{Condition, Failback, Primitive, Score, Settings, pair};
 use crate::rules;
 
 /// These child types start first, in this order. Others follow in file order.
-const FIRST: &[&str] =
+const START_ORDER: &[&str] =
     &["lvm", "fs", "clusterfs", "netfs", "nfsexport", "nfsclient", "ip", "smb", "script"];
 
 /// Attributes by which a `ref` finds its definition.
@@ -24,7 +24,7 @@ const PRIMARY: &[&str] = &["name", "address", "InstanceName", "SID"];
 
 /// A service under construction.
 #[derive(Default)]
-struct Build {
+struct ServiceBuilder {
     members: Vec<String>,
     /// DRBD devices: resource, clone.
     devices: Vec<(String, String)>,
@@ -32,7 +32,7 @@ struct Build {
     bases: Vec<String>,
     interfaces: Vec<String>,
     /// Non-critical subtrees, whose failure does not affect the service.
-    loose: Vec<(String, Vec<String>)>,
+    non_critical: Vec<(String, Vec<String>)>,
 }
 
 /// State shared by all services.
@@ -47,13 +47,17 @@ struct Shared<'a> {
     mounts: BTreeMap<String, usize>,
 }
 
-pub(super) fn import(draft: &mut Draft, book: &mut Book, root: &Element) -> Result<(), Refusal> {
+pub(super) fn import(
+    draft: &mut Draft,
+    attrs: &mut Attributes,
+    root: &Element,
+) -> Result<(), ImportError> {
     let none = Element::new("rm");
     let manager = root.child("rm").unwrap_or(&none);
     let all: Vec<&Element> =
         manager.children().filter(|one| matches!(one.name(), "service" | "vm")).collect();
     let used: Vec<&str> = all.iter().filter_map(|one| one.get("domain")).collect();
-    let domains = domains::read(draft, book, manager, &used);
+    let domains = domains::read(draft, attrs, manager, &used);
     let definitions: Vec<&Element> =
         manager.children_named("resources").flat_map(Element::children).collect();
     let mut shared = Shared {
@@ -65,9 +69,9 @@ pub(super) fn import(draft: &mut Draft, book: &mut Book, root: &Element) -> Resu
     };
     let mut services = Vec::new();
     for element in all {
-        let wish = element.get("name").unwrap_or(element.name());
-        let group = draft.cluster.names.claim(wish, "service");
-        let branch = shared.resolve(book, element)?;
+        let preferred_id = element.get("name").unwrap_or(element.name());
+        let group = draft.cluster.names.claim(preferred_id, "service");
+        let branch = shared.resolve(attrs, element)?;
         let parts = branch.children.iter();
         let mounts: Vec<String> = parts.flat_map(mount_points).collect();
         for mount in mounts {
@@ -75,20 +79,20 @@ pub(super) fn import(draft: &mut Draft, book: &mut Book, root: &Element) -> Resu
         }
         services.push((group, branch));
     }
-    services.retain(|(_, branch)| !only_starts_drbd(draft, book, branch, manager));
-    let everywhere = clones(draft, book, &mut shared, &services)?;
+    services.retain(|(_, branch)| !only_starts_drbd(draft, attrs, branch, manager));
+    let everywhere = clones(draft, attrs, &mut shared, &services)?;
     let mut targets = BTreeMap::new();
     for (group, branch) in &services {
         if everywhere.contains(group) {
             continue;
         }
-        let target = service(draft, book, &mut shared, group, branch)?;
+        let target = service(draft, attrs, &mut shared, group, branch)?;
         if let Some(target) = target {
             targets.insert(branch.name().to_owned(), target);
         }
     }
     for (_, branch) in &services {
-        depend(draft, book, branch, &targets);
+        depend(draft, attrs, branch, &targets);
     }
     let built: Vec<(&str, bool)> = services
         .iter()
@@ -97,15 +101,15 @@ pub(super) fn import(draft: &mut Draft, book: &mut Book, root: &Element) -> Resu
         })
         .collect();
     exclusive::import(draft, &built);
-    heuristics(draft, book, root);
-    settle(draft, book, manager, &shared);
+    heuristics(draft, attrs, root);
+    record_outcome(draft, attrs, manager, &shared);
     Ok(())
 }
 
 /// Detects a service that only runs DRBD's init script, which the DRBD agent makes redundant.
 fn only_starts_drbd(
     draft: &mut Draft,
-    book: &Book,
+    attrs: &Attributes,
     branch: &Branch<'_>,
     manager: &Element,
 ) -> bool {
@@ -119,7 +123,7 @@ fn only_starts_drbd(
     if is_it {
         let parts = branch.parts().chain(branch.children.iter().flat_map(Branch::parts));
         for part in parts {
-            book.rest(&mut draft.ledger, part, |ledger, id| {
+            attrs.rest(&mut draft.ledger, part, |ledger, id| {
                 ledger.not_needed(id, "the agent starts DRBD on all nodes")
             });
         }
@@ -135,7 +139,7 @@ fn mount_points(branch: &Branch<'_>) -> Vec<String> {
 
 impl<'a> Shared<'a> {
     /// Resolves the references of an element and its descendants.
-    fn resolve(&self, book: &Book, element: &'a Element) -> Result<Branch<'a>, Refusal> {
+    fn resolve(&self, attrs: &Attributes, element: &'a Element) -> Result<Branch<'a>, ImportError> {
         let definition = match element.get("ref") {
             None => None,
             Some(wanted) => {
@@ -146,14 +150,14 @@ impl<'a> Shared<'a> {
                 let found = self.definitions.iter().find(is_it).copied().ok_or_else(|| {
                     let why =
                         format!("no `{}` in <resources> is called \"{wanted}\"", element.name());
-                    book.refusal(element, why)
+                    attrs.error_at(element, why)
                 })?;
                 Some(found)
             }
         };
         let below = element.children().chain(definition.into_iter().flat_map(Element::children));
         let below = below.filter(|child| child.name() != "action");
-        let children = below.map(|child| self.resolve(book, child)).collect::<Result<_, _>>()?;
+        let children = below.map(|child| self.resolve(attrs, child)).collect::<Result<_, _>>()?;
         Ok(Branch { element, definition, children })
     }
 }
@@ -162,10 +166,10 @@ impl<'a> Shared<'a> {
 /// clone. Returns the services that it handled.
 fn clones(
     draft: &mut Draft,
-    book: &Book,
+    attrs: &Attributes,
     shared: &mut Shared<'_>,
     services: &[(String, Branch<'_>)],
-) -> Result<Vec<String>, Refusal> {
+) -> Result<Vec<String>, ImportError> {
     let mut kinds: Vec<(Vec<String>, Vec<(&String, &Branch<'_>, String)>)> = Vec::new();
     for (group, branch) in services {
         let domain = branch
@@ -187,9 +191,9 @@ fn clones(
     let mut done = Vec::new();
     for (_, same) in kinds.into_iter().filter(|(_, same)| same.len() > 1) {
         let Some((group, branch, _)) = same.first() else { continue };
-        let mut build = Build::default();
+        let mut build = ServiceBuilder::default();
         for child in &branch.children {
-            take(draft, book, shared, group, child, &Above::default(), &mut build)?;
+            take(draft, attrs, shared, group, child, &Inherited::default(), &mut build)?;
         }
         let Draft { cluster, ledger, .. } = draft;
         let member = match build.members.as_slice() {
@@ -217,10 +221,11 @@ fn clones(
                  now"
             );
             branch.parts().for_each(|part| {
-                book.rest(ledger, part, |ledger, id| ledger.different(id, Risk::Low, what.clone()));
+                attrs
+                    .rest(ledger, part, |ledger, id| ledger.different(id, Risk::Low, what.clone()));
             });
             for part in branch.children.iter().flat_map(Branch::parts) {
-                book.rest(ledger, part, |ledger, id| ledger.carried(id, clone.clone()));
+                attrs.rest(ledger, part, |ledger, id| ledger.carried(id, clone.clone()));
             }
         }
     }
@@ -241,19 +246,19 @@ fn fingerprint(branch: &Branch<'_>) -> String {
 
 fn service(
     draft: &mut Draft,
-    book: &Book,
+    attrs: &Attributes,
     shared: &mut Shared<'_>,
     group: &str,
     branch: &Branch<'_>,
-) -> Result<Option<String>, Refusal> {
-    let mut build = Build::default();
-    let above = Above { has_locks: branch.is_on("nfslock"), ..Above::default() };
+) -> Result<Option<String>, ImportError> {
+    let mut build = ServiceBuilder::default();
+    let above = Inherited { has_locks: branch.is_on("nfslock"), ..Inherited::default() };
     if branch.kind() == "vm" {
-        take(draft, book, shared, group, branch, &above, &mut build)?;
+        take(draft, attrs, shared, group, branch, &above, &mut build)?;
     } else {
         let mut children: Vec<&Branch<'_>> = branch.children.iter().collect();
         children.sort_by_key(|child| {
-            FIRST.iter().position(|kind| *kind == child.kind()).unwrap_or(FIRST.len())
+            START_ORDER.iter().position(|kind| *kind == child.kind()).unwrap_or(START_ORDER.len())
         });
         let mut above = above;
         let address = children
@@ -265,17 +270,17 @@ fn service(
             .unwrap_or("")
             .clone_into(&mut above.address);
         for child in children {
-            take(draft, book, shared, group, child, &above, &mut build)?;
+            take(draft, attrs, shared, group, child, &above, &mut build)?;
         }
     }
     let ledger = &mut draft.ledger;
     let domain = branch.get("domain").filter(|name| !name.is_empty());
     let known = domain.and_then(|name| shared.domains.iter().find(|one| one.name == name));
-    let stay = known.map_or(Stay::Stays, |domain| domain.stay);
+    let failback = known.map_or(Failback::Stays, |domain| domain.failback);
     let mut meta = recovery(branch);
     if branch.get("autostart").is_some_and(|text| rules::boolean(text) == Some(false)) {
         meta.push(pair("target-role", "Stopped"));
-        book.one(ledger, branch.element, "autostart", |ledger, id| {
+        attrs.one(ledger, branch.element, "autostart", |ledger, id| {
             let what = "target-role=Stopped: `crm resource start` starts it; from then on it \
                         starts after a restart of \
                         the whole cluster, too";
@@ -285,16 +290,16 @@ fn service(
     let members = build.members.clone();
     on_fail(draft, branch, &members);
     let Draft { cluster, ledger, .. } = draft;
-    let Some(target) = cluster.add_service(group.to_owned(), members, stay, meta) else {
-        report(draft, book, branch, known, None);
+    let Some(target) = cluster.add_service(group.to_owned(), members, failback, meta) else {
+        report(draft, attrs, branch, known, None);
         return Ok(None);
     };
     match known {
         Some(domain) => domain.place(cluster, group, &target),
-        None => book.one(ledger, branch.element, "domain", |ledger, id| {
+        None => attrs.one(ledger, branch.element, "domain", |ledger, id| {
             let why = "no such failover domain is defined: the service stays where it is until \
                        its node fails";
-            ledger.useless(id, why);
+            ledger.no_effect(id, why);
         }),
     }
     for (resource, clone) in &build.devices {
@@ -306,10 +311,10 @@ fn service(
     }
     for interface in &build.interfaces {
         let attribute = rules::watch_link(cluster, interface);
-        let test = Test::Is(attribute, "eq", "0".into());
+        let test = Condition::Is(attribute, "eq", "0".into());
         cluster.rule(&format!("{target}-{interface}"), &target, Score::Never, test);
     }
-    for (name, members) in build.loose {
+    for (name, members) in build.non_critical {
         let id = match members.as_slice() {
             [] => continue,
             [only] => only.clone(),
@@ -327,7 +332,7 @@ fn service(
         cluster.with(&format!("{id}-with-{target}"), &id, &target);
         cluster.after(&format!("{target}-before-{id}"), &target, &id, true);
     }
-    report(draft, book, branch, known, Some(&target));
+    report(draft, attrs, branch, known, Some(&target));
     Ok(Some(target))
 }
 
@@ -387,16 +392,16 @@ fn stop_on_fail(member: &mut Primitive, operations: &[&str]) {
 /// Adds an element and its descendants, depth first.
 fn take(
     draft: &mut Draft,
-    book: &Book,
+    attrs: &Attributes,
     shared: &mut Shared<'_>,
     group: &str,
     branch: &Branch<'_>,
-    above: &Above,
-    build: &mut Build,
-) -> Result<(), Refusal> {
+    above: &Inherited,
+    build: &mut ServiceBuilder,
+) -> Result<(), ImportError> {
     // The value 2 marks a non-critical subtree.
     if branch.get("__independent_subtree") == Some("2") && branch.kind() != "vm" {
-        let mut own = Build::default();
+        let mut own = ServiceBuilder::default();
         let mut plain = branch.clone();
         let mut without = plain.element.clone();
         without.unset("__independent_subtree");
@@ -407,7 +412,7 @@ fn take(
             definition
         });
         plain.definition = definition.as_ref();
-        take(draft, book, shared, group, &plain, above, &mut own)?;
+        take(draft, attrs, shared, group, &plain, above, &mut own)?;
         for id in &own.members {
             if let Some(member) = draft.cluster.primitive(id) {
                 stop_on_fail(member, &["monitor"]);
@@ -416,16 +421,16 @@ fn take(
         build.devices.append(&mut own.devices);
         build.bases.append(&mut own.bases);
         build.interfaces.append(&mut own.interfaces);
-        build.loose.push((format!("{group}-{}", branch.name()), own.members));
-        build.loose.append(&mut own.loose);
+        build.non_critical.push((format!("{group}-{}", branch.name()), own.members));
+        build.non_critical.append(&mut own.non_critical);
         return Ok(());
     }
-    let made =
-        made(branch, above, &mut draft.ledger).map_err(|why| book.refusal(branch.element, why))?;
+    let made = made(branch, above, &mut draft.ledger)
+        .map_err(|why| attrs.error_at(branch.element, why))?;
     match made {
-        Made::Nothing => {
+        Converted::Nothing => {
             for part in branch.parts() {
-                book.rest(&mut draft.ledger, part, |ledger, id| {
+                attrs.rest(&mut draft.ledger, part, |ledger, id| {
                     ledger.carried(
                         id,
                         "what is in it \
@@ -434,10 +439,10 @@ fn take(
                 });
             }
         }
-        Made::Unknown => {
+        Converted::Unknown => {
             let Draft { ledger, .. } = draft;
             for part in branch.parts() {
-                book.rest(ledger, part, |ledger, id| {
+                attrs.rest(ledger, part, |ledger, id| {
                     let what = format!(
                         "`{}` is an agent of your own in /usr/share/cluster: nothing starts {} \
                          now. Make it a resource \
@@ -449,18 +454,18 @@ fn take(
                 });
             }
         }
-        Made::Drbd(resource) => {
+        Converted::Drbd(resource) => {
             let clone = rules::drbd(&mut draft.cluster, &mut draft.ledger, &resource);
             build.devices.push((resource, clone.clone()));
             for part in branch.parts() {
-                book.rest(&mut draft.ledger, part, |ledger, id| {
+                attrs.rest(&mut draft.ledger, part, |ledger, id| {
                     ledger.carried(id, format!("{clone}, promoted where {group} runs"))
                 });
             }
         }
-        Made::Shared(agent, name) => mount(draft, book, shared, branch, agent, &name, build),
-        Made::Resources(resources) => {
-            for (mut agent, wish, kind) in resources {
+        Converted::Shared(agent, name) => mount(draft, attrs, shared, branch, agent, &name, build),
+        Converted::Resources(resources) => {
+            for (mut agent, preferred_id, kind) in resources {
                 own_settings(&mut agent, branch);
                 let same = |(known, params, _): &&(String, Settings, String)| {
                     *known == agent.agent && *params == agent.params
@@ -472,18 +477,18 @@ fn take(
                          its own that both depend on, then repeat the import",
                         branch.name()
                     );
-                    return Err(book.refusal(branch.element, why));
+                    return Err(attrs.error_at(branch.element, why));
                 }
                 shared.started.push((agent.agent.clone(), agent.params.clone(), group.to_owned()));
                 let name = agent.agent.clone();
-                let id = draft.cluster.add(agent, &wish, kind);
-                link(draft, book, branch, build, &id);
+                let id = draft.cluster.add(agent, &preferred_id, kind);
+                link(draft, attrs, branch, build, &id);
                 for part in branch.parts() {
-                    not_needed(draft, book, part);
+                    not_needed(draft, attrs, part);
                     // A virtual machine is also a service; its other attributes are reported there.
                     if branch.kind() != "vm" {
                         let what = format!("{id} ({name})");
-                        book.rest(&mut draft.ledger, part, |ledger, id| {
+                        attrs.rest(&mut draft.ledger, part, |ledger, id| {
                             ledger.carried(id, what.clone())
                         });
                     }
@@ -502,13 +507,13 @@ fn take(
         address.split('/').next().unwrap_or("").clone_into(&mut inner.address);
     }
     for child in &branch.children {
-        take(draft, book, shared, group, child, &inner, build)?;
+        take(draft, attrs, shared, group, child, &inner, build)?;
     }
     Ok(())
 }
 
 /// Reports the attributes that only rgmanager needed.
-fn not_needed(draft: &mut Draft, book: &Book, part: &Element) {
+fn not_needed(draft: &mut Draft, attrs: &Attributes, part: &Element) {
     const NOT_NEEDED: &[&str] = &[
         "service_name",
         "shutdown_wait",
@@ -520,22 +525,22 @@ fn not_needed(draft: &mut Draft, book: &Book, part: &Element) {
         "nfs_client_cache",
     ];
     for name in NOT_NEEDED {
-        book.one(&mut draft.ledger, part, name, |ledger, id| {
+        attrs.one(&mut draft.ledger, part, name, |ledger, id| {
             ledger.not_needed(id, "the agent does it by itself");
         });
     }
-    book.one(&mut draft.ledger, part, "self_fence", |ledger, id| {
+    attrs.one(&mut draft.ledger, part, "self_fence", |ledger, id| {
         ledger.carried(id, "with fencing, a node where a stop fails is fenced");
     });
     for name in ["__max_failures", "__failure_expire_time"] {
-        book.one(&mut draft.ledger, part, name, |ledger, id| {
+        attrs.one(&mut draft.ledger, part, name, |ledger, id| {
             let why = "a number of failed checks that is ignored has no counterpart. A longer \
                        interval of `op monitor` \
                        comes near";
             ledger.dropped(id, Risk::Service, why);
         });
     }
-    book.one(&mut draft.ledger, part, "__enforce_timeouts", |ledger, id| {
+    attrs.one(&mut draft.ledger, part, "__enforce_timeouts", |ledger, id| {
         let what = "set the timeouts that the agent of rgmanager had in its meta-data: `op start \
                     timeout=…`, `op stop \
                     timeout=…`; without them it is 180 s";
@@ -544,7 +549,13 @@ fn not_needed(draft: &mut Draft, book: &Book, part: &Element) {
 }
 
 /// Converts the link monitoring of an IP address.
-fn link(draft: &mut Draft, book: &Book, branch: &Branch<'_>, build: &mut Build, id: &str) {
+fn link(
+    draft: &mut Draft,
+    attrs: &Attributes,
+    branch: &Branch<'_>,
+    build: &mut ServiceBuilder,
+    id: &str,
+) {
     if branch.kind() != "ip" {
         return;
     }
@@ -557,7 +568,7 @@ fn link(draft: &mut Draft, book: &Book, branch: &Branch<'_>, build: &mut Build, 
                 build.interfaces.push(interface.to_owned());
             }
             for part in branch.parts() {
-                book.carried(
+                attrs.carried(
                     ledger,
                     part,
                     &["monitor_link"],
@@ -632,12 +643,12 @@ fn own_settings(agent: &mut Primitive, branch: &Branch<'_>) {
 /// Adds a cluster file system, ordered after dlm. It is cloned if several services use it.
 fn mount(
     draft: &mut Draft,
-    book: &Book,
+    attrs: &Attributes,
     shared: &mut Shared<'_>,
     branch: &Branch<'_>,
     agent: Primitive,
     name: &str,
-    build: &mut Build,
+    build: &mut ServiceBuilder,
 ) {
     let Draft { cluster, ledger, .. } = draft;
     const LOCKS: &str = "ocf:pacemaker:controld";
@@ -677,29 +688,34 @@ fn mount(
         build.bases.push(base);
     }
     for part in branch.parts() {
-        book.rest(ledger, part, |ledger, id| {
+        attrs.rest(ledger, part, |ledger, id| {
             ledger.carried(id, format!("{name} (Filesystem), behind dlm"))
         });
     }
 }
 
-fn depend(draft: &mut Draft, book: &Book, branch: &Branch<'_>, targets: &BTreeMap<String, String>) {
+fn depend(
+    draft: &mut Draft,
+    attrs: &Attributes,
+    branch: &Branch<'_>,
+    targets: &BTreeMap<String, String>,
+) {
     let Some(text) = branch.element.get("depend") else { return };
     let other = text.split_once(':').map_or(text, |(_, name)| name);
     let Draft { cluster, ledger, .. } = draft;
     if let (Some(first), Some(then)) = (targets.get(other), targets.get(branch.name())) {
         let is_hard = branch.element.get("depend_mode") != Some("soft");
         cluster.after(&format!("{first}-before-{then}"), first, then, is_hard);
-        book.carried(ledger, branch.element, &["depend", "depend_mode"], "an order constraint");
+        attrs.carried(ledger, branch.element, &["depend", "depend_mode"], "an order constraint");
     } else {
-        book.one(ledger, branch.element, "depend", |ledger, id| {
+        attrs.one(ledger, branch.element, "depend", |ledger, id| {
             ledger.dropped(id, Risk::Service, format!("there is no service {other}"));
         });
     }
 }
 
 /// Converts quorum disk heuristics: checks that a node had to pass to keep the disk's votes.
-fn heuristics(draft: &mut Draft, book: &Book, root: &Element) {
+fn heuristics(draft: &mut Draft, attrs: &Attributes, root: &Element) {
     let Draft { cluster, ledger, .. } = draft;
     let targets: Vec<String> =
         cluster.resources.services.iter().map(|one| one.target.clone()).collect();
@@ -710,12 +726,13 @@ fn heuristics(draft: &mut Draft, book: &Book, root: &Element) {
                     section `device` in \
                     `quorum` of corosync.conf), or sbd on the same disk (docs/fencing.md)";
         ledger.headline(Risk::Data, what);
-        book.rest(ledger, disk, |ledger, id| ledger.dropped(id, Risk::Data, "see the first lines"));
+        attrs
+            .rest(ledger, disk, |ledger, id| ledger.dropped(id, Risk::Data, "see the first lines"));
         for (n, heuristic) in disk.children_named("heuristic").enumerate() {
             let program = heuristic.get("program").unwrap_or("");
             if program.is_empty() {
-                book.rest(ledger, heuristic, |ledger, id| {
-                    ledger.useless(id, "it names no program")
+                attrs.rest(ledger, heuristic, |ledger, id| {
+                    ledger.no_effect(id, "it names no program")
                 });
                 continue;
             }
@@ -729,12 +746,12 @@ fn heuristics(draft: &mut Draft, book: &Book, root: &Element) {
             let id = cluster.add(agent, &name, "check");
             cluster.add_clone(&id, Vec::new());
             for target in &targets {
-                let test = Test::Is(name.clone(), "eq", "0".into());
+                let test = Condition::Is(name.clone(), "eq", "0".into());
                 cluster.rule(&format!("{target}-{name}"), target, Score::Never, test);
             }
             let what =
                 format!("{id}: services leave a node that fails it; rgmanager's node restarted");
-            book.rest(ledger, heuristic, |ledger, id| {
+            attrs.rest(ledger, heuristic, |ledger, id| {
                 ledger.different(id, Risk::Service, what.clone())
             });
         }
@@ -744,7 +761,7 @@ fn heuristics(draft: &mut Draft, book: &Book, root: &Element) {
 /// Records the outcome of a service's own attributes.
 fn report(
     draft: &mut Draft,
-    book: &Book,
+    attrs: &Attributes,
     branch: &Branch<'_>,
     domain: Option<&Domain>,
     target: Option<&str>,
@@ -752,16 +769,18 @@ fn report(
     let ledger = &mut draft.ledger;
     let element = branch.element;
     let Some(target) = target else {
-        book.rest(ledger, element, |ledger, id| ledger.useless(id, "the service starts nothing"));
+        attrs
+            .rest(ledger, element, |ledger, id| ledger.no_effect(id, "the service starts nothing"));
         return;
     };
     for name in ["hardrecovery", "nfs_client_cache"] {
-        book.one(ledger, element, name, |ledger, id| {
+        attrs.one(ledger, element, name, |ledger, id| {
             ledger.not_needed(id, "the cluster's defaults do the same")
         });
     }
-    let returns = domain.is_some_and(|domain| domain.is_ordered && domain.stay == Stay::GoesHome);
-    book.one(ledger, element, "recovery", |ledger, id| {
+    let returns =
+        domain.is_some_and(|domain| domain.is_ordered && domain.failback == Failback::Returns);
+    attrs.one(ledger, element, "recovery", |ledger, id| {
         match element.get("recovery").unwrap_or("") {
             "relocate" if returns => ledger.different(
                 id,
@@ -796,29 +815,29 @@ fn report(
     });
     if element.get("max_restarts").is_some_and(|text| text != "0") {
         for name in ["max_restarts", "restart_expire_time"] {
-            book.one(ledger, element, name, |ledger, id| {
+            attrs.one(ledger, element, name, |ledger, id| {
                 let what = "migration-threshold and failure-timeout, counted for each resource, \
                             not for the service";
                 ledger.different(id, Risk::Low, what);
             });
         }
     }
-    book.carried(
+    attrs.carried(
         ledger,
         element,
         &["max_restarts", "restart_expire_time"],
         "restarts have no limit",
     );
-    book.carried(ledger, element, &["autostart"], "the service starts with the cluster");
-    book.carried(ledger, element, &["domain"], "location constraints and stickiness");
-    book.carried(ledger, element, &["nfslock"], "unlock_on_stop of exportfs");
+    attrs.carried(ledger, element, &["autostart"], "the service starts with the cluster");
+    attrs.carried(ledger, element, &["domain"], "location constraints and stickiness");
+    attrs.carried(ledger, element, &["nfslock"], "unlock_on_stop of exportfs");
     let exclusive = if branch.is_on("exclusive") {
         "utilization of the nodes and services"
     } else {
         "the default"
     };
-    book.carried(ledger, element, &["exclusive"], exclusive);
-    book.one(ledger, element, "priority", |ledger, id| {
+    attrs.carried(ledger, element, &["exclusive"], exclusive);
+    attrs.one(ledger, element, "priority", |ledger, id| {
         ledger.dropped(
             id,
             Risk::Low,
@@ -827,43 +846,43 @@ fn report(
     });
     let is_own = |name: &str| matches!(name, "depend" | "depend_mode");
     for (name, _) in element.attrs().filter(|(name, _)| !is_own(name)) {
-        book.carried(ledger, element, &[name], target);
+        attrs.carried(ledger, element, &[name], target);
     }
 }
 
-fn settle(draft: &mut Draft, book: &Book, manager: &Element, shared: &Shared<'_>) {
+fn record_outcome(draft: &mut Draft, attrs: &Attributes, manager: &Element, shared: &Shared<'_>) {
     let Draft { cluster, ledger, .. } = draft;
     if is_on(manager, "disabled") {
         cluster.resources.properties.push(pair("stop-all-resources", "true"));
-        book.carried(ledger, manager, &["disabled"], "stop-all-resources=true");
+        attrs.carried(ledger, manager, &["disabled"], "stop-all-resources=true");
     }
-    book.one(ledger, manager, "central_processing", |ledger, id| {
+    attrs.one(ledger, manager, "central_processing", |ledger, id| {
         let why = "scripts in S-Lang decided where services run. For `follow_service`: `crm \
                    configure colocation`";
         ledger.dropped(id, Risk::Service, why);
     });
-    book.rest(ledger, manager, |ledger, id| {
+    attrs.rest(ledger, manager, |ledger, id| {
         ledger.not_needed(id, "it was about rgmanager's own work")
     });
     for events in manager.children_named("events") {
-        book.below(ledger, events, |ledger, id| {
+        attrs.below(ledger, events, |ledger, id| {
             let why = "scripts in S-Lang have no counterpart. Read what it does: `follow_service` \
                        is a colocation";
             ledger.dropped(id, Risk::Service, why);
         });
     }
     for definition in &shared.definitions {
-        book.below(ledger, definition, |ledger, id| {
-            ledger.useless(id, "no service uses the resource")
+        attrs.below(ledger, definition, |ledger, id| {
+            ledger.no_effect(id, "no service uses the resource")
         });
     }
     let structure = ["failoverdomains", "resources"];
     for part in manager.children().filter(|part| structure.contains(&part.name())) {
-        book.rest(ledger, part, |ledger, id| ledger.useless(id, "it is empty"));
+        attrs.rest(ledger, part, |ledger, id| ledger.no_effect(id, "it is empty"));
     }
     for service in manager.children().filter(|part| matches!(part.name(), "service" | "vm")) {
         for action in service.descendants().filter(|part| part.name() == "action") {
-            book.rest(ledger, action, |ledger, id| {
+            attrs.rest(ledger, action, |ledger, id| {
                 ledger.carried(id, "the resource's monitor operation")
             });
         }

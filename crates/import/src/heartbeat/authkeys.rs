@@ -1,11 +1,11 @@
 //! Converts `authkeys`, Heartbeat's packet authentication. Secrets never appear in the report.
 
 use crate::draft::Draft;
-use crate::input::{Input, Refusal};
+use crate::input::{ImportError, Input};
 use crate::ledger::{List, Risk};
 use crate::rules;
 
-pub(super) fn import(draft: &mut Draft, inputs: &[&Input]) -> Result<(), Refusal> {
+pub(super) fn import(draft: &mut Draft, inputs: &[&Input]) -> Result<(), ImportError> {
     let ledger = &mut draft.ledger;
     let Some(first) = inputs.first() else {
         draft.cluster.is_encrypted = true;
@@ -35,20 +35,20 @@ pub(super) fn import(draft: &mut Draft, inputs: &[&Input]) -> Result<(), Refusal
                 }
                 [_] => {
                     let why = "neither `auth NUMBER` nor `NUMBER METHOD SECRET`";
-                    return Err(Refusal::at(&input.file(), n + 1, why));
+                    return Err(ImportError::at(&input.file(), n + 1, why));
                 }
             }
         }
         let Some((line, number)) = chosen else {
-            return Err(Refusal::whole(&input.path, "no `auth NUMBER` says which key counts"));
+            return Err(ImportError::whole(&input.path, "no `auth NUMBER` says which key counts"));
         };
         if !methods.iter().any(|(_, _, known, _)| *known == number) {
             let why = format!("auth {number}: no line defines the key {number}");
-            return Err(Refusal::at(&input.file(), line, why));
+            return Err(ImportError::at(&input.file(), line, why));
         }
         for (directive, line, known, method) in methods {
             if known != number {
-                ledger.useless(directive, "another key was chosen");
+                ledger.no_effect(directive, "another key was chosen");
                 continue;
             }
             match method.to_ascii_lowercase().as_str() {
@@ -69,7 +69,7 @@ pub(super) fn import(draft: &mut Draft, inputs: &[&Input]) -> Result<(), Refusal
                 }
                 other => {
                     let why = format!("`{other}` is not a method; there are md5, sha1 and crc");
-                    return Err(Refusal::at(&input.file(), line, why));
+                    return Err(ImportError::at(&input.file(), line, why));
                 }
             }
         }

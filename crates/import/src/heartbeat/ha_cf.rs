@@ -2,7 +2,7 @@
 
 use super::{Line, Node, boolean, lines, stonith, time};
 use crate::draft::Draft;
-use crate::input::{Input, Refusal};
+use crate::input::{ImportError, Input};
 use crate::ledger::{Directive, File, List, Risk};
 use crate::model::{Primitive, pair};
 use crate::rules;
@@ -20,8 +20,12 @@ struct Medium {
     peers: Vec<(Option<String>, String)>,
 }
 
-pub(super) fn import(draft: &mut Draft, inputs: &[&Input], has_cib: bool) -> Result<Node, Refusal> {
-    let mut node = Node { goes_home: true, ..Node::default() };
+pub(super) fn import(
+    draft: &mut Draft,
+    inputs: &[&Input],
+    has_cib: bool,
+) -> Result<Node, ImportError> {
+    let mut node = Node { fails_back: true, ..Node::default() };
     let mut media: Vec<Medium> = Vec::new();
     let Some((first, others)) = inputs.split_first() else {
         draft.cluster.lacks_nodes = true;
@@ -91,7 +95,7 @@ fn names(draft: &mut Draft, own: &[Line]) {
             }
         }
         if added.is_empty() {
-            ledger.useless(line.directive, "the node is there already, or the line names none");
+            ledger.no_effect(line.directive, "the node is there already, or the line names none");
         } else {
             let text = format!("node {}; `uname -n` must say the same there", added.join(", "));
             ledger.carried(line.directive, text);
@@ -129,11 +133,11 @@ fn compare(
     first: &Input,
     own: &[Line],
     other: &Input,
-) -> Result<(), Refusal> {
+) -> Result<(), ImportError> {
     for line in lines(other, draft)? {
         if matches!(line.name.as_str(), "bcast" | "mcast" | "mcast6" | "ucast" | "ucast6") {
             take_medium(media, other, &line);
-        } else if draft.ledger.is_settled(line.directive) {
+        } else if draft.ledger.has_outcome(line.directive) {
             // The same file, given for another node.
         } else if own.iter().any(|known| known.name == line.name && known.args == line.args) {
             draft.ledger.carried(line.directive, format!("as in {}", first.path));
@@ -214,7 +218,7 @@ fn addresses(draft: &mut Draft, media: &[Medium]) {
 
 /// Converts `deadtime` and `warntime` together, since the warning is a percentage of the token
 /// timeout.
-fn times(draft: &mut Draft, file: &File<'_>, own: &[Line]) -> Result<(), Refusal> {
+fn times(draft: &mut Draft, file: &File<'_>, own: &[Line]) -> Result<(), ImportError> {
     let Draft { cluster, ledger, .. } = draft;
     let last = |name: &str| own.iter().rev().find(|line| line.name == name);
     let dead = last("deadtime");
@@ -249,8 +253,8 @@ fn times(draft: &mut Draft, file: &File<'_>, own: &[Line]) -> Result<(), Refusal
         ledger.carried(line.directive, format!("token_warning: {percent} (percent of the token)"));
     }
     for line in own.iter().filter(|line| matches!(line.name.as_str(), "deadtime" | "warntime")) {
-        if !ledger.is_settled(line.directive) {
-            ledger.useless(line.directive, "a later line of the same name counted");
+        if !ledger.has_outcome(line.directive) {
+            ledger.no_effect(line.directive, "a later line of the same name counted");
         }
     }
     Ok(())
@@ -262,7 +266,7 @@ fn directive(
     file: &File<'_>,
     line: &Line,
     has_cib: bool,
-) -> Result<(), Refusal> {
+) -> Result<(), ImportError> {
     let id = line.directive;
     let Draft { cluster, ledger, .. } = draft;
     match line.name.as_str() {
@@ -296,16 +300,16 @@ fn directive(
             );
         }
         "auto_failback" | "failback" => {
-            node.goes_home = match line.arg(0).to_ascii_lowercase().as_str() {
+            node.fails_back = match line.arg(0).to_ascii_lowercase().as_str() {
                 "legacy" => true,
                 _ => boolean(file, line)?,
             };
-            ledger.carried(id, stickiness(node.goes_home));
+            ledger.carried(id, stickiness(node.fails_back));
         }
         "nice_failback" => {
             // This directive is the inverse of `auto_failback`.
-            node.goes_home = !boolean(file, line)?;
-            ledger.carried(id, stickiness(node.goes_home));
+            node.fails_back = !boolean(file, line)?;
+            ledger.carried(id, stickiness(node.fails_back));
         }
         "ping" | "ping6" => node.pings.push((id, line.args.clone())),
         "ping_group" => {
@@ -313,7 +317,7 @@ fn directive(
             node.ping_groups.push((id, line.arg(0).to_owned(), members));
         }
         "deadping" => node.deadping = Some((id, time(file, line)?)),
-        "hbaping" => ledger.useless(id, "it never worked without patches"),
+        "hbaping" => ledger.no_effect(id, "it never worked without patches"),
         "respawn" => respawn(draft, node, line),
         "stonith_host" => stonith::host(draft, line),
         "stonith" => stonith::from_file(draft, line),
@@ -388,8 +392,8 @@ fn directive(
     Ok(())
 }
 
-fn stickiness(goes_home: bool) -> &'static str {
-    if goes_home {
+fn stickiness(fails_back: bool) -> &'static str {
+    if fails_back {
         "resource-stickiness=1: services go back when their node does"
     } else {
         "resource-stickiness=1000: services stay until their node fails"
@@ -417,8 +421,8 @@ fn respawn(draft: &mut Draft, node: &mut Node, line: &Line) {
     let program = line.arg(1);
     let name = program.rsplit('/').next().unwrap_or(program);
     match name {
-        "" => ledger.useless(id, "it names no program"),
-        "ipfail" if node.ipfail.is_some() => ledger.useless(id, "ipfail runs already"),
+        "" => ledger.no_effect(id, "it names no program"),
+        "ipfail" if node.ipfail.is_some() => ledger.no_effect(id, "ipfail runs already"),
         "ipfail" => node.ipfail = Some(id),
         "dopd" => ledger.by_hand(
             id,
@@ -473,7 +477,7 @@ fn logging(draft: &mut Draft, own: &[Line]) {
             ledger.carried(line.directive, format!("syslog_facility: {value}"));
         }
         of_name.for_each(|line| {
-            ledger.useless(line.directive, "a later line of the same name counted")
+            ledger.no_effect(line.directive, "a later line of the same name counted")
         });
     }
     keys.append(&mut cluster.logging);

@@ -1,11 +1,11 @@
 //! Converts `haresources`. Each line names a preferred node and resources that move together.
 
-use super::scripts::{Made, made};
+use super::scripts::{Converted, made};
 use super::{Node, refuse_templates};
 use crate::draft::Draft;
-use crate::input::{Input, Refusal};
+use crate::input::{ImportError, Input};
 use crate::ledger::{Directive, List, Risk};
-use crate::model::{Primitive, Score, Stay};
+use crate::model::{Failback, Primitive, Score};
 use crate::rules::{self, RANK};
 
 /// A line: words with their directives.
@@ -15,7 +15,7 @@ struct Line {
     resources: Vec<(Directive, String)>,
 }
 
-fn read(draft: &mut Draft, input: &Input) -> Result<Vec<Line>, Refusal> {
+fn read(draft: &mut Draft, input: &Input) -> Result<Vec<Line>, ImportError> {
     let mut lines = Vec::new();
     let mut words: Vec<(usize, String)> = Vec::new();
     let mut texts = input.text.lines().enumerate().peekable();
@@ -46,13 +46,13 @@ pub(super) fn unused(draft: &mut Draft, inputs: &[&Input]) {
     for input in inputs {
         for line in read(draft, input).unwrap_or_default() {
             for (id, _) in std::iter::once(line.owner).chain(line.resources) {
-                draft.ledger.useless(id, "with `crm` on in ha.cf, haresources is not read");
+                draft.ledger.no_effect(id, "with `crm` on in ha.cf, haresources is not read");
             }
         }
     }
 }
 
-pub(super) fn import(draft: &mut Draft, inputs: &[&Input], node: &Node) -> Result<(), Refusal> {
+pub(super) fn import(draft: &mut Draft, inputs: &[&Input], node: &Node) -> Result<(), ImportError> {
     let Some((first, others)) = inputs.split_first() else {
         draft.ledger.to_do(
             Risk::Service,
@@ -66,14 +66,14 @@ pub(super) fn import(draft: &mut Draft, inputs: &[&Input], node: &Node) -> Resul
         // The owners are the only known node names.
         lines.iter().for_each(|line| draft.cluster.names.reserve(&line.owner.1));
     }
-    let homeless = compare(draft, first, &lines, others)?;
+    let ownerless = compare(draft, first, &lines, others)?;
     let has_ldirectord = lines
         .iter()
         .flat_map(|line| &line.resources)
         .any(|(_, word)| word.starts_with("ldirectord"));
     for (at, line) in lines.iter().enumerate() {
-        let is_homeless = homeless.contains(&at);
-        service(draft, first, line, node, is_homeless, has_ldirectord)?;
+        let is_ownerless = ownerless.contains(&at);
+        service(draft, first, line, node, is_ownerless, has_ldirectord)?;
     }
     Ok(())
 }
@@ -85,11 +85,11 @@ fn compare(
     first: &Input,
     lines: &[Line],
     others: &[&Input],
-) -> Result<Vec<usize>, Refusal> {
+) -> Result<Vec<usize>, ImportError> {
     let words = |line: &Line| -> Vec<String> {
         line.resources.iter().map(|(_, word)| word.clone()).collect()
     };
-    let mut homeless = Vec::new();
+    let mut ownerless = Vec::new();
     for other in others {
         let theirs = read(draft, other)?;
         for (at, line) in theirs.iter().enumerate() {
@@ -101,7 +101,7 @@ fn compare(
                      one of the files, then repeat the import",
                     first.path
                 );
-                return Err(Refusal::at(&other.file(), line.number, why));
+                return Err(ImportError::at(&other.file(), line.number, why));
             };
             let as_there = format!("as in {}", first.path);
             line.resources
@@ -109,7 +109,7 @@ fn compare(
                 .filter(|(id, _)| !own.resources.iter().any(|(known, _)| known == id))
                 .for_each(|(id, _)| draft.ledger.carried(*id, as_there.clone()));
             if own.owner.1 != line.owner.1 {
-                homeless.push(at);
+                ownerless.push(at);
                 draft.ledger.different(
                     line.owner.0,
                     Risk::Data,
@@ -129,10 +129,10 @@ fn compare(
                 "lines of {} are missing here; Heartbeat needs the same file on all nodes",
                 first.path
             );
-            return Err(Refusal::whole(&other.path, why));
+            return Err(ImportError::whole(&other.path, why));
         }
     }
-    Ok(homeless)
+    Ok(ownerless)
 }
 
 fn service(
@@ -140,9 +140,9 @@ fn service(
     input: &Input,
     line: &Line,
     node: &Node,
-    is_homeless: bool,
+    is_ownerless: bool,
     has_ldirectord: bool,
-) -> Result<(), Refusal> {
+) -> Result<(), ImportError> {
     let owner = &line.owner.1;
     let group = draft.cluster.names.claim_numbered(&format!("{owner}-services"), "group");
     let mut members = Vec::new();
@@ -150,16 +150,18 @@ fn service(
     let mut addresses: Vec<String> = Vec::new();
     for (id, word) in &line.resources {
         let made = made(word, has_ldirectord)
-            .map_err(|why| Refusal::at(&input.file(), line.number, why))?;
+            .map_err(|why| ImportError::at(&input.file(), line.number, why))?;
         let Draft { cluster, ledger, .. } = draft;
-        let (agent, wish, kind, look) = match made {
-            Made::Resource(agent, wish, kind) => (agent, wish, kind, None),
-            Made::Unsure(agent, wish, kind, look) => (agent, wish, kind, Some(look)),
-            Made::Nothing(why) => {
+        let (agent, preferred_id, kind, look) = match made {
+            Converted::Resource(agent, preferred_id, kind) => (agent, preferred_id, kind, None),
+            Converted::NeedsReview(agent, preferred_id, kind, look) => {
+                (agent, preferred_id, kind, Some(look))
+            }
+            Converted::Nothing(why) => {
                 ledger.dropped(*id, Risk::Service, why);
                 continue;
             }
-            Made::Drbd(resource) => {
+            Converted::Drbd(resource) => {
                 let clone = rules::drbd(cluster, ledger, &resource);
                 ledger.different(
                     *id,
@@ -182,7 +184,7 @@ fn service(
         let watched = interval(&agent);
         let (agent_name, has_service) =
             (agent.agent.clone(), agent.agent.strip_prefix("service:").map(str::to_owned));
-        let resource = cluster.add(agent, &wish, kind);
+        let resource = cluster.add(agent, &preferred_id, kind);
         if let Some(name) = has_service {
             rules::check_script(ledger, &name);
         }
@@ -202,7 +204,7 @@ fn service(
         }
         members.push(resource);
     }
-    place(draft, line, node, is_homeless, group, members, &devices);
+    place(draft, line, node, is_ownerless, group, members, &devices);
     Ok(())
 }
 
@@ -215,16 +217,16 @@ fn place(
     draft: &mut Draft,
     line: &Line,
     node: &Node,
-    is_homeless: bool,
+    is_ownerless: bool,
     group: String,
     members: Vec<String>,
     devices: &[(String, String)],
 ) {
     let Draft { cluster, ledger, .. } = draft;
     let (id, owner) = &line.owner;
-    let stay = if node.goes_home { Stay::GoesHome } else { Stay::Stays };
+    let failback = if node.fails_back { Failback::Returns } else { Failback::Stays };
     let name = group.clone();
-    let target = cluster.add_service(group, members, stay, Vec::new());
+    let target = cluster.add_service(group, members, failback, Vec::new());
     // A line may contain only a DRBD device.
     let target = match (&target, devices) {
         (Some(target), devices) => {
@@ -235,11 +237,11 @@ fn place(
         }
         (None, [(_, clone), ..]) => clone.clone(),
         (None, []) => {
-            ledger.useless(*id, "the line has no resource");
+            ledger.no_effect(*id, "the line has no resource");
             return;
         }
     };
-    if is_homeless {
+    if is_ownerless {
         ledger.different(
             *id,
             Risk::Data,

@@ -3,7 +3,7 @@
 use super::Node;
 use crate::draft::Draft;
 use crate::ledger::{Directive, Ledger, List, Risk};
-use crate::model::{Cluster, Primitive, Score, Test, pair};
+use crate::model::{Cluster, Condition, Primitive, Score, pair};
 use crate::rules::{PING, PINGS_MAX, interval};
 
 pub(super) fn import(draft: &mut Draft, node: &Node) {
@@ -22,13 +22,13 @@ pub(super) fn import(draft: &mut Draft, node: &Node) {
             let why = "ipfail did not run, so nothing moved when a ping node was lost. To have \
                        that now: a clone \
                        of ocf:pacemaker:ping (`crm ra info ocf:pacemaker:ping`)";
-            ledger.useless(id, why);
+            ledger.no_effect(id, why);
         });
         return;
     };
     if count == 0 {
-        ledger.useless(ipfail, "no ping node is named, so it moved nothing");
-        all(ledger, &directives, |ledger, id| ledger.useless(id, "no ping node is named"));
+        ledger.no_effect(ipfail, "no ping node is named, so it moved nothing");
+        all(ledger, &directives, |ledger, id| ledger.no_effect(id, "no ping node is named"));
         return;
     }
     if count > PINGS_MAX {
@@ -41,7 +41,7 @@ pub(super) fn import(draft: &mut Draft, node: &Node) {
         all(ledger, &directives, |ledger, id| ledger.dropped(id, Risk::Service, why.clone()));
         return;
     }
-    let patience = node.deadping.map(|(_, time)| time.div_ceil(1000).max(1));
+    let dead_time = node.deadping.map(|(_, time)| time.div_ceil(1000).max(1));
     let targets: Vec<String> =
         cluster.resources.services.iter().map(|service| service.target.clone()).collect();
     if !hosts.is_empty() {
@@ -49,9 +49,10 @@ pub(super) fn import(draft: &mut Draft, node: &Node) {
             .param("host_list", hosts.join(" "))
             .param("multiplier", PING)
             .param("dampen", "5s");
-        add(cluster, agent, "ping", patience);
+        add(cluster, agent, "ping", dead_time);
         for target in &targets {
-            let (score, test) = (Score::Attribute("pingd".into()), Test::Defined("pingd".into()));
+            let (score, test) =
+                (Score::Attribute("pingd".into()), Condition::Defined("pingd".into()));
             cluster.rule(&format!("{target}-connected"), target, score, test);
         }
     }
@@ -60,9 +61,9 @@ pub(super) fn import(draft: &mut Draft, node: &Node) {
             .param("name", name)
             .param("host_list", members.join(" "))
             .param("dampen", "5s");
-        add(cluster, agent, &format!("ping-{name}"), patience);
+        add(cluster, agent, &format!("ping-{name}"), dead_time);
         for target in &targets {
-            let test = Test::Is(name.clone(), "gt", "0".into());
+            let test = Condition::Is(name.clone(), "gt", "0".into());
             let score = Score::Points(PING.parse().unwrap_or(100_000));
             cluster.rule(&format!("{target}-{name}"), target, score, test);
         }
@@ -82,13 +83,13 @@ pub(super) fn import(draft: &mut Draft, node: &Node) {
         "services move to the node that reaches more ping nodes; with equal numbers they stay",
     );
     if targets.is_empty() {
-        ledger.note(List::Useless, Risk::Low, "ipfail had no service to move");
+        ledger.note(List::NoEffect, Risk::Low, "ipfail had no service to move");
     }
 }
 
-fn add(cluster: &mut Cluster, mut agent: Primitive, name: &str, patience: Option<u64>) {
+fn add(cluster: &mut Cluster, mut agent: Primitive, name: &str, dead_time: Option<u64>) {
     let mut monitor = vec![pair("interval", "10s")];
-    if let Some(seconds) = patience {
+    if let Some(seconds) = dead_time {
         let attempts = if seconds >= 6 { 3 } else { seconds };
         agent.params.push(pair("attempts", attempts));
         agent.params.push(pair("timeout", seconds / attempts));

@@ -9,7 +9,7 @@ pub use scripts::{Script, netmask, script};
 mod stonith;
 
 use crate::draft::Draft;
-use crate::input::{Input, Kind, Refusal, placeholder};
+use crate::input::{ImportError, Input, Kind, placeholder};
 use crate::ledger::{Directive, File, Risk};
 use crate::rules;
 
@@ -32,7 +32,11 @@ impl Line {
 ///
 /// # Errors
 /// Invalid input.
-pub fn import(draft: &mut Draft, inputs: &[(Kind, Input)], has_cib: bool) -> Result<(), Refusal> {
+pub fn import(
+    draft: &mut Draft,
+    inputs: &[(Kind, Input)],
+    has_cib: bool,
+) -> Result<(), ImportError> {
     let of = |wanted: Kind| -> Vec<&Input> {
         inputs.iter().filter(|(kind, _)| *kind == wanted).map(|(_, input)| input).collect()
     };
@@ -58,7 +62,7 @@ pub fn import(draft: &mut Draft, inputs: &[(Kind, Input)], has_cib: bool) -> Res
 }
 
 /// The words of a text without comments, line by line.
-fn lines(input: &Input, draft: &mut Draft) -> Result<Vec<Line>, Refusal> {
+fn lines(input: &Input, draft: &mut Draft) -> Result<Vec<Line>, ImportError> {
     let mut found = Vec::new();
     for (n, line) in input.text.lines().enumerate() {
         let text = line.split('#').next().unwrap_or("").trim();
@@ -72,9 +76,9 @@ fn lines(input: &Input, draft: &mut Draft) -> Result<Vec<Line>, Refusal> {
     Ok(found)
 }
 
-fn refuse_templates(file: &File<'_>, line: usize, words: &[String]) -> Result<(), Refusal> {
+fn refuse_templates(file: &File<'_>, line: usize, words: &[String]) -> Result<(), ImportError> {
     match words.iter().find_map(|word| placeholder(word)) {
-        Some(why) => Err(Refusal::at(file, line, why)),
+        Some(why) => Err(ImportError::at(file, line, why)),
         None => Ok(()),
     }
 }
@@ -85,7 +89,7 @@ struct Node {
     /// Resources are in a CIB.
     has_manager: bool,
     /// Services fail back when their preferred node returns.
-    goes_home: bool,
+    fails_back: bool,
     /// The directive that starts ipfail.
     ipfail: Option<Directive>,
     /// Ping nodes.
@@ -97,19 +101,19 @@ struct Node {
 }
 
 /// Parses a directive's duration argument.
-fn time(file: &File<'_>, line: &Line) -> Result<u64, Refusal> {
+fn time(file: &File<'_>, line: &Line) -> Result<u64, ImportError> {
     rules::milliseconds(&line.args.concat()).ok_or_else(|| {
         let what = line.args.join(" ");
         let why =
             format!("{} wants a time, as `10` (seconds) or `1500ms`, not `{what}`", line.name);
-        Refusal::at(file, line.number, why)
+        ImportError::at(file, line.number, why)
     })
 }
 
 /// Parses a directive's boolean argument.
-fn boolean(file: &File<'_>, line: &Line) -> Result<bool, Refusal> {
+fn boolean(file: &File<'_>, line: &Line) -> Result<bool, ImportError> {
     rules::boolean(line.arg(0)).ok_or_else(|| {
         let why = format!("{} wants `on` or `off`, not `{}`", line.name, line.arg(0));
-        Refusal::at(file, line.number, why)
+        ImportError::at(file, line.number, why)
     })
 }

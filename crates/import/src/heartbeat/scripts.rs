@@ -7,7 +7,7 @@ use crate::model::Primitive;
 use crate::rules;
 
 /// The result of converting a script.
-pub(super) enum Made {
+pub(super) enum Converted {
     /// A resource, its preferred ID, and its kind.
     Resource(Primitive, String, &'static str),
     /// The service runs where this DRBD device is promoted.
@@ -15,12 +15,12 @@ pub(super) enum Made {
     /// The new cluster has no equivalent.
     Nothing(&'static str),
     /// A resource that the administrator must review or complete.
-    Unsure(Primitive, String, &'static str, String),
+    NeedsReview(Primitive, String, &'static str, String),
 }
 
 /// Scripts that map directly to an agent, with parameter names in argument order and the monitor
 /// interval.
-const PLAIN: &[(&str, &str, &[&str], Option<&str>)] = &[
+const DIRECT_MAPPINGS: &[(&str, &str, &[&str], Option<&str>)] = &[
     ("MailTo", "MailTo", &["email", "subject"], None),
     ("apache", "apache", &["configfile"], Some("30s")),
     ("IPsrcaddr", "IPsrcaddr", &["ipaddress"], Some("30s")),
@@ -38,14 +38,14 @@ const PLAIN: &[(&str, &str, &[&str], Option<&str>)] = &[
 ];
 
 /// Common custom scripts, and agents that may replace them.
-const OWN: &[(&str, &str)] = &[
+const CUSTOM_SCRIPTS: &[(&str, &str)] = &[
     ("IProute", "ocf:heartbeat:Route"),
     ("arp_check", "ocf:heartbeat:IPaddr2, which announces its address itself"),
     ("drbd_primary", "ocf:linbit:drbd"),
 ];
 
 /// Converts one `haresources` entry. Fails on an invalid address.
-pub(super) fn made(word: &str, has_ldirectord: bool) -> Result<Made, String> {
+pub(super) fn made(word: &str, has_ldirectord: bool) -> Result<Converted, String> {
     if word.split(['/', ':']).next().is_some_and(|first| first.parse::<IpAddr>().is_ok()) {
         return address(word, false);
     }
@@ -56,9 +56,12 @@ pub(super) fn made(word: &str, has_ldirectord: bool) -> Result<Made, String> {
     }
     let args: Vec<&str> = if word.contains("::") { rest.split("::").collect() } else { Vec::new() };
     let arg = |at: usize| args.get(at).copied().unwrap_or("");
-    let resource =
-        |agent: Primitive, wish: &str, kind| Ok(Made::Resource(agent, wish.to_owned(), kind));
-    if let Some((_, agent, names, interval)) = PLAIN.iter().find(|(known, ..)| *known == name) {
+    let resource = |agent: Primitive, preferred_id: &str, kind| {
+        Ok(Converted::Resource(agent, preferred_id.to_owned(), kind))
+    };
+    if let Some((_, agent, names, interval)) =
+        DIRECT_MAPPINGS.iter().find(|(known, ..)| *known == name)
+    {
         let params = names.iter().enumerate();
         let is_last = |at: usize| at + 1 == names.len();
         let mut made = params.fold(Primitive::new(agent), |made, (at, name)| {
@@ -73,8 +76,8 @@ pub(super) fn made(word: &str, has_ldirectord: bool) -> Result<Made, String> {
         if let Some(interval) = interval {
             made = made.monitor(interval);
         }
-        let wish = if name == "MailTo" { "mail".to_owned() } else { name.to_lowercase() };
-        return resource(made, &wish, "script");
+        let preferred_id = if name == "MailTo" { "mail".to_owned() } else { name.to_lowercase() };
+        return resource(made, &preferred_id, "script");
     }
     match name {
         "IPaddr" | "IPaddr2" => address(rest, name == "IPaddr2" && has_ldirectord),
@@ -89,7 +92,7 @@ pub(super) fn made(word: &str, has_ldirectord: bool) -> Result<Made, String> {
             let last = if last.is_empty() { "root" } else { last };
             resource(made, &format!("fs-{last}"), "fs")
         }
-        "drbddisk" | "drbdupper" if !arg(0).is_empty() => Ok(Made::Drbd(arg(0).to_owned())),
+        "drbddisk" | "drbdupper" if !arg(0).is_empty() => Ok(Converted::Drbd(arg(0).to_owned())),
         "LVM" => {
             let made = Primitive::new("LVM-activate")
                 .param("vgname", arg(0))
@@ -102,7 +105,7 @@ pub(super) fn made(word: &str, has_ldirectord: bool) -> Result<Made, String> {
                 arg(0),
                 arg(0)
             );
-            Ok(Made::Unsure(made, format!("lvm-{}", arg(0)), "lvm", why))
+            Ok(Converted::NeedsReview(made, format!("lvm-{}", arg(0)), "lvm", why))
         }
         "Raid1" => {
             let made = Primitive::new("mdraid")
@@ -114,7 +117,7 @@ pub(super) fn made(word: &str, has_ldirectord: bool) -> Result<Made, String> {
                  writes one",
                 arg(0)
             );
-            Ok(Made::Unsure(made, "raid".to_owned(), "raid", why))
+            Ok(Converted::NeedsReview(made, "raid".to_owned(), "raid", why))
         }
         "SendArp" => {
             let (ip, nic) = rest.split_once('/').unwrap_or((rest, ""));
@@ -126,7 +129,7 @@ pub(super) fn made(word: &str, has_ldirectord: bool) -> Result<Made, String> {
             let made = Primitive::new("WAS").param(if is_port { "port" } else { "config" }, arg(0));
             resource(made.monitor("30s"), "was", "script")
         }
-        "LVSSyncDaemonSwap" => Ok(Made::Nothing(
+        "LVSSyncDaemonSwap" => Ok(Converted::Nothing(
             "no agent does it. Start both sync daemons at boot on all nodes: `ipvsadm \
              --start-daemon master` and \
              `ipvsadm --start-daemon backup`",
@@ -139,11 +142,12 @@ pub(super) fn made(word: &str, has_ldirectord: bool) -> Result<Made, String> {
                  NAME set PARAMETER VALUE`"
             );
             let made = Primitive::new(&format!("ocf:heartbeat:{kind}")).monitor("30s");
-            let wish = if settings.is_empty() { kind.to_lowercase() } else { settings.to_owned() };
-            Ok(Made::Unsure(made, wish, "script", why))
+            let preferred_id =
+                if settings.is_empty() { kind.to_lowercase() } else { settings.to_owned() };
+            Ok(Converted::NeedsReview(made, preferred_id, "script", why))
         }
         _ if args.is_empty() => {
-            let agent = OWN.iter().find(|(known, _)| *known == name);
+            let agent = CUSTOM_SCRIPTS.iter().find(|(known, _)| *known == name);
             let agent =
                 agent.map(|(_, agent)| format!(" Perhaps an agent does the same: {agent}."));
             let Some(agent) = agent else {
@@ -154,7 +158,7 @@ pub(super) fn made(word: &str, has_ldirectord: bool) -> Result<Made, String> {
                  in /etc/init.d, \
                  the agent is `lsb:/etc/ha.d/resource.d/{name}`"
             );
-            Ok(Made::Unsure(rules::service(name), name.to_owned(), "service", why))
+            Ok(Converted::NeedsReview(rules::service(name), name.to_owned(), "service", why))
         }
         _ => {
             let path = format!("/etc/ha.d/resource.d/{name} {}", args.join(" "));
@@ -164,7 +168,7 @@ pub(super) fn made(word: &str, has_ldirectord: bool) -> Result<Made, String> {
                 .param("status", format!("{path} status"))
                 .param("says", "text")
                 .monitor("30s");
-            let agent = OWN.iter().find(|(known, _)| *known == name).map_or(
+            let agent = CUSTOM_SCRIPTS.iter().find(|(known, _)| *known == name).map_or(
                 "If an agent does the same (`crm ra list ocf`), use it".to_owned(),
                 |(_, agent)| format!("Perhaps an agent does the same: {agent}"),
             );
@@ -173,13 +177,13 @@ pub(super) fn made(word: &str, has_ldirectord: bool) -> Result<Made, String> {
                  on all nodes; if it \
                  is in /etc/init.d, correct the path. {agent}"
             );
-            Ok(Made::Unsure(made, name.to_owned(), "script", why))
+            Ok(Converted::NeedsReview(made, name.to_owned(), "script", why))
         }
     }
 }
 
 /// `IP/MASK/INTERFACE:LABEL/BROADCAST`, parts may be missing.
-fn address(text: &str, is_balanced: bool) -> Result<Made, String> {
+fn address(text: &str, is_balanced: bool) -> Result<Converted, String> {
     let mut parts = text.split('/').filter(|part| !part.is_empty());
     let ip = parts.next().unwrap_or("");
     if ip.parse::<IpAddr>().is_err() {
@@ -202,7 +206,7 @@ fn address(text: &str, is_balanced: bool) -> Result<Made, String> {
     if is_balanced {
         made = made.param("lvs_support", "true");
     }
-    Ok(Made::Resource(made.monitor("10s"), format!("ip-{ip}"), "ip"))
+    Ok(Converted::Resource(made.monitor("10s"), format!("ip-{ip}"), "ip"))
 }
 
 /// The result of converting a Heartbeat script named in a CIB.
@@ -216,9 +220,9 @@ pub enum Script {
 /// Converts a resource of class `heartbeat`, given its script and arguments.
 pub fn script(words: &[String]) -> Script {
     match made(&words.join("::"), false) {
-        Ok(Made::Resource(agent, ..)) => Script::Agent(agent, None),
-        Ok(Made::Unsure(agent, _, _, look)) => Script::Agent(agent, Some(look)),
-        Ok(Made::Drbd(_) | Made::Nothing(_)) | Err(_) => Script::None,
+        Ok(Converted::Resource(agent, ..)) => Script::Agent(agent, None),
+        Ok(Converted::NeedsReview(agent, _, _, look)) => Script::Agent(agent, Some(look)),
+        Ok(Converted::Drbd(_) | Converted::Nothing(_)) | Err(_) => Script::None,
     }
 }
 
@@ -236,7 +240,9 @@ mod tests {
     use super::*;
 
     fn params(word: &str) -> String {
-        let (Made::Resource(one, ..) | Made::Unsure(one, ..)) = made(word, false).unwrap() else {
+        let (Converted::Resource(one, ..) | Converted::NeedsReview(one, ..)) =
+            made(word, false).unwrap()
+        else {
             panic!("{word}");
         };
         let params = one.params.iter().map(|(name, value)| format!(" {name}={value}"));

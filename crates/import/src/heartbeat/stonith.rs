@@ -3,7 +3,7 @@
 use super::Line;
 use crate::draft::Draft;
 use crate::ledger::Risk;
-use crate::model::{Primitive, Score, Test, pair};
+use crate::model::{Condition, Primitive, Score, pair};
 
 /// A device type, its argument names, and the equivalent fence agent.
 struct Device(&'static str, &'static [&'static str], Option<&'static str>);
@@ -86,7 +86,7 @@ pub(super) fn host(draft: &mut Draft, line: &Line) {
     let short = kind.rsplit('/').next().unwrap_or(&kind);
     let id = cluster.add(agent, &format!("fence-{short}"), "fence");
     if from != "*" && !from.is_empty() {
-        let test = Test::Is("#uname".into(), "ne", from.clone());
+        let test = Condition::Is("#uname".into(), "ne", from.clone());
         cluster.rule(&format!("{id}-at-{from}"), &id, Score::Never, test);
     }
     if known.is_none() || !left.is_empty() {

@@ -9,7 +9,7 @@ use crate::draft::Draft;
 use crate::ledger::Risk;
 
 /// Whether the cluster takes over this block, so that it must be removed from `keepalived.conf`.
-fn is_gone(name: &str) -> bool {
+fn is_replaced(name: &str) -> bool {
     name.starts_with("vrrp_") || matches!(name, "track_file" | "bfd_instance" | "garp_group")
 }
 
@@ -70,7 +70,7 @@ fn kept(host: &Host) -> String {
     let gone: Vec<(usize, usize)> = host
         .top
         .iter()
-        .filter(|one| is_gone(one.name()) && one.path == host.path)
+        .filter(|one| is_replaced(one.name()) && one.path == host.path)
         .map(|one| (one.line, one.end))
         .collect();
     let mut out = String::new();

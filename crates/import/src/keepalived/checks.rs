@@ -3,9 +3,9 @@
 use super::grammar::Statement;
 use super::{Host, below};
 use crate::draft::Draft;
-use crate::input::Refusal;
+use crate::input::ImportError;
 use crate::ledger::Risk;
-use crate::model::{Primitive, Score, Test};
+use crate::model::{Condition, Primitive, Score};
 use crate::rules;
 
 /// What a failed check does to an instance.
@@ -22,7 +22,7 @@ pub(super) struct Track {
 
 impl Track {
     /// The score and condition of the location rule.
-    pub(super) fn rule(&self) -> (Score, Test) {
+    pub(super) fn rule(&self) -> (Score, Condition) {
         let (score, value) = match self.weight {
             0 => (Score::Never, "0"),
             weight => (Score::Points(rules::RANK * weight), if weight > 0 { "1" } else { "0" }),
@@ -32,18 +32,18 @@ impl Track {
             (true, "0") => "1",
             (true, _) => "0",
         };
-        (score, Test::Is(self.attribute.clone(), "eq", value.to_owned()))
+        (score, Condition::Is(self.attribute.clone(), "eq", value.to_owned()))
     }
 }
 
 /// Reads `NAME [weight W] [reverse]`.
-fn weight(statement: &Statement, from: &[String]) -> Result<Option<(i64, bool)>, Refusal> {
+fn weight(statement: &Statement, from: &[String]) -> Result<Option<(i64, bool)>, ImportError> {
     let is_reversed = from.iter().any(|word| word == "reverse");
     let at = from.iter().position(|word| word == "weight");
     let Some(text) = at.and_then(|at| from.get(at + 1)) else { return Ok(None) };
     let weight: i64 = text
         .parse()
-        .map_err(|_| statement.refusal(format!("weight wants a number, not `{text}`")))?;
+        .map_err(|_| statement.error_at(format!("weight wants a number, not `{text}`")))?;
     Ok(Some((weight.clamp(-254, 254), is_reversed)))
 }
 
@@ -53,7 +53,7 @@ pub(super) fn read(
     hosts: &[Host],
     block: &Statement,
     host: usize,
-) -> Result<Vec<Track>, Refusal> {
+) -> Result<Vec<Track>, ImportError> {
     let mut tracks = Vec::new();
     for statement in &block.block {
         let kinds: &[&str] = match statement.name() {
@@ -95,7 +95,7 @@ pub(super) fn read(
                     kinds[0],
                     one.name()
                 );
-                draft.ledger.useless(one.directive, why);
+                draft.ledger.no_effect(one.directive, why);
                 continue;
             };
             let of_definition = definition
@@ -120,13 +120,13 @@ fn agent(
     host: &Host,
     definition: &Statement,
     weight: i64,
-) -> Result<Option<String>, Refusal> {
+) -> Result<Option<String>, ImportError> {
     let name = definition.arg(0);
     let get = |name: &str| definition.get(name);
     let text = |name: &str| get(name).map_or("", |one| one.arg(0));
-    let time = |name: &str| -> Result<Option<u64>, Refusal> {
+    let time = |name: &str| -> Result<Option<u64>, ImportError> {
         let Some(one) = get(name) else { return Ok(None) };
-        let wrong = || one.refusal(format!("{name} wants seconds, not `{}`", one.arg(0)));
+        let wrong = || one.error_at(format!("{name} wants seconds, not `{}`", one.arg(0)));
         rules::milliseconds(one.arg(0)).map(Some).ok_or_else(wrong)
     };
     let user = host.global("script_user").map_or("", |one| one.arg(0));
@@ -137,7 +137,7 @@ fn agent(
         "vrrp_script" => {
             let script = get("script").map(Statement::rest).unwrap_or_default();
             if script.is_empty() {
-                return Err(definition.refusal(format!("the vrrp_script {name} has no script")));
+                return Err(definition.error_at(format!("the vrrp_script {name} has no script")));
             }
             interval = rules::interval(time("interval")?.unwrap_or(1000).max(1000));
             let timeout = time("timeout")?.map(rules::interval).unwrap_or_default();

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::draft::Draft;
-use crate::input::{Input, Refusal, placeholder};
+use crate::input::{ImportError, Input, placeholder};
 use crate::ledger::{Directive, shown};
 
 /// A statement, with its block if it has one.
@@ -46,20 +46,20 @@ impl Statement {
     }
 
     /// Builds an error located at this statement.
-    pub(super) fn refusal(&self, why: impl Into<String>) -> Refusal {
-        Refusal { file: self.path.clone(), line: Some(self.line), why: why.into() }
+    pub(super) fn error_at(&self, why: impl Into<String>) -> ImportError {
+        ImportError { file: self.path.clone(), line: Some(self.line), why: why.into() }
     }
 
     /// Parses the argument as a number.
-    pub(super) fn number<N: std::str::FromStr>(&self) -> Result<N, Refusal> {
+    pub(super) fn number<N: std::str::FromStr>(&self) -> Result<N, ImportError> {
         let text = self.arg(0);
         text.parse()
-            .map_err(|_| self.refusal(format!("{} wants a number, not `{text}`", self.name())))
+            .map_err(|_| self.error_at(format!("{} wants a number, not `{text}`", self.name())))
     }
 }
 
 /// Reads the files that match a pattern, relative to the including file.
-pub type Include<'a> = &'a dyn Fn(&str, &str) -> Result<Vec<Input>, Refusal>;
+pub type Include<'a> = &'a dyn Fn(&str, &str) -> Result<Vec<Input>, ImportError>;
 
 /// Limits recursive includes.
 const DEPTH_MAX: usize = 10;
@@ -95,7 +95,7 @@ pub(super) fn read(
     draft: &mut Draft,
     input: &Input,
     include: Include<'_>,
-) -> Result<(Vec<Statement>, Vec<(Directive, String)>), Refusal> {
+) -> Result<(Vec<Statement>, Vec<(Directive, String)>), ImportError> {
     let id = input.node.as_deref().map(|node| node.split('.').next().unwrap_or(node).to_owned());
     let mut reader = Reader { include, id, values: BTreeMap::new(), excluded: Vec::new() };
     let mut open = Vec::new();
@@ -103,7 +103,7 @@ pub(super) fn read(
     reader.file(draft, input, 0, &mut open, &mut top)?;
     if let Some(statement) = open.first() {
         let statement: &Statement = statement;
-        return Err(statement.refusal(format!(
+        return Err(statement.error_at(format!(
             "the block of `{}` is never closed with `}}`",
             statement.words.join(" ")
         )));
@@ -156,7 +156,7 @@ impl Reader<'_> {
         depth: usize,
         open: &mut Vec<Statement>,
         top: &mut Vec<Statement>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ImportError> {
         let mut lines = input.text.lines().enumerate();
         while let Some((n, line)) = lines.next() {
             let mut text = line.trim().to_owned();
@@ -187,7 +187,7 @@ impl Reader<'_> {
         input: &Input,
         line: usize,
         text: &str,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ImportError> {
         let (name, value) = text[1..].split_once('=').unwrap_or((&text[1..], ""));
         let value = value.split(['#', '!']).next().unwrap_or("").trim();
         let value = value.trim_matches('"').to_owned();
@@ -206,7 +206,7 @@ impl Reader<'_> {
         input: &Input,
         line: usize,
         text: &str,
-    ) -> Result<Vec<String>, Refusal> {
+    ) -> Result<Vec<String>, ImportError> {
         let mut text = text;
         if let Some(rest) = text.strip_prefix('@') {
             let (id, rest) = rest.split_once([' ', '\t']).unwrap_or((rest, ""));
@@ -218,7 +218,7 @@ impl Reader<'_> {
                      node",
                     input.path
                 );
-                return Err(Refusal::at(&input.file(), line, why));
+                return Err(ImportError::at(&input.file(), line, why));
             };
             if (own == wanted) == is_other {
                 let directive = draft.ledger.read(&input.file(), line, "", text);
@@ -238,7 +238,7 @@ impl Reader<'_> {
                 args.iter().map(|value| (*value).to_owned()).collect()
             } else {
                 sequence(&args).ok_or_else(|| {
-                    Refusal::at(
+                    ImportError::at(
                         &input.file(),
                         line,
                         "~SEQ wants a name, a first number, a step and a last number",
@@ -265,7 +265,7 @@ impl Reader<'_> {
         Ok(vec![self.substitute(input, line, text)?])
     }
 
-    fn substitute(&self, input: &Input, line: usize, text: &str) -> Result<String, Refusal> {
+    fn substitute(&self, input: &Input, line: usize, text: &str) -> Result<String, ImportError> {
         let mut out = String::new();
         let mut rest = text;
         while let Some(at) = rest.find('$') {
@@ -287,7 +287,7 @@ impl Reader<'_> {
                 _ if name.starts_with("_RANDOM") => {
                     let why = "a random value: nothing sensible can come out. Write the value \
                                that it is to have";
-                    return Err(Refusal::at(&input.file(), line, why));
+                    return Err(ImportError::at(&input.file(), line, why));
                 }
                 _ => self.values.get(name).cloned(),
             };
@@ -314,13 +314,13 @@ impl Reader<'_> {
         depth: usize,
         open: &mut Vec<Statement>,
         top: &mut Vec<Statement>,
-    ) -> Result<(), Refusal> {
-        let at = |why: &str| Refusal::at(&input.file(), line, why);
+    ) -> Result<(), ImportError> {
+        let at = |why: &str| ImportError::at(&input.file(), line, why);
         if ["{{", "{%", "<%"]
             .iter()
             .any(|mark| text.split(['#', '!']).next().unwrap_or("").contains(mark))
         {
-            return Err(Refusal::at(
+            return Err(ImportError::at(
                 &input.file(),
                 line,
                 placeholder(text.trim()).unwrap_or_default(),
@@ -365,7 +365,7 @@ impl Reader<'_> {
             let files = (self.include)(&input.path, &words[1])?;
             let directive = draft.ledger.read(&input.file(), line, "", &words.join(" "));
             if files.is_empty() {
-                draft.ledger.useless(directive, "there is no such file here");
+                draft.ledger.no_effect(directive, "there is no such file here");
                 return Ok(());
             }
             if depth == DEPTH_MAX {
@@ -414,13 +414,13 @@ fn enter(
     line: usize,
     words: Vec<String>,
     open: &[Statement],
-) -> Result<Statement, Refusal> {
+) -> Result<Statement, ImportError> {
     let outer = open.last().map_or("", Statement::name);
     if !NAMES.contains(&words[0].as_str())
         && !BLOCKS_OF_NAMES.contains(&outer)
         && let Some(why) = words.iter().find_map(|word| placeholder(word))
     {
-        return Err(Refusal::at(&input.file(), line, why));
+        return Err(ImportError::at(&input.file(), line, why));
     }
     let shown: Vec<&str> = match words.as_slice() {
         [name, rest @ ..] => std::iter::once(name.as_str())
@@ -436,7 +436,7 @@ fn enter(
 mod tests {
     use super::*;
 
-    fn parse(text: &str, node: Option<&str>) -> Result<Vec<Statement>, Refusal> {
+    fn parse(text: &str, node: Option<&str>) -> Result<Vec<Statement>, ImportError> {
         let input = Input {
             path: "k.conf".into(),
             node: node.map(str::to_owned),

@@ -2,7 +2,7 @@
 
 use super::Host;
 use super::grammar::Statement;
-use crate::input::Refusal;
+use crate::input::ImportError;
 use crate::rules::milliseconds;
 
 /// An instance in the file of one node.
@@ -42,7 +42,7 @@ const PRIORITY: i64 = 100;
 const ADVERTS: u64 = 30;
 const SKEW: u64 = 5;
 
-pub(super) fn read(hosts: &[Host]) -> Result<Vec<Group<'_>>, Refusal> {
+pub(super) fn read(hosts: &[Host]) -> Result<Vec<Group<'_>>, ImportError> {
     let mut groups: Vec<Group<'_>> = Vec::new();
     for (host, file) in hosts.iter().enumerate() {
         for tree in file.all("vrrp_instance") {
@@ -63,21 +63,21 @@ pub(super) fn read(hosts: &[Host]) -> Result<Vec<Group<'_>>, Refusal> {
     Ok(groups)
 }
 
-fn instance(host: usize, tree: &Statement) -> Result<Instance<'_>, Refusal> {
+fn instance(host: usize, tree: &Statement) -> Result<Instance<'_>, ImportError> {
     let name = tree.arg(0);
     if name.is_empty() {
-        return Err(tree.refusal("a vrrp_instance without a name"));
+        return Err(tree.error_at("a vrrp_instance without a name"));
     }
     let word = |name: &str| tree.get(name).map_or("", |one| one.arg(0));
     let priority = tree.get("priority").map(Statement::number).transpose()?.unwrap_or(PRIORITY);
     if !(1..=255).contains(&priority) {
         let place = tree.get("priority").unwrap_or(tree);
-        return Err(place.refusal(format!("priority {priority} is not a number from 1 to 255")));
+        return Err(place.error_at(format!("priority {priority} is not a number from 1 to 255")));
     }
     let advert = match tree.get("advert_int") {
         None => 1000,
         Some(one) => milliseconds(one.arg(0)).filter(|time| *time > 0).ok_or_else(|| {
-            one.refusal(format!("advert_int wants seconds, not `{}`", one.arg(0)))
+            one.error_at(format!("advert_int wants seconds, not `{}`", one.arg(0)))
         })?,
     };
     let adverts = tree.get("down_timer_adverts").map(Statement::number::<u64>).transpose()?;

@@ -8,7 +8,7 @@ mod nodes;
 mod service;
 
 use crate::draft::Draft;
-use crate::input::{Input, Refusal};
+use crate::input::{ImportError, Input};
 use crate::ledger::{Ledger, List, Risk};
 use crate::model::pair;
 use crate::rules;
@@ -41,7 +41,11 @@ impl Host {
 ///
 /// # Errors
 /// Invalid input.
-pub fn import(draft: &mut Draft, inputs: &[&Input], include: Include<'_>) -> Result<(), Refusal> {
+pub fn import(
+    draft: &mut Draft,
+    inputs: &[&Input],
+    include: Include<'_>,
+) -> Result<(), ImportError> {
     let mut hosts = Vec::new();
     let mut excluded = Vec::new();
     let names = nodes::names(inputs);
@@ -51,7 +55,7 @@ pub fn import(draft: &mut Draft, inputs: &[&Input], include: Include<'_>) -> Res
                 "a second file for the node {name}: say which node each is for, as `NODE={}`",
                 input.path
             );
-            return Err(Refusal::whole(&input.path, why));
+            return Err(ImportError::whole(&input.path, why));
         }
         let (top, lines) = grammar::read(draft, input, include)?;
         excluded.extend(lines);
@@ -70,8 +74,8 @@ pub fn import(draft: &mut Draft, inputs: &[&Input], include: Include<'_>) -> Res
     }
     for (directive, id) in excluded {
         let why = format!("it counts only on {}", id.trim_start_matches('^'));
-        if !draft.ledger.is_settled(directive) {
-            draft.ledger.useless(directive, why);
+        if !draft.ledger.has_outcome(directive) {
+            draft.ledger.no_effect(directive, why);
         }
     }
     Ok(())
@@ -80,7 +84,7 @@ pub fn import(draft: &mut Draft, inputs: &[&Input], include: Include<'_>) -> Res
 /// Records an outcome for all remaining statements in a block.
 fn below(ledger: &mut Ledger, statement: &Statement, say: impl Fn(&mut Ledger, &Statement)) {
     for one in statement.all() {
-        if !ledger.is_settled(one.directive) {
+        if !ledger.has_outcome(one.directive) {
             say(ledger, one);
         }
     }
@@ -108,7 +112,7 @@ fn elsewhere(ledger: &mut Ledger, host: &Host, top: &Statement) {
         "vrrp_script" | "vrrp_track_process" | "vrrp_track_file" | "track_file" => {
             below(ledger, top, |ledger, one| {
                 let why = format!("no instance tracks {}, so it never ran", top.arg(0));
-                ledger.useless(one.directive, why);
+                ledger.no_effect(one.directive, why);
             })
         }
         "bfd_instance" => below(ledger, top, |ledger, one| {
@@ -120,14 +124,14 @@ fn elsewhere(ledger: &mut Ledger, host: &Host, top: &Statement) {
             );
         }),
         "vrrp_sync_group" => below(ledger, top, |ledger, one| {
-            ledger.useless(one.directive, "none of its instances is defined");
+            ledger.no_effect(one.directive, "none of its instances is defined");
         }),
         name => below(ledger, top, |ledger, one| {
             let why = format!(
                 "`{name}` is not a word of keepalived that is known here: keepalived logs it, and \
                  goes on without it"
             );
-            ledger.useless(one.directive, why);
+            ledger.no_effect(one.directive, why);
         }),
     }
 }
@@ -155,7 +159,7 @@ fn global(ledger: &mut Ledger, one: &Statement) {
         | "smtp_connect_timeout"
         | "smtp_helo_name" => {
             below(ledger, one, |ledger, one| {
-                ledger.useless(
+                ledger.no_effect(
                     one.directive,
                     "no instance has smtp_alert, so fail-overs sent no mail",
                 );
@@ -236,7 +240,7 @@ fn mail(draft: &mut Draft, hosts: &[Host], instances: &[&Instance<'_>]) {
     }
     if recipients.is_empty() {
         ledger.note(
-            List::Useless,
+            List::NoEffect,
             Risk::Low,
             "smtp_alert is on, and notification_email names no address",
         );

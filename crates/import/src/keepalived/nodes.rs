@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use super::Host;
 use super::instance::Group;
 use crate::draft::Draft;
-use crate::input::{Input, Refusal};
+use crate::input::{ImportError, Input};
 use crate::ledger::{List, Risk};
 use crate::model::pair;
 use crate::rules;
@@ -40,7 +40,7 @@ pub(super) fn import(
     draft: &mut Draft,
     hosts: &[Host],
     groups: &[Group<'_>],
-) -> Result<(), Refusal> {
+) -> Result<(), ImportError> {
     let Draft { cluster, ledger, hosts: known } = draft;
     let mut own: Vec<Option<String>> = vec![None; hosts.len()];
     let mut peers: Vec<Vec<String>> = vec![Vec::new(); hosts.len()];
@@ -50,7 +50,7 @@ pub(super) fn import(
             let text = source.arg(0);
             let address = text.split('/').next().unwrap_or("");
             if address.parse::<IpAddr>().is_err() {
-                return Err(source.refusal(format!("`{text}` is not an IP address")));
+                return Err(source.error_at(format!("`{text}` is not an IP address")));
             }
             own[one.host].get_or_insert_with(|| address.to_owned());
             if text.contains('/') {
@@ -64,7 +64,7 @@ pub(super) fn import(
             for peer in &block.block {
                 let address = peer.name().split('/').next().unwrap_or("").to_owned();
                 if address.parse::<IpAddr>().is_err() {
-                    return Err(peer.refusal(format!("`{}` is not an IP address", peer.name())));
+                    return Err(peer.error_at(format!("`{}` is not an IP address", peer.name())));
                 }
                 if !peers[one.host].contains(&address) {
                     peers[one.host].push(address.clone());
@@ -199,7 +199,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_tell_the_names() {
+    fn names_come_from_paths() {
         let named = |paths: &[&str]| {
             let inputs: Vec<Input> = paths
                 .iter()

@@ -7,9 +7,9 @@ use super::grammar::Statement;
 use super::instance::{Group, Instance, addresses};
 use super::{Host, below, mail};
 use crate::draft::Draft;
-use crate::input::Refusal;
+use crate::input::ImportError;
 use crate::ledger::{List, Risk};
-use crate::model::{Primitive, Score, Stay, pair};
+use crate::model::{Failback, Primitive, Score, pair};
 use crate::rules::{self, RANK};
 
 /// Instances that move together.
@@ -25,7 +25,7 @@ pub(super) fn import(
     draft: &mut Draft,
     hosts: &[Host],
     groups: &[Group<'_>],
-) -> Result<Vec<(String, Vec<String>)>, Refusal> {
+) -> Result<Vec<(String, Vec<String>)>, ImportError> {
     let mut targets = Vec::new();
     for unit in units(draft, hosts, groups) {
         if let Some(target) = service(draft, hosts, &unit)? {
@@ -103,7 +103,7 @@ fn service(
     draft: &mut Draft,
     hosts: &[Host],
     unit: &Unit<'_>,
-) -> Result<Option<(String, Vec<String>)>, Refusal> {
+) -> Result<Option<(String, Vec<String>)>, ImportError> {
     let group = draft.cluster.names.claim(&unit.name, "instance");
     let mut members = Vec::new();
     let mut routes = Vec::new();
@@ -118,12 +118,15 @@ fn service(
     let best = unit.groups.iter().max_by_key(|group| group.best().priority);
     let Some(best) = best else { return Ok(None) };
     let has_weights = tracks.iter().any(|track| track.weight != 0);
-    let stay = stay(draft, best, has_weights);
-    let Some(target) = draft.cluster.add_service(group.clone(), members, stay, Vec::new()) else {
+    let failback = failback(draft, best, has_weights);
+    let Some(target) = draft.cluster.add_service(group.clone(), members, failback, Vec::new())
+    else {
         for one in unit.groups.iter().flat_map(|group| &group.instances) {
             below(&mut draft.ledger, one.tree, |ledger, statement| {
-                ledger
-                    .useless(statement.directive, "the instance has neither addresses nor scripts");
+                ledger.no_effect(
+                    statement.directive,
+                    "the instance has neither addresses nor scripts",
+                );
             });
         }
         return Ok(None);
@@ -132,10 +135,10 @@ fn service(
     for track in &tracks {
         let (score, test) = track.rule();
         draft.cluster.rule(&format!("{group}-{}", track.name), &target, score, test);
-        matters(draft, best, track);
+        check_weight(draft, best, track);
     }
     for one in unit.groups.iter().flat_map(|group| &group.instances) {
-        one.tree.block.iter().for_each(|statement| settle(draft, one, statement, &target));
+        one.tree.block.iter().for_each(|statement| record_outcome(draft, one, statement, &target));
         draft.ledger.carried(one.tree.directive, target.clone());
     }
     for (_, sync) in &unit.sync {
@@ -153,7 +156,7 @@ fn address_resources(
     group: &Group<'_>,
     members: &mut Vec<String>,
     ips: &mut Vec<String>,
-) -> Result<(), Refusal> {
+) -> Result<(), ImportError> {
     let first = group.first();
     let interfaces_differ = group.instances.iter().any(|one| one.interface != first.interface);
     for other in &group.instances {
@@ -194,18 +197,18 @@ fn address_resources(
     Ok(())
 }
 
-fn address(entry: &Statement) -> Result<(Primitive, String), Refusal> {
+fn address(entry: &Statement) -> Result<(Primitive, String), ImportError> {
     let text = entry.name();
     let (ip, mask) = text.split_once('/').unwrap_or((text, ""));
     let Ok(parsed) = ip.parse::<IpAddr>() else {
-        return Err(entry.refusal(format!("`{text}` is not an IP address")));
+        return Err(entry.error_at(format!("`{text}` is not an IP address")));
     };
     // keepalived defaults to a host mask, whereas the agent defaults to the interface's mask.
     let mask = match (mask, parsed) {
         ("", IpAddr::V4(_)) => 32,
         ("", IpAddr::V6(_)) => 128,
         (mask, _) => crate::heartbeat::netmask(mask).ok_or_else(|| {
-            entry.refusal(format!("`{mask}` is not the length of a network mask"))
+            entry.error_at(format!("`{mask}` is not the length of a network mask"))
         })?,
     };
     let (mut nic, mut broadcast, mut label) = (String::new(), String::new(), String::new());
@@ -246,7 +249,7 @@ fn route_resources(
     draft: &mut Draft,
     group: &Group<'_>,
     members: &mut Vec<String>,
-) -> Result<(), Refusal> {
+) -> Result<(), ImportError> {
     let tree = group.first().tree;
     for entry in tree
         .block
@@ -374,7 +377,7 @@ fn script(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>, group: &str) -> Op
 }
 
 /// The instances' checks, without duplicates.
-fn tracks(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>) -> Result<Vec<Track>, Refusal> {
+fn tracks(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>) -> Result<Vec<Track>, ImportError> {
     let mut tracks: Vec<Track> = Vec::new();
     let best = unit.groups.iter().map(|group| group.best().priority).max().unwrap_or(0);
     let mut add = |found: Vec<Track>, has_weights: bool| {
@@ -408,9 +411,9 @@ fn tracks(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>) -> Result<Vec<Trac
 }
 
 /// `nopreempt` applies only on the node with the highest priority, and only with `state BACKUP`.
-fn stay(draft: &mut Draft, group: &Group<'_>, has_weights: bool) -> Stay {
+fn failback(draft: &mut Draft, group: &Group<'_>, has_weights: bool) -> Failback {
     let best = group.best();
-    let mut stay = Stay::GoesHome;
+    let mut failback = Failback::Returns;
     for one in &group.instances {
         let Some(statement) = one.tree.get("nopreempt") else { continue };
         let ledger = &mut draft.ledger;
@@ -418,19 +421,19 @@ fn stay(draft: &mut Draft, group: &Group<'_>, has_weights: bool) -> Stay {
             let why = "with `state MASTER` it has no effect: the addresses go back to the node \
                        with the highest priority. If \
                        they are to stay: `crm configure rsc_defaults resource-stickiness=1000`";
-            ledger.useless(statement.directive, why);
+            ledger.no_effect(statement.directive, why);
         } else if one.priority < best.priority {
             let why = "it counts on the node with the highest priority only";
-            ledger.useless(statement.directive, why);
+            ledger.no_effect(statement.directive, why);
         } else {
-            stay = if has_weights { Stay::AtAnyPrice } else { Stay::Stays };
+            failback = if has_weights { Failback::AlwaysStays } else { Failback::Stays };
             ledger.carried(
                 statement.directive,
                 "resource-stickiness: the addresses stay until their node fails",
             );
         }
     }
-    stay
+    failback
 }
 
 /// Converts priorities to location constraints.
@@ -458,13 +461,13 @@ fn place(
 }
 
 /// Reports a weight that is too small to change the order of two nodes.
-fn matters(draft: &mut Draft, group: &Group<'_>, track: &Track) {
+fn check_weight(draft: &mut Draft, group: &Group<'_>, track: &Track) {
     let mut priorities: Vec<i64> = group.instances.iter().map(|one| one.priority).collect();
     priorities.sort_unstable();
     let [.., second, first] = priorities.as_slice() else { return };
     if track.weight != 0 && first - second > track.weight.abs() {
         draft.ledger.note(
-            List::Useless,
+            List::NoEffect,
             Risk::Service,
             format!(
                 "{}: its weight {} never moves anything: the priorities {first} and {second} are \
@@ -479,7 +482,7 @@ fn matters(draft: &mut Draft, group: &Group<'_>, track: &Track) {
 }
 
 /// Records the outcome of an instance's statements.
-fn settle(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, target: &str) {
+fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, target: &str) {
     let ledger = &mut draft.ledger;
     let name = statement.name();
     let carried = match name {
@@ -554,7 +557,7 @@ fn settle(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, target: 
             } else {
                 let why =
                     format!("`{word}` is neither MASTER nor BACKUP, and was taken for BACKUP");
-                ledger.useless(statement.directive, why);
+                ledger.no_effect(statement.directive, why);
             }
             return;
         }
@@ -653,7 +656,7 @@ fn settle(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, target: 
                     "`{name}` is not a word of keepalived that is known here: keepalived logs it, \
                      and goes on without it"
                 );
-                ledger.useless(one.directive, why);
+                ledger.no_effect(one.directive, why);
             });
             return;
         }

@@ -7,7 +7,7 @@ use xml::Element;
 
 use crate::draft::Draft;
 use crate::heartbeat::{Script, script};
-use crate::input::{Input, Refusal, is_bracketed, placeholder};
+use crate::input::{ImportError, Input, is_bracketed, placeholder};
 use crate::ledger::{Directive, Risk, shown};
 use crate::model::Cluster;
 
@@ -40,10 +40,10 @@ const OWN: &[&str] = &[
     "have-watchdog",
 ];
 
-pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, Refusal> {
+pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, ImportError> {
     let parsed = xml::parse(&input.text).map_err(|error| {
         let line = usize::try_from(error.line).unwrap_or(1);
-        Refusal::at(&input.file(), line, format!("column {}: {}", error.column, error.what))
+        ImportError::at(&input.file(), line, format!("column {}: {}", error.column, error.what))
     })?;
     // The file may contain only the `configuration` section.
     let document = if parsed.name() == "configuration" {
@@ -55,7 +55,7 @@ pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, Re
         parsed
     };
     let Some(configuration) = document.child("configuration") else {
-        return Err(Refusal::whole(&input.path, "the CIB has no configuration"));
+        return Err(ImportError::whole(&input.path, "the CIB has no configuration"));
     };
     for section in configuration.children() {
         for object in section.children() {
@@ -105,7 +105,12 @@ pub(super) fn nodes(document: &Element) -> Vec<(String, String)> {
     found
 }
 
-fn entry(draft: &mut Draft, input: &Input, section: &str, part: &Element) -> Result<(), Refusal> {
+fn entry(
+    draft: &mut Draft,
+    input: &Input,
+    section: &str,
+    part: &Element,
+) -> Result<(), ImportError> {
     let line = part.line().and_then(|line| usize::try_from(line).ok()).unwrap_or(1);
     for pair in part.descendants().filter(|pair| pair.name() == "nvpair") {
         let (name, value) = (pair.get("name").unwrap_or(""), pair.get("value").unwrap_or(""));
@@ -121,7 +126,7 @@ fn entry(draft: &mut Draft, input: &Input, section: &str, part: &Element) -> Res
         kind => format!("{kind} {}", part.id().unwrap_or("")),
     };
     let id = draft.ledger.read(&input.file(), line, "", &text);
-    settle(draft, id, section, part);
+    record_outcome(draft, id, section, part);
     Ok(())
 }
 
@@ -132,9 +137,9 @@ pub(super) fn value_of(
     line: usize,
     name: &str,
     value: &str,
-) -> Result<(), Refusal> {
+) -> Result<(), ImportError> {
     if let Some(why) = placeholder(value) {
-        return Err(Refusal::at(&input.file(), line, format!("{name}: {why}")));
+        return Err(ImportError::at(&input.file(), line, format!("{name}: {why}")));
     }
     if is_bracketed(value) {
         let value = shown(name, value);
@@ -152,7 +157,7 @@ pub(super) fn value_of(
 }
 
 /// Records the outcome of a CIB object.
-pub(super) fn settle(draft: &mut Draft, id: Directive, section: &str, part: &Element) {
+pub(super) fn record_outcome(draft: &mut Draft, id: Directive, section: &str, part: &Element) {
     let ledger = &mut draft.ledger;
     let name = part.get("name").unwrap_or("");
     if section == "crm_config" {
@@ -205,9 +210,12 @@ pub(super) fn settle(draft: &mut Draft, id: Directive, section: &str, part: &Ele
 ///
 /// # Errors
 /// The CIB is not valid under any schema version.
-pub(super) fn text(draft: &mut Draft, configuration: &Configuration) -> Result<String, Refusal> {
+pub(super) fn text(
+    draft: &mut Draft,
+    configuration: &Configuration,
+) -> Result<String, ImportError> {
     let mut document = configuration.document.clone();
-    let refuse = |why: String| Refusal::whole(&configuration.path, why);
+    let refuse = |why: String| ImportError::whole(&configuration.path, why);
     if let Some(status) = document.child_mut("status") {
         status.retain_children(|_| false);
     }
@@ -336,13 +344,13 @@ fn one_rule_each(constraints: &mut Element) {
 
 /// Converts `master` to a promotable clone, with the current role and option names.
 fn promotable(part: &mut Element) {
-    let of_today = |word: &str| match word {
+    let current_name = |word: &str| match word {
         "Master" => Some("Promoted"),
         "Slave" => Some("Unpromoted"),
         _ => None,
     };
     for name in ["role", "rsc-role", "with-rsc-role"] {
-        if let Some(role) = part.get(name).and_then(of_today) {
+        if let Some(role) = part.get(name).and_then(current_name) {
             part.set(name, role);
         }
     }
@@ -352,7 +360,7 @@ fn promotable(part: &mut Element) {
                 Some("master-max") => "promoted-max",
                 Some("master-node-max") => "promoted-node-max",
                 Some("target-role") => {
-                    if let Some(role) = part.get("value").and_then(of_today) {
+                    if let Some(role) = part.get("value").and_then(current_name) {
                         part.set("value", role);
                     }
                     return;

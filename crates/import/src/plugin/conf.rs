@@ -6,7 +6,7 @@ use corosync_conf::keys::{Standing, standing};
 
 use super::Configuration;
 use crate::draft::Draft;
-use crate::input::{Input, Refusal, placeholder};
+use crate::input::{ImportError, Input, placeholder};
 use crate::ledger::{Directive, Ledger, List, Risk};
 use crate::model::{Node, Settings, pair};
 use crate::rules;
@@ -50,7 +50,7 @@ impl Section {
     }
 }
 
-fn read(draft: &mut Draft, input: &Input) -> Result<Section, Refusal> {
+fn read(draft: &mut Draft, input: &Input) -> Result<Section, ImportError> {
     let file = input.file();
     let mut open: Vec<(usize, Section)> = vec![(0, Section::default())];
     for (n, line) in input.text.lines().enumerate() {
@@ -65,7 +65,7 @@ fn read(draft: &mut Draft, input: &Input) -> Result<Section, Refusal> {
         let number = n + 1;
         if let Some((name, rest)) = text.split_once('{') {
             if !rest.trim().is_empty() {
-                return Err(Refusal::at(
+                return Err(ImportError::at(
                     &file,
                     number,
                     "text behind `{`: a section's keys begin on the next line",
@@ -76,7 +76,7 @@ fn read(draft: &mut Draft, input: &Input) -> Result<Section, Refusal> {
         } else if text == "}" {
             let closed = open.pop().filter(|_| !open.is_empty());
             let (Some((_, section)), Some((_, outer))) = (closed, open.last_mut()) else {
-                return Err(Refusal::at(&file, number, "`}` without a `{` before it"));
+                return Err(ImportError::at(&file, number, "`}` without a `{` before it"));
             };
             outer.sections.push(section);
         } else {
@@ -84,12 +84,12 @@ fn read(draft: &mut Draft, input: &Input) -> Result<Section, Refusal> {
             let directive = draft.ledger.read(&file, number, &section.name, text);
             let Some((name, value)) = text.split_once(':') else {
                 let why = "it is no `key: value`; Corosync 1 did not start with such a line";
-                draft.ledger.useless(directive, why);
+                draft.ledger.no_effect(directive, why);
                 continue;
             };
             let (name, value) = (name.trim().to_owned(), value.trim().to_owned());
             if let Some(why) = placeholder(&value) {
-                return Err(Refusal::at(&file, number, format!("{name}: {why}")));
+                return Err(ImportError::at(&file, number, format!("{name}: {why}")));
             }
             if comment {
                 draft.ledger.note(
@@ -107,7 +107,7 @@ fn read(draft: &mut Draft, input: &Input) -> Result<Section, Refusal> {
     }
     match open.pop() {
         Some((_, section)) if open.is_empty() => Ok(section),
-        Some((line, section)) => Err(Refusal::at(
+        Some((line, section)) => Err(ImportError::at(
             &file,
             line,
             format!("the section `{}` is never closed with `}}`", section.name),
@@ -120,7 +120,7 @@ pub(super) fn import(
     draft: &mut Draft,
     inputs: &[&Input],
     configuration: Option<&Configuration>,
-) -> Result<(), Refusal> {
+) -> Result<(), ImportError> {
     let mut files = Vec::new();
     for input in inputs {
         files.push((*input, read(draft, input)?));
@@ -151,7 +151,7 @@ pub(super) fn import(
     }
     for (at, (input, other_file)) in files.iter().enumerate() {
         other_file.each(&mut |key| {
-            if draft.ledger.is_settled(key.directive) {
+            if draft.ledger.has_outcome(key.directive) {
                 return;
             }
             let same = at != main && other_file.all("totem").next().is_some();
@@ -294,7 +294,7 @@ fn nodes(
     }
 }
 
-fn settings(draft: &mut Draft, input: &Input, totem: &Section) -> Result<(), Refusal> {
+fn settings(draft: &mut Draft, input: &Input, totem: &Section) -> Result<(), ImportError> {
     let Draft { cluster, ledger, .. } = draft;
     let is_old = totem.value("crypto_cipher").is_empty();
     cluster.is_encrypted = if is_old {
@@ -316,9 +316,9 @@ fn settings(draft: &mut Draft, input: &Input, totem: &Section) -> Result<(), Ref
             "the ring's key stays good: /etc/corosync/authkey (128 bytes), the same on all nodes",
         );
     }
-    let number = |key: &Key| -> Result<u64, Refusal> {
+    let number = |key: &Key| -> Result<u64, ImportError> {
         let wrong = format!("{} wants a number, not `{}`", key.name, key.value);
-        key.value.parse().map_err(|_| Refusal::at(&input.file(), key.line, wrong))
+        key.value.parse().map_err(|_| ImportError::at(&input.file(), key.line, wrong))
     };
     let token = totem.get("token").map(number).transpose()?.unwrap_or(TOKEN);
     for key in &totem.keys {
@@ -361,7 +361,7 @@ fn settings(draft: &mut Draft, input: &Input, totem: &Section) -> Result<(), Ref
             name if standing("totem", name) == Standing::Legacy || name.starts_with("rrp_") => {
                 ledger.not_needed(id, "no version after 1 has it");
             }
-            _ => ledger.useless(id, "no version of Corosync has such a key: misspelt, perhaps"),
+            _ => ledger.no_effect(id, "no version of Corosync has such a key: misspelt, perhaps"),
         }
     }
     for (at, interface) in totem.all("interface").enumerate() {
@@ -421,7 +421,7 @@ fn logging(draft: &mut Draft, file: &Section) {
                 cluster.logging.push(pair(&key.name, &key.value));
                 ledger.carried(key.directive, "the same key");
             } else {
-                ledger.useless(key.directive, "no version of today has it");
+                ledger.no_effect(key.directive, "no version of today has it");
             }
         }
         for subsystem in logging.all("logger_subsys") {
@@ -463,7 +463,7 @@ fn quorum(draft: &mut Draft, file: &Section) {
                     cluster.quorum.push(pair(name, &key.value));
                     ledger.carried(key.directive, "the same key");
                 }
-                _ => ledger.useless(key.directive, "no version of Corosync has such a key"),
+                _ => ledger.no_effect(key.directive, "no version of Corosync has such a key"),
             }
         }
         for device in quorum.all("device") {

@@ -5,16 +5,16 @@ use crm::session::{Scope, Session};
 use crm::words;
 
 use super::Configuration;
-use super::cib::{Heartbeat, nodes, settle, value_of};
+use super::cib::{Heartbeat, nodes, record_outcome, value_of};
 use crate::draft::Draft;
-use crate::input::{Input, Refusal};
+use crate::input::{ImportError, Input};
 use crate::ledger::shown;
 
 /// Shell commands that define no objects.
 const SHELL: &[&str] =
     &["commit", "quit", "exit", "bye", "end", "up", "cd", "configure", "verify", "edit", "show"];
 
-pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, Refusal> {
+pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, ImportError> {
     let mut definitions = Vec::new();
     let (mut pending, mut first) = (String::new(), 0);
     let mut lines = input.text.lines().enumerate().peekable();
@@ -44,7 +44,7 @@ pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, Re
     let mut session = Session::new(::cib::empty(0));
     session
         .take(Scope::Update, definitions)
-        .map_err(|error| Refusal::whole(&input.path, error.to_string()))?;
+        .map_err(|error| ImportError::whole(&input.path, error.to_string()))?;
     let document = session.cib().clone();
     Ok(Configuration { nodes: nodes(&document), document, path: input.path.clone() })
 }
@@ -54,8 +54,8 @@ fn statement(
     input: &Input,
     line: usize,
     text: &str,
-) -> Result<Option<Definition>, Refusal> {
-    let refuse = |why: String| Refusal::at(&input.file(), line, why);
+) -> Result<Option<Definition>, ImportError> {
+    let refuse = |why: String| ImportError::at(&input.file(), line, why);
     let mut all = words::split(text).map_err(|error| refuse(error.to_string()))?;
     // Text copied from guides has whole commands: `crm configure primitive …`.
     if all.first().is_some_and(|word| word == "crm") {
@@ -76,17 +76,18 @@ fn statement(
     }
     let definition = grammar::parse(&all, &Heartbeat).map_err(|error| refuse(error.to_string()))?;
     match &definition {
-        Definition::Object { element, .. } => settle(draft, id, "", element),
+        Definition::Object { element, .. } => record_outcome(draft, id, "", element),
         Definition::Defaults { set, kind } => {
             // If a line sets several options, report the most important one.
-            let telling = |name: &str| matches!(name, "no-quorum-policy" | "stonith-enabled");
+            let is_important = |name: &str| matches!(name, "no-quorum-policy" | "stonith-enabled");
             let of_cluster = kind.section() == "crm_config";
-            let told =
-                set.children().find(|pair| of_cluster && pair.get("name").is_some_and(telling));
+            let reported = set
+                .children()
+                .find(|pair| of_cluster && pair.get("name").is_some_and(is_important));
             let is_own = |name: &str| matches!(name, "dc-version" | "cluster-infrastructure");
-            let told = told.filter(|pair| !pair.get("name").is_some_and(is_own));
-            match told {
-                Some(pair) => settle(draft, id, "crm_config", pair),
+            let reported = reported.filter(|pair| !pair.get("name").is_some_and(is_own));
+            match reported {
+                Some(pair) => record_outcome(draft, id, "crm_config", pair),
                 None => draft.ledger.carried(id, "the same options"),
             }
         }

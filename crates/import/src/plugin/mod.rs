@@ -6,7 +6,7 @@ mod conf;
 mod language;
 
 use crate::draft::Draft;
-use crate::input::{Input, Kind, Refusal};
+use crate::input::{ImportError, Input, Kind};
 use crate::ledger::Risk;
 pub use cib::Configuration;
 
@@ -17,7 +17,7 @@ pub use cib::Configuration;
 pub fn configuration(
     draft: &mut Draft,
     inputs: &[(Kind, Input)],
-) -> Result<Option<Configuration>, Refusal> {
+) -> Result<Option<Configuration>, ImportError> {
     let mut found = None;
     for (kind, input) in inputs {
         let read = match kind {
@@ -27,7 +27,7 @@ pub fn configuration(
         };
         if found.replace(read).is_some() {
             let why = "a second configuration of resources: import one of them";
-            return Err(Refusal::whole(&input.path, why));
+            return Err(ImportError::whole(&input.path, why));
         }
     }
     Ok(found)
@@ -41,7 +41,7 @@ pub fn import(
     draft: &mut Draft,
     inputs: &[&Input],
     configuration: Option<&Configuration>,
-) -> Result<(), Refusal> {
+) -> Result<(), ImportError> {
     conf::import(draft, inputs, configuration)?;
     if configuration.is_none() {
         draft.ledger.to_do(
@@ -59,7 +59,7 @@ pub fn import(
 ///
 /// # Errors
 /// The CIB is not valid under any schema version.
-pub fn resources(draft: &mut Draft, configuration: &Configuration) -> Result<(), Refusal> {
+pub fn resources(draft: &mut Draft, configuration: &Configuration) -> Result<(), ImportError> {
     draft.cluster.resources.text = Some(cib::text(draft, configuration)?);
     Ok(())
 }

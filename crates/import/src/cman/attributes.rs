@@ -4,53 +4,57 @@ use std::collections::BTreeMap;
 
 use xml::Element;
 
-use crate::input::{Input, Refusal, placeholder};
+use crate::input::{ImportError, Input, placeholder};
 use crate::ledger::{Directive, Ledger, shown};
 
 /// Line, column and name of an attribute. The name is empty for an element without attributes.
-type Place = (u32, u32, String);
+type Location = (u32, u32, String);
 
 /// Attributes with user-chosen values, which are exempt from placeholder detection.
-const FREE: &[&str] = &["name", "domain", "ref", "label", "passwd", "login", "alias"];
+const FREE_TEXT: &[&str] = &["name", "domain", "ref", "label", "passwd", "login", "alias"];
 
 /// All directives of the file.
-pub(super) struct Book {
+pub(super) struct Attributes {
     path: String,
-    ids: BTreeMap<Place, Directive>,
+    ids: BTreeMap<Location, Directive>,
 }
 
-fn place(element: &Element, name: &str) -> Place {
+fn place(element: &Element, name: &str) -> Location {
     (element.line().unwrap_or(0), element.column().unwrap_or(0), name.to_owned())
 }
 
-impl Book {
+impl Attributes {
     /// Registers each attribute, and each element that has neither attributes nor children.
-    pub(super) fn new(input: &Input, root: &Element, ledger: &mut Ledger) -> Result<Book, Refusal> {
-        let mut book = Book { path: input.path.clone(), ids: BTreeMap::new() };
+    pub(super) fn new(
+        input: &Input,
+        root: &Element,
+        ledger: &mut Ledger,
+    ) -> Result<Attributes, ImportError> {
+        let mut attrs = Attributes { path: input.path.clone(), ids: BTreeMap::new() };
         for element in root.descendants() {
             let line = usize::try_from(element.line().unwrap_or(0)).unwrap_or(0);
             for (name, value) in element.attrs() {
-                if !FREE.contains(&name)
+                if !FREE_TEXT.contains(&name)
                     && let Some(why) = placeholder(value)
                 {
-                    return Err(Refusal::at(&input.file(), line, format!("{name}: {why}")));
+                    return Err(ImportError::at(&input.file(), line, format!("{name}: {why}")));
                 }
                 let text = format!("{name}=\"{}\"", shown(name, value));
                 let id = ledger.read(&input.file(), line, element.name(), &text);
-                book.ids.insert(place(element, name), id);
+                attrs.ids.insert(place(element, name), id);
             }
             if element.attrs().len() == 0 && element.is_leaf() {
                 let id = ledger.read(&input.file(), line, element.name(), "");
-                book.ids.insert(place(element, ""), id);
+                attrs.ids.insert(place(element, ""), id);
             }
         }
-        Ok(book)
+        Ok(attrs)
     }
 
     /// Builds an error located at an element.
-    pub(super) fn refusal(&self, element: &Element, why: impl Into<String>) -> Refusal {
+    pub(super) fn error_at(&self, element: &Element, why: impl Into<String>) -> ImportError {
         let line = element.line().and_then(|line| usize::try_from(line).ok());
-        Refusal { file: self.path.clone(), line, why: why.into() }
+        ImportError { file: self.path.clone(), line, why: why.into() }
     }
 
     /// Records the outcome of an attribute, if present.
@@ -92,7 +96,7 @@ impl Book {
             if (*at, *start) != (line, column) {
                 break;
             }
-            if !ledger.is_settled(*id) {
+            if !ledger.has_outcome(*id) {
                 say(ledger, *id);
             }
         }
@@ -113,7 +117,7 @@ impl Book {
     /// Records the outcome of all remaining directives.
     pub(super) fn all(&self, ledger: &mut Ledger, say: impl Fn(&mut Ledger, Directive)) {
         for id in self.ids.values() {
-            if !ledger.is_settled(*id) {
+            if !ledger.has_outcome(*id) {
                 say(ledger, *id);
             }
         }
