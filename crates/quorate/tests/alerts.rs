@@ -26,7 +26,7 @@ fn trap(event: &[(&str, &str)]) -> String {
 }
 
 #[test]
-fn a_trap_carries_what_the_event_says() {
+fn trap_contains_the_event() {
     let head = "-v\n2c\n-c\npublic\n192.0.2.1\n\n1.3.6.1.4.1.32723.2.1\n";
     let node = "1.3.6.1.4.1.32723.1.1\ns\nn1\n1.3.6.1.4.1.32723.1.4\ns\nit's $(lost)\n";
     let event =

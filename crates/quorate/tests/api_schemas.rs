@@ -19,7 +19,7 @@ fn folder(name: &str) -> PathBuf {
 }
 
 /// Validates each output against a schema and returns the results in order.
-fn judge(folder: &Path, schema: &str, answers: &[&str]) -> Vec<(bool, String)> {
+fn validate(folder: &Path, schema: &str, answers: &[&str]) -> Vec<(bool, String)> {
     let mut names = Vec::new();
     for (number, answer) in answers.iter().enumerate() {
         let name = format!("{schema}-{number}.xml");
@@ -60,7 +60,7 @@ fn tool(answer: &Element) -> String {
 }
 
 /// Validates outputs against their tool's schema and the combined schema. Returns the failures.
-fn misfits(folder: &Path, answers: &[Element]) -> Vec<String> {
+fn validation_errors(folder: &Path, answers: &[Element]) -> Vec<String> {
     let mut by_tool: BTreeMap<String, Vec<&Element>> = BTreeMap::new();
     for answer in answers {
         by_tool.entry(tool(answer)).or_default().push(answer);
@@ -70,7 +70,7 @@ fn misfits(folder: &Path, answers: &[Element]) -> Vec<String> {
         let texts: Vec<String> = answers.iter().map(|answer| answer.to_text()).collect();
         let texts: Vec<&str> = texts.iter().map(String::as_str).collect();
         for schema in [tool.as_str(), "api-result"] {
-            for (answer, (fits, said)) in answers.iter().zip(judge(folder, schema, &texts)) {
+            for (answer, (fits, said)) in answers.iter().zip(validate(folder, schema, &texts)) {
                 if !fits {
                     let request = answer.get("request").unwrap_or("");
                     wrong.push(format!("{schema}: {request}: {said}"));
@@ -81,7 +81,7 @@ fn misfits(folder: &Path, answers: &[Element]) -> Vec<String> {
     wrong
 }
 
-fn no_misfits(wrong: &[String]) {
+fn assert_valid(wrong: &[String]) {
     let shown = wrong.iter().take(10).map(String::as_str).collect::<Vec<_>>().join("\n");
     assert!(wrong.is_empty(), "{} do not fit:\n{shown}", wrong.len());
 }
@@ -139,7 +139,7 @@ fn answer(output: &str) -> Option<Element> {
 
 /// Returns invalid variants of an output by adding content to each kind of element. Skips elements
 /// that allow any content.
-fn with_too_much(answer: &Element, seen: &mut BTreeSet<String>) -> Vec<Element> {
+fn invalid_variants(answer: &Element, seen: &mut BTreeSet<String>) -> Vec<Element> {
     const OPEN: [&str; 3] = ["utilization", "capacity", "resource_set"];
     let mut all = Vec::new();
     let mut names: Vec<String> = answer.descendants().map(|e| e.name().to_owned()).collect();
@@ -177,7 +177,7 @@ fn with_too_much(answer: &Element, seen: &mut BTreeSet<String>) -> Vec<Element> 
 }
 
 #[test]
-fn the_answers_of_the_cases_fit_and_nothing_more_does() {
+fn expected_outputs_validate_and_extras_do_not() {
     let Some(cases) = needs::cases("cli") else { return };
     if !needs::program("xmllint") {
         return;
@@ -185,15 +185,15 @@ fn the_answers_of_the_cases_fit_and_nothing_more_does() {
     let folder = folder("api-cases");
     let answers = expected(&cases);
     assert!(answers.len() > 200, "only {} answers", answers.len());
-    no_misfits(&misfits(&folder, &answers));
+    assert_valid(&validation_errors(&folder, &answers));
 
     let mut seen = BTreeSet::new();
-    let spoilt: Vec<Element> =
-        answers.iter().flat_map(|answer| with_too_much(answer, &mut seen)).collect();
-    assert!(spoilt.len() > 200, "only {} spoilt answers", spoilt.len());
+    let invalid: Vec<Element> =
+        answers.iter().flat_map(|answer| invalid_variants(answer, &mut seen)).collect();
+    assert!(invalid.len() > 200, "only {} spoilt answers", invalid.len());
     // Both the tool's schema and the combined schema must reject each variant.
-    let wrong = misfits(&folder, &spoilt);
-    assert_eq!(wrong.len(), 2 * spoilt.len(), "some spoilt answers fit");
+    let wrong = validation_errors(&folder, &invalid);
+    assert_eq!(wrong.len(), 2 * invalid.len(), "some spoilt answers fit");
 }
 
 /// Command lines on the state in `debian/cluster.xml`.
@@ -322,7 +322,7 @@ const LINES: &[&str] = &[
 ];
 
 #[test]
-fn what_the_tools_answer_fits() {
+fn tool_output_validates() {
     if !needs::program("xmllint") {
         return;
     }
@@ -348,7 +348,7 @@ fn what_the_tools_answer_fits() {
         answers.push(answer);
     }
     assert!(silent.is_empty(), "no answer:\n{}", silent.join("\n"));
-    no_misfits(&misfits(&folder, &answers));
+    assert_valid(&validation_errors(&folder, &answers));
 }
 
 #[test]

@@ -29,7 +29,7 @@ fn written_for(shell: &str) -> Option<Scratch> {
 }
 
 /// Runs a script in a shell and returns its output.
-fn said(shell: &str, args: &[&str], home: &Path) -> String {
+fn shell_output(shell: &str, args: &[&str], home: &Path) -> String {
     let mut command = Command::new(shell);
     command.args(args).env("HOME", home).env("TERM", "dumb").env_remove("ZDOTDIR");
     let output = command.stdin(std::process::Stdio::null()).output().expect("the shell runs");
@@ -43,14 +43,14 @@ fn check(shell: &str, dir: &Path, home: &Path) {
     let mut count = 0;
     for entry in std::fs::read_dir(dir).expect("completions were written") {
         let path = entry.expect("the directory can be read").path();
-        said(shell, &["-n", &path.display().to_string()], home);
+        shell_output(shell, &["-n", &path.display().to_string()], home);
         count += 1;
     }
     assert!(count >= 21, "{count} files in {}", dir.display());
 }
 
 /// A command line, completions that must be offered, and one that must not.
-const QUESTIONS: [(&str, &[&str], &str); 5] = [
+const CASES: [(&str, &[&str], &str); 5] = [
     ("crm_mon --output-", &["--output-as", "--output-to"], "--version"),
     ("crm_resource --list-opt", &["--list-options"], "--version"),
     ("cibadmin --qu", &["--query", "--quiet"], "--version"),
@@ -58,7 +58,7 @@ const QUESTIONS: [(&str, &[&str], &str); 5] = [
     ("crm_attribute --lifetime re", &["reboot"], "forever"),
 ];
 
-fn judge(line: &str, words: &BTreeSet<String>, wanted: &[&str], other: &str) {
+fn assert_offered(line: &str, words: &BTreeSet<String>, wanted: &[&str], other: &str) {
     for word in wanted {
         assert!(words.contains(*word), "{line}: no {word} in {words:?}");
     }
@@ -70,16 +70,16 @@ fn bash_completes() {
     let Some(scratch) = written_for("bash") else { return };
     let dir = scratch.0.join("bash-completion/completions");
     check("bash", &dir, &scratch.0);
-    for (line, wanted, other) in QUESTIONS {
+    for (line, wanted, other) in CASES {
         let tool = line.split(' ').next().unwrap();
         let script = format!(
             "source {}; COMP_WORDS=({line}); COMP_CWORD=$((${{#COMP_WORDS[@]}} - 1)); \
              _{tool}; printf '%s\\n' \"${{COMPREPLY[@]}}\"",
             dir.join(tool).display()
         );
-        let text = said("bash", &["--norc", "-c", &script], &scratch.0);
+        let text = shell_output("bash", &["--norc", "-c", &script], &scratch.0);
         let words = text.lines().map(str::to_owned).collect();
-        judge(line, &words, wanted, other);
+        assert_offered(line, &words, wanted, other);
     }
 }
 
@@ -102,7 +102,7 @@ fn bash_completes_behind_colons_and_equal_signs() {
             line.len()
         );
         assert_eq!(
-            said("bash", &["--norc", "-c", &script], &std::env::temp_dir()),
+            shell_output("bash", &["--norc", "-c", &script], &std::env::temp_dir()),
             format!("{part}\n")
         );
     }
@@ -113,21 +113,21 @@ fn fish_completes() {
     let Some(scratch) = written_for("fish") else { return };
     let dir = scratch.0.join("fish/vendor_completions.d");
     check("fish", &dir, &scratch.0);
-    for (line, wanted, other) in QUESTIONS {
+    for (line, wanted, other) in CASES {
         let tool = line.split(' ').next().unwrap();
         let file = dir.join(format!("{tool}.fish"));
         let script = format!("source {}; complete -C '{line}'", file.display());
-        let text = said("fish", &["-N", "-c", &script], &scratch.0);
+        let text = shell_output("fish", &["-N", "-c", &script], &scratch.0);
         // Each line is `WORD<tab>DESCRIPTION`. Values are prefixed with their option.
         let word = |line: &str| line.split('\t').next().unwrap_or("").to_owned();
         let words = text.lines().map(word).map(|w| w.trim_end_matches('=').to_owned()).collect();
-        judge(line, &words, wanted, other);
+        assert_offered(line, &words, wanted, other);
     }
 }
 
 /// zsh completes only in its line editor, so this types the line and a tab into a second zsh on a
 /// pseudo-terminal. It captures the candidates from the completion builtin.
-const ASK_ZSH: &str = r#"
+const ZSH_DRIVER: &str = r#"
 zmodload zsh/zpty || exit 2
 zpty z zsh -f -i
 () {
@@ -152,12 +152,12 @@ fn zsh_completes() {
     let Some(scratch) = written_for("zsh") else { return };
     let dir = scratch.0.join("zsh/site-functions");
     check("zsh", &dir, &scratch.0);
-    for (line, wanted, other) in QUESTIONS {
+    for (line, wanted, other) in CASES {
         // Use a timeout, because the script blocks if the terminal prints nothing.
         let place = dir.display().to_string();
-        let args = ["120", "zsh", "-f", "-c", ASK_ZSH, "ask", &place, line];
-        let text = said("timeout", &args, &scratch.0);
+        let args = ["120", "zsh", "-f", "-c", ZSH_DRIVER, "ask", &place, line];
+        let text = shell_output("timeout", &args, &scratch.0);
         let words = text.split_whitespace().map(|w| w.trim_end_matches('=').to_owned()).collect();
-        judge(line, &words, wanted, other);
+        assert_offered(line, &words, wanted, other);
     }
 }

@@ -124,7 +124,7 @@ fn all_sources_of_input_give_the_same_answer() {
 }
 
 #[test]
-fn json_is_json() {
+fn json_output_is_valid() {
     if !needs::program("python3") {
         return;
     }

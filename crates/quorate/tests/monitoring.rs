@@ -74,7 +74,7 @@ fn failures_are_numbers_and_known_words() {
 }
 
 #[test]
-fn an_agent_that_is_not_there_has_the_known_words() {
+fn missing_agent_uses_upstream_message() {
     let cib = Cib::new("agent", FAILED);
     for agent in ["ocf:pacemaker:Nope", "lsb:nope", "stonith:nope"] {
         let words = format!("Metadata query for {agent} failed: No such device or address\n");
@@ -98,7 +98,7 @@ fn attributes_keep_their_places() {
 }
 
 #[test]
-fn documents_of_other_versions_have_the_newest_words() {
+fn other_feature_sets_use_the_newest_wording() {
     let newer = FAILED.replacen("crm_feature_set=\"3.16.1\"", "crm_feature_set=\"3.20.0\"", 1);
     let cib = Cib::new("newest", &newer);
     cib.has("crm_mon -1", &["returned 'Error occurred' (no luck)"]);
@@ -118,7 +118,7 @@ fn a_page_colours_states_not_names() {
 }
 
 #[test]
-fn nothing_is_summed_up_where_nothing_is_known() {
+fn no_summary_without_status() {
     let head = FAILED.split("<status>").next().unwrap();
     let cib = Cib::new("empty", &format!("{head}<status/></cib>"));
     let (status, text) = cib.run("crm_mon -1f");
@@ -126,7 +126,7 @@ fn nothing_is_summed_up_where_nothing_is_known() {
 }
 
 #[test]
-fn what_ms_makes_is_changed_like_a_clone() {
+fn master_is_modified_like_a_clone() {
     let cib = Cib::new("master", FAILED);
     cib.has("crm_resource -r M -m -p x -v y", &["Set 'M' option: id=M-meta_attributes-x set="]);
     cib.has("crm_resource -r P -m -p z -v y", &["Set 'M' option: id=M-meta_attributes-z set="]);
@@ -145,7 +145,7 @@ fn lifetimes_are_types_of_attributes_too() {
 }
 
 #[test]
-fn waiting_ends_at_once_or_says_for_what() {
+fn wait_returns_or_lists_pending_actions() {
     let cib = Cib::new("wait", FAILED);
     let (status, text) = cib.run("crm_resource --wait --timeout=1");
     assert_eq!(status, 124, "{text}");

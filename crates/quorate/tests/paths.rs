@@ -22,10 +22,10 @@ fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
         let name = path.file_name().unwrap().to_str().unwrap();
-        let is_made_up = ["test", "synthetic"].iter().any(|word| name.contains(word));
-        if path.is_dir() && !is_made_up {
+        let is_test_code = ["test", "synthetic"].iter().any(|word| name.contains(word));
+        if path.is_dir() && !is_test_code {
             sources(&path, found);
-        } else if name.ends_with(".rs") && !is_made_up {
+        } else if name.ends_with(".rs") && !is_test_code {
             found.push(path);
         }
     }
@@ -52,7 +52,7 @@ fn paths_are_in_the_table() {
         }
     }
     assert!(files.len() > 200, "only {} files were found", files.len());
-    let mut strangers = Vec::new();
+    let mut unlisted = Vec::new();
     for file in files {
         let name = file.strip_prefix(crates).unwrap().to_str().unwrap();
         if OTHERS.iter().any(|(other, _)| *other == name) {
@@ -61,7 +61,7 @@ fn paths_are_in_the_table() {
         let text = std::fs::read_to_string(&file).unwrap();
         let lines = text.lines().take_while(|line| !line.starts_with("#[cfg(test)]"));
         let code = lines.filter(|line| !line.trim_start().starts_with("//"));
-        strangers.extend(code.flat_map(paths_in).map(|path| format!("{name}: {path}")));
+        unlisted.extend(code.flat_map(paths_in).map(|path| format!("{name}: {path}")));
     }
-    assert!(strangers.is_empty(), "make these rows of base::paths:\n{}", strangers.join("\n"));
+    assert!(unlisted.is_empty(), "make these rows of base::paths:\n{}", unlisted.join("\n"));
 }

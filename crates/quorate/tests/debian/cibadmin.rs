@@ -1,6 +1,6 @@
 //! Compares our `cibadmin` with Debian's, mostly on invalid input.
 
-use crate::side::{Dice, End, Reason, Sides, Verdict};
+use crate::side::{Outcome, Reason, Rng, Sides, Verdict};
 
 const DOCUMENT: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="7" num_updates="3" admin_epoch="1">
   <!-- top -->
@@ -328,40 +328,40 @@ fn documents() -> Vec<(&'static str, String)> {
 }
 
 /// Generates a random command line.
-fn line(dice: &mut Dice) -> Vec<String> {
+fn line(rng: &mut Rng) -> Vec<String> {
     let mut line = vec!["cibadmin"];
-    let command = *dice.pick(&[
+    let command = *rng.pick(&[
         "-Q", "-Q", "-C", "-C", "-M", "-M", "-M", "-R", "-R", "-R", "-D", "-D", "-P", "-P", "-d",
         "-E", "-u", "-B", "-5", "-6", "",
     ]);
     if !command.is_empty() {
         line.push(command);
     }
-    match dice.roll(5) {
-        0 | 1 => line.extend(["-A", *dice.pick(XPATHS)]),
-        2 | 3 => line.extend(["-o", *dice.pick(SCOPES)]),
+    match rng.below(5) {
+        0 | 1 => line.extend(["-A", *rng.pick(XPATHS)]),
+        2 | 3 => line.extend(["-o", *rng.pick(SCOPES)]),
         _ => {}
     }
     let wants_data = matches!(command, "-C" | "-M" | "-R" | "-D" | "-P" | "-5" | "-6");
-    if dice.roll(12) != 0 && wants_data || dice.roll(20) == 0 {
-        let data = match (command, dice.roll(14)) {
-            (_, 0) => *dice.pick(MALFORMED),
-            ("-P", 1..12) => *dice.pick(PATCHES),
-            _ => *dice.pick(DATA),
+    if rng.below(12) != 0 && wants_data || rng.below(20) == 0 {
+        let data = match (command, rng.below(14)) {
+            (_, 0) => *rng.pick(MALFORMED),
+            ("-P", 1..12) => *rng.pick(PATCHES),
+            _ => *rng.pick(DATA),
         };
         line.extend(["-X", data]);
-    } else if dice.roll(8) == 0 {
+    } else if rng.below(8) == 0 {
         line.extend(["-x", "/nosuch.xml"]);
     }
-    line.extend(dice.pick(FLAGS).iter());
-    if dice.roll(4) == 0 {
-        line.extend(dice.pick(FLAGS).iter());
+    line.extend(rng.pick(FLAGS).iter());
+    if rng.below(4) == 0 {
+        line.extend(rng.pick(FLAGS).iter());
     }
     line.into_iter().map(str::to_owned).collect()
 }
 
 /// Returns the documented reason for a difference, if there is one.
-fn reason(line: &[String], theirs: &End, ours: &End) -> Option<Reason> {
+fn reason(line: &[String], theirs: &Outcome, ours: &Outcome) -> Option<Reason> {
     let has = |option: &str| line.iter().any(|word| word == option);
     let both = |in_theirs: &str, in_ours: &str| {
         theirs.err.contains(in_theirs) && ours.err.contains(in_ours)
@@ -399,15 +399,15 @@ fn reason(line: &[String], theirs: &End, ours: &End) -> Option<Reason> {
     cases.into_iter().find_map(|(fits, reason)| fits.then_some(reason))
 }
 
-fn judge(state: &str, line: &[String], theirs: &End, ours: &End) -> Verdict {
+fn classify(state: &str, line: &[String], theirs: &Outcome, ours: &Outcome) -> Verdict {
     // Usage texts differ between versions.
     let is_usage = theirs.code == 64 && ours.code == 64;
     let what = if theirs.code != ours.code {
         format!("{state}: exit status")
-    } else if plain(&theirs.file) != plain(&ours.file) {
-        let difference = differing(&plain(&theirs.file), &plain(&ours.file));
+    } else if normalize(&theirs.file) != normalize(&ours.file) {
+        let difference = differing(&normalize(&theirs.file), &normalize(&ours.file));
         format!("{state}: file\n{difference}")
-    } else if plain(&theirs.out) != plain(&ours.out) && !is_usage {
+    } else if normalize(&theirs.out) != normalize(&ours.out) && !is_usage {
         format!("{state}: stdout")
     } else if theirs.code != 0 && ours.err.is_empty() {
         format!("{state}: stderr")
@@ -421,7 +421,7 @@ fn judge(state: &str, line: &[String], theirs: &End, ours: &End) -> Verdict {
 }
 
 /// Removes the parts of a CIB that vary between writes and versions. Other text is unchanged.
-pub fn plain(text: &str) -> String {
+pub fn normalize(text: &str) -> String {
     let Ok(mut document) = xml::parse(text.trim_end()) else { return text.to_owned() };
     for name in ["cib-last-written", "update-origin", "update-client", "update-user"] {
         document.unset(name);
@@ -447,14 +447,14 @@ pub fn differing(theirs: &str, ours: &str) -> String {
 #[ignore = "needs Debian's pacemaker-cli-utils; see the head of main.rs"]
 fn cibadmin_refuses_alike() {
     let mut sides = Sides::new("debian-cibadmin");
-    let mut dice = Dice(0x9e37_79b9_7f4a_7c15);
+    let mut rng = Rng(0x9e37_79b9_7f4a_7c15);
     let documents = documents();
     let rounds = std::env::var("QUORATE_ROUNDS").ok().and_then(|n| n.parse().ok()).unwrap_or(400);
     for _ in 0..rounds {
-        let line = line(&mut dice);
-        let at = if dice.roll(4) == 0 { dice.roll(documents.len()) } else { 0 };
+        let line = line(&mut rng);
+        let at = if rng.below(4) == 0 { rng.below(documents.len()) } else { 0 };
         let (state, document) = &documents[at];
-        sides.compare(document, &line, |theirs, ours| judge(state, &line, theirs, ours));
+        sides.compare(document, &line, |theirs, ours| classify(state, &line, theirs, ours));
     }
     sides.finish(rounds, rounds / 3);
 }

@@ -1,7 +1,7 @@
 //! Compares our `corosync -t` with Debian's 3.1.7 on valid and invalid values for every key, and on
 //! malformed lines. Exit status and error message must match.
 
-use crate::side::{End, Reason, Sides, Verdict};
+use crate::side::{Outcome, Reason, Sides, Verdict};
 
 /// Keys by section. A section's name may hold another one, as `totem.interface`.
 const KEYS: &[(&str, &str)] = &[
@@ -104,7 +104,7 @@ fn in_section(section: &str, line: &str) -> String {
 }
 
 /// Strips timestamps, source locations, debug output and our additional advice from a message.
-fn plain(text: &str) -> Vec<String> {
+fn normalize(text: &str) -> Vec<String> {
     let advice = ["has no effect", "is obsolete and ignored", "debug   ["];
     let lines = text.lines().filter(|line| !advice.iter().any(|words| line.contains(words)));
     lines
@@ -126,13 +126,14 @@ const REASONS: &[(&str, &str, Reason)] = &[
     ("exiting normally", "Invalid secauth value", "`secauth` with another word than on and off"),
 ];
 
-fn judge(theirs: &End, ours: &End) -> Verdict {
-    let (their_text, our_text) = (plain(&theirs.err), plain(&ours.err));
+fn classify(theirs: &Outcome, ours: &Outcome) -> Verdict {
+    let (their_text, our_text) = (normalize(&theirs.err), normalize(&ours.err));
     if theirs.code == ours.code && their_text == our_text {
         return Verdict::Same;
     }
-    let explained =
-        REASONS.iter().find(|(said, done, _)| theirs.err.contains(said) && ours.err.contains(done));
+    let explained = REASONS
+        .iter()
+        .find(|(printed, done, _)| theirs.err.contains(printed) && ours.err.contains(done));
     match explained {
         Some((_, _, reason)) => Verdict::Explained(reason),
         None => Verdict::Wrong("corosync -t".into()),
@@ -153,13 +154,13 @@ fn files_are_refused_alike() {
         for (nth, key) in keys.split_whitespace().enumerate() {
             for value in VALUES.iter().skip(nth % step).step_by(step) {
                 let file = format!("{good}{}\n", in_section(section, &format!("{key}: {value}")));
-                sides.compare(&file, &line, judge);
+                sides.compare(&file, &line, classify);
             }
         }
     }
-    sides.compare(&format!("{}\n{good}", long_line()), &line, judge);
+    sides.compare(&format!("{}\n{good}", long_line()), &line, classify);
     for wrong in LINES {
-        sides.compare(&format!("{wrong}\n{good}"), &line, judge);
+        sides.compare(&format!("{wrong}\n{good}"), &line, classify);
     }
     sides.finish(300, 100);
 }

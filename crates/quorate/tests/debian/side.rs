@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 /// Random numbers that are the same in every run (xorshift).
-pub struct Dice(pub u64);
+pub struct Rng(pub u64);
 
-impl Dice {
+impl Rng {
     /// A number below the bound.
-    pub fn roll(&mut self, bound: usize) -> usize {
+    pub fn below(&mut self, bound: usize) -> usize {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
         self.0 ^= self.0 << 17;
@@ -19,13 +19,13 @@ impl Dice {
 
     /// Picks a random element.
     pub fn pick<'a, T>(&mut self, from: &'a [T]) -> &'a T {
-        &from[self.roll(from.len())]
+        &from[self.below(from.len())]
     }
 }
 
 /// The result of a command.
 #[derive(Clone, Debug)]
-pub struct End {
+pub struct Outcome {
     pub code: i32,
     pub out: String,
     pub err: String,
@@ -57,7 +57,7 @@ impl Sides {
         Sides { folder, debian, ran: 0, refused: 0, wrong: Vec::new(), explained: BTreeMap::new() }
     }
 
-    fn run(&self, is_ours: bool, document: &str, line: &[String]) -> End {
+    fn run(&self, is_ours: bool, document: &str, line: &[String]) -> Outcome {
         let folder = self.folder.join(if is_ours { "ours" } else { "debian" });
         let file = folder.join("cib.work");
         let _ = fs::remove_file(&file);
@@ -84,7 +84,7 @@ impl Sides {
             .output()
             .expect("Debian's commands (pacemaker-cli-utils) run");
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-        End {
+        Outcome {
             code: output.status.code().unwrap_or(-1),
             out: text(&output.stdout),
             err: text(&output.stderr),
@@ -97,14 +97,14 @@ impl Sides {
         &mut self,
         document: &str,
         line: &[String],
-        judge: impl Fn(&End, &End) -> Verdict,
+        classify: impl Fn(&Outcome, &Outcome) -> Verdict,
     ) {
         let theirs = self.run(false, document, line);
         let ours = self.run(true, document, line);
         self.ran += 1;
         self.refused += usize::from(theirs.code != 0);
         let shows = std::env::var_os("QUORATE_SHOW").is_some();
-        let said = || {
+        let printed = || {
             format!(
                 "{line:?}\n  debian {}: {}| {}\n  ours   {}: {}| {}",
                 theirs.code,
@@ -115,15 +115,15 @@ impl Sides {
                 short(&ours.err)
             )
         };
-        match judge(&theirs, &ours) {
+        match classify(&theirs, &ours) {
             Verdict::Same => {}
             Verdict::Explained(reason) => {
                 *self.explained.entry(reason).or_default() += 1;
                 if shows {
-                    println!("({reason}) {}", said());
+                    println!("({reason}) {}", printed());
                 }
             }
-            Verdict::Wrong(what) => self.wrong.push(format!("{what}: {}", said())),
+            Verdict::Wrong(what) => self.wrong.push(format!("{what}: {}", printed())),
         }
     }
 

@@ -2,8 +2,8 @@
 
 use xml::Element;
 
-use crate::cibadmin::{differing, plain};
-use crate::side::{Dice, End, Reason, Sides, Verdict};
+use crate::cibadmin::{differing, normalize};
+use crate::side::{Outcome, Reason, Rng, Sides, Verdict};
 
 const DOCUMENT: &str = include_str!("cluster.xml");
 
@@ -293,8 +293,8 @@ const LINES: &[&str] = &[
     "crmadmin",
 ];
 
-fn fill(dice: &mut Dice, template: &str) -> Vec<String> {
-    let word = |dice: &mut Dice, word: &str| {
+fn fill(rng: &mut Rng, template: &str) -> Vec<String> {
+    let word = |rng: &mut Rng, word: &str| {
         let mut word = word.to_owned();
         for (name, values) in WORDS {
             if word == *name
@@ -302,39 +302,42 @@ fn fill(dice: &mut Dice, template: &str) -> Vec<String> {
                 || word.contains(&format!(",{name}"))
                 || word.contains('/') && word.split('/').any(|part| part == *name)
             {
-                word = word.replace(name, dice.pick::<&str>(values));
+                word = word.replace(name, rng.pick::<&str>(values));
             }
         }
         word
     };
-    let mut line: Vec<String> = template.split(' ').map(|part| word(dice, part)).collect();
+    let mut line: Vec<String> = template.split(' ').map(|part| word(rng, part)).collect();
     // Request XML only from tools that support it on both sides.
     let formats =
         ["crm_attribute", "crm_resource", "crm_verify", "crm_rule", "crm_error", "crmadmin"];
     let is_free = !line.iter().any(|word| word == "--");
-    if is_free && formats.contains(&line[0].as_str()) && dice.roll(3) == 0 {
+    if is_free && formats.contains(&line[0].as_str()) && rng.below(3) == 0 {
         line.push("--output-as=xml".to_owned());
     }
     line
 }
 
 /// Returns the documented reason for a difference, if there is one.
-fn reason(line: &[String], theirs: &End, ours: &End) -> Option<Reason> {
+fn reason(line: &[String], theirs: &Outcome, ours: &Outcome) -> Option<Reason> {
     let tool = line[0].as_str();
     let has = |option: &str| line.iter().any(|word| word == option);
-    let said = |end: &End, text: &str| end.err.contains(text) || end.out.contains(text);
+    let printed = |end: &Outcome, text: &str| end.err.contains(text) || end.out.contains(text);
     let codes = (theirs.code, ours.code);
     let cases: [(bool, Reason); 21] = [
         (theirs.code < 0 || theirs.code == 134, "ends with a signal"),
         (theirs.err.contains("fatal assertion"), "failed assertions"),
         (
-            tool == "crm_attribute" && !has("-N") && said(theirs, "Could not map name="),
+            tool == "crm_attribute" && !has("-N") && printed(theirs, "Could not map name="),
             "a node's attribute without the node",
         ),
-        (has("-N") && has("1") && said(theirs, "Could not map name=1"), "a node's id for its name"),
+        (
+            has("-N") && has("1") && printed(theirs, "Could not map name=1"),
+            "a node's id for its name",
+        ),
         (tool == "crm_ticket" && codes == (4, 107), "`crm_ticket` that refuses"),
         (
-            tool == "crm_resource" && said(ours, "You need to specify a resource type"),
+            tool == "crm_resource" && printed(ours, "You need to specify a resource type"),
             "`crm_resource -D` without `-t`",
         ),
         (tool == "crm_verify" && theirs.code == 1, "`crm_verify` without anything to read"),
@@ -353,10 +356,10 @@ fn reason(line: &[String], theirs: &End, ours: &End) -> Option<Reason> {
         (tool == "iso8601" && line.len() == 1, "`iso8601` without options"),
         (tool == "crm_diff" && ours.code == 65, "input that is not well-formed"),
         (
-            tool == "crm_failcount" && codes == (0, 105) && said(ours, "Could not map name="),
+            tool == "crm_failcount" && codes == (0, 105) && printed(ours, "Could not map name="),
             "a node that is not there",
         ),
-        (said(ours, "Invalid lifetime"), "a word that is none of those allowed"),
+        (printed(ours, "Invalid lifetime"), "a word that is none of those allowed"),
         (has("a b") && codes == (78, 0), "names that make no id"),
         (has("nope") && codes == (0, 64), "a word that is none of those allowed"),
         (has("--output-as=nope") && codes == (0, 64), "a word that is none of those allowed"),
@@ -366,8 +369,8 @@ fn reason(line: &[String], theirs: &End, ours: &End) -> Option<Reason> {
 }
 
 /// Returns what Debian's XML output contains and ours lacks, if anything.
-fn missing_in_xml(theirs: &End, ours: &End) -> Option<String> {
-    let answer = |end: &End| xml::parse(end.out.trim()).ok();
+fn missing_in_xml(theirs: &Outcome, ours: &Outcome) -> Option<String> {
+    let answer = |end: &Outcome| xml::parse(end.out.trim()).ok();
     let theirs = answer(theirs).filter(|answer| answer.name() == "pacemaker-result")?;
     if theirs.child("status").is_some_and(|status| status.get("code") != Some("0")) {
         return None;
@@ -423,13 +426,13 @@ fn missing(theirs: &Element, ours: &Element) -> Option<String> {
     None
 }
 
-fn judge(line: &[String], theirs: &End, ours: &End) -> Verdict {
+fn classify(line: &[String], theirs: &Outcome, ours: &Outcome) -> Verdict {
     // Usage texts differ between versions.
     let is_usage = theirs.code == 64 && ours.code == 64;
     let what = if theirs.code != ours.code {
         "exit status".to_owned()
-    } else if plain(&theirs.file) != plain(&ours.file) {
-        format!("file\n{}", differing(&plain(&theirs.file), &plain(&ours.file)))
+    } else if normalize(&theirs.file) != normalize(&ours.file) {
+        format!("file\n{}", differing(&normalize(&theirs.file), &normalize(&ours.file)))
     } else if theirs.out.is_empty() != ours.out.is_empty() && !is_usage {
         "stdout".to_owned()
     } else if let Some(missing) = missing_in_xml(theirs, ours) {
@@ -447,12 +450,12 @@ fn judge(line: &[String], theirs: &End, ours: &End) -> Verdict {
 #[ignore = "needs Debian's pacemaker-cli-utils; see the head of main.rs"]
 fn tools_refuse_alike() {
     let mut sides = Sides::new("debian-tools");
-    let mut dice = Dice(0x1357_9bdf_0246_8ace);
+    let mut rng = Rng(0x1357_9bdf_0246_8ace);
     let rounds = std::env::var("QUORATE_ROUNDS").ok().and_then(|n| n.parse().ok()).unwrap_or(300);
     for _ in 0..rounds {
-        let template = *dice.pick(LINES);
-        let line = fill(&mut dice, template);
-        sides.compare(DOCUMENT, &line, |theirs, ours| judge(&line, theirs, ours));
+        let template = *rng.pick(LINES);
+        let line = fill(&mut rng, template);
+        sides.compare(DOCUMENT, &line, |theirs, ours| classify(&line, theirs, ours));
     }
     sides.finish(rounds, rounds / 4);
 }
