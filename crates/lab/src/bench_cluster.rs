@@ -344,7 +344,7 @@ impl Cluster<'_> {
                 .is_ok_and(|output| online(&output.text) == members)
         };
         wait_until(TIMEOUT, all_there)
-            .ok_or_else(|| io::Error::other(format!("{members} members: not within their time")))?;
+            .ok_or_else(|| io::Error::other(format!("timed out waiting for {members} members")))?;
         Ok(())
     }
 

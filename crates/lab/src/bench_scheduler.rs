@@ -79,7 +79,9 @@ pub(crate) fn run(args: &[String]) -> i32 {
         && word == "--patience"
     {
         let Ok(seconds) = seconds.parse() else {
-            eprintln!("quorate bench scheduler: --patience wants seconds, not `{seconds}`");
+            eprintln!(
+                "quorate bench scheduler: --patience needs a number of seconds, not `{seconds}`"
+            );
             return base::CrmExit::Usage.code();
         };
         timeout = Duration::from_secs(seconds);

@@ -49,27 +49,28 @@ fn fresh_tree() -> io::Result<PathBuf> {
 const DEMO_USAGE: &str = "\
 Usage: quorate demo [--keep] [--plain]
 
-Three hosts on this machine, a web page on a floating address, a power cut, and how long the page was
-away. Needs neither packages nor root.
+Starts a three-node cluster on this machine, serves a web page on a floating address, cuts the power
+of the active node, and reports the downtime. Needs no other packages and no root privileges.
 
-  --keep    leave the cluster up afterwards: `quorate lab enter HOST` enters it, `quorate lab stop`
-            ends it
-  --plain   hosts without namespaces, see below
+  --keep    leave the cluster running; open a shell with `quorate lab enter HOST`, and stop it with
+            `quorate lab stop`
+  --plain   do not use namespaces (see below)
 ";
 
 /// Help text about plain hosts.
 const PLAIN_HOSTS: &str = "
-Hosts have namespaces of their own. Where the system refuses these, as in most containers, or with
+Each host normally runs in its own namespaces. If these are unavailable (most containers) or with
 --plain, a host is a folder, a loopback address (127.0.0.1 and up) and ordinary processes. It runs the
-same daemons. There is no switch between such hosts whose cables can be pulled, they have no card for
-an address, and one user runs everything. A power cut kills all processes of a host.
+same daemons. Plain hosts have no network interfaces of their own, cannot simulate network failures,
+and run everything as one user. A power cut kills all processes of a host.
 ";
 
 const LAB_USAGE: &str = "\
-Usage: quorate lab up [--plain] [N [CONF]] N hosts (3) with all daemons started
-       quorate lab hosts                   which there are
-       quorate lab enter HOST [COMMAND...] a shell in one, or in `client`, which is beside them
-       quorate lab stop                    ends them all
+Usage: quorate lab up [--plain] [N [CONF]] start N hosts (default 3); CONF is their corosync.conf
+       quorate lab hosts                   list the hosts
+       quorate lab enter HOST [COMMAND...] run a shell or COMMAND on HOST; `client` is a host
+                                           outside the cluster
+       quorate lab stop                    stop all hosts
 ";
 
 /// Whether the first argument is a help option.
@@ -98,10 +99,10 @@ pub(crate) fn acceptance(args: &[String]) -> i32 {
         println!("Usage: quorate acceptance [--plain] [--jobs N] [SCENARIO...]\n");
         println!(
             "Runs scenarios on three hosts of this machine: all of them, or those named, up to N at a\n\
-             time (1; always 1 between plain hosts). Those marked"
+             time (default 1; always 1 on plain hosts). Those marked"
         );
         println!(
-            "with * need hosts with namespaces: between plain hosts they are skipped, and parts of those with +.\n"
+            "with * need hosts with namespaces: plain hosts skip them, and skip parts of those marked +.\n"
         );
         for (name, about) in acceptance::scenarios() {
             let mark = match acceptance::needs(name) {
@@ -140,9 +141,9 @@ pub(crate) fn acceptance(args: &[String]) -> i32 {
 
 const BENCH_USAGE: &str = "\
 Usage: quorate bench [cluster] [RESOURCESxNODES...] [ROUNDS]
-                                           the whole stack beside Debian's, in namespaces; without
-                                           sizes 200x3. 0x16: daemons alone, on 16 hosts; 10MBx3:
-                                           a document of 10 MB that several clients change;
+                                           compare the whole stack with Debian's; the default size
+                                           is 200x3. 0x16: daemons alone, on 16 hosts; 10MBx3:
+                                           a 10 MB CIB that several clients change;
                                            100remotex3: 100 remote nodes
        quorate bench commands [ROUNDS]     how long `crm status`, `crm configure property` and
                                            `crm resource move` take on an idle cluster
@@ -151,10 +152,10 @@ Usage: quorate bench [cluster] [RESOURCESxNODES...] [ROUNDS]
                                            numbers of nodes, or only the rings named, such as
                                            udpu:8, knet:3 and aes:3 (aes256/sha256); `ordinary`:
                                            programs without real-time priority; `latency`:
-                                           nothing else
-       quorate bench cib [ROUNDS]          the document and the commands on it
-       quorate bench tools [ROUNDS]        starting each command
-       quorate bench scheduler [...]       plans, beside Debian's crm_simulate
+                                           measure only latency
+       quorate bench cib [ROUNDS]          CIB operations and commands
+       quorate bench tools [ROUNDS]        startup time of each command
+       quorate bench scheduler [...]       compare the scheduler with Debian's crm_simulate
 ";
 
 /// `quorate bench …`.
@@ -169,7 +170,7 @@ pub(crate) fn bench(args: &[String]) -> i32 {
             let is_known = crate::bench_engine::is_known;
             if let Some(bad) = args[2..].iter().find(|word| !is_known(word)) {
                 eprintln!(
-                    "quorate bench engine: `{bad}` is no ring, no number of rounds and none of `full`, `ordinary`, `latency`"
+                    "quorate bench engine: invalid argument `{bad}`; expected a ring such as knet:3, a number of rounds, `full`, `ordinary` or `latency`"
                 );
                 eprint!("{BENCH_USAGE}");
                 return base::CrmExit::Usage.code();
@@ -178,7 +179,7 @@ pub(crate) fn bench(args: &[String]) -> i32 {
         _ => {
             if let Some(bad) = args[1..].iter().find(|word| !crate::bench_cluster::is_known(word)) {
                 eprintln!(
-                    "quorate bench: `{bad}` is no measurement, no number of rounds and no size \
+                    "quorate bench: invalid argument `{bad}`; expected a benchmark, a number of rounds or a size \
                      such as 200x3 or 10MBx3 (three hosts at least)"
                 );
                 eprint!("{BENCH_USAGE}");
@@ -232,7 +233,7 @@ fn run_sandboxed(what: &str, args: &[String]) -> i32 {
         Ok(None) => run(what, args, false, "lab-sandbox"),
         Ok(Some(why)) => {
             eprintln!(
-                "quorate {what}: this system refuses namespaces ({why}): run it as root on a machine or \
+                "quorate {what}: cannot create namespaces ({why}): run it as root on a machine or \
                  in a privileged container, or allow user namespaces (sysctl \
                  kernel.unprivileged_userns_clone=1, kernel.apparmor_restrict_unprivileged_userns=0)"
             );
@@ -521,7 +522,9 @@ pub(crate) fn lab(args: &[String]) -> i32 {
                 left.chain(kept_hosts()).next().is_none()
             };
             if wait_until(STOP_TIMEOUT, are_gone).is_none() {
-                eprintln!("quorate lab: some of it still runs; `quorate lab hosts` lists it");
+                eprintln!(
+                    "quorate lab: some hosts are still running; `quorate lab hosts` lists them"
+                );
                 return 1;
             }
             println!("{} lab(s) ended", directors.len());

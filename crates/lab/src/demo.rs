@@ -33,7 +33,7 @@ pub fn engine_conf_with_token(n: usize, token: Duration) -> String {
         .collect();
     format!(
         "totem {{\n    version: 2\n    cluster_name: demo\n    transport: udpu\n    token: {token}\n    \
-         # With more than two nodes each adds 650 ms to the token timeout, unless told not to.\n    \
+         # With more than two nodes each adds 650 ms to the token timeout by default.\n    \
          token_coefficient: 0\n}}\n\
          nodelist {{\n{nodes}}}\n\
          quorum {{\n    provider: corosync_votequorum\n}}\n\
@@ -125,7 +125,7 @@ pub fn run(tree: &Path) -> io::Result<()> {
                 output.text.contains(&format!("is running on: {}", lab.host(*n).name()))
             })
         })
-        .ok_or_else(|| failed("no host says that it runs WebSite"))?;
+        .ok_or_else(|| failed("no host is running WebSite"))?;
     let survivor = if served_by == 1 { 2 } else { 1 };
     println!("The page comes from {}. Its power is cut now.\n", lab.host(served_by).name());
     let moment = timeline::now();

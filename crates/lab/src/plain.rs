@@ -239,7 +239,7 @@ set -- $own
 
 /// Stub that rejects service and power commands.
 const BLOCKED_STUB: &str = "#!/bin/sh
-echo \"${0##*/}: this host is a folder of its machine: it has no services and no power of its own\" >&2
+echo \"${0##*/}: not available on a plain lab host, because it would affect the real machine\" >&2
 exit 1
 ";
 /// Commands that would affect the real machine.

@@ -46,7 +46,7 @@ fn serve() -> io::Result<i32> {
     } else if first.starts_with(b"quorate\0lab-init\0") {
         TcpListener::bind(("0.0.0.0", PORT))?
     } else {
-        return Err(io::Error::other("this is no host of a lab"));
+        return Err(io::Error::other("this command runs only on a lab host"));
     };
     loop {
         let (stream, from) = listener.accept()?;
@@ -186,7 +186,7 @@ fn call(host: &str, line: &str, mut input: impl Read + Send + 'static) -> io::Re
             (0, Ok(status)) => return Ok(i32::from_be_bytes(status)),
             (1, _) => io::stdout().lock().write_all(&block)?,
             (2, _) => io::stderr().lock().write_all(&block)?,
-            _ => return Err(io::Error::other("a block of no known kind")),
+            _ => return Err(io::Error::other("unknown block type")),
         }
         io::stdout().lock().flush()?;
     }

@@ -64,7 +64,7 @@ fn concurrent_changes(runner: &mut Walk) -> io::Result<()> {
             let why = String::from_utf8_lossy(&output.stderr).into_owned();
             Err(format!("{} of {CHANGES} were taken\n{why}", done.len()))
         };
-        runner.verdict(&format!("{name}: every change is taken"), result);
+        runner.verdict(&format!("{name}: every change is accepted"), result);
         acknowledged.extend(done);
     }
     for host in 1..=3 {
@@ -123,7 +123,7 @@ fn show_load_round_trip(runner: &mut Walk) {
                 cibadmin -Q -o configuration >/tmp/before && crm configure show >/tmp/all && \
                 crm configure load replace /tmp/all && cibadmin -Q -o configuration >/tmp/after && \
                 grep -A1 '# the first' /tmp/all && cmp /tmp/before /tmp/after";
-    runner.step("what is shown loads again", 1, line).has(&["# the first"]).check();
+    runner.step("the output of show can be loaded", 1, line).has(&["# the first"]).check();
 }
 
 /// A configuration change must not stop a running service as a side effect.
@@ -132,7 +132,7 @@ fn running(runner: &mut Walk) -> io::Result<()> {
                 cidr_netmask=24 op monitor interval=10s && crm_resource --wait";
     runner.step("an address", 1, line).within(20).check();
     let Some(place) = runner.host_of(1, "vip") else {
-        return Err(io::Error::other("no host says that it runs vip"));
+        return Err(io::Error::other("no host is running vip"));
     };
     const LIST_ADDRESSES: &str = "sleep 2; ip -4 -br address";
     let text = "crm configure show | sed 's/primitive vip /primitive web /' >/tmp/renamed";
@@ -174,7 +174,7 @@ fn undo(runner: &mut Walk) {
                 number=$(quorate changes -n 9 | awk '/^[0-9]/ { last = $1 } /batch-limit=23/ { print last; exit }') && \
                 quorate undo $number && crm configure show && crm resource clear a";
     runner
-        .step("undo takes back the change of that number", 1, line)
+        .step("undo reverts the given change", 1, line)
         .has(&["Change * is taken back:", "cli-ban-a-on-pacemaker0"])
         .lacks(&["\tbatch-limit=23"])
         .within(20)
@@ -183,12 +183,12 @@ fn undo(runner: &mut Walk) {
                 OCF_RESOURCE_INSTANCE=db crm_attribute -N pacemaker03 -n db-data -v LATEST && \
                 quorate changes -n 1 && quorate undo && crm node show pacemaker03";
     runner
-        .step("  and not what an agent wrote down", 1, line)
+        .step("  and skips changes made by agents", 1, line)
         .has(&["crm_attribute@db by root", "db-data=LATEST"])
         .lacks(&["\tstandby=on"])
         .within(20)
         .check();
     let line = "crm node standby reboot && crm_attribute -N pacemaker01 -n standby -l reboot -G -q && \
                 crm node online";
-    runner.step("a node may be left out before how long", 1, line).has(&["on"]).check();
+    runner.step("standby accepts a lifetime without a node", 1, line).has(&["on"]).check();
 }

@@ -84,7 +84,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
             })
             .collect();
         let result = if wrong.is_empty() { Ok(()) } else { Err(wrong.join("\n")) };
-        runner.verdict("clients: Debian's engine says what was written down", result);
+        runner.verdict("clients: Debian's engine matches clients.expected", result);
     }
     for n in 1..=3 {
         runner.lab.power_off(n)?;
@@ -114,7 +114,7 @@ fn compile(dir: &Path) -> Result<(), String> {
             .output()
     };
     let output = make().map_err(|error| {
-        format!("cc: {error}; wants gcc and libcpg-dev libcmap-dev libcfg-dev libquorum-dev libvotequorum-dev libsam-dev")
+        format!("cc: {error}; install gcc and libcpg-dev libcmap-dev libcfg-dev libquorum-dev libvotequorum-dev libsam-dev")
     })?;
     if output.status.success() {
         return Ok(());
@@ -153,7 +153,7 @@ fn run_all_parts(runner: &mut Walk, tree: &Path, hide: bool) -> io::Result<Vec<(
         .any(|line| line.split_whitespace().nth(2) == Some("1"));
     for part in PARTS {
         if *part == "access" && is_single_user {
-            println!("     (without root there is but one user: `access` is left out)");
+            println!("     (`access` is skipped: it needs root to switch users)");
             continue;
         }
         let output = runner.lab.run(1, &["timeout", "100", PROGRAM, part])?;
@@ -195,7 +195,7 @@ fn expected(part: &str) -> Option<&'static str> {
 
 /// Compares line by line and reports the first differences.
 fn compare(part: &str, output: &str) -> Result<(), String> {
-    let wanted = expected(part).ok_or("nothing is written down for this part")?;
+    let wanted = expected(part).ok_or("clients.expected has no output for this part")?;
     let (wanted, output): (Vec<&str>, Vec<&str>) =
         (wanted.lines().collect(), output.lines().collect());
     if wanted == output {
@@ -224,7 +224,7 @@ fn stalled(runner: &mut Walk) -> io::Result<()> {
     for round in 1..=3 {
         runner
             .step(
-                &format!("a stalled client holds up nobody ({round})"),
+                &format!("a stalled client does not block others ({round})"),
                 1,
                 &format!("{PROGRAM} flood"),
             )
@@ -237,9 +237,13 @@ fn stalled(runner: &mut Walk) -> io::Result<()> {
         Ok(kb) if kb < STALLED_KB => Ok(()),
         _ => Err(format!("the engine takes {} kB", output.trim())),
     };
-    runner.verdict("what waits for a stalled client is bounded", result);
+    runner.verdict("the queue of a stalled client is bounded", result);
     runner
-        .step("a client that never reads is disconnected, and told", 1, "cat /var/log/stalled.out")
+        .step(
+            "a client that never reads is disconnected with an error",
+            1,
+            "cat /var/log/stalled.out",
+        )
         .has(&["read *, out of order 0, then CS_ERR_LIBRARY"])
         .within(45)
         .check();

@@ -44,7 +44,7 @@ fn different_nodes(runner: &mut Walk) -> io::Result<()> {
     std::fs::write(runner.lab.host(2).disk().join("etc/corosync/corosync.conf"), other)?;
     answer_on(runner, &[2])?;
     runner
-        .step("another configuration is named, a silent node too", 1, ASK)
+        .step("a mismatched configuration and a silent node are reported", 1, ASK)
         .fails()
         .has(&[
             "pacemaker02 has a different configuration: totem.token differ",
@@ -53,17 +53,17 @@ fn different_nodes(runner: &mut Walk) -> io::Result<()> {
         ])
         .check();
     answer_on(runner, &[3])?;
-    runner.step("the way back is closed", 3, "ip route add blackhole 192.168.100.10").check();
+    runner.step("the return route is blocked", 3, "ip route add blackhole 192.168.100.10").check();
     runner
         .step(
-            "who cannot send hears nothing back",
+            "a node that cannot send gets no reply",
             3,
             "pkill -INT -f '[d]octor --answer'; sleep 0.2; quorate doctor --peers --seconds 3",
         )
         .fails()
         .has(&["no reply from pacemaker01"])
         .check();
-    runner.step("a narrow interface", 2, "ip link set eth0 mtu 1300").check();
+    runner.step("an interface with a small MTU", 2, "ip link set eth0 mtu 1300").check();
     runner
         .step("the largest packet that passes is found", 1, ASK)
         .fails()
@@ -87,12 +87,12 @@ fn beside_the_engine(runner: &mut Walk) -> io::Result<()> {
         .check();
     answer_on(runner, &[2])?;
     runner
-        .step("peers are asked beside the engine's port", 1, ASK)
+        .step("peers are checked while the engine runs", 1, ASK)
         .any_status()
         .has(&["3 members", "(192.168.100.11) answers"])
         .check();
     runner
-        .step("findings for programs", 1, "quorate doctor --json")
+        .step("findings as JSON", 1, "quorate doctor --json")
         .fails()
         .has(&["\"format\": \"quorate-doctor\"", "\"level\": \"problem\""])
         .check();

@@ -65,7 +65,7 @@ fn refusals(runner: &mut Walk) {
     for command in ["crm_mon -1", "cibadmin -Q", "crmadmin -D", "stonith_admin -B pacemaker02"] {
         runner
             .step(
-                &format!("`{command}` tells a stranger why not"),
+                &format!("`{command}` explains the denied access"),
                 1,
                 &as_user("stranger", command),
             )
@@ -80,7 +80,7 @@ fn refusals(runner: &mut Walk) {
         .has(&["CS_ERR_ACCESS", "uidgid"])
         .check();
     runner
-        .step("nobody was fenced", 1, "crm_mon -1")
+        .step("no node was fenced", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
         .check();
     runner
@@ -148,7 +148,7 @@ fn files(runner: &mut Walk) {
     let dc = runner.dc(1).unwrap_or(1);
     runner
         .step(
-            "saved inputs are the group's to read, the log its to write",
+            "the group can read saved inputs and write the log",
             dc,
             "cd /var/lib/pacemaker; stat -c '%a %U:%G %n' pengine/* cib/cib.xml cib/cib.last \
          /var/log/pacemaker /var/log/pacemaker/pacemaker.log",
@@ -164,7 +164,7 @@ fn files(runner: &mut Walk) {
         .check();
     runner
         .step(
-            "nobody else may open a connection's files",
+            "other users cannot open a connection's files",
             1,
             "find /dev/shm -name 'qb-*' -perm /007",
         )

@@ -85,7 +85,7 @@ fn alerts(runner: &mut Walk) -> io::Result<()> {
     let show_alerts = "cat /var/lib/alerts/told";
     // One user runs everything on plain hosts.
     let user = if runner.lab.is_plain() { "" } else { "hacluster" };
-    runner.step("its node's alert tells of it, each recipient once", 1, show_alerts)
+    runner.step("its node alerts each recipient once", 1, show_alerts)
         .has(&[
             &format!(
                 "CRM_alert_desc='ok' *kind='resource' *node='pacemaker01' *recipient='first' *rsc='a' \
@@ -118,11 +118,11 @@ fn alerts(runner: &mut Walk) -> io::Result<()> {
     runner.step("  sleep", 1, "sleep 2; : >/run/lab/told").check();
     collect(runner);
     runner
-        .step("  told once to each recipient", 1, "grep -c attribute_name /run/lab/told")
+        .step("  each recipient is alerted once", 1, "grep -c attribute_name /run/lab/told")
         .has(&["2"])
         .check();
     runner
-        .step("  the writer tells of the selected one", 1, everywhere)
+        .step("  the writer sends an alert for the selected attribute", 1, everywhere)
         .has(&["attribute_name='tell' *attribute_value='7' *kind='attribute' *node='pacemaker01'"])
         .lacks(&["mute"])
         .check();
@@ -136,7 +136,7 @@ fn alerts(runner: &mut Walk) -> io::Result<()> {
         .step("its loss is confirmed by a human", 1, "stonith_admin --confirm pacemaker03")
         .check();
     runner
-        .step("  which is told as fencing", 1, show_alerts)
+        .step("  which raises a fencing alert", 1, show_alerts)
         .has(&["desc='Operation off of pacemaker03 by a human for stonith_admin*@pacemaker01: OK \
              (ref=*)' *kind='fencing' *node='pacemaker03' *rc='0' *task='st_notify_fence'"])
         .within(10)
@@ -253,7 +253,7 @@ fn suicide(runner: &mut Walk) -> io::Result<()> {
         .within(60)
         .check();
     let line = "crm_resource --wait; crm_attribute -n stonith-enabled -v true; crm_resource --wait";
-    runner.step("fencing is on, and nobody can do it", other, line).within(30).check();
+    runner.step("fencing is enabled without a device", other, line).within(30).check();
     let isolated = runner.host_of(1, "d").unwrap_or(1);
     let other = if isolated == 1 { 2 } else { 1 };
     runner.lab.partition(&[isolated])?;

@@ -49,7 +49,7 @@ fn unacknowledged_data(runner: &mut Walk) -> io::Result<()> {
     runner.step("a connection between hosts", 2, &line).check();
     runner.lab.plug_link(1, 0, false)?;
     let line = "touch /run/speak; until [ -e /run/spoken ]; do sleep 0.1; done";
-    runner.step("  whose last words are lost", 2, line).check();
+    runner.step("  with unacknowledged data", 2, line).check();
     runner.lab.power_off(2)?;
     let back = runner.power_on(2).and_then(|()| runner.lab.start_cluster(2));
     runner.lab.plug_link(1, 0, true)?;
@@ -90,9 +90,16 @@ fn failures(runner: &mut Walk) -> io::Result<()> {
     let moved = wait_until(Duration::from_secs(20), || {
         runner.host_of(1, "d").is_some_and(|place| place != first)
     });
-    runner.verdict("  really", moved.map(|_| ()).ok_or_else(|| "it is still there".into()));
+    runner.verdict(
+        "  it has left the first node",
+        moved.map(|_| ()).ok_or_else(|| "it is still there".into()),
+    );
     runner
-        .step("cleanup forgets", 1, "crm resource cleanup d && crm_resource --wait; crm_mon -1 -f")
+        .step(
+            "cleanup clears the failures",
+            1,
+            "crm resource cleanup d && crm_resource --wait; crm_mon -1 -f",
+        )
         .lacks(&["fail-count", "Failed Resource Actions"])
         .within(20)
         .check();
@@ -215,7 +222,7 @@ fn daemons(runner: &mut Walk) -> io::Result<()> {
     std::thread::sleep(Duration::from_secs(1));
     runner.lab.start(host, &["pacemakerd", "-f"], "/var/log/pacemakerd.out")?;
     runner
-        .step("  it takes its children back", host, "crm_mon -1")
+        .step("  it adopts the running daemons", host, "crm_mon -1")
         .has(&[
             "Online: [ pacemaker01 pacemaker02 pacemaker03 ]",
             &format!("d*Started {}", name(host)),

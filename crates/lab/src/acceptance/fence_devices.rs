@@ -155,7 +155,7 @@ fn fence(runner: &mut Walk, requester: usize, target: usize, action: &str) -> Re
     let timeout = Duration::from_secs(60);
     wait_until(timeout, || order.exists()).ok_or_else(|| {
         let why = fs::read_to_string(shared.join("said")).unwrap_or_default();
-        format!("no agent asks for {} to be switched off: {why}", name(target))
+        format!("no agent requested fencing of {}: {why}", name(target))
     })?;
     runner.lab.power_off(target).map_err(output)?;
     fs::remove_file(&order).map_err(output)?;
@@ -170,9 +170,9 @@ fn fence(runner: &mut Walk, requester: usize, target: usize, action: &str) -> Re
     // A target that rejoins before its peers have the result would be notified of its own fencing
     // and leave.
     wait_until(timeout, || history(runner, witness).len() > before)
-        .ok_or("the others do not hear of the result")?;
+        .ok_or("the other nodes did not receive the result")?;
     if order.exists() {
-        return Err("it is switched off once more".into());
+        return Err("the node was fenced twice".into());
     }
     runner.power_on(target).and_then(|()| runner.lab.start_cluster(target)).map_err(output)
 }
@@ -249,5 +249,5 @@ fn same_history(runner: &mut Walk) {
         one.len() >= 4 && one == two
     });
     let details = || format!("ours:\n{}\nDebian's:\n{}", one.join("\n"), two.join("\n"));
-    runner.verdict("both remember the same", same.map(|_| ()).ok_or_else(details));
+    runner.verdict("both have the same fencing history", same.map(|_| ()).ok_or_else(details));
 }

@@ -54,20 +54,20 @@ pub(super) fn agents_everywhere(runner: &Walk) -> io::Result<()> {
 /// The DC requests its own fencing from a device that cuts the power at once but replies late. The
 /// new DC requests fencing of the same node; one operation must serve both requests.
 fn coordinator(runner: &mut Walk) -> io::Result<usize> {
-    let dc = runner.dc(1).ok_or_else(|| io::Error::other("there is no coordinator"))?;
+    let dc = runner.dc(1).ok_or_else(|| io::Error::other("there is no DC"))?;
     let other = if dc == 1 { 2 } else { 1 };
     let line = format!("stonith_admin --reboot {} >/dev/null 2>&1 &", name(dc));
-    runner.step("the coordinator has itself fenced", dc, &line).check();
+    runner.step("the DC requests its own fencing", dc, &line).check();
     let order = runner.lab.shared().join("orders").join(name(dc));
     let asked = wait_until(Duration::from_secs(40), || order.exists());
     runner.verdict(
         "  after the first level failed, the second one cuts its power",
-        asked.map(|_| ()).ok_or_else(|| "nobody asked for it".into()),
+        asked.map(|_| ()).ok_or_else(|| "no agent requested it".into()),
     );
     runner.lab.power_off(dc)?;
     std::fs::remove_file(&order)?;
     runner
-        .step("  the others go on", other, "crm_mon -1")
+        .step("  the others keep running", other, "crm_mon -1")
         .has(&[&format!("OFFLINE: [ {} ]", name(dc)), "d*Started"])
         .lacks(&["UNCLEAN"])
         .within(60)
@@ -105,6 +105,6 @@ fn unfencing(runner: &mut Walk, back: usize) -> io::Result<()> {
         .within(60)
         .check();
     let strange = log.lines().find(|line| line.ends_with("by disk") && !every.contains(line));
-    runner.verdict("  by nobody else", strange.map_or(Ok(()), |line| Err(line.to_owned())));
+    runner.verdict("  and by no other node", strange.map_or(Ok(()), |line| Err(line.to_owned())));
     Ok(())
 }

@@ -78,7 +78,7 @@ fn configure(runner: &mut Walk) {
     runner
         .step("property stonith-enabled=false", 1, "crm configure property stonith-enabled=false")
         .check();
-    runner.step("crm_verify is content", 1, "crm_verify -L -V").lacks(&["error"]).check();
+    runner.step("crm_verify finds no errors", 1, "crm_verify -L -V").lacks(&["error"]).check();
     runner
         .step("ra classes", 1, "crm ra classes")
         .has(&["lsb", "ocf / *heartbeat*pacemaker", "service", "stonith"])

@@ -39,7 +39,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
                 crm configure && crm_resource --wait";
     runner.step("two services", 1, line).within(20).check();
     let Some(victim) = runner.host_of(1, "web") else {
-        return Err(io::Error::other("no host says that it runs web"));
+        return Err(io::Error::other("no host is running web"));
     };
     runner
         .step("nothing has failed yet", victim, &crm("history </dev/null"))
@@ -54,7 +54,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
         .check();
     for n in &others {
         let summary = runner
-            .step(&format!("{} tells what happened", name(*n)), *n, &crm("history </dev/null"))
+            .step(&format!("{} reports the incident", name(*n)), *n, &crm("history </dev/null"))
             .has(&[
                 "Incident of *ago, over after *",
                 &format!("failed *{} was lost", name(victim)),
@@ -72,7 +72,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     }
     pages(runner, others[0], victim);
     let Some(place) = runner.host_of(others[0], "web") else {
-        return Err(io::Error::other("no host says that it runs web now"));
+        return Err(io::Error::other("no host is running web now"));
     };
     for n in &others {
         runner.step("  which was two minutes ago", *n, AGE).check();
@@ -82,7 +82,11 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
         .within(10)
         .check();
     runner
-        .step("  that is told now", others[1], &crm("history refresh && crm history incident"))
+        .step(
+            "  the failure is reported",
+            others[1],
+            &crm("history refresh && crm history incident"),
+        )
         .has(&[&format!("failed *monitor of mail on {}: not running", name(place))])
         .has(&[&format!("away *mail * s: on {} again", name(place))])
         .lacks(&["was lost"])
@@ -128,7 +132,7 @@ fn report(runner: &mut Walk, n: usize, place: usize) {
     let line =
         "cd /var/tmp && crm -H all.tar.bz2 history incident && crm -H all.tar.bz2 history info";
     runner
-        .step("  tells the same", n, line)
+        .step("  shows the same incident", n, line)
         .has(&[&format!("failed *monitor of mail on {}: not running", name(place))])
         .has(&["Source: all.tar.bz2", "Nodes: pacemaker0* pacemaker0*"])
         .check();

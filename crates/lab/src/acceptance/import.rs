@@ -173,7 +173,7 @@ fn migrate(runner: &mut Walk, old: &OldCluster) -> io::Result<()> {
         .within(60)
         .check();
     if old.fails_back {
-        serves(runner, 2, 1, "  the service goes home", old);
+        serves(runner, 2, 1, "  the service fails back", old);
     } else {
         runner.step("  everything is settled", 2, "crm_resource --wait").check();
         serves(runner, 2, 2, "  the service stays where it is", old);

@@ -29,7 +29,7 @@ fn broken_configurations(runner: &mut Walk) -> io::Result<()> {
     runner.lab.power_on(1)?;
     for (what, conf, patterns) in [
         (
-            "a value that is no number",
+            "a non-numeric value",
             MODERN_CONF.replace("token: 1000", "token: banana"),
             vec!["totem.token", "banana"],
         ),
@@ -82,7 +82,7 @@ fn broken_updates(runner: &mut Walk) {
         ("an unknown element", "<nonsense id=\"x\"/>"),
         ("a primitive without a class", "<primitive id=\"x\" type=\"Dummy\"/>"),
         (
-            "an id that is no id",
+            "an invalid ID",
             "<primitive id=\"1 2\" class=\"ocf\" provider=\"pacemaker\" type=\"Dummy\"/>",
         ),
         ("half an element", "<primitive id=\"x\" class=\"ocf\""),
@@ -131,7 +131,7 @@ fn noise(runner: &mut Walk) -> io::Result<()> {
     runner.step(&format!("random bytes at the IPC sockets for {seconds} s"), 1, &storm).check();
     let packets = udp.join().unwrap_or(0);
     let enough =
-        if packets > 100 { Ok(()) } else { Err(format!("{packets} packets are no flood")) };
+        if packets > 100 { Ok(()) } else { Err(format!("only {packets} packets were sent")) };
     runner.verdict(&format!("{packets} random packets at the totem ports"), enough);
     let after = pids(runner);
     let alive = if before == after && before.lines().count() >= 8 {
@@ -141,7 +141,7 @@ fn noise(runner: &mut Walk) -> io::Result<()> {
     };
     runner.verdict("no daemon died of it", alive);
     let grown = growth(&memory_before, &memory(runner));
-    runner.verdict("no daemon grew by it", grown);
+    runner.verdict("daemon memory stayed bounded", grown);
     let formed = wait_until(Duration::from_secs(30), || {
         runner.lab.sh(1, "crm_mon -1").is_ok_and(|output| {
             output.text.contains("Online: [ pacemaker01 pacemaker02 pacemaker03 ]")

@@ -53,9 +53,9 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     load(runner, "large messages too", "60000", |_| Ok(()))?;
     // Senders at full speed must not overrun the readers.
     let words = ["-d", "3", "-w", "0", "-s", "60000"];
-    load_with(runner, "a flood of them disconnects nobody", &words, |_| Ok(()))?;
+    load_with(runner, "a flood of them disconnects no client", &words, |_| Ok(()))?;
     runner
-        .step("and no reader was given up", 1, "cat /var/log/corosync.out")
+        .step("and no reader was dropped", 1, "cat /var/log/corosync.out")
         .lacks(&["is not reading"])
         .check();
     fairness(runner)?;
@@ -82,7 +82,7 @@ fn members(runner: &mut Walk, name: &str, host: usize, count: usize) {
 
 fn both_links(runner: &mut Walk) {
     runner
-        .step("both links connect everybody", 1, "corosync-cfgtool -s -b")
+        .step("both links connect all nodes", 1, "corosync-cfgtool -s -b")
         .has(&["LINK ID 0 udp", "LINK ID 1 udp", "status*= n33"])
         .lacks(&["status*1"])
         .within(15)
@@ -136,13 +136,13 @@ fn on_all(
     }
     sleep(Duration::from_secs(1));
     meanwhile(runner)?;
-    let output = running.into_iter().map(|child| {
+    let outputs = running.into_iter().map(|child| {
         let output = child.wait_with_output()?;
         let mut text = String::from_utf8_lossy(&output.stdout).into_owned();
         text.push_str(&String::from_utf8_lossy(&output.stderr));
         Ok(text)
     });
-    output.collect()
+    outputs.collect()
 }
 
 /// Checks fairness among six clients (more than most labs have CPUs) that send short messages at
@@ -169,7 +169,7 @@ fn fairness(runner: &mut Walk) -> io::Result<()> {
         }
         result = Err(output.join("\n"));
     }
-    runner.verdict("in a flood everybody has a turn", result);
+    runner.verdict("no sender starves in a flood", result);
     Ok(())
 }
 
@@ -240,7 +240,7 @@ fn wrong_key(runner: &mut Walk) -> io::Result<()> {
     let result = counted.map(|_| ()).ok_or_else(|| format!("{} packets", failures(runner, 1)));
     runner.verdict("packets of a wrong key are counted", result);
     runner
-        .step("it does not get in", 1, "corosync-quorumtool -s; corosync-cfgtool -s")
+        .step("the node cannot join", 1, "corosync-quorumtool -s; corosync-cfgtool -s")
         .has(&["Nodes:*2", "nodeid:*3:*disconnected"])
         .any_status()
         .check();

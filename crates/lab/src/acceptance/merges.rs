@@ -45,14 +45,14 @@ fn merge(runner: &mut Walk, isolated: usize) -> io::Result<()> {
         .within(60)
         .check();
     runner
-        .step("  the others go on", others[0], "crm_mon -1")
+        .step("  the others keep running", others[0], "crm_mon -1")
         .has(&["partition with quorum", &format!("OFFLINE: [ {} ]", name(isolated)), "d*Started"])
         .within(60)
         .check();
     runner.lab.heal()?;
     for n in [isolated, others[0], others[1]] {
         runner
-            .step(&format!("  mended, says {}", name(n)), n, "crm_mon -1")
+            .step(&format!("  healed, as seen by {}", name(n)), n, "crm_mon -1")
             .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]", "partition with quorum"])
             .within(60)
             .check();

@@ -47,27 +47,27 @@ use score::Score;
 type Scenario = (&'static str, &'static str, fn(&mut Walk) -> io::Result<()>);
 
 const SCENARIOS: &[Scenario] = &[
-    ("start", "a machine on which something is missing: it is named", start::run),
+    ("start", "startup errors on a misconfigured host", start::run),
     ("engine", "every generation of corosync.conf, and the engine's tools", engine::run),
     ("clients", "a C program that calls every function of Corosync's libraries", clients::run),
     ("knet", "two links, encrypted: lost networks, wrong and new keys", knet::run),
     ("nozzle", "a network device over the links, ours and Debian's", nozzle::run),
-    ("pload", "the load test that ends engines of both kinds", pload::run),
+    ("pload", "the built-in load test, on our engine and Debian's", pload::run),
     ("mixed", "rings of ours and Debian's engines: order, faults, replacement", mixed::run),
     ("handbook", "the handbook, command by command; power cuts", handbook::run),
     ("handbook-knet", "the handbook on encrypted links", handbook::run_on_knet),
     ("notes", "groups, rules, standby, clones, promotable clones, services", notes::run),
     ("faults", "failing resources, partitions, killed daemons", faults::run),
     ("events", "alerts, systemd units, suicide, questions without a DC", events::run),
-    ("merges", "partitions that mend", merges::run),
-    ("doctor", "what breaks clusters is found and named", doctor::run),
-    ("report", "secrets brought to all nodes, a report from all nodes without any", report::run),
+    ("merges", "healing of partitions", merges::run),
+    ("doctor", "quorate doctor finds network and configuration faults", doctor::run),
+    ("report", "cibsecret distributes secrets; crm_report omits them", report::run),
     ("shell", "crm cluster and crm corosync: services and files of all nodes", shell::run),
-    ("history", "what happened: from the nodes, and from a report", history::run),
-    ("import", "clusters of Heartbeat, cman, keepalived and Corosync 1 move over", import::run),
-    ("outside", "tools beyond the cluster, over TLS and in clear text", outside::run),
-    ("doors", "who may connect to which daemon, and do what there", doors::run),
-    ("text", "control characters, broken files, full disks: named, never stored raw", text::run),
+    ("history", "crm history, from live nodes and from a report", history::run),
+    ("import", "migration from Heartbeat, cman, keepalived and Corosync 1", import::run),
+    ("outside", "remote administration over TLS and in clear text", outside::run),
+    ("doors", "access control of the daemons", doors::run),
+    ("text", "control characters, invalid files, full disks", text::run),
     (
         "changes",
         "several administrators change the configuration; nothing acknowledged is lost",
@@ -75,20 +75,20 @@ const SCENARIOS: &[Scenario] = &[
     ),
     ("files", "tools write into the file that CIB_file names; pcs on top of them", files::run),
     ("remote", "remote nodes and guests: tools, moves, losses; ours among Debian's", remote::run),
-    ("bundles", "a service in containers, ours beside Debian's", remote::bundles::run),
+    ("bundles", "a service in containers, compared with Debian's", remote::bundles::run),
     (
         "progress",
         "transitions that repeat, slow agents, late monitors: the cluster goes on",
         progress::run,
     ),
-    ("fencing", "levels, a leader that is the target, unfencing, slow switches", fencing::run),
+    ("fencing", "levels, fencing of the originator, unfencing, slow devices", fencing::run),
     (
         "fence-devices",
         "devices of every kind and origin, secrets; fencing mixed with Debian's",
         fence_devices::run,
     ),
     ("versions", "clusters of several releases: theirs and our earlier ones", versions::run),
-    ("pages", "the documentation's examples print what it shows", pages::run),
+    ("pages", "the documentation's examples match the real output", pages::run),
     ("input", "bad configuration, bad updates, random bytes", input::run),
 ];
 
@@ -102,12 +102,12 @@ const NEEDS: &[(&str, &str)] = &[
     ("nozzle", "network devices"),
     ("pload", "Debian's engine, whose paths are fixed"),
     ("mixed", "networks that fail, and Debian's engine"),
-    ("handbook", "an address on a card"),
-    ("handbook-knet", "an address on a card"),
-    ("notes", "an address on a card"),
+    ("handbook", "a network interface"),
+    ("handbook-knet", "a network interface"),
+    ("notes", "a network interface"),
     ("merges", FAILING_NETWORK),
-    ("doctor", "cards with addresses and limits of their own"),
-    ("import", "addresses on a card"),
+    ("doctor", "network interfaces with their own addresses and MTUs"),
+    ("import", "network interfaces"),
     ("outside", "other users"),
     ("doors", "other users"),
     ("remote", FAILING_NETWORK),
@@ -166,7 +166,7 @@ pub fn run(tree: &Path, names: &[String]) -> io::Result<bool> {
         }
         runner.uses_knet = false;
         if let Err(error) = scenario(&mut runner) {
-            runner.verdict(name, Err(format!("the scenario could not go on: {error}")));
+            runner.verdict(name, Err(format!("the scenario was aborted: {error}")));
         }
         println!("   ({:.0} s)", begun.elapsed().as_secs_f64());
     }

@@ -63,7 +63,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
         .check();
     runner
         .step(
-            "the blank behind # gets a helpful error",
+            "a space after # gives a helpful error",
             1,
             "crm configure location bad webservice rule 50: '#' uname eq pacemaker02",
         )

@@ -83,11 +83,11 @@ fn reloads(runner: &mut Walk, conf: &str) -> io::Result<()> {
     reload(runner, "gives it another address", &moved, device, &["inet 192.168.60.1/24"])?;
     let wrong = conf.replace("ipprefix: 24", "ipprefix: 31");
     let text = "error*[TOTEM ] nozzle IP address prefix must be >= 8 and <= 30 (got 31)";
-    reload(runner, "with a mistake is told", &wrong, log, &[text])?;
+    reload(runner, "with an invalid prefix logs an error", &wrong, log, &[text])?;
     runner.step("and changes nothing", 1, device).has(&["inet 192.168.60.1/24"]).check();
     reload(runner, "takes it away", KNET_CONF, device, &["does not exist"])?;
     runner
-        .step("after the scripts for that", 1, "tail -n 2 /var/log/nozzle-scripts")
+        .step("after running the down scripts", 1, "tail -n 2 /var/log/nozzle-scripts")
         .has(&["down.d state UNKNOWN", "post-down.d state DOWN"])
         .within(10)
         .check();

@@ -97,8 +97,8 @@ fn certified(runner: &mut Walk) {
         .within(30)
         .check();
     for (what, ca, who) in [
-        ("  a client that another one signed is refused", "ca", "other"),
-        ("  a server that another one signed is refused", "other", "tool"),
+        ("  an untrusted client certificate is rejected", "ca", "other"),
+        ("  an untrusted server certificate is rejected", "other", "tool"),
     ] {
         runner
             .step(what, OUTSIDE, &call(ca, who))
@@ -110,7 +110,7 @@ fn certified(runner: &mut Walk) {
     let line = format!("CIB_server={} crm_attribute -n x -G", address(CERTIFIED));
     let line = outside(4001, "hacluster", PASSWORD, &line);
     runner
-        .step("  and so is one without", OUTSIDE, &line)
+        .step("  and so is a client without a certificate", OUTSIDE, &line)
         .fails()
         .lacks(&["*value=4000"])
         .within(30)
@@ -121,7 +121,7 @@ fn access(runner: &mut Walk, what: &str, port: u16) {
     let attribute = if port == 4000 { "remote-clear-port" } else { "remote-tls-port" };
     let line = outside(port, "hacluster", PASSWORD, "cibadmin -Q -o nodes");
     runner
-        .step(&format!("{what}: nobody listens yet"), OUTSIDE, &line)
+        .step(&format!("{what}: the port is still closed"), OUTSIDE, &line)
         .fails()
         .has(&["*Transport endpoint is not connected"])
         .within(30)
@@ -160,7 +160,7 @@ fn access(runner: &mut Walk, what: &str, port: u16) {
         .check();
     for (who, user, password) in [
         ("a wrong password", "hacluster", "wrong"),
-        ("nobody known", "nobody-knows", PASSWORD),
+        ("an unknown user", "nobody-knows", PASSWORD),
         ("no member of haclient", "bob", ANN_PASSWORD),
     ] {
         let line = outside(port, user, password, "cibadmin -Q");
@@ -181,7 +181,7 @@ fn acls(runner: &mut Walk) {
     let line = "crm configure property enable-acl=true && cibadmin -C -o configuration -X \
                 '<acls><acl_role id=\"look\"><acl_permission id=\"look-all\" kind=\"read\" xpath=\"/cib\"/>\
                 </acl_role><acl_target id=\"ann\"><role id=\"look\"/></acl_target></acls>'";
-    runner.step("ann may look", 1, line).check();
+    runner.step("ann has read access", 1, line).check();
     let line = outside(4001, "ann", ANN_PASSWORD, "crm_attribute -n x -G");
     runner.step("  and does", OUTSIDE, &line).has(&["*value=4000"]).within(30).check();
     for words in ["-n x -v anns", "-n x -D"] {
@@ -204,7 +204,7 @@ fn unauthenticated_clients(runner: &mut Walk) {
          [ $? != 124 ] || echo one stayed' & done; wait"
     );
     runner
-        .step("forty strangers who say nothing are sent away", OUTSIDE, &hold)
+        .step("40 idle unauthenticated connections are closed", OUTSIDE, &hold)
         .lacks(&["stayed"])
         .check();
     let noise = format!(
@@ -215,7 +215,7 @@ fn unauthenticated_clients(runner: &mut Walk) {
     let line = outside(4001, "hacluster", PASSWORD, "crm_attribute -n x -G");
     // Retry: the last of those connections may still count towards the limit.
     runner
-        .step("  then who has the password comes in", OUTSIDE, &line)
+        .step("  a valid client can still log in", OUTSIDE, &line)
         .has(&["*value=4000"])
         .within(60)
         .check();

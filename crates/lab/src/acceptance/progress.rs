@@ -27,7 +27,7 @@ fn nothing_to_wait_for(runner: &mut Walk) {
                 op monitor interval=10s start-delay=6min timeout=20s";
     runner.step("a monitor that begins in six minutes", 1, line).check();
     runner
-        .step("  keeps nobody waiting", 1, "crmadmin -S $(crmadmin -D | sed 's/.*: //;s/ .*//')")
+        .step("  does not block the DC", 1, "crmadmin -S $(crmadmin -D | sed 's/.*: //;s/ .*//')")
         .has(&["S_IDLE"])
         .within(30)
         .check();
@@ -54,7 +54,7 @@ fn repeated_failure(runner: &mut Walk) -> io::Result<()> {
     }
     const WARNING: &str = "broken_start_0 fails again and again on pacemaker02";
     runner
-        .step("a start that fails for ever is slowed down, and crm_mon says so", 3, "crm_mon -1")
+        .step("a start that keeps failing backs off, and crm_mon reports it", 3, "crm_mon -1")
         .has(&[&format!("Slowed down: {WARNING} (* times); "), "a*Started", "late*Started"])
         .within(90)
         .check();
@@ -84,7 +84,7 @@ fn repeated_failure(runner: &mut Walk) -> io::Result<()> {
     let line = "crm_resource -r broken -p fail_start_on -v nobody";
     runner.step("the cause is removed", 1, line).check();
     runner
-        .step("  the resource starts, and nothing is slowed down", 1, "crm_mon -1")
+        .step("  the resource starts, and the retry delay is reset", 1, "crm_mon -1")
         .has(&["broken*Started pacemaker02"])
         .lacks(&["Slowed down"])
         .within(30)

@@ -59,7 +59,7 @@ fn secrets(runner: &mut Walk) {
         ])
         .check();
     runner
-        .step("  the CIB has it not", 1, "cibadmin -Q -o resources")
+        .step("  it is not in the CIB", 1, "cibadmin -Q -o resources")
         .has(&["name=\"passwd\" value=\"lrm://\""])
         .lacks(&[IN_FILE])
         .check();
@@ -74,7 +74,7 @@ fn secrets(runner: &mut Walk) {
                 crm_resource --move -r keen -N pacemaker03 --force && crm_resource --wait";
     runner.step("the agent gets it, on a node it was brought to", 1, line).within(20).check();
     let line = format!("grep -x OCF_RESKEY_passwd={IN_FILE} /run/lab/keen");
-    runner.step("  its very bytes", 3, &line).within(10).check();
+    runner.step("  byte for byte", 3, &line).within(10).check();
     for (name, commands) in [
         ("unstash and stash", "unstash keen passwd|stash keen passwd"),
         ("-C leaves the CIB alone", "-C set other key v|-C get other key|-C delete other key"),
@@ -90,7 +90,7 @@ fn secrets(runner: &mut Walk) {
     runner.step("  as the shell shows it", 2, &line).has(&[IN_FILE]).check();
     let line = format!("{PATH} cibsecret get keen nosuch; [ $? = 78 ]");
     runner
-        .step("cibsecret: what is no secret", 1, &line)
+        .step("cibsecret: an unknown parameter", 1, &line)
         .has(&["ERROR: *nothing to check"])
         .check();
 }
@@ -158,7 +158,7 @@ fn report(runner: &mut Walk) {
          crm_report {from} -S -M -d one && ls one && crm_report -S {from} -d one; [ $? = 1 ]"
     );
     runner
-        .step("nodes that are named; one that is nowhere", 1, &line)
+        .step("an explicit node list with an unknown node", 1, &line)
         .has(&["WARN: nowhere is not part of this report", "pacemaker02", "already exists"])
         .lacks(&["pacemaker03"])
         .check();

@@ -101,12 +101,12 @@ fn services(runner: &mut Walk) {
         .within(60)
         .check();
     runner
-        .step("a stranger is not started", 1, &crm("cluster start nosuch"))
+        .step("an unknown node is rejected", 1, &crm("cluster start nosuch"))
         .has(&["ERROR: cluster.start: Node \"nosuch\" is not a cluster node"])
         .fails()
         .check();
     runner
-        .step("a node is in one cluster", 1, &crm("cluster init -y"))
+        .step("init refuses a host that is already a node", 1, &crm("cluster init -y"))
         .has(&["this host is already in use", "ERROR: cluster.init: nothing was changed"])
         .fails()
         .check();

@@ -36,13 +36,13 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
          quorate doctor -c /tmp/log"
     );
     runner
-        .step("the doctor misses the folder of the log", 1, &line)
+        .step("the doctor reports the missing log directory", 1, &line)
         .has(&["the folder for its log, /var/log/no, is missing"])
         .fails()
         .check();
     runner.lab.start(1, &["python3", "-c", LISTEN], "/var/log/listen.out")?;
     runner
-        .step("and sees who has the port", 1, "quorate doctor")
+        .step("and the port in use", 1, "quorate doctor")
         .has(&["another program uses UDP port 5405 on 192.168.100.10"])
         .fails()
         .within(10)

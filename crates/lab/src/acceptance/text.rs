@@ -54,7 +54,7 @@ fn old_document(runner: &mut Walk) -> io::Result<()> {
     runner.power_on(1)?;
     runner
         .step(
-            "a document of old holds a raw control character",
+            "an old CIB contains a raw control character",
             1,
             "mkdir -p /var/lib/pacemaker/cib && cd /var/lib/pacemaker/cib && \
          cibadmin --empty > /tmp/old.xml && CIB_file=/tmp/old.xml crm_attribute -n old -v @red && \
@@ -71,7 +71,7 @@ fn old_document(runner: &mut Walk) -> io::Result<()> {
         .check();
     runner
         .step(
-            "the file is in order, which is said once",
+            "the file is repaired, and this is logged once",
             1,
             &format!(
                 "sed 's/\\t/ /g' /var/lib/pacemaker/cib/cib.xml | {HAS_CONTROLS} && exit 1; \
@@ -133,7 +133,7 @@ fn agents(runner: &mut Walk) {
         .within(60)
         .check();
     runner.step(
-        "the document is one for everybody",
+        "the CIB has no raw control characters",
         2,
         &format!("cibadmin -Q > /tmp/all.xml; xmllint --noout /tmp/all.xml && ! {HAS_CONTROLS} /tmp/all.xml"),
     )
@@ -148,7 +148,7 @@ fn agents(runner: &mut Walk) {
 
 fn full_disk(runner: &mut Walk) {
     runner.step(
-        "a full disk is named, and the file is the old one",
+        "a full disk is reported, and the file is unchanged",
         1,
         "mkdir -p /mnt/full && mount -t tmpfs -o size=16k none /mnt/full && \
          cibadmin --empty > /mnt/full/f.xml && cp /mnt/full/f.xml /tmp/before.xml && \
@@ -167,7 +167,7 @@ fn reasons(runner: &mut Walk) {
         full_disk(runner);
     }
     runner.step(
-        "a document that is not well-formed is named with the place",
+        "malformed XML is reported with its position",
         1,
         "printf '<cib>\\n  <a>\\n</cib>' > /tmp/bad.xml; CIB_file=/tmp/bad.xml crm_attribute -n a -G",
     )
@@ -175,7 +175,7 @@ fn reasons(runner: &mut Walk) {
     .has(&["/tmp/bad.xml: not well-formed: line 3*</a>*"])
     .check();
     runner.step(
-        "a request over the limit is told how to raise it",
+        "the error for an oversized request explains the limit",
         1,
         "{ printf '<primitive id=\"big\" class=\"ocf\" provider=\"heartbeat\" type=\"Dummy\" description=\"'; \
          head -c 600000 /dev/urandom | od -An -tx1 -v | tr -d ' \\n'; printf '\"/>'; } > /tmp/big.xml; \
@@ -186,7 +186,7 @@ fn reasons(runner: &mut Walk) {
     .check();
     runner
         .step(
-            "300 MB of nothing is refused at once",
+            "300 MB of zeros are rejected at once",
             1,
             "truncate -s 300M /tmp/nothing.xml; CIB_file=/tmp/nothing.xml timeout 5 crm_mon -1",
         )

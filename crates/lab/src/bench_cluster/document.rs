@@ -94,7 +94,7 @@ impl Cluster<'_> {
         if there < last {
             let host = name(1);
             return Err(io::Error::other(format!(
-                "a change is lost: client {client} was told of {last}, {host} has {there}"
+                "a change is lost: client {client} last wrote {last}, {host} has {there}"
             )));
         }
         Ok(output.lines().count())

@@ -50,7 +50,10 @@ impl Cluster<'_> {
         }
         let place = std::env::var("QUORATE_REMOTED").unwrap_or_else(|_| OURS.to_owned());
         std::fs::copy(&place, self.lab.shared().join("pacemaker-remoted")).map_err(|error| {
-            io::Error::new(error.kind(), format!("{place}: {error} (QUORATE_REMOTED says where)"))
+            io::Error::new(
+                error.kind(),
+                format!("{place}: {error} (set QUORATE_REMOTED to its path)"),
+            )
         })?;
         Ok("/run/lab/pacemaker-remoted".to_owned())
     }

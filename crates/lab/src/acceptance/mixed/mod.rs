@@ -276,7 +276,7 @@ impl<'a> Ring<'a> {
         let (ended, nodes) = (ended.clone().count(), ended.map(|r| r.node).collect::<Vec<_>>());
         if ended != 3 {
             let found = found.join("\n");
-            return Err(format!("talkers ended in order: {nodes:?}, not all three\n{found}"));
+            return Err(format!("clients that exited cleanly: {nodes:?}, not all three\n{found}"));
         }
         if !found.is_empty() {
             return Err(found.join("\n"));
@@ -361,10 +361,10 @@ fn power_cuts_and_partition(ring: &mut Ring<'_>, settings: &Settings) -> Result<
         ring.wait_for_members(&format!("host {n} comes back"), &[1, 2, 3], 3)?;
     }
     ring.part(1)?;
-    ring.wait_for_members("the network parts", &[2, 3], 2)?;
-    ring.wait_for_members("the network parts", &[1], 1)?;
+    ring.wait_for_members("the network is partitioned", &[2, 3], 2)?;
+    ring.wait_for_members("the network is partitioned", &[1], 1)?;
     ring.merge(1)?;
-    ring.wait_for_members("the network is one again", &[1, 2, 3], 3)
+    ring.wait_for_members("the partition heals", &[1, 2, 3], 3)
 }
 
 /// Replaces Debian's engine with ours, node by node.

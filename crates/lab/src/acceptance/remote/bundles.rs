@@ -70,7 +70,7 @@ pub(in super::super) fn run(runner: &mut Walk) -> io::Result<()> {
     }
     for ((when, mine), (_, other)) in mine.iter().zip(&other?) {
         let result = if mine == other { Ok(()) } else { Err(difference(mine, other)) };
-        runner.verdict(&format!("Debian's cluster tells the same of a bundle {when}"), result);
+        runner.verdict(&format!("Debian's cluster reports the same for a bundle {when}"), result);
     }
     Ok(())
 }

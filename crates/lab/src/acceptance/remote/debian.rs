@@ -15,7 +15,7 @@ const WATCHED: Duration = Duration::from_secs(3);
 pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     if !Path::new("/usr/sbin/pacemakerd").exists() {
         println!(
-            "SKIPPED: Debian's pacemaker is not installed here, so NO remote node is tried beside it"
+            "SKIPPED: Debian's pacemaker is not installed here, so NO remote node is tested with it"
         );
         return Ok(());
     }
@@ -109,8 +109,12 @@ fn remote_stays(runner: &mut Walk, daemon: &str) -> io::Result<()> {
                  crm_resource -r far -m -p target-role -v Started; crm_resource --wait --timeout=40; \
                  crm_mon -1";
     runner.step("our DC has resources stopped and started there", 2, again).has(&healthy).check();
-    runner.step("tools there work on", REMOTE_HOST, "crm_node -n").has(&["rem"]).within(10).check();
-    is_quiet(runner, "our DC is content");
+    runner
+        .step("tools there still work", REMOTE_HOST, "crm_node -n")
+        .has(&["rem"])
+        .within(10)
+        .check();
+    is_quiet(runner, "our DC stays idle");
     Ok(())
 }
 

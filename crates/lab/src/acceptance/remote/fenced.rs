@@ -39,7 +39,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
          property stonith-enabled=true"
     );
     let line = format!("printf '%s\\n' '{lines}' | crm configure load update -");
-    runner.step("a remote node, a disk that nodes are let at, a switch", 1, &line).check();
+    runner.step("a remote node, an unfencing device and a power device", 1, &line).check();
     runner
         .step("the remote node runs its service", 1, "crm_mon -1")
         .has(&HEALTHY)
@@ -76,7 +76,7 @@ fn lost(runner: &mut Walk) -> io::Result<()> {
 /// `shutdown-lock` keeps resources on a stopped node, but remote connections are exempt.
 fn locked(runner: &mut Walk) -> io::Result<()> {
     let Some(holder) = runner.host_of(1, "far") else {
-        runner.verdict("somebody holds the connection", Err("nobody does".to_owned()));
+        runner.verdict("a node hosts the connection", Err("no node does".to_owned()));
         return Ok(());
     };
     let other = 3 - holder;
@@ -86,7 +86,7 @@ fn locked(runner: &mut Walk) -> io::Result<()> {
          crm configure location likes home 100: {}; crm_resource --wait",
         name(holder)
     );
-    runner.step("a resource beside the connection, and locks at shutdown", other, &line).check();
+    runner.step("shutdown-lock, and a resource on the same node", other, &line).check();
     let line = "kill $(pidof pacemakerd); while pidof pacemakerd; do sleep 0.1; done";
     runner.step("the node with both shuts down", holder, line).within(1).check();
     let connection = format!("far*Started {}", name(other));

@@ -34,7 +34,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
 /// Tests the daemon before any controller has connected.
 fn tools_alone(runner: &mut Walk) -> io::Result<()> {
     runner
-        .step("a port that is none is refused", REMOTE_HOST, &format!("{DAEMON} -p 99999"))
+        .step("an invalid port is rejected", REMOTE_HOST, &format!("{DAEMON} -p 99999"))
         .fails()
         .has(&["'99999' is not a valid port"])
         .check();
@@ -48,7 +48,7 @@ fn tools_alone(runner: &mut Walk) -> io::Result<()> {
         .check();
     runner
         .step(
-            "a second daemon does not get far",
+            "a second daemon fails to start",
             REMOTE_HOST,
             &format!("PCMK_stderr=yes {DAEMON} -p 4000"),
         )
@@ -118,7 +118,7 @@ fn never_stopped(runner: &mut Walk, name: &str) {
 
 fn failures(runner: &mut Walk) -> io::Result<()> {
     let Some(holder) = runner.host_of(1, "far") else {
-        runner.verdict("somebody holds the connection", Err("nobody does".to_owned()));
+        runner.verdict("a node hosts the connection", Err("no node does".to_owned()));
         return Ok(());
     };
     let other = 3 - holder;
@@ -126,7 +126,7 @@ fn failures(runner: &mut Walk) -> io::Result<()> {
     runner.step("the connection moves", 1, &line).check();
     let there = format!("far*Started pacemaker0{other}");
     runner.step("and is there", 1, "crm_mon -1").has(&[&there, ONLINE, RUNS]).within(30).check();
-    runner.step("tools work on", REMOTE_HOST, "crm_node -n").has(&["far"]).within(10).check();
+    runner.step("tools still work", REMOTE_HOST, "crm_node -n").has(&["far"]).within(10).check();
     never_stopped(runner, "the service did not notice");
 
     runner.lab.power_off(other)?;
@@ -144,7 +144,7 @@ fn failures(runner: &mut Walk) -> io::Result<()> {
         .has(&["Online: [ pacemaker01 pacemaker02 ]", ONLINE])
         .within(60)
         .check();
-    runner.step("the way is free again", 1, "crm_resource --clear -r far").check();
+    runner.step("the move constraint is cleared", 1, "crm_resource --clear -r far").check();
 
     let line = "rm /run/Dummy-svc.state";
     runner.step("the service fails", REMOTE_HOST, line).check();
@@ -178,7 +178,7 @@ fn leaves(runner: &mut Walk) -> io::Result<()> {
     start_remoted(runner, DAEMON)?;
     // Otherwise the cluster would reconnect only at the next recheck or CIB change.
     runner
-        .step("it starts again, and somebody says so", 1, "crm_resource --refresh -r far")
+        .step("it restarts, and the connection is refreshed", 1, "crm_resource --refresh -r far")
         .check();
     runner
         .step("the remote node is back, and the service on it", 1, "crm_mon -1")
@@ -194,7 +194,7 @@ fn wrong_key(runner: &mut Walk) -> io::Result<()> {
         .check();
     install_key(runner, REMOTE_HOST, "another key")?;
     runner
-        .step("with another key it is started in vain", 1, "crm resource start far; crm_mon -1r")
+        .step("with a wrong key it fails to start", 1, "crm resource start far; crm_mon -1r")
         .any_status()
         .check();
     runner.step("and says why", 1, "crm_mon -1rf").has(&["far start*key"]).within(60).check();

@@ -87,7 +87,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
                 fenced: 0,
             };
             if let Err(error) = part(&mut cluster) {
-                cluster.runner.verdict(&name, Err(format!("it could not go on: {error}")));
+                cluster.runner.verdict(&name, Err(format!("the part was aborted: {error}")));
             }
         }
     }
@@ -160,7 +160,7 @@ impl Cluster<'_> {
     /// Stops a host's daemons cleanly and powers it off.
     fn stop(&mut self, n: usize) -> io::Result<()> {
         let line = format!("timeout {TIMEOUT} sh -c '{STOP}'");
-        self.runner.step(&format!("{} stops in order", name(n)), n, &line).check();
+        self.runner.step(&format!("{} stops cleanly", name(n)), n, &line).check();
         self.runner.lab.power_off(n)
     }
 

@@ -72,7 +72,7 @@ fn check_compatible(cluster: &mut Cluster<'_>, ours: usize) {
     let set = format!("3 value=\"{}\"", cluster.system.set);
     cluster
         .runner
-        .step("all nodes speak one feature set", other, line)
+        .step("all nodes have the same feature set", other, line)
         .has(&[&set])
         .within(20)
         .check();
@@ -110,7 +110,7 @@ fn attributes(cluster: &mut Cluster<'_>, n: usize, what: &str) {
         name(n)
     );
     runner
-        .step("  the CIB has them, but the private one", n, &line)
+        .step("  the CIB has all except the private one", n, &line)
         .has(&["name=\"now\"", "name=\"late\""])
         .lacks(&["name=\"private\""])
         .within(20)
@@ -251,7 +251,7 @@ pub(super) fn fence_by(
         .start(host, &["/bin/sh", "-c", line], "/var/log/fence.out")
         .map_err(output)?;
     wait_until(Duration::from_secs(TIMEOUT), || order.exists())
-        .ok_or("no agent asks for it to be switched off")?;
+        .ok_or("no agent requested its fencing")?;
     cluster.runner.lab.power_off(target).map_err(output)?;
     fs::remove_file(&order).map_err(output)?;
     cluster.fenced += 1;

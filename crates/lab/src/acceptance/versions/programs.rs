@@ -57,7 +57,7 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     }
     cluster.online("our daemons are on one of three nodes", &[1, 2, 3])?;
     cluster.configure(1)?;
-    cluster.runner.step("it comes to rest", 1, "crm_resource --wait --timeout=60").check();
+    cluster.runner.step("the cluster becomes idle", 1, "crm_resource --wait --timeout=60").check();
     same_answers(cluster, "commands print the same on both");
     let line = "pcs resource disable quote --wait=60 && pcs resource enable quote --wait=60 && pcs status resources";
     cluster.runner.step("pcs stops and starts a resource", 3, line).has(&["quote*Started"]).check();

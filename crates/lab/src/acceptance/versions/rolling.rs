@@ -27,7 +27,7 @@ pub(super) fn replace(
 
 pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     if cluster.newest.is_none() {
-        println!("SKIPPED: the newest release is not there, so NO cluster goes over ours to it");
+        println!("SKIPPED: the newest release is not there, so NO rolling upgrade is tested");
         return Ok(());
     }
     for n in 1..=3 {
