@@ -20,23 +20,23 @@ that says what became of each directive. It reads the files of
 
   Heartbeat            ha.cf, haresources, authkeys
   cman and rgmanager   cluster.conf
-  keepalived           keepalived.conf, one of each node
+  keepalived           keepalived.conf, one per node
   Corosync 1           corosync.conf, service.d/*, and Pacemaker's cib.xml or text for crm
   any of them          hosts, for the nodes' addresses
 
-and knows them by their content. NODE= says on which node a file was. No daemon is asked, and no
-cluster is changed.
+and detects the format from the content. NODE= names the node that a file comes from. The command
+does not contact or change any cluster.
 
   -o, --output DIR     write into this folder; - prints everything (default: a new folder, named \
   after
                        the cluster)
-  -h, --help           this text
+  -h, --help           show this help
 
 The folder gets corosync.conf, cluster.crm and report.txt: read the report first. `quorate \
 cluster create
 --from DIR` makes this machine the first node of the new cluster. docs/import.md has examples.
 
-Exit status: 0 done, 1 refused or not written, 64 wrong command line.
+Exit status: 0 done, 1 invalid input or write error, 64 usage error.
 ";
 
 /// Default output directory for a cluster without a name.
@@ -66,7 +66,7 @@ fn parse(args: &[String]) -> Result<Options, String> {
             }
             _ => match arg.strip_prefix("--output=") {
                 Some(value) => options.output = Some(value.to_owned()),
-                None => return Err(format!("no option `{arg}`; --help lists them")),
+                None => return Err(format!("unknown option `{arg}`; see --help")),
             },
         }
     }
@@ -74,7 +74,7 @@ fn parse(args: &[String]) -> Result<Options, String> {
         return Err("`--output` needs a folder".to_owned());
     }
     if options.files.is_empty() && !options.help {
-        return Err("name the old cluster's files; --help says which".to_owned());
+        return Err("no input files; --help lists the supported ones".to_owned());
     }
     Ok(options)
 }
@@ -142,7 +142,7 @@ fn new_folder(imported: &Imported) -> Result<PathBuf, String> {
     let name: String = name.chars().map(|c| if is_fit(c) { c } else { '-' }).collect();
     let name = if name.trim_matches('.').is_empty() { UNNAMED.to_owned() } else { name };
     if Path::new(&name).exists() {
-        return Err(format!("{name} is there already: choose another folder with --output"));
+        return Err(format!("{name} already exists: choose another folder with --output"));
     }
     Ok(PathBuf::from(name))
 }
@@ -154,7 +154,7 @@ fn write(folder: &Path, imported: &Imported) -> Result<(), String> {
         let path = folder.join(name);
         if fs::read(&path).is_ok_and(|old| old != text.as_bytes()) {
             return Err(format!(
-                "{} is there already, with another content: move it away, or choose another \
+                "{} already exists with different content: move it away, or choose another \
                  folder with --output. \
                  Nothing was written",
                 path.display()

@@ -282,7 +282,7 @@ pub fn decode(file: &str, bytes: Vec<u8>) -> Result<String, ImportError> {
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     if let Some(at) = text.find('\0') {
         let line = 1 + text[..at].matches('\n').count();
-        let why = "a byte of zero: this is no text; save the file as UTF-8";
+        let why = "the file contains a NUL byte; save the file as UTF-8";
         return Err(ImportError { file: file.to_owned(), line: Some(line), why: why.to_owned() });
     }
     Ok(text)

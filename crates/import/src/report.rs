@@ -182,7 +182,7 @@ fn change_over(out: &mut String, system: System, cluster: &Cluster) {
         format!(
             "On {all}: stop {stop}, and keep it from starting at boot (`systemctl disable`, \
              `chkconfig … off`): two systems \
-             would fight for the same addresses. From here on the services are away."
+             would fight for the same addresses. From here on the services are down."
         ),
         format!(
             "On {all}: `systemctl enable --now pacemaker`. On {first}: `crm configure load update \

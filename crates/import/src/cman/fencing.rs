@@ -243,12 +243,7 @@ fn record_outcome(
     for device in root.children_named("fencedevices").flat_map(Element::children) {
         let name = device.get("name").unwrap_or("");
         if uses.iter().any(|(known, _)| *known == name) {
-            attrs.carried(
-                ledger,
-                device,
-                &["option", "action"],
-                "the cluster tells the device what to do",
-            );
+            attrs.carried(ledger, device, &["option", "action"], "the cluster chooses the action");
             attrs.rest(ledger, device, |ledger, id| {
                 ledger.carried(id, format!("the fence device {name}"))
             });
@@ -281,7 +276,7 @@ fn record_outcome(
                         ledger,
                         device,
                         &["option", "action"],
-                        "the cluster tells the device what to do",
+                        "the cluster chooses the action",
                     );
                     attrs.rest(ledger, device, |ledger, id| {
                         ledger.carried(id, format!("the fence device {name}"))
@@ -292,7 +287,7 @@ fn record_outcome(
         }
         for unfence in node.children_named("unfence") {
             attrs.below(ledger, unfence, |ledger, id| {
-                ledger.not_needed(id, "agents that must give access back say so themselves");
+                ledger.not_needed(id, "agents that need unfencing declare it in their metadata");
             });
         }
     }

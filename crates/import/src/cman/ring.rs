@@ -59,7 +59,7 @@ fn nodes(draft: &mut Draft, attrs: &Attributes, root: &Element) -> Result<(), Im
             return Err(attrs.error_at(element, "a clusternode without a name"));
         };
         if cluster.has_node(name) {
-            return Err(attrs.error_at(element, format!("the node {name} is there already")));
+            return Err(attrs.error_at(element, format!("duplicate node {name}")));
         }
         let address = hosts.address_or_name(name);
         cluster.add_node(name, &address);

@@ -862,7 +862,7 @@ fn record_outcome(draft: &mut Draft, attrs: &Attributes, manager: &Element, shar
         ledger.dropped(id, Risk::Service, why);
     });
     attrs.rest(ledger, manager, |ledger, id| {
-        ledger.not_needed(id, "it was about rgmanager's own work")
+        ledger.not_needed(id, "it only affected rgmanager itself")
     });
     for events in manager.children_named("events") {
         attrs.below(ledger, events, |ledger, id| {

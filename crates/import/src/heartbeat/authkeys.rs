@@ -40,7 +40,7 @@ pub(super) fn import(draft: &mut Draft, inputs: &[&Input]) -> Result<(), ImportE
             }
         }
         let Some((line, number)) = chosen else {
-            return Err(ImportError::whole(&input.path, "no `auth NUMBER` says which key counts"));
+            return Err(ImportError::whole(&input.path, "no `auth NUMBER` line selects a key"));
         };
         if !methods.iter().any(|(_, _, known, _)| *known == number) {
             let why = format!("auth {number}: no line defines the key {number}");

@@ -142,7 +142,7 @@ fn compare(
         } else if own.iter().any(|known| known.name == line.name && known.args == line.args) {
             draft.ledger.carried(line.directive, format!("as in {}", first.path));
         } else {
-            let text = format!("{} says something else, and that is what counts now", first.path);
+            let text = format!("{} differs, and takes precedence", first.path);
             draft.ledger.different(line.directive, Risk::Low, text);
         }
     }
@@ -232,8 +232,7 @@ fn times(draft: &mut Draft, file: &File<'_>, own: &[Line]) -> Result<(), ImportE
             Risk::Low,
             format!(
                 "token: {token}: a silent node counts as dead after {} ms, not {silence} ms. \
-                 Shorter ones end \
-                 healthy rings under load",
+                 Shorter timeouts cause false failures under load",
                 token + consensus
             ),
         ),
@@ -254,7 +253,7 @@ fn times(draft: &mut Draft, file: &File<'_>, own: &[Line]) -> Result<(), ImportE
     }
     for line in own.iter().filter(|line| matches!(line.name.as_str(), "deadtime" | "warntime")) {
         if !ledger.has_outcome(line.directive) {
-            ledger.no_effect(line.directive, "a later line of the same name counted");
+            ledger.no_effect(line.directive, "a later line overrides it");
         }
     }
     Ok(())
@@ -378,16 +377,11 @@ fn directive(
         | "crmd_spawns_pengine"
         | "env"
         | "memreserve" => {
-            ledger.not_needed(id, "it was about Heartbeat's own processes");
+            ledger.not_needed(id, "it only affected Heartbeat's own processes");
         }
-        other => ledger.dropped(
-            id,
-            Risk::Low,
-            format!(
-                "`{other}` is not a directive of Heartbeat \
-            that is known here"
-            ),
-        ),
+        other => {
+            ledger.dropped(id, Risk::Low, format!("`{other}` is not a known Heartbeat directive"))
+        }
     }
     Ok(())
 }
@@ -427,7 +421,7 @@ fn respawn(draft: &mut Draft, node: &mut Node, line: &Line) {
         "dopd" => ledger.by_hand(
             id,
             Risk::Data,
-            "dopd told DRBD that its peer is out of date. In the DRBD resource: `fencing \
+            "dopd notified DRBD that its peer is out of date. In the DRBD resource: `fencing \
              resource-only;`, and the \
              handlers `fence-peer \"/usr/lib/drbd/crm-fence-peer.9.sh\";` and `unfence-peer \
              \"/usr/lib/drbd/crm-unfence-peer.9.sh\";`, which come with DRBD",
@@ -476,9 +470,7 @@ fn logging(draft: &mut Draft, own: &[Line]) {
             keys.push(pair("syslog_facility", value));
             ledger.carried(line.directive, format!("syslog_facility: {value}"));
         }
-        of_name.for_each(|line| {
-            ledger.no_effect(line.directive, "a later line of the same name counted")
-        });
+        of_name.for_each(|line| ledger.no_effect(line.directive, "a later line overrides it"));
     }
     keys.append(&mut cluster.logging);
     cluster.logging = keys;

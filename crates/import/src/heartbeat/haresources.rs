@@ -116,7 +116,7 @@ fn compare(
                     format!(
                         "an error in the old cluster: {} has {} as the owner of the same \
                          resources, so Heartbeat would \
-                         have started them on both nodes. They have no home now",
+                         have started them on both nodes. They now have no preferred node",
                         first.path, own.owner.1
                     ),
                 );
@@ -248,7 +248,7 @@ fn place(
             format!(
                 "an error in the old cluster: haresources names another owner on the other node, \
                  so Heartbeat would \
-                 have started {target} on both. It has no home now"
+                 have started {target} on both. It now has no preferred node"
             ),
         );
     } else if cluster.has_node(owner) || cluster.lacks_nodes {
@@ -259,14 +259,14 @@ fn place(
             List::Different,
             Risk::Service,
             format!(
-                "{target} has no home: give it one with `crm configure location`, if it needs one"
+                "{target} has no preferred node: give it one with `crm configure location`, if it needs one"
             ),
         );
         ledger.different(
             *id,
             Risk::Service,
             format!(
-                "{owner} is not a node of ha.cf: the resources had no home, and with \
+                "{owner} is not a node of ha.cf: the resources had no preferred node, and with \
                  auto_failback on they did not \
                  start by themselves. They start now, on any node"
             ),

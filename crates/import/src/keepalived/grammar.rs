@@ -213,7 +213,7 @@ impl Reader<'_> {
             let (wanted, is_other) = id.strip_prefix('^').map_or((id, false), |id| (id, true));
             let Some(own) = &self.id else {
                 let why = format!(
-                    "the line counts on some nodes only: say which one the file is for, as \
+                    "the line applies to some nodes only: say which one the file is for, as \
                      `{wanted}={}`, once for each \
                      node",
                     input.path
@@ -241,7 +241,7 @@ impl Reader<'_> {
                     ImportError::at(
                         &input.file(),
                         line,
-                        "~SEQ wants a name, a first number, a step and a last number",
+                        "~SEQ needs a name, a first number, a step and a last number",
                     )
                 })?
             };
@@ -285,8 +285,7 @@ impl Reader<'_> {
                 "_BANG" => Some("!".to_owned()),
                 "_INSTANCE" => self.id.clone(),
                 _ if name.starts_with("_RANDOM") => {
-                    let why = "a random value: nothing sensible can come out. Write the value \
-                               that it is to have";
+                    let why = "cannot import a random value; replace it with a fixed one";
                     return Err(ImportError::at(&input.file(), line, why));
                 }
                 _ => self.values.get(name).cloned(),
@@ -369,7 +368,7 @@ impl Reader<'_> {
                 return Ok(());
             }
             if depth == DEPTH_MAX {
-                return Err(at("files include each other without an end"));
+                return Err(at("includes are nested too deeply; check for a cycle"));
             }
             let names: Vec<&str> = files.iter().map(|file| file.path.as_str()).collect();
             draft.ledger.carried(directive, format!("read: {}", names.join(", ")));

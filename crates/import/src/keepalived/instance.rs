@@ -77,7 +77,7 @@ fn instance(host: usize, tree: &Statement) -> Result<Instance<'_>, ImportError> 
     let advert = match tree.get("advert_int") {
         None => 1000,
         Some(one) => milliseconds(one.arg(0)).filter(|time| *time > 0).ok_or_else(|| {
-            one.error_at(format!("advert_int wants seconds, not `{}`", one.arg(0)))
+            one.error_at(format!("advert_int needs a number of seconds, not `{}`", one.arg(0)))
         })?,
     };
     let adverts = tree.get("down_timer_adverts").map(Statement::number::<u64>).transpose()?;

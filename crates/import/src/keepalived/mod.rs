@@ -73,7 +73,7 @@ pub fn import(
         host.top.iter().for_each(|one| elsewhere(&mut draft.ledger, host, one));
     }
     for (directive, id) in excluded {
-        let why = format!("it counts only on {}", id.trim_start_matches('^'));
+        let why = format!("it applies only to {}", id.trim_start_matches('^'));
         if !draft.ledger.has_outcome(directive) {
             draft.ledger.no_effect(directive, why);
         }
@@ -128,7 +128,7 @@ fn elsewhere(ledger: &mut Ledger, host: &Host, top: &Statement) {
         }),
         name => below(ledger, top, |ledger, one| {
             let why = format!(
-                "`{name}` is not a word of keepalived that is known here: keepalived logs it, and \
+                "`{name}` is not a known keepalived keyword: keepalived logs it, and \
                  goes on without it"
             );
             ledger.no_effect(one.directive, why);
@@ -172,7 +172,7 @@ fn global(ledger: &mut Ledger, one: &Statement) {
             || name.contains("dbus") =>
         {
             below(ledger, one, |ledger, one| {
-                let why = "what happens in the cluster is told by `crm_mon` and by alerts (`crm \
+                let why = "cluster events are reported by `crm_mon` and by alerts (`crm \
                            configure alert`)";
                 ledger.dropped(one.directive, Risk::Low, why);
             });
@@ -180,7 +180,7 @@ fn global(ledger: &mut Ledger, one: &Statement) {
         }
         _ => {
             below(ledger, one, |ledger, one| {
-                ledger.not_needed(one.directive, "it was about keepalived's own work")
+                ledger.not_needed(one.directive, "it only affected keepalived itself")
             });
             return;
         }

@@ -160,8 +160,7 @@ fn silence(draft: &mut Draft, groups: &[Group<'_>]) {
             if is_least {
                 let what = format!(
                     "token: {token}: a silent node counts as dead after {} ms, not {silence} ms. \
-                     Shorter ones end healthy \
-                     rings under load",
+                     Shorter timeouts cause false failures under load",
                     token * 11 / 5
                 );
                 ledger.different(statement.directive, Risk::Low, what);

@@ -423,7 +423,7 @@ fn failback(draft: &mut Draft, group: &Group<'_>, has_weights: bool) -> Failback
                        they are to stay: `crm configure rsc_defaults resource-stickiness=1000`";
             ledger.no_effect(statement.directive, why);
         } else if one.priority < best.priority {
-            let why = "it counts on the node with the highest priority only";
+            let why = "it applies to the node with the highest priority only";
             ledger.no_effect(statement.directive, why);
         } else {
             failback = if has_weights { Failback::AlwaysStays } else { Failback::Stays };
@@ -541,7 +541,7 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
             ledger.dropped(statement.directive, Risk::Low, why);
             return;
         }
-        "smtp_alert" => "an alert of the cluster, if notification_email names somebody".to_owned(),
+        "smtp_alert" => "an alert of the cluster, if notification_email has a recipient".to_owned(),
         "garp_master_repeat" | "garp_master_refresh" if !statement.arg(0).is_empty() => {
             "arp_count, arp_count_refresh".to_owned()
         }
@@ -552,7 +552,7 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
             if matches!(word, "MASTER" | "BACKUP") {
                 ledger.not_needed(
                     statement.directive,
-                    "it was about the first moment only; the priorities decide",
+                    "it only set the initial state; the priorities decide",
                 );
             } else {
                 let why =
@@ -575,7 +575,7 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
                 .and_then(|id| id.number::<u8>().ok())
                 .unwrap_or(0);
             let what = format!(
-                "the addresses have the node's own MAC address now, and gratuitous ARP tells the \
+                "the addresses have the node's own MAC address now, and gratuitous ARP notifies the \
                  network of a move. For \
                  devices that ignore it: ocf:heartbeat:iface-macvlan with \
                  mac=00:00:5e:00:01:{id:02x} in front of the \
@@ -653,7 +653,7 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
         _ => {
             below(ledger, statement, |ledger, one| {
                 let why = format!(
-                    "`{name}` is not a word of keepalived that is known here: keepalived logs it, \
+                    "`{name}` is not a known keepalived keyword: keepalived logs it, \
                      and goes on without it"
                 );
                 ledger.no_effect(one.directive, why);

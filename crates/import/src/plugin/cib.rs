@@ -196,7 +196,7 @@ pub(super) fn record_outcome(draft: &mut Draft, id: Directive, section: &str, pa
             ledger.carried(id, "its attributes; numbers of nodes are those of corosync.conf now")
         }
         _ if has("heartbeat", "") => {
-            ledger.different(id, Risk::Low, "a script of Heartbeat is an agent of today")
+            ledger.different(id, Risk::Low, "an agent replaces the Heartbeat script")
         }
         _ if has("ocf", "pingd") => {
             ledger.different(id, Risk::Low, "ocf:pacemaker:ping does what pingd did")
@@ -232,7 +232,7 @@ pub(super) fn text(
     let upgraded = cib::upgrade::upgrade_to(&document, cib::schema::LATEST).map_err(|_| {
         let found = cib::schema::validate(&document).err().unwrap_or_default();
         let first = found.first().map(ToString::to_string).unwrap_or_default();
-        refuse(format!("the CIB is valid in no version of its grammar: {first}"))
+        refuse(format!("the CIB is not valid under any schema version: {first}"))
     })?;
     let mut document = upgraded.document;
     document.for_each_mut(&mut promotable);

@@ -68,7 +68,7 @@ fn read(draft: &mut Draft, input: &Input) -> Result<Section, ImportError> {
                 return Err(ImportError::at(
                     &file,
                     number,
-                    "text behind `{`: a section's keys begin on the next line",
+                    "text after `{`: a section's keys begin on the next line",
                 ));
             }
             let name = name.trim().trim_end_matches(':').to_owned();
@@ -83,7 +83,7 @@ fn read(draft: &mut Draft, input: &Input) -> Result<Section, ImportError> {
             let Some((_, section)) = open.last_mut() else { continue };
             let directive = draft.ledger.read(&file, number, &section.name, text);
             let Some((name, value)) = text.split_once(':') else {
-                let why = "it is no `key: value`; Corosync 1 did not start with such a line";
+                let why = "expected `key: value`; Corosync 1 did not start with such a line";
                 draft.ledger.no_effect(directive, why);
                 continue;
             };
@@ -421,7 +421,7 @@ fn logging(draft: &mut Draft, file: &Section) {
                 cluster.logging.push(pair(&key.name, &key.value));
                 ledger.carried(key.directive, "the same key");
             } else {
-                ledger.no_effect(key.directive, "no version of today has it");
+                ledger.no_effect(key.directive, "current versions do not have it");
             }
         }
         for subsystem in logging.all("logger_subsys") {
