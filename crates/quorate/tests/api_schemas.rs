@@ -193,7 +193,7 @@ fn expected_outputs_validate_and_extras_do_not() {
     assert!(invalid.len() > 200, "only {} spoilt answers", invalid.len());
     // Both the tool's schema and the combined schema must reject each variant.
     let wrong = validation_errors(&folder, &invalid);
-    assert_eq!(wrong.len(), 2 * invalid.len(), "some spoilt answers fit");
+    assert_eq!(wrong.len(), 2 * invalid.len(), "some invalid outputs were accepted");
 }
 
 /// Command lines on the state in `debian/cluster.xml`.

@@ -30,7 +30,7 @@ fn every_command_of_our_own_has_help() {
     for name in ["demo", "install", "doctor", "explain", "docs"] {
         assert!(names.contains(&name), "{name} is not listed:\n{listed}");
     }
-    assert!(!listed.contains("lab-init"), "steps of commands are nobody's to type");
+    assert!(!listed.contains("lab-init"), "internal commands must not be listed");
     for name in names {
         let output = quorate(&[name, "--help"]);
         let text = String::from_utf8_lossy(&output.stdout);

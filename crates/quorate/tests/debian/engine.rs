@@ -141,7 +141,7 @@ fn classify(theirs: &Outcome, ours: &Outcome) -> Verdict {
 }
 
 #[test]
-#[ignore = "wants Debian's corosync 3.1.7"]
+#[ignore = "needs Debian's corosync 3.1.7"]
 fn files_are_refused_alike() {
     let mut sides = Sides::new("engine");
     let good = good_file();
