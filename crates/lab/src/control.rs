@@ -39,7 +39,7 @@ fn own_tree() -> io::Result<Option<PathBuf>> {
 fn fresh_tree() -> io::Result<PathBuf> {
     let place = match crate::plain::current() {
         Some(current) => current.folder().join("tree"),
-        None => crate::lab::memory("tree", |_| true)?,
+        None => crate::lab::mount_scratch("tree", |_| true)?,
     };
     fs::create_dir_all(&place)?;
     install::lay_out(&place)?;
@@ -343,7 +343,7 @@ pub(crate) fn director(args: &[String]) -> i32 {
         return report_error(what, &error);
     }
     if what == "probe" {
-        return crate::lab::memory("probe", |_| true)
+        return crate::lab::mount_scratch("probe", |_| true)
             .map_or_else(|error| report_error(what, &error), |_| 0);
     }
     let tree = if tree == NO_TREE { fresh_tree() } else { Ok(PathBuf::from(tree)) };

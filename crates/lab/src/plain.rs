@@ -22,7 +22,7 @@ use rustix::fs::{FlockOperation, StatVfsMountFlags, flock};
 use rustix::process::{Pid, Signal, WaitOptions, WaitStatus, kill_process, wait};
 
 use crate::root::{Plan, name, write_executable};
-use crate::sandbox::{reexec, spawn_detached, spawn_dying_with_us};
+use crate::sandbox::{reexec, spawn_attached, spawn_detached};
 
 /// Environment variable with the lab's directory. If it is set, the director uses plain hosts.
 const FOLDER: &str = "QUORATE_LAB";
@@ -323,7 +323,7 @@ pub(crate) fn supervise(args: &[String]) -> io::Result<i32> {
     let (folder, lock) = make_folder()?;
     let mut command = reexec("lab-director");
     command.args(args).env(FOLDER, &folder).stdin(Stdio::null());
-    let status = spawn_dying_with_us(&mut command).and_then(|director| {
+    let status = spawn_attached(&mut command).and_then(|director| {
         let pid = i32::try_from(director.id()).map_err(io::Error::other)?;
         DIRECTOR.store(pid, Ordering::Relaxed);
         if args.get(2).is_none_or(|stay| stay != "keep") {

@@ -8,7 +8,7 @@ use std::sync::Mutex;
 
 use super::score::Score;
 use super::versions;
-use crate::sandbox::again;
+use crate::sandbox::reexec;
 
 /// A scenario, or one part of `versions`, which would take an hour in one piece.
 struct Job {
@@ -27,7 +27,7 @@ impl Job {
 
     fn run(&self) -> io::Result<Output> {
         let selection = self.part.iter().map(|part| (versions::SELECTION, part));
-        again("acceptance").arg(&self.scenario).envs(selection).stdin(Stdio::null()).output()
+        reexec("acceptance").arg(&self.scenario).envs(selection).stdin(Stdio::null()).output()
     }
 }
 
