@@ -352,7 +352,7 @@ fn too_early(
     let missed: Vec<MessageId> = missed.filter(|id| is_ours(id) && has_sent(id)).collect();
     (missed.len() > MISSED_MAX).then(|| {
         let (record, count) = (other.record, missed.len());
-        format!("{record}: joined during a message and missed {count}, from {:?}", missed[0])
+        format!("{record}: joined during a message and lacks {count}, from {:?}", missed[0])
     })
 }
 
