@@ -1,4 +1,4 @@
-//! `quorate import`: options and files.
+//! The command line and file I/O of `quorate import`.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use base::CrmExit;
 use base::text::{shown, shown_lines};
 
-use crate::input::{Input, Refusal, decode};
+use crate::input::{ImportError, Input, decode};
 use crate::{Imported, import};
 
 const USAGE: &str = "\
@@ -20,76 +20,78 @@ that says what became of each directive. It reads the files of
 
   Heartbeat            ha.cf, haresources, authkeys
   cman and rgmanager   cluster.conf
-  keepalived           keepalived.conf, one of each node
+  keepalived           keepalived.conf, one per node
   Corosync 1           corosync.conf, service.d/*, and Pacemaker's cib.xml or text for crm
   any of them          hosts, for the nodes' addresses
 
-and knows them by their content. NODE= says on which node a file was. No daemon is asked, and no
-cluster is changed.
+and detects the format from the content. NODE= names the node that a file comes from. The command
+does not contact or change any cluster.
 
   -o, --output DIR     write into this folder; - prints everything (default: a new folder, named \
   after
                        the cluster)
-  -h, --help           this text
+  -h, --help           show this help
 
 The folder gets corosync.conf, cluster.crm and report.txt: read the report first. `quorate \
 cluster create
 --from DIR` makes this machine the first node of the new cluster. docs/import.md has examples.
 
-Exit status: 0 done, 1 refused or not written, 64 wrong command line.
+Exit status: 0 done, 1 invalid input or write error, 64 usage error.
 ";
 
-/// The folder of a cluster without a name.
+/// Default output directory for a cluster without a name.
 const UNNAMED: &str = "cluster";
 
 #[derive(Debug, Default, PartialEq)]
-struct Wish {
+struct Options {
     output: Option<String>,
     files: Vec<String>,
     help: bool,
 }
 
-fn parse(args: &[String]) -> Result<Wish, String> {
-    let mut wish = Wish::default();
+fn parse(args: &[String]) -> Result<Options, String> {
+    let mut options = Options::default();
     let mut args = args.iter();
     let mut only_files = false;
     while let Some(arg) = args.next() {
         match arg.as_str() {
-            _ if only_files || !arg.starts_with('-') || arg == "-" => wish.files.push(arg.clone()),
+            _ if only_files || !arg.starts_with('-') || arg == "-" => {
+                options.files.push(arg.clone())
+            }
             "--" => only_files = true,
-            "-h" | "--help" => wish.help = true,
+            "-h" | "--help" => options.help = true,
             "-o" | "--output" => {
                 let value = args.next().ok_or_else(|| format!("`{arg}` needs a folder"))?;
-                wish.output = Some(value.clone());
+                options.output = Some(value.clone());
             }
             _ => match arg.strip_prefix("--output=") {
-                Some(value) => wish.output = Some(value.to_owned()),
-                None => return Err(format!("no option `{arg}`; --help lists them")),
+                Some(value) => options.output = Some(value.to_owned()),
+                None => return Err(format!("unknown option `{arg}`; see --help")),
             },
         }
     }
-    if wish.output.as_ref().is_some_and(String::is_empty) {
+    if options.output.as_ref().is_some_and(String::is_empty) {
         return Err("`--output` needs a folder".to_owned());
     }
-    if wish.files.is_empty() && !wish.help {
-        return Err("name the old cluster's files; --help says which".to_owned());
+    if options.files.is_empty() && !options.help {
+        return Err("no input files; --help lists the supported ones".to_owned());
     }
-    Ok(wish)
+    Ok(options)
 }
 
 pub(crate) fn run(args: &[String]) -> i32 {
-    let wish = match parse(args.get(1..).unwrap_or_default()) {
-        Ok(wish) => wish,
+    let options = match parse(args.get(1..).unwrap_or_default()) {
+        Ok(options) => options,
         Err(why) => {
             eprintln!("quorate import: {}", shown(&why));
             return CrmExit::Usage.code();
         }
     };
-    if wish.help {
+    if options.help {
         print!("{USAGE}");
         return CrmExit::Ok.code();
     }
-    match perform(&wish) {
+    match perform(&options) {
         Ok(()) => CrmExit::Ok.code(),
         Err(why) => {
             eprintln!("quorate import: {}", shown_lines(&why));
@@ -98,16 +100,16 @@ pub(crate) fn run(args: &[String]) -> i32 {
     }
 }
 
-fn perform(wish: &Wish) -> Result<(), String> {
-    let inputs = inputs(&wish.files).map_err(|refusal| refusal.to_string())?;
-    let imported = import(inputs, &include).map_err(|refusal| refusal.to_string())?;
-    if wish.output.as_deref() == Some("-") {
+fn perform(options: &Options) -> Result<(), String> {
+    let inputs = inputs(&options.files).map_err(|error| error.to_string())?;
+    let imported = import(inputs, &include).map_err(|error| error.to_string())?;
+    if options.output.as_deref() == Some("-") {
         for (name, text, _) in results(&imported) {
             println!("#### {name}\n{}", shown_lines(text));
         }
         return Ok(());
     }
-    let folder = match &wish.output {
+    let folder = match &options.output {
         Some(folder) => PathBuf::from(folder),
         None => new_folder(&imported)?,
     };
@@ -123,36 +125,36 @@ fn perform(wish: &Wish) -> Result<(), String> {
 
 const REPORT: &str = "report.txt";
 
-/// Files with their text, and their mode.
+/// The output files: name, content and mode.
 fn results(imported: &Imported) -> Vec<(&str, &str, u32)> {
     let conf = imported.corosync_conf.as_deref().map(|text| ("corosync.conf", text, 0o644));
     let more = imported.files.iter().map(|(name, text)| (name.as_str(), text.as_str(), 0o600));
-    // Passwords of fence devices are in the definitions.
+    // The definitions contain the passwords of fence devices.
     let own =
         [("cluster.crm", imported.definitions.as_str(), 0o600), (REPORT, &imported.report, 0o644)];
     conf.into_iter().chain(own).chain(more).collect()
 }
 
-/// A folder that is not there yet, named after the cluster.
+/// The default output directory, named after the cluster. It must not exist yet.
 fn new_folder(imported: &Imported) -> Result<PathBuf, String> {
     let name = imported.name.as_deref().unwrap_or(UNNAMED);
     let is_fit = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_' | '.');
     let name: String = name.chars().map(|c| if is_fit(c) { c } else { '-' }).collect();
     let name = if name.trim_matches('.').is_empty() { UNNAMED.to_owned() } else { name };
     if Path::new(&name).exists() {
-        return Err(format!("{name} is there already: choose another folder with --output"));
+        return Err(format!("{name} already exists: choose another folder with --output"));
     }
     Ok(PathBuf::from(name))
 }
 
-/// Writes all files or none: those that people may have edited stay.
+/// Writes the files, or none if that would overwrite a file with different content.
 fn write(folder: &Path, imported: &Imported) -> Result<(), String> {
     let results = results(imported);
     for (name, text, _) in &results {
         let path = folder.join(name);
         if fs::read(&path).is_ok_and(|old| old != text.as_bytes()) {
             return Err(format!(
-                "{} is there already, with another content: move it away, or choose another \
+                "{} already exists with different content: move it away, or choose another \
                  folder with --output. \
                  Nothing was written",
                 path.display()
@@ -171,10 +173,10 @@ fn write(folder: &Path, imported: &Imported) -> Result<(), String> {
     Ok(())
 }
 
-fn inputs(files: &[String]) -> Result<Vec<Input>, Refusal> {
+fn inputs(files: &[String]) -> Result<Vec<Input>, ImportError> {
     let mut found: Vec<Input> = Vec::new();
     for arg in files {
-        // A file's own name may have the sign.
+        // The file name itself may contain `=`.
         let (node, path) = match arg.split_once('=') {
             Some((node, path)) if !Path::new(arg).exists() && !node.contains('/') => {
                 (Some(node), path)
@@ -182,7 +184,7 @@ fn inputs(files: &[String]) -> Result<Vec<Input>, Refusal> {
             _ => (None, arg.as_str()),
         };
         if node == Some("") {
-            return Err(Refusal::whole(arg, "the name of the node is missing in front of `=`"));
+            return Err(ImportError::whole(arg, "the name of the node is missing in front of `=`"));
         }
         let text = read(Path::new(path), path)?;
         let reading = 1 + found.iter().filter(|known| known.path == path).count();
@@ -191,21 +193,21 @@ fn inputs(files: &[String]) -> Result<Vec<Input>, Refusal> {
     Ok(found)
 }
 
-fn read(file: &Path, name: &str) -> Result<String, Refusal> {
+fn read(file: &Path, name: &str) -> Result<String, ImportError> {
     let refuse = |error: io::Error| {
         let why = if file.is_dir() {
             "it is a folder: name the files in it".to_owned()
         } else {
             error.to_string()
         };
-        Refusal::whole(name, why)
+        ImportError::whole(name, why)
     };
     let bytes = File::open(file).and_then(xml::read_bytes).map_err(refuse)?;
     decode(name, bytes)
 }
 
-/// The files that a `keepalived.conf` includes; a pattern may stand for several, or none.
-fn include(from: &str, pattern: &str) -> Result<Vec<Input>, Refusal> {
+/// Reads the files that match an `include` pattern in `keepalived.conf`.
+fn include(from: &str, pattern: &str) -> Result<Vec<Input>, ImportError> {
     let folder = Path::new(from).parent().unwrap_or(Path::new(""));
     let mut paths =
         vec![if pattern.starts_with('/') { PathBuf::from("/") } else { folder.to_owned() }];
@@ -236,7 +238,7 @@ fn include(from: &str, pattern: &str) -> Result<Vec<Input>, Refusal> {
         .collect()
 }
 
-/// Whether a name fits a pattern with `*` and `?`.
+/// Whether a name matches a pattern with `*` and `?`.
 fn matches(pattern: &str, name: &str) -> bool {
     if name.starts_with('.') && !pattern.starts_with('.') {
         return false;
@@ -244,7 +246,7 @@ fn matches(pattern: &str, name: &str) -> bool {
     let (pattern, name): (Vec<char>, Vec<char>) =
         (pattern.chars().collect(), name.chars().collect());
     let (mut at, mut in_name) = (0, 0);
-    // Where to go on when a star has to stand for one more character.
+    // Backtracking position for the last `*`.
     let mut star: Option<(usize, usize)> = None;
     while in_name < name.len() {
         match pattern.get(at) {
@@ -274,8 +276,8 @@ mod tests {
     #[test]
     fn command_lines() {
         let parse = |line: &str| parse(&line.split(' ').map(str::to_owned).collect::<Vec<_>>());
-        let wish = parse("--output=x a n=b -- -c").unwrap();
-        assert_eq!((wish.output.as_deref(), wish.files.len()), (Some("x"), 3));
+        let options = parse("--output=x a n=b -- -c").unwrap();
+        assert_eq!((options.output.as_deref(), options.files.len()), (Some("x"), 3));
         assert_eq!(parse("-o - a").unwrap().output.as_deref(), Some("-"));
         for bad in ["--what a", "a --output", "--output= a", "-o x"] {
             assert!(parse(bad).is_err(), "{bad}");

@@ -1,54 +1,51 @@
-//! The old files as text, and which kind each is. Its content tells, not its name.
+//! Decodes input files and detects their format from the content.
 
 use std::net::IpAddr;
 
 use crate::ledger::File;
 
-/// A file that was given.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Input {
     /// Its path as the user typed it.
     pub path: String,
-    /// The node that it was on.
+    /// The node that the file comes from.
     pub node: Option<String>,
     /// Its text; see [`decode`].
     pub text: String,
-    /// Which reading of the same file this is, from 1.
+    /// Counts from 1 if the same file is read for several nodes.
     pub reading: usize,
 }
 
 impl Input {
-    /// What the ledger needs to know of it.
+    /// Identifies this file for the ledger.
     pub fn file(&self) -> File<'_> {
         File { name: &self.path, reading: self.reading }
     }
 }
 
-/// Why nothing is imported.
+/// An error that aborts the import.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{file}{}: {why}", line.map(|line| format!(":{line}")).unwrap_or_default())]
-pub struct Refusal {
-    /// The file.
+pub struct ImportError {
     pub file: String,
-    /// Line in it, from 1.
+    /// Counted from 1.
     pub line: Option<usize>,
     /// What is wrong, and what to do.
     pub why: String,
 }
 
-impl Refusal {
-    /// A refusal with its place.
-    pub fn at(file: &File<'_>, line: usize, why: impl Into<String>) -> Refusal {
-        Refusal { file: file.name.to_owned(), line: Some(line), why: why.into() }
+impl ImportError {
+    pub fn at(file: &File<'_>, line: usize, why: impl Into<String>) -> ImportError {
+        ImportError { file: file.name.to_owned(), line: Some(line), why: why.into() }
     }
 
-    /// A refusal of a whole file.
-    pub fn whole(file: &str, why: impl Into<String>) -> Refusal {
-        Refusal { file: file.to_owned(), line: None, why: why.into() }
+    /// An error without a line number.
+    pub fn whole(file: &str, why: impl Into<String>) -> ImportError {
+        ImportError { file: file.to_owned(), line: None, why: why.into() }
     }
 }
 
-/// What a file is.
+/// The format of an input file.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Kind {
     /// `cluster.conf` of cman.
@@ -69,7 +66,7 @@ pub enum Kind {
     Haresources,
     /// Text for the crm shell.
     Crm,
-    /// Addresses and names.
+    /// A `hosts` file.
     Hosts,
 }
 
@@ -148,7 +145,8 @@ const KEEPALIVED: &[&str] = &[
     "SSL",
 ];
 
-/// Definitions that only the crm shell has. (`master` and `group` are names of hosts, too.)
+/// Keywords unique to the crm shell. `master` and `group` are omitted because they may be host
+/// names.
 const CRM: &[&str] = &[
     "primitive",
     "property",
@@ -162,7 +160,7 @@ const CRM: &[&str] = &[
     "fencing_topology",
 ];
 
-/// Which kind a text is. `None`: none that is known, or only comments.
+/// Detects the format. Returns `None` if it is unknown or the text has only comments.
 pub fn kind(text: &str) -> Option<Kind> {
     let trimmed = text.trim_start();
     if trimmed.starts_with('<') {
@@ -174,7 +172,7 @@ pub fn kind(text: &str) -> Option<Kind> {
         .filter(|line| !line.is_empty() && !line.starts_with(['#', '!']))
         .collect();
     let first = lines.first()?;
-    // XML has other comments; what is wrong there, its parser says.
+    // `#` lines are invalid in XML, but leave that error to the XML parser.
     if first.starts_with('<') {
         return xml_kind(&text[text.find(first)?..]);
     }
@@ -182,7 +180,7 @@ pub fn kind(text: &str) -> Option<Kind> {
     if stanza(first) && lines.iter().any(|line| line.contains('=')) {
         return Some(Kind::O2cb);
     }
-    // A misspelt line may stand before the first section.
+    // A misspelt line may precede the first section.
     let section = |line: &&&str| {
         let name = line.split('{').next().unwrap_or("").trim();
         line.contains('{')
@@ -220,7 +218,7 @@ pub fn kind(text: &str) -> Option<Kind> {
     let begins = |words: &[&str], line: &&str| {
         line.split_whitespace().next().is_some_and(|word| words.contains(&word))
     };
-    // `node` begins lines of both: only ha.cf has nothing else on them, and other directives.
+    // Both ha.cf and crm text have `node` lines, so other keywords must decide.
     let is_crm = |line: &&&str| begins(CRM, line) || line.starts_with("crm configure ");
     let of_crm = lines.iter().filter(is_crm).count();
     let of_heartbeat = lines.iter().filter(|line| begins(HA_CF, line)).count();
@@ -240,7 +238,7 @@ pub fn kind(text: &str) -> Option<Kind> {
     Some(Kind::Haresources)
 }
 
-/// The root element tells, behind a declaration and comments.
+/// Detects the format from the root element, skipping declarations and comments.
 fn xml_kind(mut text: &str) -> Option<Kind> {
     loop {
         text = text.trim_start();
@@ -260,14 +258,14 @@ fn xml_kind(mut text: &str) -> Option<Kind> {
     }
 }
 
-/// Bytes of a file as text with `\n` at the ends of lines. In comments any bytes are fine.
+/// Decodes a file and normalizes line endings to `\n`. Comments may contain invalid UTF-8.
 ///
 /// # Errors
-/// What cannot be read, with its line.
-pub fn decode(file: &str, bytes: Vec<u8>) -> Result<String, Refusal> {
+/// Invalid encoding, with the line number.
+pub fn decode(file: &str, bytes: Vec<u8>) -> Result<String, ImportError> {
     let is_xml = bytes.trim_ascii_start().starts_with(b"<");
     let bytes = match bytes.as_slice() {
-        // Two bytes a character, without the mark that says so.
+        // UTF-16 without a byte order mark.
         [first, 0, ..] if *first != 0 && *first != 0xff => {
             [&[0xff, 0xfe], bytes.as_slice()].concat()
         }
@@ -279,18 +277,18 @@ pub fn decode(file: &str, bytes: Vec<u8>) -> Result<String, Refusal> {
         Err(xml::InputError::Foreign { .. }) if !is_xml && !bytes.starts_with(&[0xff, 0xfe]) => {
             without_foreign_comments(file, &bytes)?
         }
-        Err(error) => return Err(Refusal::whole(file, error.to_string())),
+        Err(error) => return Err(ImportError::whole(file, error.to_string())),
     };
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     if let Some(at) = text.find('\0') {
         let line = 1 + text[..at].matches('\n').count();
-        let why = "a byte of zero: this is no text; save the file as UTF-8";
-        return Err(Refusal { file: file.to_owned(), line: Some(line), why: why.to_owned() });
+        let why = "the file contains a NUL byte; save the file as UTF-8";
+        return Err(ImportError { file: file.to_owned(), line: Some(line), why: why.to_owned() });
     }
     Ok(text)
 }
 
-fn without_foreign_comments(file: &str, bytes: &[u8]) -> Result<String, Refusal> {
+fn without_foreign_comments(file: &str, bytes: &[u8]) -> Result<String, ImportError> {
     let mut out = String::new();
     for (n, line) in bytes.split(|byte| *byte == b'\n').enumerate() {
         if n > 0 {
@@ -306,7 +304,7 @@ fn without_foreign_comments(file: &str, bytes: &[u8]) -> Result<String, Refusal>
                         good + 1,
                         line[good]
                     );
-                    return Err(Refusal { file: file.to_owned(), line: Some(n + 1), why });
+                    return Err(ImportError { file: file.to_owned(), line: Some(n + 1), why });
                 }
                 out.push_str(&base::text::from_bytes(line));
             }
@@ -315,7 +313,7 @@ fn without_foreign_comments(file: &str, bytes: &[u8]) -> Result<String, Refusal>
     Ok(out)
 }
 
-/// Why a value is a template that was never filled in.
+/// Returns an error message if the value is an unfilled template placeholder.
 pub fn placeholder(value: &str) -> Option<String> {
     let is_word = |text: &str| {
         !text.is_empty() && text.chars().all(|c| c.is_alphanumeric() || "_- .".contains(c))
@@ -334,7 +332,7 @@ pub fn placeholder(value: &str) -> Option<String> {
             && value.ends_with('@')
             && is_word(value.trim_matches('@'))
         || value.split([' ', ':', '/', ',']).any(|word| variable(word).is_some())
-        || value.split([' ', ':', '/', ',']).any(is_shouted);
+        || value.split([' ', ':', '/', ',']).any(is_uppercase_placeholder);
     is_template.then(|| {
         format!(
             "`{value}` is a placeholder of a template: put in the real value, then repeat the \
@@ -343,8 +341,8 @@ pub fn placeholder(value: &str) -> Option<String> {
     })
 }
 
-/// `VIRTUAL_IP`, `YOUR_INTERFACE`: capitals that name what belongs there.
-fn is_shouted(word: &str) -> bool {
+/// Detects upper-case placeholders such as `VIRTUAL_IP` and `YOUR_INTERFACE`.
+fn is_uppercase_placeholder(word: &str) -> bool {
     const WHAT: &[&str] = &[
         "IP",
         "VIP",
@@ -365,8 +363,7 @@ fn is_shouted(word: &str) -> bool {
             .any(|part| WHAT.contains(&part.trim_end_matches(|c: char| c.is_ascii_digit())))
 }
 
-/// What stands in brackets where a value belongs: some people mark what is to be filled in this
-/// way, but a value may look like this.
+/// Detects a value in brackets, which may be either a placeholder or a real value.
 pub fn is_bracketed(value: &str) -> bool {
     let inner = value.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
     inner.is_some_and(|inner| {
@@ -379,7 +376,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn content_tells_the_kind() {
+    fn format_is_detected_from_content() {
         for (text, want) in [
             ("<?xml version='1.0'?>\n<!-- a -->\n<cluster name='a'/>", Some(Kind::Cman)),
             ("<cib/>", Some(Kind::Cib)),
@@ -407,7 +404,7 @@ mod tests {
     }
 
     #[test]
-    fn files_are_read_as_people_save_them() {
+    fn common_encodings_are_decoded() {
         let wide = |mark: &[u8]| {
             let bytes = "node a\r\n".encode_utf16().flat_map(u16::to_le_bytes);
             mark.iter().copied().chain(bytes).collect::<Vec<u8>>()
@@ -422,13 +419,13 @@ mod tests {
             assert_eq!(decode("f", bytes).unwrap(), "node a\n");
         }
         assert!(decode("f", b"a\n# caf\xe9\n".to_vec()).unwrap().starts_with("a\n# caf"));
-        let refusal = decode("f", b"a\ncaf\xe9 # b\n".to_vec()).unwrap_err();
-        assert_eq!((refusal.line, refusal.file.as_str()), (Some(2), "f"));
+        let error = decode("f", b"a\ncaf\xe9 # b\n".to_vec()).unwrap_err();
+        assert_eq!((error.line, error.file.as_str()), (Some(2), "f"));
         assert!(decode("f", b"abc\0d".to_vec()).is_err());
     }
 
     #[test]
-    fn templates_are_seen() {
+    fn placeholders_are_detected() {
         for value in
             ["{{ vip }}", "<interface>", "$VIP", "${VIP}/24", "VIRTUAL_IP", "@NODE@", "__IP__"]
         {

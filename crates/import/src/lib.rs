@@ -1,10 +1,10 @@
-//! `quorate import`: the files of Heartbeat, cman with rgmanager, keepalived and Corosync 1 become
-//! a `corosync.conf`, definitions for the crm shell, and a report.
+//! `quorate import` converts the configuration of Heartbeat, cman with rgmanager, keepalived or
+//! Corosync 1 into a `corosync.conf`, crm shell definitions, and a report.
 //!
-//! A pure core: texts go in, texts come out, and names are not resolved, so the result does not
-//! depend on the machine. [`input`] says what a file is. A module for each format reads it and
-//! fills in the [`model`], with what they share in [`rules`]; [`texts`] and [`report`] write what
-//! came out. The [`ledger`] has each directive that was read, and what became of it.
+//! The conversion does no I/O and resolves no names, so its result is the same on every machine.
+//! [`input`] detects each file's format. One module per format fills in the [`model`], using the
+//! shared [`rules`]. [`texts`] and [`report`] render the result. The [`ledger`] tracks the outcome
+//! of every directive.
 //!
 //! Only [`command`] touches files.
 
@@ -24,7 +24,7 @@ mod texts;
 use base::Applet;
 
 use draft::{Draft, Hosts};
-pub use input::{Input, Kind, Refusal};
+pub use input::{ImportError, Input, Kind};
 pub use keepalived::Include;
 use ledger::Ledger;
 pub use report::System;
@@ -34,28 +34,29 @@ pub fn applets() -> Vec<Applet> {
     vec![Applet { name: "import", dir: "", run: command::run }]
 }
 
-/// What comes out of an import.
+/// The result of an import.
 #[derive(Clone, Debug)]
 pub struct Imported {
     /// The cluster's name, if it had one.
     pub name: Option<String>,
-    /// `corosync.conf`; `None` when the files do not say which nodes there are.
+    /// `None` if the input does not identify the nodes.
     pub corosync_conf: Option<String>,
     /// Definitions for the crm shell.
     pub definitions: String,
-    /// What became of everything, and how to change over.
+    /// The outcome of each directive, and migration instructions.
     pub report: String,
     /// Other files: name and text.
     pub files: Vec<(String, String)>,
-    /// What the report is made of.
+    /// The data behind the report.
     pub ledger: Ledger,
 }
 
-/// Imports files, whatever they are. `include` gives the files that a `keepalived.conf` includes.
+/// Imports files of any supported format. `include` reads the files that a `keepalived.conf`
+/// includes.
 ///
 /// # Errors
-/// What cannot be read, with file and line where there is one.
-pub fn import(inputs: Vec<Input>, include: Include<'_>) -> Result<Imported, Refusal> {
+/// Invalid input, with the file and, if known, the line.
+pub fn import(inputs: Vec<Input>, include: Include<'_>) -> Result<Imported, ImportError> {
     let inputs = recognized(inputs)?;
     let mut draft = Draft::default();
     draft.hosts = Hosts::read(&inputs, &mut draft.ledger);
@@ -87,14 +88,14 @@ pub fn import(inputs: Vec<Input>, include: Include<'_>) -> Result<Imported, Refu
         Some(configuration) => {
             let why = "the resources are in the other files; a CIB belongs to a cluster with \
                        Pacemaker. Import it alone";
-            return Err(Refusal::whole(&configuration.path, why));
+            return Err(ImportError::whole(&configuration.path, why));
         }
         None => {
             let had_no_timeouts = system != System::Keepalived || has_script(&draft);
             rules::finish(&mut draft.cluster, &mut draft.ledger, had_no_timeouts);
         }
     }
-    draft.hosts.settle(&mut draft.ledger);
+    draft.hosts.record_outcome(&mut draft.ledger);
     rules::log_folder(&draft.cluster, &mut draft.ledger);
     let Draft { cluster, ledger, .. } = draft;
     Ok(Imported {
@@ -111,28 +112,28 @@ fn has_script(draft: &Draft) -> bool {
     draft.cluster.resources.primitives.iter().any(model::Primitive::can_be_slow)
 }
 
-fn recognized(inputs: Vec<Input>) -> Result<Vec<(Kind, Input)>, Refusal> {
+fn recognized(inputs: Vec<Input>) -> Result<Vec<(Kind, Input)>, ImportError> {
     let mut found = Vec::new();
     for input in inputs {
         let Some(kind) = input::kind(&input.text) else {
             let why = "neither a configuration of Heartbeat, cman, keepalived, Corosync or \
                        Pacemaker, nor a hosts file";
             let why = if input.text.trim().is_empty() { "the file is empty" } else { why };
-            return Err(Refusal::whole(&input.path, why));
+            return Err(ImportError::whole(&input.path, why));
         };
         if kind == Kind::O2cb {
             let why = "this is the cluster.conf of OCFS2, not of a cluster with services: there \
                        is nothing to import. \
                        /etc/ocfs2/cluster.conf stays as it is";
-            return Err(Refusal::whole(&input.path, why));
+            return Err(ImportError::whole(&input.path, why));
         }
         found.push((kind, input));
     }
     Ok(found)
 }
 
-/// Which of the old systems it is. Files of two are two clusters.
-fn system(inputs: &[(Kind, Input)]) -> Result<System, Refusal> {
+/// Determines the source system. Files from different systems are an error.
+fn system(inputs: &[(Kind, Input)]) -> Result<System, ImportError> {
     let mut found: Option<(System, &str)> = None;
     for (kind, input) in inputs {
         let system = match kind {
@@ -148,7 +149,7 @@ fn system(inputs: &[(Kind, Input)]) -> Result<System, Refusal> {
                     "a file of {system}, and {other} is one of {known}: import each cluster by \
                      itself, into a folder of its own"
                 );
-                return Err(Refusal::whole(&input.path, why));
+                return Err(ImportError::whole(&input.path, why));
             }
             _ => found = Some((system, &input.path)),
         }
@@ -157,7 +158,7 @@ fn system(inputs: &[(Kind, Input)]) -> Result<System, Refusal> {
     match found {
         Some((system, _)) => Ok(system),
         None if has_resources => Ok(System::Plugin),
-        None => Err(Refusal::whole(
+        None => Err(ImportError::whole(
             inputs.first().map_or("import", |(_, input)| input.path.as_str()),
             "a hosts file only gives addresses: name the old cluster's files, too",
         )),

@@ -1,21 +1,18 @@
-//! The new cluster, between the old files and the texts that are written.
+//! A model of the new cluster, independent of the input format.
 
 use std::collections::BTreeSet;
 
 /// Names with their values, in order.
 pub type Settings = Vec<(String, String)>;
 
-/// A setting.
 pub fn pair(name: &str, value: impl ToString) -> (String, String) {
     (name.to_owned(), value.to_string())
 }
 
-/// A node.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Node {
     /// The name that constraints use.
     pub name: String,
-    /// Its number.
     pub id: u32,
     /// An address for each link; a name where the old files have no address.
     pub addresses: Vec<String>,
@@ -23,14 +20,12 @@ pub struct Node {
     pub votes: Option<u32>,
 }
 
-/// All of it.
 #[derive(Clone, Debug, Default)]
 pub struct Cluster {
     /// The name, if it had one.
     pub name: Option<String>,
-    /// The nodes.
     pub nodes: Vec<Node>,
-    /// Whether the files named all nodes. Without them there is no `corosync.conf`.
+    /// The input does not name all nodes, so no `corosync.conf` is written.
     pub lacks_nodes: bool,
     /// Keys of the section `totem`.
     pub totem: Settings,
@@ -38,7 +33,7 @@ pub struct Cluster {
     pub is_encrypted: bool,
     /// Keys of `totem.interface`, by the link's number.
     pub links: Vec<(u8, Settings)>,
-    /// Keys of `quorum` besides the provider and what two nodes need.
+    /// Keys of `quorum`, except the provider and the two-node settings.
     pub quorum: Settings,
     /// Keys of `logging`.
     pub logging: Settings,
@@ -46,7 +41,6 @@ pub struct Cluster {
     pub subsystems: Vec<Settings>,
     /// Other sections, by name.
     pub sections: Vec<(String, Settings)>,
-    /// The resources.
     pub resources: Resources,
     /// Ids that are taken.
     pub names: Names,
@@ -63,49 +57,42 @@ pub struct Resources {
     pub groups: Vec<Container>,
     /// Clones: one member each.
     pub clones: Vec<Container>,
-    /// Where and when.
     pub constraints: Vec<Constraint>,
     /// Fencing levels: a node, and the devices of each level.
     pub topology: Vec<(String, Vec<Vec<String>>)>,
     /// Recipients of mail about events.
     pub alerts: Vec<Alert>,
-    /// How many services a node can hold beside an exclusive one.
+    /// Each node's capacity, if there are exclusive services.
     pub capacity: Option<u32>,
-    /// Options of the cluster.
+    /// Cluster properties.
     pub properties: Settings,
-    /// Defaults of resources.
+    /// Resource defaults.
     pub defaults: Settings,
-    /// Defaults of operations.
+    /// Operation defaults.
     pub operations: Settings,
-    /// Services, for rules that concern all.
-    pub services: Vec<Placed>,
-    /// A configuration that the old cluster had in this language already.
+    /// All services, for rules that apply to each of them.
+    pub services: Vec<Service>,
+    /// Ready-made crm shell text, if the old cluster ran Pacemaker.
     pub text: Option<String>,
 }
 
-/// An alert: a program and who gets its messages.
+/// An alert agent and its recipients.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Alert {
-    /// Its id.
     pub id: String,
-    /// The program.
+    /// Path of the agent.
     pub path: String,
-    /// What it is given.
+    /// Parameters of the agent.
     pub attributes: Settings,
-    /// Recipients.
     pub recipients: Vec<String>,
 }
 
-/// A resource.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Primitive {
-    /// Its id.
     pub id: String,
     /// The agent, as the crm shell names it.
     pub agent: String,
-    /// Parameters.
     pub params: Settings,
-    /// Meta attributes.
     pub meta: Settings,
     /// Operations: a name and its settings.
     pub ops: Vec<(String, Settings)>,
@@ -119,7 +106,7 @@ impl Primitive {
         Primitive { agent: agent.to_owned(), ..Primitive::default() }
     }
 
-    /// With a parameter, unless its value is empty.
+    /// Adds a parameter, unless its value is empty.
     #[must_use]
     pub fn param(mut self, name: &str, value: impl ToString) -> Primitive {
         let value = value.to_string();
@@ -129,13 +116,13 @@ impl Primitive {
         self
     }
 
-    /// Watched at an interval.
+    /// Adds a recurring monitor.
     #[must_use]
     pub fn monitor(self, interval: &str) -> Primitive {
         self.op("monitor", &[("interval", interval)])
     }
 
-    /// With an operation.
+    /// Adds an operation.
     #[must_use]
     pub fn op(mut self, name: &str, settings: &[(&str, &str)]) -> Primitive {
         let settings = settings.iter().map(|(name, value)| pair(name, value)).collect();
@@ -158,7 +145,7 @@ impl Primitive {
         }
     }
 
-    /// Whether its start and stop can take as long as a user's program likes.
+    /// Whether its start or stop may take arbitrarily long.
     pub fn can_be_slow(&self) -> bool {
         const QUICK: &[&str] =
             &["IPaddr2", "ethmonitor", "ocf:quorate:Check", "ocf:pacemaker:ping", "Route"];
@@ -169,128 +156,102 @@ impl Primitive {
 /// A group or a clone.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Container {
-    /// Its id.
     pub id: String,
-    /// What is in it.
     pub members: Vec<String>,
-    /// Meta attributes.
     pub meta: Settings,
 }
 
-/// A score.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Score {
-    /// So many points.
     Points(i64),
-    /// Always.
+    /// `INFINITY`.
     Always,
-    /// Never.
+    /// `-INFINITY`.
     Never,
     /// The value of a node attribute.
     Attribute(String),
 }
 
-/// What a rule asks of a node.
+/// The condition of a location rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Test {
+pub enum Condition {
     /// Attribute, comparison (`eq`, `ne`, `gt`), value.
     Is(String, &'static str, String),
-    /// The attribute is there.
+    /// The attribute is defined.
     Defined(String),
 }
 
-/// A constraint.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Constraint {
     /// A preference for a node.
-    Place {
-        /// Its id.
-        id: String,
-        /// The resource.
-        resource: String,
-        /// How much.
-        score: Score,
-        /// The node.
-        node: String,
-    },
-    /// A preference for nodes that fit.
-    Rule {
-        /// Its id.
-        id: String,
-        /// The resource.
-        resource: String,
-        /// How much.
-        score: Score,
-        /// Which nodes.
-        test: Test,
-    },
+    Location { id: String, resource: String, score: Score, node: String },
+    /// A preference for the nodes that match a condition.
+    Rule { id: String, resource: String, score: Score, test: Condition },
     /// A resource runs only where the other one does.
-    With {
-        /// Its id.
+    Colocation {
         id: String,
         /// The dependent resource.
         resource: String,
-        /// The other one, with a role.
+        /// The primary resource, optionally with a role.
         other: String,
     },
     /// One starts after the other.
-    After {
-        /// Its id.
+    Order {
         id: String,
-        /// What starts first, perhaps with an action.
+        /// The first resource, optionally with an action.
         first: String,
-        /// What starts then.
+        /// The resource that starts after it.
         then: String,
-        /// Whether stops are in order, too.
+        /// Whether they also stop in reverse order.
         is_symmetrical: bool,
     },
 }
 
-/// How a service treats the return of a better node.
+/// What a service does when a more preferred node returns.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Stay {
-    /// It goes back.
-    GoesHome,
+pub enum Failback {
+    /// It fails back.
+    Returns,
     /// It stays until its node fails.
     Stays,
-    /// It stays against any weight.
-    AtAnyPrice,
+    /// It stays, regardless of the weights of tracked checks.
+    AlwaysStays,
 }
 
 /// A service in the new cluster.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Placed {
+pub struct Service {
     /// The group, or the only member.
     pub target: String,
     /// Number of members.
     pub size: usize,
     /// What it does when a better node returns.
-    pub stay: Stay,
+    pub failback: Failback,
 }
 
-/// Ids that are taken. Resources, constraints and nodes share one space in the crm shell.
+/// IDs in use. Resources, constraints and nodes share one namespace in the crm shell.
 #[derive(Clone, Debug, Default)]
 pub struct Names(BTreeSet<String>);
 
 impl Names {
-    /// Takes a name that others refer to, as it is.
+    /// Reserves a name unchanged, because other objects refer to it.
     pub fn reserve(&mut self, name: &str) {
         self.0.insert(name.to_owned());
     }
 
-    /// Makes an id of a wish: without characters that an id cannot have; with its kind in front
-    /// when it begins with a digit or is taken.
-    pub fn claim(&mut self, wish: &str, kind: &str) -> String {
-        let mut id = fit(wish, kind);
+    /// Derives a valid, unique ID from a preferred name. Prefixes the kind if the name is taken or
+    /// starts with a digit.
+    pub fn claim(&mut self, preferred_id: &str, kind: &str) -> String {
+        let mut id = sanitize(preferred_id, kind);
         if self.0.contains(&id) && !id.starts_with(&format!("{kind}-")) {
             id = format!("{kind}-{id}");
         }
         self.numbered(id)
     }
 
-    /// As [`claim`](Self::claim), with a number behind it when it is taken.
-    pub fn claim_numbered(&mut self, wish: &str, kind: &str) -> String {
-        let id = fit(wish, kind);
+    /// Like [`claim`](Self::claim), but appends a number if the name is taken.
+    pub fn claim_numbered(&mut self, preferred_id: &str, kind: &str) -> String {
+        let id = sanitize(preferred_id, kind);
         self.numbered(id)
     }
 
@@ -305,10 +266,10 @@ impl Names {
     }
 }
 
-/// A wish without what an id cannot have.
-fn fit(wish: &str, kind: &str) -> String {
+/// Sanitizes a name for use as an ID.
+fn sanitize(preferred_id: &str, kind: &str) -> String {
     let is_fit = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_' | '.');
-    let id: String = wish.trim().chars().map(|c| if is_fit(c) { c } else { '-' }).collect();
+    let id: String = preferred_id.trim().chars().map(|c| if is_fit(c) { c } else { '-' }).collect();
     if id.starts_with(|c: char| c.is_alphabetic() || c == '_') {
         id
     } else {
@@ -317,9 +278,9 @@ fn fit(wish: &str, kind: &str) -> String {
 }
 
 impl Cluster {
-    /// Adds a resource; gives its id.
-    pub fn add(&mut self, mut primitive: Primitive, wish: &str, kind: &str) -> String {
-        let id = self.names.claim(wish, kind);
+    /// Adds a resource and returns its ID.
+    pub fn add(&mut self, mut primitive: Primitive, preferred_id: &str, kind: &str) -> String {
+        let id = self.names.claim(preferred_id, kind);
         primitive.id.clone_from(&id);
         self.resources.primitives.push(primitive);
         id
@@ -333,12 +294,12 @@ impl Cluster {
         id
     }
 
-    /// Adds a service: a group under its own id, or the only member; gives what constraints name.
+    /// Adds a service, as a group unless it has one member. Returns the ID to use in constraints.
     pub fn add_service(
         &mut self,
         group: String,
         members: Vec<String>,
-        stay: Stay,
+        failback: Failback,
         meta: Settings,
     ) -> Option<String> {
         let target = match members.as_slice() {
@@ -360,7 +321,11 @@ impl Cluster {
                 group
             }
         };
-        self.resources.services.push(Placed { target: target.clone(), size: members.len(), stay });
+        self.resources.services.push(Service {
+            target: target.clone(),
+            size: members.len(),
+            failback,
+        });
         Some(target)
     }
 
@@ -378,35 +343,35 @@ impl Cluster {
         containers.chain(primitives).find(|(known, _)| *known == id).map(|(_, meta)| meta)
     }
 
-    /// A preference for a node.
-    pub fn prefer(&mut self, wish: &str, resource: &str, score: Score, node: &str) {
+    /// Adds a location constraint for a node.
+    pub fn prefer(&mut self, preferred_id: &str, resource: &str, score: Score, node: &str) {
         if score == Score::Points(0) {
             return;
         }
-        let id = self.names.claim(wish, "location");
+        let id = self.names.claim(preferred_id, "location");
         let (resource, node) = (resource.to_owned(), node.to_owned());
-        self.resources.constraints.push(Constraint::Place { id, resource, score, node });
+        self.resources.constraints.push(Constraint::Location { id, resource, score, node });
     }
 
-    /// A preference for nodes that fit.
-    pub fn rule(&mut self, wish: &str, resource: &str, score: Score, test: Test) {
-        let id = self.names.claim(wish, "location");
+    /// Adds a location constraint with a rule.
+    pub fn rule(&mut self, preferred_id: &str, resource: &str, score: Score, test: Condition) {
+        let id = self.names.claim(preferred_id, "location");
         let resource = resource.to_owned();
         self.resources.constraints.push(Constraint::Rule { id, resource, score, test });
     }
 
-    /// One resource runs only where another does.
-    pub fn with(&mut self, wish: &str, resource: &str, other: &str) {
-        let id = self.names.claim(wish, "colocation");
+    /// Adds a mandatory colocation.
+    pub fn with(&mut self, preferred_id: &str, resource: &str, other: &str) {
+        let id = self.names.claim(preferred_id, "colocation");
         let (resource, other) = (resource.to_owned(), other.to_owned());
-        self.resources.constraints.push(Constraint::With { id, resource, other });
+        self.resources.constraints.push(Constraint::Colocation { id, resource, other });
     }
 
-    /// One resource starts after another.
-    pub fn after(&mut self, wish: &str, first: &str, then: &str, is_symmetrical: bool) {
-        let id = self.names.claim(wish, "order");
+    /// Adds an order constraint.
+    pub fn after(&mut self, preferred_id: &str, first: &str, then: &str, is_symmetrical: bool) {
+        let id = self.names.claim(preferred_id, "order");
         let (first, then) = (first.to_owned(), then.to_owned());
-        self.resources.constraints.push(Constraint::After { id, first, then, is_symmetrical });
+        self.resources.constraints.push(Constraint::Order { id, first, then, is_symmetrical });
     }
 
     /// Adds a node with the next number.
@@ -417,7 +382,6 @@ impl Cluster {
         self.nodes.push(Node { name: name.to_owned(), id, addresses, votes: None });
     }
 
-    /// Whether there is such a node.
     pub fn has_node(&self, name: &str) -> bool {
         self.nodes.iter().any(|node| node.name == name)
     }
@@ -428,7 +392,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_unique_and_fit() {
+    fn ids_are_unique_and_valid() {
         let mut names = Names::default();
         names.reserve("db1");
         assert_eq!(names.claim("MySQL", "service"), "MySQL");

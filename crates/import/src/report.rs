@@ -1,4 +1,4 @@
-//! `report.txt`: what became of everything, and how to change over.
+//! Renders `report.txt`: the outcome of each directive, and migration instructions.
 
 use std::fmt::{self, Write as _};
 
@@ -8,11 +8,9 @@ use crate::model::Cluster;
 /// The old system.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum System {
-    /// Heartbeat.
     Heartbeat,
     /// cman with rgmanager.
     Cman,
-    /// keepalived.
     Keepalived,
     /// Pacemaker as a plug-in of Corosync 1.
     Plugin,
@@ -29,33 +27,33 @@ impl fmt::Display for System {
     }
 }
 
-/// Columns of a line.
+/// Maximum line width.
 const WIDTH: usize = 100;
 
 const LISTS: &[(List, &str)] = &[
     (List::Different, "Different now"),
     (List::Dropped, "Not carried over"),
-    (List::ByHand, "To do by hand"),
+    (List::Manual, "To do by hand"),
     (List::Carried, "Carried over"),
-    (List::Useless, "Had no effect in the old cluster either"),
+    (List::NoEffect, "Had no effect in the old cluster either"),
 ];
 
-/// What is said of a directive that no rule took.
+/// Reported for a directive that no rule handled.
 const UNKNOWN: &str =
     "the import does not know it. Find out what it did, and whether the new cluster needs it";
 
-/// A line of a list: places with what stands there, and what became of it.
+/// A report entry: source locations, their text, and their outcome.
 struct Line<'a> {
     risk: Risk,
     place: String,
-    fate: &'a str,
+    outcome: &'a str,
 }
 
 /// The whole report.
 pub fn text(system: System, cluster: &Cluster, ledger: &Ledger) -> String {
     let mut out = String::new();
     let headlines = ledger.headlines();
-    headlines.iter().for_each(|fate| wrap(&mut out, "! ", &fate.what));
+    headlines.iter().for_each(|outcome| wrap(&mut out, "! ", &outcome.what));
     if !headlines.is_empty() {
         out.push('\n');
     }
@@ -82,11 +80,11 @@ pub fn text(system: System, cluster: &Cluster, ledger: &Ledger) -> String {
         lines.sort_by_key(|line| line.risk);
         let _ = write!(out, "\n{title}\n{}\n", "-".repeat(title.len()));
         for line in lines {
-            let mark = if *list == List::ByHand { "[ ] " } else { "  - " };
+            let mark = if *list == List::Manual { "[ ] " } else { "  - " };
             let text = if line.place.is_empty() {
-                line.fate.to_owned()
+                line.outcome.to_owned()
             } else {
-                format!("{}: {}", line.place, line.fate)
+                format!("{}: {}", line.place, line.outcome)
             };
             wrap(&mut out, mark, &text);
         }
@@ -103,17 +101,17 @@ fn name_of(node: &crate::model::Node) -> &str {
     }
 }
 
-/// The lines of one list: what belongs to no directive, then the directives in their order. Parts
-/// of an element with the same fate are one line.
+/// The entries of one section: general notes first, then directives in input order. An element's
+/// attributes with the same outcome share an entry.
 fn of_list(ledger: &Ledger, list: List) -> Vec<Line<'_>> {
-    let notes = ledger.notes().iter().filter(|fate| fate.list == list);
+    let notes = ledger.notes().iter().filter(|outcome| outcome.list == list);
     let mut lines: Vec<Line<'_>> = notes
-        .map(|fate| Line { risk: fate.risk, place: String::new(), fate: &fate.what })
+        .map(|outcome| Line { risk: outcome.risk, place: String::new(), outcome: &outcome.what })
         .collect();
     let mut last: Option<&Entry> = None;
     for entry in ledger.entries() {
-        let (of, risk, what) = match &entry.fate {
-            Some(fate) => (fate.list, fate.risk, fate.what.as_str()),
+        let (of, risk, what) = match &entry.outcome {
+            Some(outcome) => (outcome.list, outcome.risk, outcome.what.as_str()),
             None => (List::Dropped, Risk::Service, UNKNOWN),
         };
         if of != list {
@@ -125,14 +123,14 @@ fn of_list(ledger: &Ledger, list: List) -> Vec<Line<'_>> {
                 && last.line == entry.line
                 && last.head == entry.head
         });
-        match lines.last_mut().filter(|line| continues && line.fate == what) {
+        match lines.last_mut().filter(|line| continues && line.outcome == what) {
             Some(line) => {
                 let _ = write!(line.place, " {}", entry.text);
             }
             None => {
                 let text = format!("{} {}", entry.head, entry.text);
                 let place = format!("{}:{} {}", entry.file, entry.line, text.trim());
-                lines.push(Line { risk, place, fate: what });
+                lines.push(Line { risk, place, outcome: what });
             }
         }
         last = Some(entry);
@@ -140,7 +138,7 @@ fn of_list(ledger: &Ledger, list: List) -> Vec<Line<'_>> {
     lines
 }
 
-/// A text in lines; all but the first are indented.
+/// Wraps text with a hanging indent.
 fn wrap(out: &mut String, mark: &str, text: &str) {
     let indent = " ".repeat(mark.chars().count());
     let mut line = mark.to_owned();
@@ -162,7 +160,7 @@ fn wrap(out: &mut String, mark: &str, text: &str) {
     out.push('\n');
 }
 
-/// The change-over, with this cluster's names.
+/// The migration instructions, with this cluster's node names.
 fn change_over(out: &mut String, system: System, cluster: &Cluster) {
     let nodes: Vec<&str> = cluster.nodes.iter().map(name_of).collect();
     let all = if nodes.is_empty() { "all nodes".to_owned() } else { nodes.join(", ") };
@@ -184,7 +182,7 @@ fn change_over(out: &mut String, system: System, cluster: &Cluster) {
         format!(
             "On {all}: stop {stop}, and keep it from starting at boot (`systemctl disable`, \
              `chkconfig … off`): two systems \
-             would fight for the same addresses. From here on the services are away."
+             would fight for the same addresses. From here on the services are down."
         ),
         format!(
             "On {all}: `systemctl enable --now pacemaker`. On {first}: `crm configure load update \

@@ -1,9 +1,9 @@
-//! `quorate bench cluster`: the whole stack, ours and Debian's in one run, as tables in Markdown
-//! (see `docs/performance.md`): how long each step of a cluster's life takes, the processor time of
-//! each daemon, daemons that were lost, memory.
+//! `quorate bench cluster`: compares our whole stack with Debian's and prints Markdown tables (see
+//! `docs/performance.md`). It measures the duration of each step, CPU time per daemon, daemon
+//! crashes and memory.
 //!
-//! A step ends when its DC has been idle for a while; what counts is when that began. Processor time
-//! is that of all hosts' daemons, so it also counts on a machine that does other things.
+//! A step ends when the DC becomes idle and then stays idle. CPU time is summed over the daemons of
+//! all hosts, so it is meaningful even on a busy machine.
 
 mod commands;
 mod daemons;
@@ -26,22 +26,21 @@ use crate::lab::{Lab, floating_address, name, wait_until};
 use daemons::Daemons;
 use table::Table;
 
-/// How long a DC is idle before it counts.
-const CALM: Duration = Duration::from_millis(1500);
-/// A step that takes longer is given up.
-const PATIENCE: Duration = Duration::from_secs(600);
-const REST: Duration = Duration::from_secs(10);
-/// With more hosts on one machine the token gets more time.
+/// How long the DC must stay idle for a step to count as finished.
+const IDLE_MIN: Duration = Duration::from_millis(1500);
+/// Time limit for one step.
+const TIMEOUT: Duration = Duration::from_secs(600);
+const IDLE_PERIOD: Duration = Duration::from_secs(10);
+/// Above this number of hosts, the token timeout is raised.
 const MANY: usize = 16;
 
-/// What a cluster has to carry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Load {
-    /// So many resources that run.
+    /// Number of running resources.
     Resources(usize),
-    /// A document of so many megabytes.
+    /// CIB size in megabytes.
     Document(usize),
-    /// So many remote nodes.
+    /// Number of remote nodes.
     Remote(usize),
 }
 
@@ -62,17 +61,17 @@ impl Size {
         } else {
             Load::Resources(load.parse().ok()?)
         };
-        let is_bearable = match load {
+        let is_in_range = match load {
             Load::Resources(resources) => resources <= 100_000,
             Load::Document(megabytes) => (1..=100).contains(&megabytes),
             Load::Remote(remote) => (1..=100).contains(&remote),
         };
         let nodes = nodes.parse().ok()?;
         // Two of three hosts must be left when one is lost; addresses end at 99 hosts.
-        (is_bearable && (3..=99).contains(&nodes)).then_some(Size { load, nodes })
+        (is_in_range && (3..=99).contains(&nodes)).then_some(Size { load, nodes })
     }
 
-    /// Members of the cluster, and hosts behind them that are none.
+    /// Number of hosts, including remote nodes.
     fn hosts(self) -> usize {
         match self.load {
             Load::Remote(remote) => self.nodes + remote,
@@ -80,8 +79,8 @@ impl Size {
         }
     }
 
-    /// The environment of daemons and commands: messages have room for the document as it is.
-    fn room(self) -> String {
+    /// Environment setting that makes IPC buffers large enough for the uncompressed CIB.
+    fn ipc_buffer_env(self) -> String {
         let megabytes = match self.load {
             Load::Resources(_) | Load::Remote(_) => 0,
             Load::Document(megabytes) => megabytes,
@@ -101,7 +100,7 @@ impl fmt::Display for Size {
     }
 }
 
-/// Whether a word may stand behind `quorate bench` or `quorate bench cluster`.
+/// Whether this is a valid argument of `quorate bench` or `quorate bench cluster`.
 pub(crate) fn is_known(word: &str) -> bool {
     matches!(word, "cluster" | "commands") || Size::parse(word).is_some() || rounds(word).is_some()
 }
@@ -110,8 +109,8 @@ fn rounds(word: &str) -> Option<usize> {
     word.parse().ok().filter(|rounds| *rounds > 0)
 }
 
-/// Measures each size in `args` (200 resources on 3 nodes, if none is there), once or as often as
-/// the number in `args` says; with `commands` only how long the shell takes. Only inside of a sandbox.
+/// Measures each size in `args` (default: 200 resources on 3 nodes). A number sets the rounds;
+/// `commands` measures only crm shell commands. Must run inside a sandbox.
 pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
     let only_commands = args.iter().any(|word| word == "commands");
     let mut sizes: Vec<Size> = args.iter().filter_map(|word| Size::parse(word)).collect();
@@ -138,7 +137,7 @@ pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
                 let tree = if *side == Side::Ours { tree } else { &bare };
                 let (lab, table) = (&mut lab, &mut table);
                 let mut cluster = Cluster { lab, size, side: *side, only_commands, table };
-                if let Err(error) = cluster.life(tree) {
+                if let Err(error) = cluster.run_steps(tree) {
                     is_complete = false;
                     println!("{side:?}: given up: {error}");
                 }
@@ -161,7 +160,7 @@ struct Cluster<'a> {
 }
 
 impl Cluster<'_> {
-    fn life(&mut self, tree: &Path) -> io::Result<()> {
+    fn run_steps(&mut self, tree: &Path) -> io::Result<()> {
         let nodes = self.size.nodes;
         let token = Duration::from_secs(if nodes > MANY { 5 } else { 1 });
         for n in 1..=nodes {
@@ -175,9 +174,9 @@ impl Cluster<'_> {
             }
             c.idle_with(1, nodes)
         })?;
-        // Hosts that share a machine are never as idle as a cluster's nodes: no brake for load.
+        // Disable load throttling, because the hosts share one machine.
         for (option, value) in [("stonith-enabled", "false"), ("load-threshold", "10000%")] {
-            self.ask(1, &format!("crm_attribute -t crm_config -n {option} -v {value}"))?;
+            self.run_checked(1, &format!("crm_attribute -t crm_config -n {option} -v {value}"))?;
         }
         self.idle_with(1, nodes)?;
         if self.only_commands {
@@ -195,7 +194,7 @@ impl Cluster<'_> {
         let nodes = self.size.nodes;
         self.rest()?;
         self.step("10 changes of an option", |c| {
-            c.ask(1, "for i in 1 2 3 4 5 6 7 8 9 10; do crm_attribute -t crm_config -n bench -v $i || exit; done")?;
+            c.run_checked(1, "for i in 1 2 3 4 5 6 7 8 9 10; do crm_attribute -t crm_config -n bench -v $i || exit; done")?;
             c.idle(1)
         })?;
         let dc = self.coordinator()?;
@@ -212,8 +211,8 @@ impl Cluster<'_> {
             c.configure(resources)?;
             c.idle(1)
         })?;
-        let said = self.ask(1, "crm_mon -1 --output-as=xml")?;
-        let running = said.matches(r#" active="true""#).count();
+        let output = self.run_checked(1, "crm_mon -1 --output-as=xml")?;
+        let running = output.matches(r#" active="true""#).count();
         self.table.note("instances that run then", self.side, running as f64);
         self.rest()?;
         let dc = self.coordinator()?;
@@ -228,7 +227,7 @@ impl Cluster<'_> {
             c.idle_with(dc, nodes)
         })?;
         self.step("clean-up of all (crm_resource --refresh)", |c| {
-            c.ask(dc, "crm_resource --refresh")?;
+            c.run_checked(dc, "crm_resource --refresh")?;
             c.idle(dc)
         })?;
         self.step("all removed", |c| {
@@ -238,10 +237,10 @@ impl Cluster<'_> {
         self.outage()
     }
 
-    /// How long a web page is away when its host is lost.
+    /// Measures the downtime of a web page after its host fails.
     fn outage(&mut self) -> io::Result<()> {
         const PAGE: &str = "cibadmin -C -o resources -X '<group id=\"g\"><primitive id=\"ip\" class=\"ocf\" provider=\"quorate\" type=\"IPaddr\"><instance_attributes id=\"ip-i\"><nvpair id=\"ip-ip\" name=\"ip\" value=\"192.168.100.100\"/><nvpair id=\"ip-n\" name=\"cidr_netmask\" value=\"24\"/></instance_attributes><operations><op id=\"ip-m\" name=\"monitor\" interval=\"10s\"/></operations></primitive><primitive id=\"web\" class=\"ocf\" provider=\"quorate\" type=\"Web\"><operations><op id=\"web-m\" name=\"monitor\" interval=\"10s\"/></operations></primitive></group>'";
-        self.ask(1, PAGE)?;
+        self.run_checked(1, PAGE)?;
         let client = Client::start(floating_address(), 80);
         let begun = Instant::now();
         wait_until(Duration::from_secs(60), || client.first_good_after(begun).is_some())
@@ -249,7 +248,7 @@ impl Cluster<'_> {
         self.idle(1)?;
         let address = format!("{}/", floating_address());
         let victim = (1..=self.size.nodes)
-            .find(|n| self.lab.sh(*n, "ip addr").is_ok_and(|said| said.text.contains(&address)))
+            .find(|n| self.lab.sh(*n, "ip addr").is_ok_and(|output| output.text.contains(&address)))
             .ok_or_else(|| io::Error::other("no host has the address"))?;
         let cut = Instant::now();
         self.lab.power_off(victim)?;
@@ -268,7 +267,7 @@ impl Cluster<'_> {
 
     fn rest(&mut self) -> io::Result<()> {
         self.step("idle for 10 s", |_| {
-            std::thread::sleep(REST);
+            std::thread::sleep(IDLE_PERIOD);
             Ok(Instant::now())
         })?;
         let daemons = Daemons::of(self.lab)?;
@@ -278,7 +277,7 @@ impl Cluster<'_> {
         Ok(())
     }
 
-    /// Does it and notes what it took; the action says when it was done.
+    /// Runs an action and records its cost. The action returns its completion time.
     fn step(
         &mut self,
         what: &str,
@@ -294,33 +293,33 @@ impl Cluster<'_> {
         Ok(())
     }
 
-    /// Runs a line in a host; what it says is expected to be good.
-    fn ask(&self, n: usize, line: &str) -> io::Result<String> {
-        let said = self.lab.sh(n, line)?;
-        if said.is_ok() {
-            return Ok(said.text);
+    /// Runs a shell command that must succeed on a host.
+    fn run_checked(&self, n: usize, line: &str) -> io::Result<String> {
+        let output = self.lab.sh(n, line)?;
+        if output.is_ok() {
+            return Ok(output.text);
         }
-        Err(io::Error::other(format!("{}: `{line}`: {}", name(n), said.text)))
+        Err(io::Error::other(format!("{}: `{line}`: {}", name(n), output.text)))
     }
 
     fn coordinator(&self) -> io::Result<usize> {
-        let said = self.ask(1, "crmadmin -D")?;
+        let output = self.run_checked(1, "crmadmin -D")?;
         (1..=self.size.nodes)
-            .find(|n| said.split_whitespace().any(|word| word == name(*n)))
-            .ok_or_else(|| io::Error::other(format!("no DC: {said}")))
+            .find(|n| output.split_whitespace().any(|word| word == name(*n)))
+            .ok_or_else(|| io::Error::other(format!("no DC: {output}")))
     }
 
-    /// Waits until the DC has been idle for a while, as host `n` sees it, and says since when.
+    /// Waits until host `n` sees the DC stay idle, and returns when it became idle.
     fn idle(&self, n: usize) -> io::Result<Instant> {
         const LINE: &str =
             "timeout 5 crmadmin -S $(timeout 5 crmadmin -D 2>/dev/null | sed 's/.*: //')";
         let begun = Instant::now();
         let mut since = None;
-        while begun.elapsed() < PATIENCE {
+        while begun.elapsed() < TIMEOUT {
             let asked = Instant::now();
             if self.lab.sh(n, LINE)?.text.contains("S_IDLE") {
                 let since = *since.get_or_insert(asked);
-                if since.elapsed() > CALM {
+                if since.elapsed() > IDLE_MIN {
                     return Ok(since);
                 }
             } else {
@@ -328,45 +327,51 @@ impl Cluster<'_> {
             }
             std::thread::sleep(Duration::from_millis(200));
         }
-        Err(io::Error::other(format!("no idle DC within {} s", PATIENCE.as_secs())))
+        Err(io::Error::other(format!("no idle DC within {} s", TIMEOUT.as_secs())))
     }
 
-    /// [`idle`](Self::idle) with so many members.
+    /// Like [`idle`](Self::idle), but first waits for the given number of members.
     fn idle_with(&self, n: usize, members: usize) -> io::Result<Instant> {
         self.members(n, members)?;
         self.idle(n)
     }
 
-    /// Waits until host `n` sees so many members.
+    /// Waits until host `n` sees the given number of members.
     fn members(&self, n: usize, members: usize) -> io::Result<()> {
         let all_there = || {
-            self.lab.sh(n, "timeout 30 crm_mon -1").is_ok_and(|said| online(&said.text) == members)
+            self.lab
+                .sh(n, "timeout 30 crm_mon -1")
+                .is_ok_and(|output| online(&output.text) == members)
         };
-        wait_until(PATIENCE, all_there)
-            .ok_or_else(|| io::Error::other(format!("{members} members: not within their time")))?;
+        wait_until(TIMEOUT, all_there)
+            .ok_or_else(|| io::Error::other(format!("timed out waiting for {members} members")))?;
         Ok(())
     }
 
     /// Starts a host's daemons.
     fn start(&self, n: usize) -> io::Result<()> {
         self.lab.start_engine(n)?;
-        let room = self.size.room();
-        self.lab.start(n, &["/usr/bin/env", &room, "pacemakerd", "-f"], "/var/log/pacemakerd.out")
+        let ipc_buffer_env = self.size.ipc_buffer_env();
+        self.lab.start(
+            n,
+            &["/usr/bin/env", &ipc_buffer_env, "pacemakerd", "-f"],
+            "/var/log/pacemakerd.out",
+        )
     }
 
-    /// Replaces all resources and constraints by a made-up configuration of so many.
+    /// Replaces all resources and constraints with a generated configuration of the given size.
     fn configure(&self, resources: usize) -> io::Result<()> {
         self.replace(&big(self.size.nodes, resources, State::Start), &[])
     }
 
-    /// Replaces all resources and constraints by those of a made-up document, and sets options.
-    fn replace(&self, made_up: &str, options: &[(&str, &str)]) -> io::Result<()> {
+    /// Replaces all resources and constraints with those of a generated CIB, and sets options.
+    fn replace(&self, generated: &str, options: &[(&str, &str)]) -> io::Result<()> {
         let invalid = |error| io::Error::new(io::ErrorKind::InvalidData, error);
-        let made_up = xml::parse(&made_up.replace("\"node", "\"pacemaker")).map_err(invalid)?;
-        let now = self.ask(1, "cibadmin -Q -o configuration")?;
+        let generated = xml::parse(&generated.replace("\"node", "\"pacemaker")).map_err(invalid)?;
+        let now = self.run_checked(1, "cibadmin -Q -o configuration")?;
         let mut configuration = xml::parse(&now).map_err(invalid)?;
         for section in ["resources", "constraints"] {
-            if let Some(wanted) = made_up.at(&["configuration", section]) {
+            if let Some(wanted) = generated.at(&["configuration", section]) {
                 *configuration.child_or_new(section) = wanted.clone();
             }
         }
@@ -376,13 +381,14 @@ impl Cluster<'_> {
             set.push(nvpair.with("name", *name).with("value", *value));
         }
         fs::write(self.lab.shared().join("configuration.xml"), configuration.to_text())?;
-        let room = self.size.room();
+        let ipc_buffer_env = self.size.ipc_buffer_env();
         let file = "/run/lab/configuration.xml";
-        self.ask(1, &format!("{room} cibadmin -R -o configuration -x {file}")).map(drop)
+        self.run_checked(1, &format!("{ipc_buffer_env} cibadmin -R -o configuration -x {file}"))
+            .map(drop)
     }
 }
 
-/// How many nodes `crm_mon -1` has in its line of those that are online.
+/// Counts the online nodes in the output of `crm_mon -1`.
 fn online(text: &str) -> usize {
     text.lines()
         .find_map(|line| line.trim().strip_prefix("* Online: ["))
@@ -394,7 +400,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sizes_are_words() {
+    fn sizes_are_parsed() {
         let size = |load, nodes| Some(Size { load, nodes });
         assert_eq!(Size::parse("200x3"), size(Load::Resources(200), 3));
         assert_eq!(Size::parse("0x32"), size(Load::Resources(0), 32));

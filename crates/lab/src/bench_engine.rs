@@ -1,18 +1,16 @@
-//! `quorate bench engine`: the engine by itself, ours and Debian's, in the same hosts, under the
-//! same configuration and with the same measuring program, in turn: throughput, latency, processor
-//! time, memory, formation, failure detection, and what more nodes cost.
+//! `quorate bench engine`: compares our engine with Debian's on the same hosts, with the same
+//! configuration and load generator. It measures throughput, latency, CPU time, memory, ring
+//! formation, failure detection and scaling.
 //!
-//! Programs flood a group with a bounded number of own messages under way (what a careful program
-//! does), or without a bound. They run at the lowest real-time priority, below the engines, so that
-//! other work on the machine does not starve them: it is the engines that are measured. With the word
-//! `ordinary` they have no such priority, as most programs in the world. Processor
-//! time is what the scheduler says the engines of all hosts ran, divided by all deliveries. All
-//! hosts share the machine, so figures are only good as ratios of the two sides of one run.
+//! Clients flood a group, with or without a limit on messages in flight. They run at the lowest
+//! real-time priority, below the engines, so that other work on the machine cannot starve them. The
+//! argument `ordinary` selects normal priority. CPU time is summed over all engines and divided by
+//! the number of deliveries. All hosts share the machine, so only ratios within one run are
+//! meaningful.
 //!
-//! Latency tells most about the machine's mood, which changes by half within a minute on a shared one.
-//! For it both rings stand side by side, each with its programs, which take turns to speak, a quarter
-//! of a second each. (The programs of larger rings fill the machine: there each side has it for some
-//! seconds, and the other ring rests.)
+//! On a shared machine, latency can vary by 50% within a minute. Both rings therefore run at the
+//! same time, and their clients alternate every 250 ms. The clients of larger rings saturate the
+//! machine, so those rings alternate every few seconds instead.
 
 use std::io;
 use std::path::Path;
@@ -22,13 +20,13 @@ use std::time::{Duration, Instant};
 use crate::bench::{Side, bare_tree, median, number, show};
 use crate::lab::{Lab, address, name, wait_until};
 
-/// What is told and waited for in every configuration.
+/// The token timeout of every configuration.
 const TOKEN: Duration = Duration::from_millis(1000);
-/// The word for programs without real-time priority.
+/// Argument that runs the clients without real-time priority.
 const ORDINARY: &str = "ordinary";
-/// The word for leaving out everything but latency.
+/// Argument that measures only latency.
 const LATENCY: &str = "latency";
-/// Members beyond these are only good for seeing what they cost.
+/// Larger rings are used only to measure scaling.
 const MANY: usize = 4;
 const LOADS: [(usize, &str, &str); 4] = [
     (64, "64 B", "1000"),
@@ -38,18 +36,18 @@ const LOADS: [(usize, &str, &str); 4] = [
 ];
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Wire {
+enum Transport {
     Udpu,
     Knet,
     Encrypted,
 }
 
-impl Wire {
+impl Transport {
     fn text(self) -> &'static str {
         match self {
-            Wire::Udpu => "udpu",
-            Wire::Knet => "knet",
-            Wire::Encrypted => "knet aes256/sha256",
+            Transport::Udpu => "udpu",
+            Transport::Knet => "knet",
+            Transport::Encrypted => "knet aes256/sha256",
         }
     }
 
@@ -65,9 +63,9 @@ impl Wire {
             })
             .collect();
         let transport = match self {
-            Wire::Udpu => "udpu",
-            Wire::Knet => "knet\n  crypto_cipher: none\n  crypto_hash: none",
-            Wire::Encrypted => "knet\n  crypto_cipher: aes256\n  crypto_hash: sha256",
+            Transport::Udpu => "udpu",
+            Transport::Knet => "knet\n  crypto_cipher: none\n  crypto_hash: none",
+            Transport::Encrypted => "knet\n  crypto_cipher: aes256\n  crypto_hash: sha256",
         };
         let token = TOKEN.as_millis() as usize * if nodes > MANY { 5 } else { 1 };
         format!(
@@ -78,7 +76,7 @@ impl Wire {
     }
 }
 
-/// Rows in the order in which they came; for each measure the values of both sides.
+/// Rows in insertion order, with both sides' values for each measurement.
 struct Table {
     title: &'static str,
     measures: &'static [&'static str],
@@ -91,8 +89,8 @@ impl Table {
     }
 
     fn add(&mut self, label: &str, side: Side, values: &[Option<f64>]) {
-        let said: Vec<String> = values.iter().map(|value| show(*value)).collect();
-        eprintln!("  {side:?}: {label}: {}", said.join(", "));
+        let output: Vec<String> = values.iter().map(|value| show(*value)).collect();
+        eprintln!("  {side:?}: {label}: {}", output.join(", "));
         let at = self.rows.iter().position(|(known, _)| known == label).unwrap_or_else(|| {
             self.rows.push((label.to_owned(), vec![Default::default(); self.measures.len()]));
             self.rows.len() - 1
@@ -114,8 +112,8 @@ impl Table {
         for (label, cells) in &self.rows {
             print!("| {label} |");
             for [ours, debian] in cells {
-                // Of neighbours in time, not of the medians. (Where a side failed in between, they
-                // are not quite that.)
+                // Take ratios of samples adjacent in time, not of the medians. A failed sample
+                // shifts the pairing slightly.
                 let ratios: Vec<f64> =
                     ours.iter().zip(debian).map(|(ours, debian)| ours / debian).collect();
                 let ratio = median(&ratios).filter(|ratio| ratio.is_finite());
@@ -131,27 +129,27 @@ impl Table {
 struct Bench<'a> {
     lab: Lab,
     side: Side,
-    /// The ring is made of the hosts after these.
+    /// Number of hosts before the first one of this ring.
     skipped: usize,
     tree: &'a Path,
     bare: &'a Path,
-    /// What `chrt` is told of the programs.
+    /// `chrt` arguments for the clients.
     priority: [&'static str; 2],
     throughput: Table,
     latency: Table,
     other: Table,
     /// Ring, median and p99 of bare sockets in the same hosts.
-    floor: Vec<(String, [Vec<f64>; 2])>,
+    baseline: Vec<(String, [Vec<f64>; 2])>,
 }
 
-/// Which rings are measured how.
+/// The rings and measurements to run.
 struct Plan {
-    wire: Wire,
+    wire: Transport,
     nodes: usize,
     loads: &'static [(usize, &'static str, &'static str)],
 }
 
-/// Whether [`run`] knows what to do with a word.
+/// Whether this is a valid argument for [`run`].
 pub(crate) fn is_known(word: &str) -> bool {
     ["full", ORDINARY, LATENCY].contains(&word)
         || chosen(word).is_some()
@@ -162,9 +160,9 @@ pub(crate) fn is_known(word: &str) -> bool {
 fn chosen(word: &str) -> Option<Plan> {
     let (wire, nodes) = word.split_once(':')?;
     let wire = match wire {
-        "udpu" => Wire::Udpu,
-        "knet" => Wire::Knet,
-        "aes" => Wire::Encrypted,
+        "udpu" => Transport::Udpu,
+        "knet" => Transport::Knet,
+        "aes" => Transport::Encrypted,
         _ => return None,
     };
     let nodes = nodes.parse().ok().filter(|nodes| (1..=32).contains(nodes))?;
@@ -173,9 +171,9 @@ fn chosen(word: &str) -> Option<Plan> {
 
 fn plans(is_full: bool) -> Vec<Plan> {
     let mut all = Vec::new();
-    for wire in [Wire::Udpu, Wire::Knet, Wire::Encrypted] {
+    for wire in [Transport::Udpu, Transport::Knet, Transport::Encrypted] {
         for nodes in [1, 2, 3, 8] {
-            let is_quick = wire == Wire::Udpu || nodes == 3;
+            let is_quick = wire == Transport::Udpu || nodes == 3;
             if is_full || is_quick {
                 let loads = if nodes < 8 || is_full { &LOADS[..] } else { &LOADS[..3] };
                 all.push(Plan { wire, nodes, loads });
@@ -185,9 +183,8 @@ fn plans(is_full: bool) -> Vec<Plan> {
     all
 }
 
-/// Runs it; words of `args`: `full` (all combinations, rings up to 32), or which rings
-/// (`udpu:8 aes:3`), how many rounds, whether the programs are `ordinary` ones, and whether only
-/// `latency` is measured.
+/// Runs the benchmark. `args` may contain `full` (all combinations, up to 32 nodes), specific rings
+/// (`udpu:8 aes:3`), a number of rounds, `ordinary` and `latency`.
 pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
     let is_full = args.iter().any(|word| word == "full");
     let mut plans: Vec<Plan> = args.iter().filter_map(|word| chosen(word)).collect();
@@ -210,7 +207,7 @@ pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
     let hosts = |plan: &Plan| plan.nodes * sides.len();
     let sizes = plans.iter().map(hosts).chain(growth.iter().copied());
     let largest = sizes.max().unwrap_or(1);
-    let lab = Lab::new(largest, tree, &Wire::Udpu.conf(0, 1))?;
+    let lab = Lab::new(largest, tree, &Transport::Udpu.conf(0, 1))?;
     let bare = bare_tree(&lab, tree)?;
     let mut bench = Bench {
         lab,
@@ -225,7 +222,7 @@ pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
         ),
         latency: Table::new("latency, 64 B", &["median µs", "p99 µs"]),
         other: Table::new("by the way", &["value"]),
-        floor: Vec::new(),
+        baseline: Vec::new(),
     };
     for plan in &plans {
         eprintln!("latency: {}, {}", plan.wire.text(), nodes(plan.nodes));
@@ -258,7 +255,7 @@ pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
     for table in [&bench.throughput, &bench.latency, &bench.other] {
         table.print();
     }
-    bench.print_floor();
+    bench.print_baseline();
     Ok(!bench.latency.rows.is_empty())
 }
 
@@ -266,12 +263,12 @@ fn nodes(count: usize) -> String {
     format!("{count} node{}", if count == 1 { "" } else { "s" })
 }
 
-/// What each of them said.
+/// Waits for the clients and returns their outputs.
 fn outputs(children: Vec<Child>) -> io::Result<Vec<String>> {
-    let said = children
+    let output = children
         .into_iter()
         .map(|child| Ok(String::from_utf8_lossy(&child.wait_with_output()?.stdout).into_owned()));
-    said.collect()
+    output.collect()
 }
 
 impl Bench<'_> {
@@ -279,15 +276,15 @@ impl Bench<'_> {
         (1..=self.lab.hosts().len()).try_for_each(|n| self.lab.power_off(n))
     }
 
-    /// Starts the engines; how long it took until the first was quorate with all.
-    fn form(&mut self, wire: Wire, count: usize) -> io::Result<Duration> {
+    /// Starts the engines and returns the time until the first one sees all members.
+    fn form(&mut self, wire: Transport, count: usize) -> io::Result<Duration> {
         self.off()?;
         self.skipped = 0;
         self.add_ring(wire, count)
     }
 
-    /// The same beside what runs.
-    fn add_ring(&mut self, wire: Wire, count: usize) -> io::Result<Duration> {
+    /// Like [`form`](Self::form), but leaves the other hosts running.
+    fn add_ring(&mut self, wire: Transport, count: usize) -> io::Result<Duration> {
         let conf = wire.conf(self.skipped, count);
         let hosts = self.skipped + 1..=self.skipped + count;
         for n in hosts.clone() {
@@ -306,12 +303,12 @@ impl Bench<'_> {
         Ok(begun.elapsed())
     }
 
-    /// Waits until the first host sees so many members.
+    /// Waits until the first host sees `count` members.
     fn members(&self, count: usize, seconds: u64) -> io::Result<()> {
         let sees_all = || {
-            self.lab.sh(self.skipped + 1, "corosync-quorumtool -s").is_ok_and(|said| {
+            self.lab.sh(self.skipped + 1, "corosync-quorumtool -s").is_ok_and(|output| {
                 let has = |key: &str, value: &str| {
-                    said.text.lines().any(|line| {
+                    output.text.lines().any(|line| {
                         line.split_once(':').is_some_and(|(k, v)| k == key && v.trim() == value)
                     })
                 };
@@ -335,7 +332,7 @@ impl Bench<'_> {
         }
         if count == 3 {
             self.flood(&format!("{at}, 64 B, unbounded"), count, 64, "0");
-            // An engine may tidy up when the load has ended.
+            // Give the engine time to release memory after the load.
             std::thread::sleep(Duration::from_secs(2));
             if let Some(pss) = self.memory() {
                 self.note(&format!("the same after all floods, MB: {at}"), pss);
@@ -345,13 +342,13 @@ impl Bench<'_> {
         Ok(())
     }
 
-    /// Both rings in turn, so many times.
+    /// Measures the latency of both rings alternately.
     fn latency(&mut self, plan: &Plan, sides: &[Side], turns: usize) -> io::Result<()> {
         let (wire, count) = (plan.wire, plan.nodes);
         let at = format!("{}, {}", wire.text(), nodes(count));
         self.off()?;
         for side in sides {
-            self.turn_to(*side, count);
+            self.select_side(*side, count);
             self.add_ring(wire, count)?;
         }
         let measures = [
@@ -361,7 +358,7 @@ impl Bench<'_> {
         ];
         for turn in 0..turns {
             for (senders, words, label) in &measures {
-                // The programs of many members fill the machine: they have it for themselves.
+                // The clients of a large ring saturate the machine, so they run alone.
                 if count <= MANY {
                     self.latency_of(sides, label, count, *senders, words)?;
                 } else {
@@ -371,14 +368,14 @@ impl Bench<'_> {
                     }
                 }
             }
-            if wire == Wire::Udpu {
+            if wire == Transport::Udpu {
                 self.bare_sockets(count)?;
             }
         }
         Ok(())
     }
 
-    /// The programs of these sides run at the same time, but take turns to speak.
+    /// Runs the clients of these sides concurrently, sending in alternate time slots.
     fn latency_of(
         &mut self,
         sides: &[Side],
@@ -390,14 +387,14 @@ impl Bench<'_> {
         let seconds = (2 * sides.len()).to_string();
         let mut running = Vec::new();
         for (n, side) in (1..).zip(sides) {
-            self.turn_to(*side, count);
+            self.select_side(*side, count);
             let spent = self.spent(count);
             let turn = format!("{n}/{}", sides.len());
             let words = [words, &["-t", &turn, "-d", &seconds]].concat();
             running.push((spent, self.start_load(count, senders, 64, &words)?));
         }
         for (side, (spent, children)) in sides.iter().zip(running) {
-            self.turn_to(*side, count);
+            self.select_side(*side, count);
             self.note_latency(label, children)?;
             self.note_share(label, count, spent);
         }
@@ -406,14 +403,14 @@ impl Bench<'_> {
 
     /// Waits for the programs and keeps what the first of them measured.
     fn note_latency(&mut self, label: &str, running: Vec<Child>) -> io::Result<()> {
-        let said = outputs(running)?;
-        let value = |name| said.first().and_then(|text| number(text, name));
+        let output = outputs(running)?;
+        let value = |name| output.first().and_then(|text| number(text, name));
         self.latency.add(label, self.side, &[value("p50"), value("p99")]);
         Ok(())
     }
 
-    /// From now on it is the ring of this side that is used; ours is made of the first hosts.
-    fn turn_to(&mut self, side: Side, count: usize) {
+    /// Selects the ring of this side. Ours uses the first hosts.
+    fn select_side(&mut self, side: Side, count: usize) {
         self.side = side;
         self.skipped = if side == Side::Ours { 0 } else { count };
     }
@@ -425,11 +422,12 @@ impl Bench<'_> {
     fn flood(&mut self, label: &str, count: usize, size: usize, window: &str) {
         let before = self.engine_seconds(count);
         let running = self.start_load(count, count, size, &["-w", window]);
-        let said = running.and_then(outputs).unwrap_or_default();
+        let output = running.and_then(outputs).unwrap_or_default();
         let spent = self.engine_seconds(count).zip(before).map(|(after, before)| after - before);
-        let sum: f64 = said.iter().filter_map(|text| number(text, "delivered")).sum();
-        // Every member sees every message, but not at the same time: what counts is what all have.
-        let rates: Option<Vec<f64>> = said.iter().map(|text| number(text, "msgs_per_s")).collect();
+        let sum: f64 = output.iter().filter_map(|text| number(text, "delivered")).sum();
+        // Members deliver at different times; count only the messages that all have delivered.
+        let rates: Option<Vec<f64>> =
+            output.iter().map(|text| number(text, "msgs_per_s")).collect();
         let rate = rates.and_then(|rates| rates.into_iter().reduce(f64::min));
         let cost = spent.filter(|_| sum > 0.0).map(|spent| spent * 1e6 / sum);
         let megabytes = rate.map(|rate| rate * size as f64 / 1e6);
@@ -464,7 +462,8 @@ impl Bench<'_> {
         Ok(children)
     }
 
-    /// The latency of a ring that does nothing (`quorate bare-ring`), beside the idle engines.
+    /// Measures baseline latency with bare sockets (`quorate bare-ring`) while the engines are
+    /// idle.
     fn bare_sockets(&mut self, count: usize) -> io::Result<()> {
         let all: Vec<String> = (1..=count).map(|n| format!("{}:9999", address(n))).collect();
         let mut children = Vec::new();
@@ -477,36 +476,38 @@ impl Bench<'_> {
             command.stdin(Stdio::null()).stdout(Stdio::piped());
             children.push(command.spawn()?);
         }
-        let said: io::Result<Vec<_>> = children.into_iter().map(Child::wait_with_output).collect();
-        let said = said?.first().map(|output| String::from_utf8_lossy(&output.stdout).into_owned());
-        let value = |name| said.as_deref().and_then(|text| number(text, name));
+        let output: io::Result<Vec<_>> =
+            children.into_iter().map(Child::wait_with_output).collect();
+        let output =
+            output?.first().map(|output| String::from_utf8_lossy(&output.stdout).into_owned());
+        let value = |name| output.as_deref().and_then(|text| number(text, name));
         let (Some(p50), Some(p99)) = (value("p50"), value("p99")) else {
             return Err(io::Error::other("no figure from the bare ring"));
         };
         eprintln!("  bare sockets: {}, 500/s each: {p50}, {p99}", nodes(count));
         let label = nodes(count);
-        let at = self.floor.iter().position(|(known, _)| *known == label).unwrap_or_else(|| {
-            self.floor.push((label, Default::default()));
-            self.floor.len() - 1
+        let at = self.baseline.iter().position(|(known, _)| *known == label).unwrap_or_else(|| {
+            self.baseline.push((label, Default::default()));
+            self.baseline.len() - 1
         });
-        let [medians, tails] = &mut self.floor[at].1;
+        let [medians, tails] = &mut self.baseline[at].1;
         medians.push(p50);
         tails.push(p99);
         Ok(())
     }
 
-    fn print_floor(&self) {
-        if self.floor.is_empty() {
+    fn print_baseline(&self) {
+        if self.baseline.is_empty() {
             return;
         }
         println!("| bare sockets, 64 B, 500/s each | median µs | p99 µs |\n|---|---|---|");
-        for (label, [medians, tails]) in &self.floor {
+        for (label, [medians, tails]) in &self.baseline {
             println!("| {label} | {} | {} |", show(median(medians)), show(median(tails)));
         }
         println!();
     }
 
-    /// What the engines have run so far, all threads of all hosts.
+    /// CPU time of all engine threads on all hosts so far.
     fn engine_seconds(&self, count: usize) -> Option<f64> {
         const LINE: &str = "cat /proc/$(pgrep -xo corosync)/task/*/schedstat | \
                             awk '{s += $1} END {print s}'";
@@ -519,14 +520,14 @@ impl Bench<'_> {
         self.engine_seconds(count).zip(Some(Instant::now()))
     }
 
-    /// How much of a core each engine took since then.
+    /// Records each engine's CPU usage since an earlier sample.
     fn note_share(&mut self, what: &str, count: usize, since: Option<(f64, Instant)>) {
         let Some(((before, begun), (after, end))) = since.zip(self.spent(count)) else { return };
         let share = (after - before) / end.duration_since(begun).as_secs_f64() / count as f64;
         self.note(&format!("% of a core for each engine: {what}"), share * 100.0);
     }
 
-    /// Of the first host's engine, in MB.
+    /// Memory used by the first host's engine, in MB.
     fn memory(&self) -> Option<f64> {
         let line = "awk '/^Pss:/ {print $2}' /proc/$(pgrep -xo corosync)/smaps_rollup";
         let kib: f64 = self.lab.sh(1, line).ok()?.text.trim().parse().ok()?;
@@ -549,7 +550,7 @@ impl Bench<'_> {
 
     /// What a larger ring costs each of its nodes.
     fn growth(&mut self, count: usize) -> io::Result<()> {
-        let took = self.form(Wire::Udpu, count)?;
+        let took = self.form(Transport::Udpu, count)?;
         let at = format!("{} (udpu)", nodes(count));
         self.note(&format!("growth: start to quorum, s: {at}"), took.as_secs_f64());
         std::thread::sleep(Duration::from_secs(3));
@@ -580,13 +581,13 @@ mod tests {
             assert!(quick.iter().any(|plan| plan.nodes == nodes));
         }
         let one = chosen("aes:5").expect("a ring");
-        assert!(one.wire == Wire::Encrypted && one.nodes == 5);
+        assert!(one.wire == Transport::Encrypted && one.nodes == 5);
         assert!(
             ["aes", "aes:0", "aes:33", "tcp:3", "3", "full"].iter().all(|w| chosen(w).is_none())
         );
-        assert!(Wire::Encrypted.conf(0, 2).contains("crypto_cipher: aes256"));
-        assert!(Wire::Udpu.conf(0, 8).contains("token: 5000"));
-        assert!(Wire::Udpu.conf(3, 3).contains(&address(6).to_string()));
+        assert!(Transport::Encrypted.conf(0, 2).contains("crypto_cipher: aes256"));
+        assert!(Transport::Udpu.conf(0, 8).contains("token: 5000"));
+        assert!(Transport::Udpu.conf(3, 3).contains(&address(6).to_string()));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The commands: `demo`, `acceptance`, `lab`, and the steps a lab starts this executable for.
+//! Entry points of `demo`, `acceptance`, `bench` and `lab`, and of the internal `lab-*` commands.
 #![allow(unsafe_code)]
 
 use std::fs;
@@ -12,34 +12,34 @@ use rustix::process::Signal;
 
 use crate::lab::wait_until;
 use crate::root::{Plan, become_host};
-use crate::{acceptance as walk, demo as demonstration, sandbox as cage};
+use crate::{acceptance, demo, sandbox};
 
-/// The line with which a director says that it stays: what follows is not for the terminal.
+/// The director prints this line when it leaves the lab running. Later output is not shown.
 const KEPT: &str = "(lab kept)";
 
-/// How long a lab may take to end.
-const STOPPING: Duration = Duration::from_secs(10);
+/// Time limit for stopping a lab.
+const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
-fn complain(what: &str, error: &io::Error) -> i32 {
+fn report_error(what: &str, error: &io::Error) -> i32 {
     eprintln!("quorate {what}: {error}");
     1
 }
 
-/// Instead of a tree: the director lays one out for itself.
+/// Placeholder for the tree argument: the director creates its own tree.
 const NO_TREE: &str = "-";
 
-/// The tree this executable lies in, as `make tree` makes it: `TREE/usr/bin/quorate`.
+/// The tree that contains this executable as `TREE/usr/bin/quorate` (see `make tree`).
 fn own_tree() -> io::Result<Option<PathBuf>> {
     let exe = fs::read_link("/proc/self/exe")?;
     let tree = exe.ancestors().nth(3).filter(|tree| exe == tree.join("usr/bin/quorate"));
     Ok(tree.filter(|tree| *tree != Path::new("/")).map(Path::to_owned))
 }
 
-/// A tree of what this executable carries, in a place that goes with the lab.
+/// Installs this executable's embedded files into a tree that is removed with the lab.
 fn fresh_tree() -> io::Result<PathBuf> {
-    let place = match crate::plain::ground() {
-        Some(ground) => ground.folder().join("tree"),
-        None => crate::lab::memory("tree", |_| true)?,
+    let place = match crate::plain::current() {
+        Some(current) => current.folder().join("tree"),
+        None => crate::lab::mount_scratch("tree", |_| true)?,
     };
     fs::create_dir_all(&place)?;
     install::lay_out(&place)?;
@@ -49,30 +49,31 @@ fn fresh_tree() -> io::Result<PathBuf> {
 const DEMO_USAGE: &str = "\
 Usage: quorate demo [--keep] [--plain]
 
-Three hosts on this machine, a web page on a floating address, a power cut, and how long the page was
-away. Needs neither packages nor root.
+Starts a three-node cluster on this machine, serves a web page on a floating address, cuts the power
+of the active node, and reports the downtime. Needs no other packages and no root privileges.
 
-  --keep    leave the cluster up afterwards: `quorate lab enter HOST` enters it, `quorate lab stop`
-            ends it
-  --plain   hosts without namespaces, see below
+  --keep    leave the cluster running; open a shell with `quorate lab enter HOST`, and stop it with
+            `quorate lab stop`
+  --plain   do not use namespaces (see below)
 ";
 
-/// What users have to know about plain hosts.
+/// Help text about plain hosts.
 const PLAIN_HOSTS: &str = "
-Hosts have namespaces of their own. Where the system refuses these, as in most containers, or with
+Each host normally runs in its own namespaces. If these are unavailable (most containers) or with
 --plain, a host is a folder, a loopback address (127.0.0.1 and up) and ordinary processes. It runs the
-same daemons. There is no switch between such hosts whose cables can be pulled, they have no card for
-an address, and one user runs everything. A power cut kills all processes of a host.
+same daemons. Plain hosts have no network interfaces of their own, cannot simulate network failures,
+and run everything as one user. A power cut kills all processes of a host.
 ";
 
 const LAB_USAGE: &str = "\
-Usage: quorate lab up [--plain] [N [CONF]] N hosts (3) with all daemons started
-       quorate lab hosts                   which there are
-       quorate lab enter HOST [COMMAND...] a shell in one, or in `client`, which is beside them
-       quorate lab stop                    ends them all
+Usage: quorate lab up [--plain] [N [CONF]] start N hosts (default 3); CONF is their corosync.conf
+       quorate lab hosts                   list the hosts
+       quorate lab enter HOST [COMMAND...] run a shell or COMMAND on HOST; `client` is a host
+                                           outside the cluster
+       quorate lab stop                    stop all hosts
 ";
 
-/// Whether somebody wants to know more, first of all.
+/// Whether the first argument is a help option.
 fn asks_for_help(args: &[String]) -> bool {
     args.get(1).is_some_and(|word| matches!(word.as_str(), "--help" | "-h" | "help"))
 }
@@ -98,15 +99,15 @@ pub(crate) fn acceptance(args: &[String]) -> i32 {
         println!("Usage: quorate acceptance [--plain] [--jobs N] [SCENARIO...]\n");
         println!(
             "Runs scenarios on three hosts of this machine: all of them, or those named, up to N at a\n\
-             time (1; always 1 between plain hosts). Those marked"
+             time (default 1; always 1 on plain hosts). Those marked"
         );
         println!(
-            "with * need hosts with namespaces: between plain hosts they are skipped, and parts of those with +.\n"
+            "with * need hosts with namespaces: plain hosts skip them, and skip parts of those marked +.\n"
         );
-        for (name, about) in walk::scenarios() {
-            let mark = match walk::needs(name) {
+        for (name, about) in acceptance::scenarios() {
+            let mark = match acceptance::needs(name) {
                 Some(_) => '*',
-                None if walk::is_partial(name) => '+',
+                None if acceptance::is_partial(name) => '+',
                 None => ' ',
             };
             println!(" {mark}{name:<14} {about}");
@@ -126,23 +127,23 @@ pub(crate) fn acceptance(args: &[String]) -> i32 {
         names.drain(at..at + 2);
     }
     // Plain hosts share the addresses of the machine.
-    if jobs == 1 || is_plain || !matches!(cage::refusal(), Ok(None)) {
+    if jobs == 1 || is_plain || !matches!(sandbox::unavailable_reason(), Ok(None)) {
         return run_lab("acceptance", &names, false, is_plain);
     }
     if names.is_empty() {
-        names.extend(walk::scenarios().map(|(name, _)| name.to_owned()));
+        names.extend(acceptance::scenarios().map(|(name, _)| name.to_owned()));
     }
-    match walk::jobs::run(names, jobs) {
+    match acceptance::jobs::run(names, jobs) {
         Ok(well) => i32::from(!well),
-        Err(error) => complain("acceptance", &error),
+        Err(error) => report_error("acceptance", &error),
     }
 }
 
 const BENCH_USAGE: &str = "\
 Usage: quorate bench [cluster] [RESOURCESxNODES...] [ROUNDS]
-                                           the whole stack beside Debian's, in namespaces; without
-                                           sizes 200x3. 0x16: daemons alone, on 16 hosts; 10MBx3:
-                                           a document of 10 MB that several clients change;
+                                           compare the whole stack with Debian's; the default size
+                                           is 200x3. 0x16: daemons alone, on 16 hosts; 10MBx3:
+                                           a 10 MB CIB that several clients change;
                                            100remotex3: 100 remote nodes
        quorate bench commands [ROUNDS]     how long `crm status`, `crm configure property` and
                                            `crm resource move` take on an idle cluster
@@ -151,10 +152,10 @@ Usage: quorate bench [cluster] [RESOURCESxNODES...] [ROUNDS]
                                            numbers of nodes, or only the rings named, such as
                                            udpu:8, knet:3 and aes:3 (aes256/sha256); `ordinary`:
                                            programs without real-time priority; `latency`:
-                                           nothing else
-       quorate bench cib [ROUNDS]          the document and the commands on it
-       quorate bench tools [ROUNDS]        starting each command
-       quorate bench scheduler [...]       plans, beside Debian's crm_simulate
+                                           measure only latency
+       quorate bench cib [ROUNDS]          CIB operations and commands
+       quorate bench tools [ROUNDS]        startup time of each command
+       quorate bench scheduler [...]       compare the scheduler with Debian's crm_simulate
 ";
 
 /// `quorate bench …`.
@@ -169,7 +170,7 @@ pub(crate) fn bench(args: &[String]) -> i32 {
             let is_known = crate::bench_engine::is_known;
             if let Some(bad) = args[2..].iter().find(|word| !is_known(word)) {
                 eprintln!(
-                    "quorate bench engine: `{bad}` is no ring, no number of rounds and none of `full`, `ordinary`, `latency`"
+                    "quorate bench engine: invalid argument `{bad}`; expected a ring such as knet:3, a number of rounds, `full`, `ordinary` or `latency`"
                 );
                 eprint!("{BENCH_USAGE}");
                 return base::CrmExit::Usage.code();
@@ -178,7 +179,7 @@ pub(crate) fn bench(args: &[String]) -> i32 {
         _ => {
             if let Some(bad) = args[1..].iter().find(|word| !crate::bench_cluster::is_known(word)) {
                 eprintln!(
-                    "quorate bench: `{bad}` is no measurement, no number of rounds and no size \
+                    "quorate bench: invalid argument `{bad}`; expected a benchmark, a number of rounds or a size \
                      such as 200x3 or 10MBx3 (three hosts at least)"
                 );
                 eprint!("{BENCH_USAGE}");
@@ -188,10 +189,10 @@ pub(crate) fn bench(args: &[String]) -> i32 {
     }
     // Measurements without hosts are a command of their own.
     if args.get(1).is_some_and(|what| what == "cib") {
-        let run = cage::again("bench-cib").args(&args[2..]).status();
+        let run = sandbox::reexec("bench-cib").args(&args[2..]).status();
         return match run {
             Ok(status) => status.code().unwrap_or(1),
-            Err(error) => complain("bench", &error),
+            Err(error) => report_error("bench", &error),
         };
     }
     if args.get(1).is_some_and(|what| what == "tools") {
@@ -203,18 +204,18 @@ pub(crate) fn bench(args: &[String]) -> i32 {
     run_sandboxed("bench", &args[1..])
 }
 
-/// Whether `--plain` is among the words, and the others.
+/// Returns whether `--plain` was given, and the remaining arguments.
 fn without_plain(words: &[String]) -> (bool, Vec<String>) {
     let (plain, rest): (Vec<String>, Vec<String>) =
         words.iter().cloned().partition(|word| word == "--plain");
     (!plain.is_empty(), rest)
 }
 
-/// Runs a lab with namespaces, or with plain hosts where these are wanted or nothing else is possible.
+/// Runs a lab. Uses plain hosts if requested or if namespaces are unavailable.
 fn run_lab(what: &str, args: &[String], keep: bool, is_plain: bool) -> i32 {
-    let refusal = if is_plain { Ok(None) } else { cage::refusal() };
-    match refusal {
-        Err(error) => complain(what, &error),
+    let unavailable_reason = if is_plain { Ok(None) } else { sandbox::unavailable_reason() };
+    match unavailable_reason {
+        Err(error) => report_error(what, &error),
         Ok(Some(why)) => {
             println!(
                 "Namespaces are refused here ({why}): hosts are folders, loopback addresses and \
@@ -226,26 +227,26 @@ fn run_lab(what: &str, args: &[String], keep: bool, is_plain: bool) -> i32 {
     }
 }
 
-/// As [`run_lab`], for what needs namespaces.
+/// Like [`run_lab`], but requires namespaces.
 fn run_sandboxed(what: &str, args: &[String]) -> i32 {
-    match cage::refusal() {
+    match sandbox::unavailable_reason() {
         Ok(None) => run(what, args, false, "lab-sandbox"),
         Ok(Some(why)) => {
             eprintln!(
-                "quorate {what}: this system refuses namespaces ({why}): run it as root on a machine or \
+                "quorate {what}: cannot create namespaces ({why}): run it as root on a machine or \
                  in a privileged container, or allow user namespaces (sysctl \
                  kernel.unprivileged_userns_clone=1, kernel.apparmor_restrict_unprivileged_userns=0)"
             );
             1
         }
-        Err(error) => complain(what, &error),
+        Err(error) => report_error(what, &error),
     }
 }
 
-/// Starts a director by way of `holder`, which clears up behind it, and shows what it says, until it
-/// ends or says that it stays.
+/// Starts a director under `holder`, which cleans up after it. Relays its output until it exits or
+/// prints [`KEPT`].
 fn run(what: &str, args: &[String], keep: bool, holder: &str) -> i32 {
-    // Its hosts would have the names of those that are there.
+    // The host names would collide with those of the running lab.
     if keep && !kept("lab-director").is_empty() {
         eprintln!(
             "quorate {what}: a lab is up already (`quorate lab hosts`); end it first: quorate lab stop"
@@ -254,18 +255,18 @@ fn run(what: &str, args: &[String], keep: bool, holder: &str) -> i32 {
     }
     let tree = match own_tree() {
         Ok(tree) => tree,
-        Err(error) => return complain(what, &error),
+        Err(error) => return report_error(what, &error),
     };
     let is_plain = holder == "lab-guardian";
-    let mut command = cage::again(holder);
+    let mut command = sandbox::reexec(holder);
     command.arg(what).arg(tree.as_deref().unwrap_or(Path::new(NO_TREE)));
     command.arg(if keep { "keep" } else { "end" }).args(args);
     command.stdout(Stdio::piped()).stdin(Stdio::null());
     if keep {
-        // What stays must not hold a pipe that somebody else reads to its end.
+        // A lab that keeps running must not inherit a pipe that our caller reads until EOF.
         command.process_group(0).stderr(Stdio::piped());
     } else if is_plain {
-        // It sees the end of this process by the end of its input, and must outlive it.
+        // The supervisor must outlive this process, and detects its exit by EOF on stdin.
         command.process_group(0).stdin(Stdio::piped());
     } else {
         // SAFETY: one system call between fork and exec, no allocation.
@@ -278,7 +279,7 @@ fn run(what: &str, args: &[String], keep: bool, holder: &str) -> i32 {
     }
     let mut child = match command.spawn() {
         Ok(child) => child,
-        Err(error) => return complain(what, &error),
+        Err(error) => return report_error(what, &error),
     };
     let errors = child.stderr.take().map(|stderr| {
         let lines = BufReader::new(stderr).lines().map_while(Result::ok);
@@ -302,19 +303,19 @@ fn run(what: &str, args: &[String], keep: bool, holder: &str) -> i32 {
     }
     match child.wait() {
         Ok(status) => status.code().unwrap_or_else(|| {
-            // It was killed, and what it guarded is left.
+            // The supervisor was killed before it could clean up.
             if is_plain {
                 crate::plain::sweep();
             }
             1
         }),
-        Err(error) => complain(what, &error),
+        Err(error) => report_error(what, &error),
     }
 }
 
 /// `lab-guardian WHAT TREE keep|end ARGS…`.
-pub(crate) fn guardian(args: &[String]) -> i32 {
-    crate::plain::guard(&args[1..]).unwrap_or_else(|error| complain("lab-guardian", &error))
+pub(crate) fn supervisor(args: &[String]) -> i32 {
+    crate::plain::supervise(&args[1..]).unwrap_or_else(|error| report_error("lab-guardian", &error))
 }
 
 /// `lab-node NAME`: the first process of a plain host.
@@ -324,52 +325,52 @@ pub(crate) fn node(_: &[String]) -> i32 {
 
 /// `lab-sandbox WHAT TREE keep|end ARGS…`.
 pub(crate) fn sandbox(args: &[String]) -> i32 {
-    match cage::hold(&args[1..]) {
+    match sandbox::hold(&args[1..]) {
         Ok(status) => status.code().unwrap_or(1),
-        Err(error) => complain("lab-sandbox", &error),
+        Err(error) => report_error("lab-sandbox", &error),
     }
 }
 
 /// `lab-director WHAT TREE keep|end ARGS…`: the first process of a sandbox.
 pub(crate) fn director(args: &[String]) -> i32 {
     let [_, what, tree, stay, rest @ ..] = args else {
-        return complain("lab-director", &io::Error::other("expected WHAT TREE keep|end"));
+        return report_error("lab-director", &io::Error::other("expected WHAT TREE keep|end"));
     };
-    // The sandbox's own /proc, so that process ids mean what we see.
-    let settled =
-        crate::plain::settle().and_then(|is_plain| if is_plain { Ok(()) } else { own_proc() });
-    if let Err(error) = settled {
-        return complain(what, &error);
+    // Mount a new /proc that matches the sandbox's PID namespace.
+    let initialized =
+        crate::plain::init().and_then(|is_plain| if is_plain { Ok(()) } else { mount_proc() });
+    if let Err(error) = initialized {
+        return report_error(what, &error);
     }
     if what == "probe" {
-        return crate::lab::memory("probe", |_| true)
-            .map_or_else(|error| complain(what, &error), |_| 0);
+        return crate::lab::mount_scratch("probe", |_| true)
+            .map_or_else(|error| report_error(what, &error), |_| 0);
     }
     let tree = if tree == NO_TREE { fresh_tree() } else { Ok(PathBuf::from(tree)) };
     let tree = match &tree {
         Ok(tree) => tree.as_path(),
-        Err(error) => return complain(what, error),
+        Err(error) => return report_error(what, error),
     };
     let result = match what.as_str() {
-        "demo" => demonstration::run(tree).map(|()| true),
+        "demo" => demo::run(tree).map(|()| true),
         "up" => up(tree, rest).map(|()| true),
         "bench" if rest.first().is_some_and(|word| word == "engine") => {
             crate::bench_engine::run(tree, &rest[1..])
         }
         "bench" => crate::bench_cluster::run(tree, rest),
-        _ => walk::run(tree, rest),
+        _ => acceptance::run(tree, rest),
     };
     let code = match &result {
         Ok(well) => i32::from(!well),
-        Err(error) => complain(what, error),
+        Err(error) => report_error(what, error),
     };
     if stay == "keep" && code == 0 {
         println!("{KEPT}");
         if let Err(error) = silence() {
-            return complain(what, &error);
+            return report_error(what, &error);
         }
         loop {
-            if !cage::reap(true) {
+            if !sandbox::reap(true) {
                 std::thread::sleep(Duration::from_millis(500));
             }
         }
@@ -377,7 +378,7 @@ pub(crate) fn director(args: &[String]) -> i32 {
     code
 }
 
-/// Nobody reads any more what this process says.
+/// Discards further output, which no longer has a reader.
 fn silence() -> io::Result<()> {
     use rustix::fs::{CWD, Mode, OFlags, openat};
     let null = openat(CWD, "/dev/null", OFlags::WRONLY, Mode::empty())?;
@@ -386,12 +387,12 @@ fn silence() -> io::Result<()> {
     Ok(())
 }
 
-/// A lab of N hosts with all daemons started; their engine's configuration may be a file.
+/// Starts N hosts with all daemons, optionally with a given `corosync.conf`.
 fn up(tree: &Path, args: &[String]) -> io::Result<()> {
     let n = args.first().and_then(|word| word.parse().ok()).unwrap_or(3);
     let conf = match args.get(1) {
         Some(file) => fs::read_to_string(file)?,
-        None => demonstration::engine_conf(n),
+        None => demo::engine_conf(n),
     };
     let mut lab = crate::lab::Lab::new(n, tree, &conf)?;
     for i in 1..=n {
@@ -402,7 +403,7 @@ fn up(tree: &Path, args: &[String]) -> io::Result<()> {
     Ok(())
 }
 
-fn own_proc() -> io::Result<()> {
+fn mount_proc() -> io::Result<()> {
     use rustix::mount::{MountFlags, MountPropagationFlags, mount, mount_change};
     mount_change("/", MountPropagationFlags::PRIVATE | MountPropagationFlags::REC)?;
     mount("proc", "/proc", "proc", MountFlags::empty(), None)?;
@@ -411,16 +412,19 @@ fn own_proc() -> io::Result<()> {
 
 /// `lab-host NAME DISK TREE SHARED hide|show`.
 pub(crate) fn host(args: &[String]) -> i32 {
-    match cage::make_host(&args[1..]) {
+    match sandbox::make_host(&args[1..]) {
         Ok(()) => 0,
-        Err(error) => complain("lab-host", &error),
+        Err(error) => report_error("lab-host", &error),
     }
 }
 
 /// `lab-init NAME DISK TREE SHARED hide|show`: the first process of a host. It reaps orphans, no more.
 pub(crate) fn init(args: &[String]) -> i32 {
     let [_, name, disk, tree, shared, hide] = args else {
-        return complain("lab-init", &io::Error::other("expected NAME DISK TREE SHARED hide|show"));
+        return report_error(
+            "lab-init",
+            &io::Error::other("expected NAME DISK TREE SHARED hide|show"),
+        );
     };
     let plan = Plan {
         name: name.clone(),
@@ -429,19 +433,19 @@ pub(crate) fn init(args: &[String]) -> i32 {
         shared: shared.into(),
         hide: hide == "hide",
     };
-    if let Err(error) = come_up(&plan) {
-        return complain(&format!("lab-init: {name}"), &error);
+    if let Err(error) = boot(&plan) {
+        return report_error(&format!("lab-init: {name}"), &error);
     }
     loop {
-        if !cage::reap(true) {
+        if !sandbox::reap(true) {
             std::thread::sleep(Duration::from_millis(100));
         }
     }
 }
 
-fn come_up(plan: &Plan) -> io::Result<()> {
+fn boot(plan: &Plan) -> io::Result<()> {
     use rustix::fs::{CWD, Mode, OFlags, openat};
-    // Held open: the path leads nowhere once the host has a root of its own.
+    // Open it now: the path is unreachable once the host has changed its root.
     let disk = openat(CWD, &plan.disk, OFlags::DIRECTORY | OFlags::CLOEXEC, Mode::empty())?;
     become_host(plan)?;
     // The director's pipe would otherwise stay open for as long as the host lives.
@@ -456,15 +460,15 @@ fn come_up(plan: &Plan) -> io::Result<()> {
 pub(crate) fn exec(args: &[String]) -> i32 {
     let Some((pid, command)) = args.get(1).and_then(|pid| pid.parse().ok()).zip(args.get(2..))
     else {
-        return complain("lab-exec", &io::Error::other("expected PID COMMAND"));
+        return report_error("lab-exec", &io::Error::other("expected PID COMMAND"));
     };
-    match cage::enter(pid, command) {
+    match sandbox::enter(pid, command) {
         Ok(status) => status.code().unwrap_or(255),
-        Err(error) => complain("lab-exec", &error),
+        Err(error) => report_error("lab-exec", &error),
     }
 }
 
-/// `quorate lab up [N [CONF]] | hosts | enter HOST [COMMAND…] | stop`: a lab that was kept.
+/// `quorate lab up [N [CONF]] | hosts | enter HOST [COMMAND…] | stop`: manages a persistent lab.
 pub(crate) fn lab(args: &[String]) -> i32 {
     if asks_for_help(args) {
         print!("{LAB_USAGE}{PLAIN_HOSTS}");
@@ -505,20 +509,22 @@ pub(crate) fn lab(args: &[String]) -> i32 {
         ["stop"] => {
             let directors = kept("lab-director");
             for (pid, _) in &directors {
-                let killed = cage::pidfd(*pid).and_then(|process| {
+                let killed = sandbox::pidfd(*pid).and_then(|process| {
                     Ok(rustix::process::pidfd_send_signal(&process, Signal::KILL)?)
                 });
                 if let Err(error) = killed {
-                    return complain("lab stop", &error);
+                    return report_error("lab stop", &error);
                 }
             }
-            // The kernel takes a moment to end all that was in them.
+            // The kernel kills the remaining processes asynchronously.
             let are_gone = || {
                 let left = ["lab-director", "lab-guardian"].into_iter().flat_map(kept);
                 left.chain(kept_hosts()).next().is_none()
             };
-            if wait_until(STOPPING, are_gone).is_none() {
-                eprintln!("quorate lab: some of it still runs; `quorate lab hosts` lists it");
+            if wait_until(STOP_TIMEOUT, are_gone).is_none() {
+                eprintln!(
+                    "quorate lab: some hosts are still running; `quorate lab hosts` lists them"
+                );
                 return 1;
             }
             println!("{} lab(s) ended", directors.len());
@@ -535,7 +541,7 @@ fn kept_hosts() -> Vec<(u32, String)> {
     [kept("lab-init"), kept("lab-node")].concat()
 }
 
-/// Processes of kept labs, by the word they were started under, and the word behind it.
+/// Finds the processes of persistent labs by subcommand, and returns each with its first argument.
 fn kept(word: &str) -> Vec<(u32, String)> {
     let Ok(entries) = fs::read_dir("/proc") else { return Vec::new() };
     let mut found = Vec::new();
@@ -546,7 +552,7 @@ fn kept(word: &str) -> Vec<(u32, String)> {
         let line = fs::read(entry.path().join("cmdline")).unwrap_or_default();
         let words: Vec<&str> =
             line.split(|b| *b == 0).filter_map(|word| std::str::from_utf8(word).ok()).collect();
-        // A director says whether its lab stays: a demo or test that runs is not to be ended here.
+        // Match only directors started with `keep`, so that a running demo or test is not stopped.
         let is_host = matches!(word, "lab-init" | "lab-node");
         let stays = is_host || words.get(4) == Some(&"keep");
         if let ["quorate", first, second, ..] = words[..]
@@ -563,11 +569,11 @@ fn kept(word: &str) -> Vec<(u32, String)> {
 /// `lab-shown PAGE COMMAND`: whether standard input is what the page shows for the command.
 pub(crate) fn shown(args: &[String]) -> i32 {
     let [_, page, command] = args else {
-        return complain("lab-shown", &io::Error::other("expected PAGE COMMAND"));
+        return report_error("lab-shown", &io::Error::other("expected PAGE COMMAND"));
     };
     match compare(page, command) {
         Ok(()) => 0,
-        Err(error) => complain("lab-shown", &error),
+        Err(error) => report_error("lab-shown", &error),
     }
 }
 

@@ -1,5 +1,5 @@
-//! The demo: three hosts, a web page on a floating address, a power cut, and how long the page was
-//! away.
+//! `quorate demo`: serves a web page on a floating address from three hosts, cuts the power of one,
+//! and reports the downtime.
 
 use std::io;
 use std::path::Path;
@@ -10,7 +10,7 @@ use crate::lab::{Lab, floating_address, wait_until};
 use crate::timeline;
 
 const PORT: u16 = 80;
-/// Where port 80 is the machine's, or root's.
+/// For plain hosts, where port 80 may be in use or require root.
 const PLAIN_PORT: u16 = 8080;
 
 /// The engine's configuration of `n` hosts: unicast UDP, a token timeout of one second, times in
@@ -19,8 +19,7 @@ pub fn engine_conf(n: usize) -> String {
     engine_conf_with_token(n, Duration::from_secs(1))
 }
 
-/// [`engine_conf`] with another token timeout: hosts that share one machine take their time when
-/// they are many.
+/// Like [`engine_conf`], with a custom token timeout. Many hosts on one machine need a longer one.
 pub fn engine_conf_with_token(n: usize, token: Duration) -> String {
     let token = token.as_millis();
     let nodes: String = (1..=n)
@@ -34,7 +33,7 @@ pub fn engine_conf_with_token(n: usize, token: Duration) -> String {
         .collect();
     format!(
         "totem {{\n    version: 2\n    cluster_name: demo\n    transport: udpu\n    token: {token}\n    \
-         # With more than two nodes each adds 650 ms to the token timeout, unless told not to.\n    \
+         # With more than two nodes each adds 650 ms to the token timeout by default.\n    \
          token_coefficient: 0\n}}\n\
          nodelist {{\n{nodes}}}\n\
          quorum {{\n    provider: corosync_votequorum\n}}\n\
@@ -46,7 +45,7 @@ fn failed(what: &str) -> io::Error {
     io::Error::other(what.to_owned())
 }
 
-/// Runs the demo. Only inside of a sandbox.
+/// Runs the demo. Must run inside a sandbox.
 pub fn run(tree: &Path) -> io::Result<()> {
     let conf = engine_conf(3);
     let mut lab = Lab::new(3, tree, &conf)?;
@@ -65,8 +64,8 @@ pub fn run(tree: &Path) -> io::Result<()> {
     }
     let idle = wait_until(Duration::from_secs(60), || {
         (1..=3).all(|n| {
-            lab.sh(n, "crm_mon -1").is_ok_and(|said| {
-                said.text.contains("Online: [ pacemaker01 pacemaker02 pacemaker03 ]")
+            lab.sh(n, "crm_mon -1").is_ok_and(|output| {
+                output.text.contains("Online: [ pacemaker01 pacemaker02 pacemaker03 ]")
             })
         })
     });
@@ -103,9 +102,9 @@ pub fn run(tree: &Path) -> io::Result<()> {
         "crm configure group WebService ClusterIP WebSite",
     ] {
         println!("pacemaker01# {line}");
-        let said = lab.sh(1, line)?;
-        print!("{}", said.text);
-        if !said.is_ok() {
+        let output = lab.sh(1, line)?;
+        print!("{}", output.text);
+        if !output.is_ok() {
             return Err(failed("that command failed"));
         }
     }
@@ -118,15 +117,15 @@ pub fn run(tree: &Path) -> io::Result<()> {
     println!("pacemaker01# crm_mon -1");
     println!("{}", lab.sh(1, "crm_mon -1")?.text);
 
-    // Let the first monitors pass, so that the cut meets a cluster at rest.
+    // Let the first monitors finish, so that the cluster is idle at the power cut.
     std::thread::sleep(Duration::from_secs(1));
     let served_by = (1..=3)
         .find(|n| {
-            lab.sh(*n, "crm_resource -W -r WebSite").is_ok_and(|said| {
-                said.text.contains(&format!("is running on: {}", lab.host(*n).name()))
+            lab.sh(*n, "crm_resource -W -r WebSite").is_ok_and(|output| {
+                output.text.contains(&format!("is running on: {}", lab.host(*n).name()))
             })
         })
-        .ok_or_else(|| failed("no host says that it runs WebSite"))?;
+        .ok_or_else(|| failed("no host is running WebSite"))?;
     let survivor = if served_by == 1 { 2 } else { 1 };
     println!("The page comes from {}. Its power is cut now.\n", lab.host(served_by).name());
     let moment = timeline::now();
@@ -165,8 +164,9 @@ pub fn run(tree: &Path) -> io::Result<()> {
     lab.power_on(served_by)?;
     lab.start_cluster(served_by)?;
     let back = wait_until(Duration::from_secs(60), || {
-        lab.sh(survivor, "crm_mon -1")
-            .is_ok_and(|said| said.text.contains("Online: [ pacemaker01 pacemaker02 pacemaker03 ]"))
+        lab.sh(survivor, "crm_mon -1").is_ok_and(|output| {
+            output.text.contains("Online: [ pacemaker01 pacemaker02 pacemaker03 ]")
+        })
     });
     let Some(back) = back else {
         println!("{}", lab.sh(survivor, "crm_mon -1")?.text);
@@ -186,7 +186,7 @@ fn good_again(client: &Client, cut: Instant) -> bool {
     first_good(client, cut).is_some()
 }
 
-/// The first good answer behind the first failed one after the cut.
+/// The first successful request after the outage.
 fn first_good(client: &Client, cut: Instant) -> Option<Instant> {
     let samples = client.samples();
     let failed = samples.iter().find(|sample| sample.at > cut && sample.page.is_none())?;

@@ -1,11 +1,11 @@
-//! Hosts without namespaces: each is a folder of this machine, a loopback address, and ordinary
-//! processes. They run the same daemons as other hosts do; `QUORATE_ROOT` tells these where their
-//! files are (see `base::paths`).
+//! Plain hosts, which need no namespaces: each is a directory, a loopback address and ordinary
+//! processes. They run the usual daemons, with paths relocated by `QUORATE_ROOT` (see
+//! `base::paths`).
 //!
-//! No process namespace ends them here, so a lab has a guardian: the parent of the director, to which
-//! the kernel gives every process whose parent died. When the director ends, or the terminal's command
-//! does, the guardian kills what is left and removes the lab's folder. A guardian that was killed itself
-//! leaves a folder that nothing locks; [`sweep`] finds it.
+//! There is no PID namespace to clean up processes, so a supervisor (`lab-guardian`) runs as the
+//! director's parent and adopts all orphans. When the director or the user's command exits, it
+//! kills the remaining processes and removes the lab's directory. If the supervisor itself is
+//! killed, [`sweep`] later removes the unlocked directory.
 #![allow(unsafe_code)]
 
 use std::fs::{self, File};
@@ -22,57 +22,56 @@ use rustix::fs::{FlockOperation, StatVfsMountFlags, flock};
 use rustix::process::{Pid, Signal, WaitOptions, WaitStatus, kill_process, wait};
 
 use crate::root::{Plan, name, write_executable};
-use crate::sandbox::{again, spawn_detached, spawn_dying_with_us};
+use crate::sandbox::{reexec, spawn_attached, spawn_detached};
 
-/// Tells a director that its hosts are plain ones: the lab's folder.
+/// Environment variable with the lab's directory. If it is set, the director uses plain hosts.
 const FOLDER: &str = "QUORATE_LAB";
-/// How the folders of labs are called.
+/// Name prefix of lab directories.
 const PREFIX: &str = "quorate-lab-";
 /// The ring's UDP port unless a configuration says otherwise.
 const RING_PORT: u16 = 5405;
-/// Room that a lab wants to have in memory; connections with daemons are there, too.
-const ROOM: u64 = 1 << 30;
-/// Networks that are tried: each lab of a machine has its own.
+/// Free bytes needed to keep a lab in memory, including IPC buffers.
+const FREE_SPACE_MIN: u64 = 1 << 30;
+/// Candidate networks; each lab on a machine needs its own.
 const NETWORKS: std::ops::Range<u8> = 0..100;
 
-/// What a plain lab stands on.
+/// The directory and loopback network of a plain lab.
 #[derive(Debug)]
-pub(crate) struct Ground {
+pub(crate) struct PlainLab {
     folder: PathBuf,
-    /// The third part of all its addresses.
+    /// The third octet of its addresses.
     network: u8,
-    /// Keeps other labs out of the network.
+    /// Reserves the network for this lab.
     _claim: TcpListener,
 }
 
-static GROUND: OnceLock<Ground> = OnceLock::new();
+static CURRENT: OnceLock<PlainLab> = OnceLock::new();
 
-/// The ground of this process's lab, if its hosts are plain ones.
-pub(crate) fn ground() -> Option<&'static Ground> {
-    GROUND.get()
+/// Returns `None` unless this process's lab uses plain hosts.
+pub(crate) fn current() -> Option<&'static PlainLab> {
+    CURRENT.get()
 }
 
-/// In the director: takes over the folder that the guardian made, if there is a guardian.
-pub(crate) fn settle() -> io::Result<bool> {
+/// In the director: adopts the directory that the supervisor created, if any.
+pub(crate) fn init() -> io::Result<bool> {
     let Some(folder) = std::env::var_os(FOLDER) else { return Ok(false) };
     let (network, claim) = NETWORKS
         .into_iter()
         .find_map(|network| Some((network, claim(network)?)))
         .ok_or_else(|| io::Error::other("no network of 127.0.0.0/16 is free"))?;
-    let ground = Ground { folder: folder.into(), network, _claim: claim };
-    GROUND.set(ground).map_err(|_| io::Error::other("there is a lab already"))?;
+    let current = PlainLab { folder: folder.into(), network, _claim: claim };
+    CURRENT.set(current).map_err(|_| io::Error::other("there is a lab already"))?;
     Ok(true)
 }
 
-/// Takes a network unless another lab has it, or a program the ring's port.
+/// Reserves a network, unless another lab has it or the ring's port is in use.
 fn claim(network: u8) -> Option<TcpListener> {
     let listener = TcpListener::bind((Ipv4Addr::new(127, 0, network, 254), RING_PORT)).ok()?;
     let is_free = |n| UdpSocket::bind((Ipv4Addr::new(127, 0, network, n), RING_PORT)).is_ok();
     (1..=3).all(is_free).then_some(listener)
 }
 
-impl Ground {
-    /// The lab's folder.
+impl PlainLab {
     pub(crate) fn folder(&self) -> &Path {
         &self.folder
     }
@@ -82,13 +81,13 @@ impl Ground {
         Ipv4Addr::new(127, 0, self.network, last)
     }
 
-    /// A text that was written for a host with namespaces (a shell's line, a configuration, what is
-    /// expected to be printed) as it has to be for host number `n` of this lab.
+    /// Rewrites the paths and addresses in a command, configuration or expected output for plain
+    /// host `n`.
     pub(crate) fn translate(&self, n: usize, text: &str) -> String {
         self.with_addresses(&with_paths(text, &self.folder.to_string_lossy(), &name(n)))
     }
 
-    /// The hosts' addresses, and the node ids that engines derive from them.
+    /// Rewrites host addresses and the node IDs derived from them.
     fn with_addresses(&self, text: &str) -> String {
         let mut text = text.to_owned();
         for n in 1..=9u8 {
@@ -113,13 +112,13 @@ fn replace_word(text: &str, old: &str, new: &str) -> String {
     result
 }
 
-/// Folders that a host has for itself.
-const OWN: [&str; 6] = ["/etc", "/var", "/run", "/tmp", "/mnt", "/dev/shm"];
+/// Directories that are private to each host.
+const PRIVATE_DIRS: [&str; 6] = ["/etc", "/var", "/run", "/tmp", "/mnt", "/dev/shm"];
 /// The folder that all hosts share.
 const SHARED: &str = "/run/lab";
 
-/// Puts the host's folder, in that of the lab, before each path that is the host's own. `s/etc/x/` and
-/// `$DIR/tmp` are no paths.
+/// Prefixes each host-private path with the host's directory. `s/etc/x/` and `$DIR/tmp` are left
+/// alone.
 fn with_paths(text: &str, lab: &str, host: &str) -> String {
     let mut result = String::with_capacity(text.len());
     let mut before = ' ';
@@ -127,7 +126,7 @@ fn with_paths(text: &str, lab: &str, host: &str) -> String {
     for (at, c) in text.char_indices() {
         let begins = c == '/'
             && !(before.is_alphanumeric() || "/.$}*~_-".contains(before))
-            // The director knows some paths as they are.
+            // Skip paths that are already inside the lab's directory.
             && !text[at..].starts_with(lab);
         let is_own = |folder: &&str| {
             text[at..].strip_prefix(*folder).is_some_and(|rest| {
@@ -138,7 +137,7 @@ fn with_paths(text: &str, lab: &str, host: &str) -> String {
             result.push_str(lab);
             result.push_str("/shared");
             translated = at + SHARED.len();
-        } else if begins && OWN.iter().any(is_own) {
+        } else if begins && PRIVATE_DIRS.iter().any(is_own) {
             result.push_str(&format!("{lab}/{host}"));
         }
         if at >= translated {
@@ -149,8 +148,8 @@ fn with_paths(text: &str, lab: &str, host: &str) -> String {
     result
 }
 
-/// Switches a host on: empties what does not survive that, and starts its first process, whose
-/// environment is that of all others. Gives its process id.
+/// Clears a host's volatile directories and starts its first process, whose environment all later
+/// processes copy. Returns its PID.
 pub(crate) fn power_on(plan: &Plan) -> io::Result<u32> {
     let root = &plan.disk;
     for (folder, mode) in
@@ -164,7 +163,7 @@ pub(crate) fn power_on(plan: &Plan) -> io::Result<u32> {
     fs::create_dir_all(root.join("run/lock"))?;
     symlink(&plan.shared, root.join("run/lab"))?;
     programs(plan)?;
-    let mut first = again("lab-node");
+    let mut first = reexec("lab-node");
     first.arg(&plan.name).env_clear().envs(environment(plan)).current_dir(root);
     first.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     Ok(spawn_detached(&mut first)?.id())
@@ -197,12 +196,12 @@ fn environment(plan: &Plan) -> Vec<(&'static str, String)> {
     ]
 }
 
-/// `uname -n` and `hostname` say the host's name.
+/// Wrapper that makes `uname -n` and `hostname` print the host's name.
 const NAME: &str = "#!/bin/sh\ncase ${0##*/}:$* in\nhostname: | hostname:-s | uname:-n) \
                     exec cat \"$QUORATE_ROOT/etc/hostname\" ;;\nesac\nname=${0##*/}\n\
                     PATH=/usr/bin:/bin exec \"$name\" \"$@\"\n";
 
-/// `pgrep` finds the host's own processes.
+/// Wrapper that limits `pgrep` to the host's processes.
 const PGREP: &str = "#!/bin/sh
 # The shell has the same words as pgrep: a process that is looked for by them is not this one.
 count='' oldest=''
@@ -228,7 +227,7 @@ fi
 [ -n \"$own\" ]
 ";
 
-/// `pidof`, too, prints them on one line.
+/// Wrapper that limits `pidof` to the host's processes.
 const PIDOF: &str = "#!/bin/sh
 own=''
 for name; do
@@ -238,23 +237,24 @@ set -- $own
 [ $# -gt 0 ] && echo \"$*\"
 ";
 
-/// Services, and power, are the machine's.
-const REFUSED: &str = "#!/bin/sh
-echo \"${0##*/}: this host is a folder of its machine: it has no services and no power of its own\" >&2
+/// Stub that rejects service and power commands.
+const BLOCKED_STUB: &str = "#!/bin/sh
+echo \"${0##*/}: not available on a plain lab host, because it would affect the real machine\" >&2
 exit 1
 ";
-/// Commands that would reach the machine.
-const REACHING_OUT: [&str; 6] = ["systemctl", "service", "reboot", "poweroff", "shutdown", "halt"];
+/// Commands that would affect the real machine.
+const BLOCKED_COMMANDS: [&str; 6] =
+    ["systemctl", "service", "reboot", "poweroff", "shutdown", "halt"];
 
-/// What a host has below `/usr`: programs that see it alone, and links to the agents of the tree and
-/// of the machine.
+/// Populates a host's `/usr` with the wrappers and with links to the agents of the tree and the
+/// machine.
 fn programs(plan: &Plan) -> io::Result<()> {
     let own = plan.own_usr();
     for (name, text) in [("uname", NAME), ("hostname", NAME), ("pgrep", PGREP), ("pidof", PIDOF)] {
         write_executable(&own.join("bin").join(name), text)?;
     }
-    for name in REACHING_OUT {
-        write_executable(&own.join("bin").join(name), REFUSED)?;
+    for name in BLOCKED_COMMANDS {
+        write_executable(&own.join("bin").join(name), BLOCKED_STUB)?;
     }
     let machine = Path::new("/usr");
     for usr in [&plan.tree.join("usr"), machine] {
@@ -265,7 +265,7 @@ fn programs(plan: &Plan) -> io::Result<()> {
     Ok(())
 }
 
-/// Links to what is in a folder, except where there is something of that name.
+/// Links every entry of a directory, skipping names that already exist.
 fn link_all(from: &Path, to: &Path, is_wanted: impl Fn(&str) -> bool) -> io::Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from).into_iter().flatten().flatten() {
@@ -284,12 +284,11 @@ fn remove(path: &Path) -> io::Result<()> {
     }
 }
 
-/// A power cut.
 pub(crate) fn power_off(plan: &Plan) {
     processes::kill(&plan.disk);
 }
 
-/// `lab-node NAME`: the first process of a host. It only is there.
+/// `lab-node NAME`: the first process of a host. It only sleeps.
 pub(crate) fn node() -> i32 {
     loop {
         std::thread::park();
@@ -299,51 +298,51 @@ pub(crate) fn node() -> i32 {
 /// The director's process id, for the handler of signals.
 static DIRECTOR: AtomicI32 = AtomicI32::new(0);
 
-/// Ends the director; the guardian then does what is left to do.
-extern "C" fn end_director(_: libc::c_int) {
+/// Kills the director, after which the supervisor cleans up.
+extern "C" fn kill_director(_: libc::c_int) {
     let pid = DIRECTOR.load(Ordering::Relaxed);
     if pid > 0 {
-        // SAFETY: kill(2) may be called in a handler; the guardian has not yet waited for its child.
+        // SAFETY: kill(2) is async-signal-safe, and the supervisor has not yet reaped its child.
         unsafe { libc::kill(pid, libc::SIGKILL) };
     }
 }
 
-/// `lab-guardian WHAT TREE keep|end ARGS…`: starts the director and clears up behind it. Unless the lab
-/// is kept, it ends when standard input does.
-pub(crate) fn guard(args: &[String]) -> io::Result<i32> {
+/// `lab-guardian WHAT TREE keep|end ARGS…`: starts the director and cleans up after it. Without
+/// `keep`, the lab stops at EOF on standard input.
+pub(crate) fn supervise(args: &[String]) -> io::Result<i32> {
     // SAFETY: the second argument of this option is a number; the kernel reads no memory.
     if unsafe { libc::prctl(libc::PR_SET_CHILD_SUBREAPER, 1) } < 0 {
         return Err(io::Error::last_os_error());
     }
     for signal in [libc::SIGTERM, libc::SIGINT, libc::SIGHUP] {
-        let handler = end_director as extern "C" fn(libc::c_int);
+        let handler = kill_director as extern "C" fn(libc::c_int);
         // SAFETY: the handler makes one system call, and lives as long as the process.
         unsafe { libc::signal(signal, handler as libc::sighandler_t) };
     }
     sweep();
     let (folder, lock) = make_folder()?;
-    let mut command = again("lab-director");
+    let mut command = reexec("lab-director");
     command.args(args).env(FOLDER, &folder).stdin(Stdio::null());
-    let status = spawn_dying_with_us(&mut command).and_then(|director| {
+    let status = spawn_attached(&mut command).and_then(|director| {
         let pid = i32::try_from(director.id()).map_err(io::Error::other)?;
         DIRECTOR.store(pid, Ordering::Relaxed);
         if args.get(2).is_none_or(|stay| stay != "keep") {
             std::thread::spawn(|| {
                 let _ = io::stdin().read_to_end(&mut Vec::new());
-                end_director(0);
+                kill_director(0);
             });
         }
         Ok(wait_for(pid))
     });
     DIRECTOR.store(0, Ordering::Relaxed);
-    end_children();
+    kill_children();
     let removed = remove(&folder);
     drop(lock);
     removed?;
     status
 }
 
-/// Waits for the director, and for all whose parents ended. Gives its exit status.
+/// Reaps orphans until the director exits, and returns its exit status.
 fn wait_for(director: i32) -> i32 {
     loop {
         match wait(WaitOptions::empty()) {
@@ -360,12 +359,12 @@ fn exit_code(status: WaitStatus) -> i32 {
     status.exit_status().unwrap_or(1)
 }
 
-/// Kills all children, and theirs, which become ours, until there are none.
-fn end_children() {
+/// Kills children, including newly adopted orphans, until none is left.
+fn kill_children() {
     let own = std::process::id();
     loop {
         for pid in children_of(own) {
-            // One that ended meanwhile still waits to be reaped: its id is nobody else's.
+            // The PID cannot have been reused: we have not reaped the child yet.
             let _ = kill_process(pid, Signal::KILL);
         }
         match wait(WaitOptions::empty()) {
@@ -389,22 +388,22 @@ fn children_of(parent: u32) -> Vec<Pid> {
         .collect()
 }
 
-/// Where labs may lie: in memory, else where temporary files are.
+/// Candidate locations for labs: shared memory, then the temporary directory.
 fn places() -> [PathBuf; 2] {
     ["/dev/shm".into(), std::env::temp_dir()]
 }
 
 /// Makes a lab's folder and locks it.
 fn make_folder() -> io::Result<(PathBuf, File)> {
-    // Containers often have little there, or may not execute what lies there.
-    let is_fit = |place: &&PathBuf| {
+    // In containers, /dev/shm is often small or mounted noexec.
+    let is_usable = |place: &&PathBuf| {
         rustix::fs::statvfs(place.as_path()).is_ok_and(|disk| {
             let may_execute = !disk.f_flag.contains(StatVfsMountFlags::NOEXEC);
-            may_execute && disk.f_bavail.saturating_mul(disk.f_frsize) >= ROOM
+            may_execute && disk.f_bavail.saturating_mul(disk.f_frsize) >= FREE_SPACE_MIN
         })
     };
     let places = places();
-    let place = places.iter().find(is_fit).unwrap_or(&places[1]);
+    let place = places.iter().find(is_usable).unwrap_or(&places[1]);
     let folder = place.join(format!("{PREFIX}{}", std::process::id()));
     fs::DirBuilder::new().mode(0o755).create(&folder)?;
     let lock = File::create(folder.join("lock"))?;
@@ -412,23 +411,23 @@ fn make_folder() -> io::Result<(PathBuf, File)> {
     Ok((folder, lock))
 }
 
-/// Clears up behind labs whose guardian was killed: those whose lock is free.
+/// Cleans up unlocked labs, whose supervisor was killed.
 pub(crate) fn sweep() {
     for place in places() {
         for entry in fs::read_dir(place).into_iter().flatten().flatten() {
             let folder = entry.path();
-            if entry.file_name().to_string_lossy().starts_with(PREFIX) && is_left(&folder) {
+            if entry.file_name().to_string_lossy().starts_with(PREFIX) && is_abandoned(&folder) {
                 for host in fs::read_dir(&folder).into_iter().flatten().flatten() {
                     processes::kill(&host.path());
                 }
-                // Others' folders stay: their users sweep them.
+                // This fails for other users' directories, which their next run removes.
                 let _ = fs::remove_dir_all(&folder);
             }
         }
     }
 }
 
-fn is_left(folder: &Path) -> bool {
+fn is_abandoned(folder: &Path) -> bool {
     let Ok(lock) = File::options().write(true).open(folder.join("lock")) else { return false };
     flock(&lock, FlockOperation::NonBlockingLockExclusive).is_ok()
 }
@@ -440,7 +439,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paths_of_a_host_lie_in_its_folder() {
+    fn host_paths_are_relocated() {
         for (text, wanted) in [
             ("cat /var/log/x >/tmp/y", "cat /l/n/var/log/x >/l/n/tmp/y"),
             ("find /run /var/run '/tmp'", "find /l/n/run /l/n/var/run '/l/n/tmp'"),
@@ -460,8 +459,8 @@ mod tests {
     }
 
     #[test]
-    fn addresses_and_ids_are_the_lab_s() {
-        let ground = Ground {
+    fn addresses_and_node_ids_are_translated() {
+        let current = PlainLab {
             folder: "/lab".into(),
             network: 4,
             _claim: TcpListener::bind("127.0.0.1:0").unwrap(),
@@ -469,11 +468,11 @@ mod tests {
         let text =
             "192.168.100.10 192.168.100.100 192.168.100.0 1084777483 10847774830 /run/lab/x /run/x";
         let wanted = "127.0.4.1 127.0.4.100 127.0.4.0 2130707458 10847774830 /lab/shared/x /lab/pacemaker02/run/x";
-        assert_eq!(ground.translate(2, text), wanted);
+        assert_eq!(current.translate(2, text), wanted);
     }
 
     #[test]
-    fn only_children_are_children() {
+    fn children_of_lists_only_children() {
         let mut child = Command::new("sleep").arg("60").spawn().unwrap();
         let pid = Pid::from_raw(i32::try_from(child.id()).unwrap()).unwrap();
         assert!(children_of(std::process::id()).contains(&pid));

@@ -1,11 +1,11 @@
-//! The samples of alert agents, with a stand-in for the program that they send by.
+//! Tests the sample alert agents with a mock `snmptrap`.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 
-/// What `snmptrap` is called with for an event, one word a line.
+/// Returns the arguments of `snmptrap` for an event, one per line.
 fn trap(event: &[(&str, &str)]) -> String {
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("alerts");
     std::fs::create_dir_all(&dir).unwrap();
@@ -26,7 +26,7 @@ fn trap(event: &[(&str, &str)]) -> String {
 }
 
 #[test]
-fn a_trap_carries_what_the_event_says() {
+fn trap_contains_the_event() {
     let head = "-v\n2c\n-c\npublic\n192.0.2.1\n\n1.3.6.1.4.1.32723.2.1\n";
     let node = "1.3.6.1.4.1.32723.1.1\ns\nn1\n1.3.6.1.4.1.32723.1.4\ns\nit's $(lost)\n";
     let event =

@@ -1,7 +1,6 @@
-//! What the tools answer in XML fits the RELAX NG files of `quorate schemas`: every expected
-//! answer of the conformance cases, and what the executable says to many command lines on a state
-//! of its own. What has an attribute or element too much does not fit. The judge is `xmllint`
-//! (libxml2-utils).
+//! Validates the tools' XML output against the RELAX NG files of `quorate schemas`, using `xmllint`
+//! (libxml2-utils). Covers the expected output of the conformance cases and actual output for a
+//! sample CIB. Output with an extra attribute or element must be rejected.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -19,8 +18,8 @@ fn folder(name: &str) -> PathBuf {
     folder
 }
 
-/// Whether each of the answers fits a schema, in their order.
-fn judge(folder: &Path, schema: &str, answers: &[&str]) -> Vec<(bool, String)> {
+/// Validates each output against a schema and returns the results in order.
+fn validate(folder: &Path, schema: &str, answers: &[&str]) -> Vec<(bool, String)> {
     let mut names = Vec::new();
     for (number, answer) in answers.iter().enumerate() {
         let name = format!("{schema}-{number}.xml");
@@ -53,16 +52,15 @@ fn judge(folder: &Path, schema: &str, answers: &[&str]) -> Vec<(bool, String)> {
     names.iter().map(verdict).collect()
 }
 
-/// The tool an answer is of: the first word of its request.
+/// The tool that produced an output: the first word of its `request`.
 fn tool(answer: &Element) -> String {
     let request = answer.get("request").unwrap_or("");
     let path = request.split_whitespace().next().unwrap_or("");
     path.rsplit('/').next().unwrap_or(path).to_owned()
 }
 
-/// Judges answers by their tool's schema and by the one for all; the texts of those that do not
-/// fit.
-fn misfits(folder: &Path, answers: &[Element]) -> Vec<String> {
+/// Validates outputs against their tool's schema and the combined schema. Returns the failures.
+fn validation_errors(folder: &Path, answers: &[Element]) -> Vec<String> {
     let mut by_tool: BTreeMap<String, Vec<&Element>> = BTreeMap::new();
     for answer in answers {
         by_tool.entry(tool(answer)).or_default().push(answer);
@@ -72,7 +70,7 @@ fn misfits(folder: &Path, answers: &[Element]) -> Vec<String> {
         let texts: Vec<String> = answers.iter().map(|answer| answer.to_text()).collect();
         let texts: Vec<&str> = texts.iter().map(String::as_str).collect();
         for schema in [tool.as_str(), "api-result"] {
-            for (answer, (fits, said)) in answers.iter().zip(judge(folder, schema, &texts)) {
+            for (answer, (fits, said)) in answers.iter().zip(validate(folder, schema, &texts)) {
                 if !fits {
                     let request = answer.get("request").unwrap_or("");
                     wrong.push(format!("{schema}: {request}: {said}"));
@@ -83,7 +81,7 @@ fn misfits(folder: &Path, answers: &[Element]) -> Vec<String> {
     wrong
 }
 
-fn no_misfits(wrong: &[String]) {
+fn assert_valid(wrong: &[String]) {
     let shown = wrong.iter().take(10).map(String::as_str).collect::<Vec<_>>().join("\n");
     assert!(wrong.is_empty(), "{} do not fit:\n{shown}", wrong.len());
 }
@@ -102,7 +100,7 @@ fn expected(cases: &Path) -> Vec<Element> {
     found
 }
 
-/// The strings of a JSON array of strings, which begins behind the bracket.
+/// Parses a JSON array of strings, starting after the opening bracket.
 fn strings(json: &str) -> Vec<String> {
     let mut found = Vec::new();
     let mut rest = json.trim_start();
@@ -132,16 +130,16 @@ fn strings(json: &str) -> Vec<String> {
     found
 }
 
-/// The answer in an output, if it is one.
+/// Extracts the XML result from an output, if there is one.
 fn answer(output: &str) -> Option<Element> {
     let start = output.find("<pacemaker-result")?;
     let end = output.rfind("</pacemaker-result>")? + "</pacemaker-result>".len();
     xml::parse(&output[start..end]).ok()
 }
 
-/// All ways to put something into an answer that does not belong there, one for each name of an
-/// element. What may hold anything is left out.
-fn with_too_much(answer: &Element, seen: &mut BTreeSet<String>) -> Vec<Element> {
+/// Returns invalid variants of an output by adding content to each kind of element. Skips elements
+/// that allow any content.
+fn invalid_variants(answer: &Element, seen: &mut BTreeSet<String>) -> Vec<Element> {
     const OPEN: [&str; 3] = ["utilization", "capacity", "resource_set"];
     let mut all = Vec::new();
     let mut names: Vec<String> = answer.descendants().map(|e| e.name().to_owned()).collect();
@@ -179,7 +177,7 @@ fn with_too_much(answer: &Element, seen: &mut BTreeSet<String>) -> Vec<Element> 
 }
 
 #[test]
-fn the_answers_of_the_cases_fit_and_nothing_more_does() {
+fn expected_outputs_validate_and_extras_do_not() {
     let Some(cases) = needs::cases("cli") else { return };
     if !needs::program("xmllint") {
         return;
@@ -187,15 +185,15 @@ fn the_answers_of_the_cases_fit_and_nothing_more_does() {
     let folder = folder("api-cases");
     let answers = expected(&cases);
     assert!(answers.len() > 200, "only {} answers", answers.len());
-    no_misfits(&misfits(&folder, &answers));
+    assert_valid(&validation_errors(&folder, &answers));
 
     let mut seen = BTreeSet::new();
-    let spoilt: Vec<Element> =
-        answers.iter().flat_map(|answer| with_too_much(answer, &mut seen)).collect();
-    assert!(spoilt.len() > 200, "only {} spoilt answers", spoilt.len());
-    // Each is refused by its tool's schema and by the one for all.
-    let wrong = misfits(&folder, &spoilt);
-    assert_eq!(wrong.len(), 2 * spoilt.len(), "some spoilt answers fit");
+    let invalid: Vec<Element> =
+        answers.iter().flat_map(|answer| invalid_variants(answer, &mut seen)).collect();
+    assert!(invalid.len() > 200, "only {} spoilt answers", invalid.len());
+    // Both the tool's schema and the combined schema must reject each variant.
+    let wrong = validation_errors(&folder, &invalid);
+    assert_eq!(wrong.len(), 2 * invalid.len(), "some invalid outputs were accepted");
 }
 
 /// Command lines on the state in `debian/cluster.xml`.
@@ -324,7 +322,7 @@ const LINES: &[&str] = &[
 ];
 
 #[test]
-fn what_the_tools_answer_fits() {
+fn tool_output_validates() {
     if !needs::program("xmllint") {
         return;
     }
@@ -350,7 +348,7 @@ fn what_the_tools_answer_fits() {
         answers.push(answer);
     }
     assert!(silent.is_empty(), "no answer:\n{}", silent.join("\n"));
-    no_misfits(&misfits(&folder, &answers));
+    assert_valid(&validation_errors(&folder, &answers));
 }
 
 #[test]

@@ -1,10 +1,10 @@
-//! Every path that the product uses by itself is a row of `base::paths`: otherwise a node that has a
-//! folder of its own would use the machine's files.
+//! Checks that all built-in paths are defined in `base::paths`. Otherwise a node under
+//! `QUORATE_ROOT` would use the machine's files.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
 use std::path::{Path, PathBuf};
 
-/// Where else such a path may stand, and why.
+/// Exempt files, with the reason.
 const OTHERS: &[(&str, &str)] = &[
     ("base/src/paths.rs", "the table"),
     ("admin/src/source.rs", "the user's folder for temporary files"),
@@ -13,7 +13,7 @@ const OTHERS: &[(&str, &str)] = &[
     ("scheduler/src/bundle.rs", "paths in containers"),
     ("tools/src/crm_report/collect.rs", "the machine's distribution"),
 ];
-/// What is no part of a node: it installs, plays a machine, or writes about others.
+/// Exempt crates, which do not run as part of a node.
 const CRATES: [&str; 5] = ["import", "install", "lab", "packages", "sim"];
 /// Folders of a host.
 const FOLDERS: [&str; 5] = ["/etc/", "/var/", "/run/", "/tmp/", "/dev/shm/"];
@@ -22,16 +22,16 @@ fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
         let name = path.file_name().unwrap().to_str().unwrap();
-        let is_made_up = ["test", "synthetic"].iter().any(|word| name.contains(word));
-        if path.is_dir() && !is_made_up {
+        let is_test_code = ["test", "synthetic"].iter().any(|word| name.contains(word));
+        if path.is_dir() && !is_test_code {
             sources(&path, found);
-        } else if name.ends_with(".rs") && !is_made_up {
+        } else if name.ends_with(".rs") && !is_test_code {
             found.push(path);
         }
     }
 }
 
-/// The texts in a line that are nothing but a path in such a folder.
+/// Returns the string literals in a line that are paths under [`FOLDERS`].
 fn paths_in(line: &str) -> impl Iterator<Item = &str> {
     let is_path = |text: &&str| {
         let is_plain = text.chars().all(|c| c.is_alphanumeric() || "/._-".contains(c));
@@ -52,7 +52,7 @@ fn paths_are_in_the_table() {
         }
     }
     assert!(files.len() > 200, "only {} files were found", files.len());
-    let mut strangers = Vec::new();
+    let mut unlisted = Vec::new();
     for file in files {
         let name = file.strip_prefix(crates).unwrap().to_str().unwrap();
         if OTHERS.iter().any(|(other, _)| *other == name) {
@@ -61,7 +61,7 @@ fn paths_are_in_the_table() {
         let text = std::fs::read_to_string(&file).unwrap();
         let lines = text.lines().take_while(|line| !line.starts_with("#[cfg(test)]"));
         let code = lines.filter(|line| !line.trim_start().starts_with("//"));
-        strangers.extend(code.flat_map(paths_in).map(|path| format!("{name}: {path}")));
+        unlisted.extend(code.flat_map(paths_in).map(|path| format!("{name}: {path}")));
     }
-    assert!(strangers.is_empty(), "make these rows of base::paths:\n{}", strangers.join("\n"));
+    assert!(unlisted.is_empty(), "make these rows of base::paths:\n{}", unlisted.join("\n"));
 }

@@ -1,16 +1,16 @@
-//! Fence devices, and which of them each node has.
+//! Converts fence devices and each node's fence methods.
 
 use std::collections::BTreeMap;
 
 use xml::Element;
 
-use super::book::Book;
+use super::attributes::Attributes;
 use crate::draft::Draft;
-use crate::input::Refusal;
+use crate::input::ImportError;
 use crate::ledger::Risk;
 use crate::model::{Primitive, Settings, pair};
 
-/// Parameters that have another name now.
+/// Renamed parameters: old name, new name.
 const RENAMED: &[(&str, &str)] = &[
     ("ipaddr", "ip"),
     ("login", "username"),
@@ -24,18 +24,22 @@ const RENAMED: &[(&str, &str)] = &[
     ("ribcl", "ribcl_version"),
 ];
 
-/// What a device is told is not a parameter of it.
+/// Attributes that do not become device parameters.
 const NO_PARAMETERS: &[&str] = &["name", "agent", "option", "action"];
 
 /// A node's use of a device.
 struct Use {
     node: String,
-    /// Parameters of the device and of this use, by their new names, without the plug.
+    /// Parameters of the device and of this reference, under their new names, excluding the plug.
     params: Settings,
     plugs: Vec<String>,
 }
 
-pub(super) fn import(draft: &mut Draft, book: &mut Book, root: &Element) -> Result<(), Refusal> {
+pub(super) fn import(
+    draft: &mut Draft,
+    attrs: &mut Attributes,
+    root: &Element,
+) -> Result<(), ImportError> {
     let devices: Vec<&Element> = root
         .children_named("fencedevices")
         .flat_map(|all| all.children_named("fencedevice"))
@@ -58,7 +62,7 @@ pub(super) fn import(draft: &mut Draft, book: &mut Book, root: &Element) -> Resu
                 let device = devices.iter().find(|device| device.get("name") == Some(wanted));
                 let Some(device) = device else {
                     let why = format!("no fencedevice is called `{wanted}`");
-                    return Err(book.refusal(used, why));
+                    return Err(attrs.error_at(used, why));
                 };
                 let at = uses.iter().position(|(known, _)| *known == wanted).unwrap_or_else(|| {
                     uses.push((device.get("name").unwrap_or(""), Vec::new()));
@@ -81,7 +85,7 @@ pub(super) fn import(draft: &mut Draft, book: &mut Book, root: &Element) -> Resu
         let agent = device.and_then(|device| device.get("agent")).unwrap_or("");
         if agent.is_empty() {
             let device = device.copied().unwrap_or(root);
-            return Err(book.refusal(device, format!("the fencedevice `{name}` names no agent")));
+            return Err(attrs.error_at(device, format!("the fencedevice `{name}` names no agent")));
         }
         make(draft, name, agent, of_device, &mut ids);
     }
@@ -93,12 +97,12 @@ pub(super) fn import(draft: &mut Draft, book: &mut Book, root: &Element) -> Resu
         let own = own.iter().map(|level| level.iter().filter_map(id).collect()).collect();
         draft.cluster.resources.topology.push((node, own));
     }
-    delay(draft, book, root);
-    settle(draft, book, root, &uses);
+    delay(draft, attrs, root);
+    record_outcome(draft, attrs, root, &uses);
     Ok(())
 }
 
-/// Adds what a node gives a device.
+/// Adds a node's reference to a device.
 fn take(uses: &mut Vec<Use>, node: &str, device: &Element, used: &Element) {
     let mut params: Settings = Vec::new();
     let mut plugs = Vec::new();
@@ -110,15 +114,15 @@ fn take(uses: &mut Vec<Use>, node: &str, device: &Element, used: &Element) {
         }
         let name = RENAMED.iter().find(|(old, _)| *old == name).map_or(name, |(_, new)| new);
         if name == "plug" {
-            // People wrote the command of the host here, which never worked.
+            // Some files have a whole host command here, which never worked. Use its last word.
             plugs.push(value.rsplit(' ').next().unwrap_or(value).to_owned());
         } else {
-            // An attribute without a value was a yes.
+            // An empty value means true.
             params.push(pair(name, if value.is_empty() { "1" } else { value }));
         }
     }
     match uses.iter_mut().find(|known| known.node == node) {
-        // The usual off, off, on, on of two power supplies names each plug twice.
+        // Dual power supplies use the sequence off, off, on, on, which names each plug twice.
         Some(known) => {
             plugs.retain(|plug| !known.plugs.contains(plug));
             known.plugs.extend(plugs);
@@ -193,18 +197,18 @@ fn make(
         } else {
             device.param("plug", one.plugs.concat()).param("pcmk_host_list", &one.node)
         };
-        let wish = if uses.len() > 1 {
+        let preferred_id = if uses.len() > 1 {
             format!("fence-{name}-{}", one.node)
         } else {
             format!("fence-{name}")
         };
-        let id = cluster.add(device, &wish, "fence");
+        let id = cluster.add(device, &preferred_id, "fence");
         ids.insert((name.to_owned(), one.node.clone()), id);
     }
 }
 
-/// `post_fail_delay`: how long a node that failed has to come back.
-fn delay(draft: &mut Draft, book: &Book, root: &Element) {
+/// Converts `post_fail_delay`, the time a failed node has to rejoin before it is fenced.
+fn delay(draft: &mut Draft, attrs: &Attributes, root: &Element) {
     let Draft { cluster, ledger, .. } = draft;
     let Some(daemon) = root.child("fence_daemon") else { return };
     let delay =
@@ -216,37 +220,37 @@ fn delay(draft: &mut Draft, book: &Book, root: &Element) {
         device.params.push(pair("pcmk_delay_base", format!("{delay}s")));
         count += 1;
     }
-    book.one(ledger, daemon, "post_fail_delay", |ledger, id| match (delay, count) {
+    attrs.one(ledger, daemon, "post_fail_delay", |ledger, id| match (delay, count) {
         (0, _) => ledger.carried(id, "a failed node is fenced at once"),
-        (_, 0) => ledger.useless(id, "no device fences a node"),
+        (_, 0) => ledger.no_effect(id, "no device fences a node"),
         _ => ledger.carried(id, "pcmk_delay_base of every device"),
     });
-    book.rest(ledger, daemon, |ledger, id| {
+    attrs.rest(ledger, daemon, |ledger, id| {
         ledger.not_needed(id, "the cluster's defaults do the same")
     });
 }
 
-fn settle(draft: &mut Draft, book: &Book, root: &Element, uses: &[(&str, Vec<Use>)]) {
+fn record_outcome(
+    draft: &mut Draft,
+    attrs: &Attributes,
+    root: &Element,
+    uses: &[(&str, Vec<Use>)],
+) {
     let ledger = &mut draft.ledger;
     for devices in root.children_named("fencedevices") {
-        book.rest(ledger, devices, |ledger, id| ledger.useless(id, "it names no device"));
+        attrs.rest(ledger, devices, |ledger, id| ledger.no_effect(id, "it names no device"));
     }
     for device in root.children_named("fencedevices").flat_map(Element::children) {
         let name = device.get("name").unwrap_or("");
         if uses.iter().any(|(known, _)| *known == name) {
-            book.carried(
-                ledger,
-                device,
-                &["option", "action"],
-                "the cluster tells the device what to do",
-            );
-            book.rest(ledger, device, |ledger, id| {
+            attrs.carried(ledger, device, &["option", "action"], "the cluster chooses the action");
+            attrs.rest(ledger, device, |ledger, id| {
                 ledger.carried(id, format!("the fence device {name}"))
             });
         } else {
-            book.rest(ledger, device, |ledger, id| {
+            attrs.rest(ledger, device, |ledger, id| {
                 let why = format!("no node refers to the device {name}, so it fenced nothing");
-                ledger.useless(id, why);
+                ledger.no_effect(id, why);
             });
         }
     }
@@ -254,36 +258,36 @@ fn settle(draft: &mut Draft, book: &Book, root: &Element, uses: &[(&str, Vec<Use
         for fence in node.children_named("fence") {
             for method in fence.children() {
                 if method.is_leaf() {
-                    book.rest(ledger, method, |ledger, id| {
-                        ledger.useless(id, "the method has no device")
+                    attrs.rest(ledger, method, |ledger, id| {
+                        ledger.no_effect(id, "the method has no device")
                     });
                 }
-                book.rest(ledger, method, |ledger, id| ledger.carried(id, "a fencing level"));
+                attrs.rest(ledger, method, |ledger, id| ledger.carried(id, "a fencing level"));
                 for device in method.children() {
                     if device.get("domain").is_some_and(|domain| domain.contains(' ')) {
-                        book.one(ledger, device, "domain", |ledger, id| {
+                        attrs.one(ledger, device, "domain", |ledger, id| {
                             let what = "a command in place of the guest's name never worked: its \
                                         last word is taken";
                             ledger.different(id, Risk::Service, what);
                         });
                     }
                     let name = device.get("name").unwrap_or("");
-                    book.carried(
+                    attrs.carried(
                         ledger,
                         device,
                         &["option", "action"],
-                        "the cluster tells the device what to do",
+                        "the cluster chooses the action",
                     );
-                    book.rest(ledger, device, |ledger, id| {
+                    attrs.rest(ledger, device, |ledger, id| {
                         ledger.carried(id, format!("the fence device {name}"))
                     });
                 }
             }
-            book.rest(ledger, fence, |ledger, id| ledger.useless(id, "it names no device"));
+            attrs.rest(ledger, fence, |ledger, id| ledger.no_effect(id, "it names no device"));
         }
         for unfence in node.children_named("unfence") {
-            book.below(ledger, unfence, |ledger, id| {
-                ledger.not_needed(id, "agents that must give access back say so themselves");
+            attrs.below(ledger, unfence, |ledger, id| {
+                ledger.not_needed(id, "agents that need unfencing declare it in their metadata");
             });
         }
     }

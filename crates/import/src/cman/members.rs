@@ -1,4 +1,4 @@
-//! Elements of a service as resources.
+//! Converts the elements of an rgmanager service to resources.
 
 use xml::Element;
 
@@ -7,7 +7,7 @@ use crate::ledger::{Ledger, Risk};
 use crate::model::Primitive;
 use crate::rules;
 
-/// An element of a service: what stands there, what it refers to, and what is below it.
+/// An element of a service, with the definition it references and its children.
 #[derive(Clone, Debug)]
 pub(super) struct Branch<'a> {
     pub element: &'a Element,
@@ -16,7 +16,7 @@ pub(super) struct Branch<'a> {
 }
 
 impl<'a> Branch<'a> {
-    /// An attribute, here or in the definition.
+    /// Looks up an attribute in the element or its definition.
     pub(super) fn get(&self, name: &str) -> Option<&'a str> {
         self.element.get(name).or_else(|| self.definition?.get(name))
     }
@@ -34,33 +34,32 @@ impl<'a> Branch<'a> {
         self.element.name()
     }
 
-    /// What it is called.
     pub(super) fn name(&self) -> &'a str {
         self.get("name").or(self.element.get("ref")).unwrap_or(self.kind())
     }
 
-    /// The elements that say something of it.
+    /// The element and its definition.
     pub(super) fn parts(&self) -> impl Iterator<Item = &'a Element> {
         std::iter::once(self.element).chain(self.definition)
     }
 }
 
-/// What an element takes from those above it.
+/// Values that an element inherits from its ancestors.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Above {
+pub(super) struct Inherited {
     /// Mount point of the nearest file system.
     pub path: String,
-    /// Its number in exports.
+    /// That file system's ID in NFS exports.
     pub fsid: String,
     /// An address of the service.
     pub address: String,
-    /// Locks are taken over with exports.
+    /// Whether NFS locks fail over with the exports.
     pub has_locks: bool,
 }
 
-/// What an element becomes.
-pub(super) enum Made {
-    /// Resources in their order: agent, wish for an id, kind.
+/// The result of converting an element.
+pub(super) enum Converted {
+    /// Resources in start order: primitive, preferred ID, kind.
     Resources(Vec<(Primitive, String, &'static str)>),
     /// The service runs where this DRBD device is promoted.
     Drbd(String),
@@ -72,8 +71,8 @@ pub(super) enum Made {
     Unknown,
 }
 
-/// Elements with an agent of their own: the agent, and parameters that have another name now.
-const PLAIN: &[(&str, &str, &[(&str, &str)])] = &[
+/// Elements that map directly to an agent, with their renamed parameters.
+const DIRECT_MAPPINGS: &[(&str, &str, &[(&str, &str)])] = &[
     ("apache", "apache", &[("httpd_options", "options")]),
     ("mysql", "mysql", &[("config_file", "config"), ("mysqld_options", "additional_parameters")]),
     ("postgres-8", "pgsql", &[("config_file", "config"), ("postmaster_user", "pgdba")]),
@@ -94,7 +93,7 @@ const PLAIN: &[(&str, &str, &[(&str, &str)])] = &[
     ("SAPDatabase", "SAPDatabase", &[]),
 ];
 
-/// Attributes that are rgmanager's own, or that are dealt with elsewhere.
+/// Attributes that are internal to rgmanager or handled elsewhere.
 const OWN: &[&str] = &[
     "name",
     "ref",
@@ -122,13 +121,13 @@ const OWN: &[&str] = &[
 
 pub(super) fn made(
     branch: &Branch<'_>,
-    above: &Above,
+    above: &Inherited,
     ledger: &mut Ledger,
-) -> Result<Made, String> {
+) -> Result<Converted, String> {
     let get = |name: &str| branch.get(name).unwrap_or("");
     let name = branch.name();
-    let one = |agent: Primitive, wish: &str, kind| {
-        Ok(Made::Resources(vec![(agent, wish.to_owned(), kind)]))
+    let one = |agent: Primitive, preferred_id: &str, kind| {
+        Ok(Converted::Resources(vec![(agent, preferred_id.to_owned(), kind)]))
     };
     match branch.kind() {
         "ip" => {
@@ -160,7 +159,7 @@ pub(super) fn made(
                     ),
                 );
             }
-            one(watched(agent, !branch.is_on("quick_status")), name, "fs")
+            one(with_monitor(agent, !branch.is_on("quick_status")), name, "fs")
         }
         "clusterfs" => {
             let fstype = if get("fstype").is_empty() { "gfs2" } else { get("fstype") };
@@ -187,7 +186,7 @@ pub(super) fn made(
                     format!("{name}: it stayed mounted when its service left; now it is unmounted"),
                 );
             }
-            Ok(Made::Shared(watched(agent, true), name.to_owned()))
+            Ok(Converted::Shared(with_monitor(agent, true), name.to_owned()))
         }
         "netfs" => {
             let fstype = if get("fstype").is_empty() { "nfs" } else { get("fstype") };
@@ -213,7 +212,7 @@ pub(super) fn made(
                     ),
                 );
             }
-            one(watched(agent, true), name, "fs")
+            one(with_monitor(agent, true), name, "fs")
         }
         "bind-mount" => {
             let agent = Primitive::new("Filesystem")
@@ -221,9 +220,9 @@ pub(super) fn made(
                 .param("directory", get("mountpoint"))
                 .param("fstype", "none")
                 .param("options", "bind");
-            one(watched(agent, false), name, "fs")
+            one(with_monitor(agent, false), name, "fs")
         }
-        "nfsexport" => Ok(Made::Nothing),
+        "nfsexport" => Ok(Converted::Nothing),
         "nfsclient" => {
             let own = |name: &str, inherited: &str| match get(name) {
                 "" => inherited.to_owned(),
@@ -282,7 +281,7 @@ pub(super) fn made(
             );
             one(agent, name, "lvm")
         }
-        "drbd" => Ok(Made::Drbd(
+        "drbd" => Ok(Converted::Drbd(
             if get("resource").is_empty() { name } else { get("resource") }.to_owned(),
         )),
         "samba" | "smb" => {
@@ -297,17 +296,17 @@ pub(super) fn made(
             rules::check_script(ledger, "smb");
             one(rules::service("smb"), name, "samba")
         }
-        "oracledb" => Ok(Made::Resources(oracle(branch, ledger))),
+        "oracledb" => Ok(Converted::Resources(oracle(branch, ledger))),
         "vm" => one(guest(branch, ledger), name, "vm"),
-        kind => match PLAIN.iter().find(|(known, ..)| *known == kind) {
+        kind => match DIRECT_MAPPINGS.iter().find(|(known, ..)| *known == kind) {
             Some((_, agent, renamed)) => one(plain(branch, agent, renamed, ledger), name, "script"),
-            None => Ok(Made::Unknown),
+            None => Ok(Converted::Unknown),
         },
     }
 }
 
-/// rgmanager looked whether it is mounted, and unless told otherwise wrote a file to it.
-fn watched(agent: Primitive, is_thorough: bool) -> Primitive {
+/// Adds monitoring like rgmanager's, which checked the mount and by default also wrote a test file.
+fn with_monitor(agent: Primitive, is_thorough: bool) -> Primitive {
     if is_thorough {
         agent.op("monitor", &[("interval", "60s"), ("OCF_CHECK_LEVEL", "20")])
     } else {

@@ -1,27 +1,31 @@
-//! `ha.cf`: nodes, networks, times.
+//! Converts `ha.cf`: nodes, networks and timeouts.
 
 use super::{Line, Node, boolean, lines, stonith, time};
 use crate::draft::Draft;
-use crate::input::{Input, Refusal};
+use crate::input::{ImportError, Input};
 use crate::ledger::{Directive, File, List, Risk};
 use crate::model::{Primitive, pair};
 use crate::rules;
 
 /// Heartbeat's default, in milliseconds.
 const DEADTIME: u64 = 30_000;
-/// What a node that starts waits for others unless `dc-deadtime` says otherwise.
+/// Default of `dc-deadtime`, in milliseconds.
 const DC_DEADTIME: u64 = 20_000;
 
-/// A network card that heartbeats went over.
+/// A network interface that carried heartbeats.
 struct Medium {
     directives: Vec<Directive>,
     interface: String,
-    /// Addresses of other nodes on it, and on which node the file was that has them.
+    /// Peer addresses on this interface, each with the node whose file lists it.
     peers: Vec<(Option<String>, String)>,
 }
 
-pub(super) fn import(draft: &mut Draft, inputs: &[&Input], has_cib: bool) -> Result<Node, Refusal> {
-    let mut node = Node { goes_home: true, ..Node::default() };
+pub(super) fn import(
+    draft: &mut Draft,
+    inputs: &[&Input],
+    has_cib: bool,
+) -> Result<Node, ImportError> {
+    let mut node = Node { fails_back: true, ..Node::default() };
     let mut media: Vec<Medium> = Vec::new();
     let Some((first, others)) = inputs.split_first() else {
         draft.cluster.lacks_nodes = true;
@@ -77,7 +81,7 @@ pub(super) fn import(draft: &mut Draft, inputs: &[&Input], has_cib: bool) -> Res
     Ok(node)
 }
 
-/// `node` may have several names, and people put commas between them.
+/// A `node` line may list several names, sometimes separated by commas.
 fn names(draft: &mut Draft, own: &[Line]) {
     let Draft { cluster, ledger, hosts } = draft;
     for line in own.iter().filter(|line| line.name == "node") {
@@ -91,7 +95,7 @@ fn names(draft: &mut Draft, own: &[Line]) {
             }
         }
         if added.is_empty() {
-            ledger.useless(line.directive, "the node is there already, or the line names none");
+            ledger.no_effect(line.directive, "the node is there already, or the line names none");
         } else {
             let text = format!("node {}; `uname -n` must say the same there", added.join(", "));
             ledger.carried(line.directive, text);
@@ -122,23 +126,23 @@ fn take_medium(media: &mut Vec<Medium>, input: &Input, line: &Line) {
     }
 }
 
-/// A file of another node: the same, but for the addresses that nodes have of each other.
+/// Compares another node's file, which should differ only in the peer addresses.
 fn compare(
     draft: &mut Draft,
     media: &mut Vec<Medium>,
     first: &Input,
     own: &[Line],
     other: &Input,
-) -> Result<(), Refusal> {
+) -> Result<(), ImportError> {
     for line in lines(other, draft)? {
         if matches!(line.name.as_str(), "bcast" | "mcast" | "mcast6" | "ucast" | "ucast6") {
             take_medium(media, other, &line);
-        } else if draft.ledger.is_settled(line.directive) {
+        } else if draft.ledger.has_outcome(line.directive) {
             // The same file, given for another node.
         } else if own.iter().any(|known| known.name == line.name && known.args == line.args) {
             draft.ledger.carried(line.directive, format!("as in {}", first.path));
         } else {
-            let text = format!("{} says something else, and that is what counts now", first.path);
+            let text = format!("{} differs, and takes precedence", first.path);
             draft.ledger.different(line.directive, Risk::Low, text);
         }
     }
@@ -212,8 +216,9 @@ fn addresses(draft: &mut Draft, media: &[Medium]) {
     }
 }
 
-/// `deadtime` and `warntime` belong together.
-fn times(draft: &mut Draft, file: &File<'_>, own: &[Line]) -> Result<(), Refusal> {
+/// Converts `deadtime` and `warntime` together, since the warning is a percentage of the token
+/// timeout.
+fn times(draft: &mut Draft, file: &File<'_>, own: &[Line]) -> Result<(), ImportError> {
     let Draft { cluster, ledger, .. } = draft;
     let last = |name: &str| own.iter().rev().find(|line| line.name == name);
     let dead = last("deadtime");
@@ -227,8 +232,7 @@ fn times(draft: &mut Draft, file: &File<'_>, own: &[Line]) -> Result<(), Refusal
             Risk::Low,
             format!(
                 "token: {token}: a silent node counts as dead after {} ms, not {silence} ms. \
-                 Shorter ones end \
-                 healthy rings under load",
+                 Shorter timeouts cause false failures under load",
                 token + consensus
             ),
         ),
@@ -248,8 +252,8 @@ fn times(draft: &mut Draft, file: &File<'_>, own: &[Line]) -> Result<(), Refusal
         ledger.carried(line.directive, format!("token_warning: {percent} (percent of the token)"));
     }
     for line in own.iter().filter(|line| matches!(line.name.as_str(), "deadtime" | "warntime")) {
-        if !ledger.is_settled(line.directive) {
-            ledger.useless(line.directive, "a later line of the same name counted");
+        if !ledger.has_outcome(line.directive) {
+            ledger.no_effect(line.directive, "a later line overrides it");
         }
     }
     Ok(())
@@ -261,7 +265,7 @@ fn directive(
     file: &File<'_>,
     line: &Line,
     has_cib: bool,
-) -> Result<(), Refusal> {
+) -> Result<(), ImportError> {
     let id = line.directive;
     let Draft { cluster, ledger, .. } = draft;
     match line.name.as_str() {
@@ -295,16 +299,16 @@ fn directive(
             );
         }
         "auto_failback" | "failback" => {
-            node.goes_home = match line.arg(0).to_ascii_lowercase().as_str() {
+            node.fails_back = match line.arg(0).to_ascii_lowercase().as_str() {
                 "legacy" => true,
                 _ => boolean(file, line)?,
             };
-            ledger.carried(id, stickiness(node.goes_home));
+            ledger.carried(id, stickiness(node.fails_back));
         }
         "nice_failback" => {
-            // The word is the other way round.
-            node.goes_home = !boolean(file, line)?;
-            ledger.carried(id, stickiness(node.goes_home));
+            // This directive is the inverse of `auto_failback`.
+            node.fails_back = !boolean(file, line)?;
+            ledger.carried(id, stickiness(node.fails_back));
         }
         "ping" | "ping6" => node.pings.push((id, line.args.clone())),
         "ping_group" => {
@@ -312,7 +316,7 @@ fn directive(
             node.ping_groups.push((id, line.arg(0).to_owned(), members));
         }
         "deadping" => node.deadping = Some((id, time(file, line)?)),
-        "hbaping" => ledger.useless(id, "it never worked without patches"),
+        "hbaping" => ledger.no_effect(id, "it never worked without patches"),
         "respawn" => respawn(draft, node, line),
         "stonith_host" => stonith::host(draft, line),
         "stonith" => stonith::from_file(draft, line),
@@ -373,22 +377,17 @@ fn directive(
         | "crmd_spawns_pengine"
         | "env"
         | "memreserve" => {
-            ledger.not_needed(id, "it was about Heartbeat's own processes");
+            ledger.not_needed(id, "it only affected Heartbeat's own processes");
         }
-        other => ledger.dropped(
-            id,
-            Risk::Low,
-            format!(
-                "`{other}` is not a directive of Heartbeat \
-            that is known here"
-            ),
-        ),
+        other => {
+            ledger.dropped(id, Risk::Low, format!("`{other}` is not a known Heartbeat directive"))
+        }
     }
     Ok(())
 }
 
-fn stickiness(goes_home: bool) -> &'static str {
-    if goes_home {
+fn stickiness(fails_back: bool) -> &'static str {
+    if fails_back {
         "resource-stickiness=1: services go back when their node does"
     } else {
         "resource-stickiness=1000: services stay until their node fails"
@@ -416,13 +415,13 @@ fn respawn(draft: &mut Draft, node: &mut Node, line: &Line) {
     let program = line.arg(1);
     let name = program.rsplit('/').next().unwrap_or(program);
     match name {
-        "" => ledger.useless(id, "it names no program"),
-        "ipfail" if node.ipfail.is_some() => ledger.useless(id, "ipfail runs already"),
+        "" => ledger.no_effect(id, "it names no program"),
+        "ipfail" if node.ipfail.is_some() => ledger.no_effect(id, "ipfail runs already"),
         "ipfail" => node.ipfail = Some(id),
         "dopd" => ledger.by_hand(
             id,
             Risk::Data,
-            "dopd told DRBD that its peer is out of date. In the DRBD resource: `fencing \
+            "dopd notified DRBD that its peer is out of date. In the DRBD resource: `fencing \
              resource-only;`, and the \
              handlers `fence-peer \"/usr/lib/drbd/crm-fence-peer.9.sh\";` and `unfence-peer \
              \"/usr/lib/drbd/crm-unfence-peer.9.sh\";`, which come with DRBD",
@@ -450,7 +449,7 @@ fn respawn(draft: &mut Draft, node: &mut Node, line: &Line) {
     }
 }
 
-/// Keys of the log in the usual order.
+/// Converts the logging directives, emitting the keys in their customary order.
 fn logging(draft: &mut Draft, own: &[Line]) {
     let Draft { cluster, ledger, .. } = draft;
     let mut keys = Vec::new();
@@ -471,9 +470,7 @@ fn logging(draft: &mut Draft, own: &[Line]) {
             keys.push(pair("syslog_facility", value));
             ledger.carried(line.directive, format!("syslog_facility: {value}"));
         }
-        of_name.for_each(|line| {
-            ledger.useless(line.directive, "a later line of the same name counted")
-        });
+        of_name.for_each(|line| ledger.no_effect(line.directive, "a later line overrides it"));
     }
     keys.append(&mut cluster.logging);
     cluster.logging = keys;

@@ -1,4 +1,4 @@
-//! Heartbeat: `ha.cf`, `authkeys`, `haresources`.
+//! Imports Heartbeat's `ha.cf`, `authkeys` and `haresources`.
 
 mod authkeys;
 mod ha_cf;
@@ -9,11 +9,11 @@ pub use scripts::{Script, netmask, script};
 mod stonith;
 
 use crate::draft::Draft;
-use crate::input::{Input, Kind, Refusal, placeholder};
+use crate::input::{ImportError, Input, Kind, placeholder};
 use crate::ledger::{Directive, File, Risk};
 use crate::rules;
 
-/// A line of directives: words, with comments gone.
+/// A directive, split into words, without comments.
 #[derive(Clone, Debug)]
 struct Line {
     directive: Directive,
@@ -28,12 +28,15 @@ impl Line {
     }
 }
 
-/// Imports the files of a cluster of Heartbeat; `has_cib` when its resources are in a CIB that was
-/// given, too.
+/// Imports a Heartbeat cluster. `has_cib` is true if the input also includes a CIB.
 ///
 /// # Errors
-/// What cannot be read.
-pub fn import(draft: &mut Draft, inputs: &[(Kind, Input)], has_cib: bool) -> Result<(), Refusal> {
+/// Invalid input.
+pub fn import(
+    draft: &mut Draft,
+    inputs: &[(Kind, Input)],
+    has_cib: bool,
+) -> Result<(), ImportError> {
     let of = |wanted: Kind| -> Vec<&Input> {
         inputs.iter().filter(|(kind, _)| *kind == wanted).map(|(_, input)| input).collect()
     };
@@ -59,7 +62,7 @@ pub fn import(draft: &mut Draft, inputs: &[(Kind, Input)], has_cib: bool) -> Res
 }
 
 /// The words of a text without comments, line by line.
-fn lines(input: &Input, draft: &mut Draft) -> Result<Vec<Line>, Refusal> {
+fn lines(input: &Input, draft: &mut Draft) -> Result<Vec<Line>, ImportError> {
     let mut found = Vec::new();
     for (n, line) in input.text.lines().enumerate() {
         let text = line.split('#').next().unwrap_or("").trim();
@@ -73,44 +76,44 @@ fn lines(input: &Input, draft: &mut Draft) -> Result<Vec<Line>, Refusal> {
     Ok(found)
 }
 
-fn refuse_templates(file: &File<'_>, line: usize, words: &[String]) -> Result<(), Refusal> {
+fn refuse_templates(file: &File<'_>, line: usize, words: &[String]) -> Result<(), ImportError> {
     match words.iter().find_map(|word| placeholder(word)) {
-        Some(why) => Err(Refusal::at(file, line, why)),
+        Some(why) => Err(ImportError::at(file, line, why)),
         None => Ok(()),
     }
 }
 
-/// What the rest of the import needs of `ha.cf`.
+/// The `ha.cf` settings that later steps need.
 #[derive(Default, Debug)]
 struct Node {
     /// Resources are in a CIB.
     has_manager: bool,
-    /// Services go back when their node does.
-    goes_home: bool,
-    /// ipfail runs.
+    /// Services fail back when their preferred node returns.
+    fails_back: bool,
+    /// The directive that starts ipfail.
     ipfail: Option<Directive>,
     /// Ping nodes.
     pings: Vec<(Directive, Vec<String>)>,
-    /// Groups of them: the name, and its members.
+    /// Ping groups, with name and members.
     ping_groups: Vec<(Directive, String, Vec<String>)>,
-    /// Seconds until one counts as dead.
+    /// Time until a ping node counts as dead.
     deadping: Option<(Directive, u64)>,
 }
 
-/// A time of a directive.
-fn time(file: &File<'_>, line: &Line) -> Result<u64, Refusal> {
+/// Parses a directive's duration argument.
+fn time(file: &File<'_>, line: &Line) -> Result<u64, ImportError> {
     rules::milliseconds(&line.args.concat()).ok_or_else(|| {
         let what = line.args.join(" ");
         let why =
             format!("{} wants a time, as `10` (seconds) or `1500ms`, not `{what}`", line.name);
-        Refusal::at(file, line.number, why)
+        ImportError::at(file, line.number, why)
     })
 }
 
-/// A yes or no of a directive.
-fn boolean(file: &File<'_>, line: &Line) -> Result<bool, Refusal> {
+/// Parses a directive's boolean argument.
+fn boolean(file: &File<'_>, line: &Line) -> Result<bool, ImportError> {
     rules::boolean(line.arg(0)).ok_or_else(|| {
         let why = format!("{} wants `on` or `off`, not `{}`", line.name, line.arg(0));
-        Refusal::at(file, line.number, why)
+        ImportError::at(file, line.number, why)
     })
 }

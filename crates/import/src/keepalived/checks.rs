@@ -1,28 +1,28 @@
-//! What instances track: programs, processes, files, network cards.
+//! Converts the scripts, processes, files and interfaces that VRRP instances track.
 
 use super::grammar::Statement;
 use super::{Host, below};
 use crate::draft::Draft;
-use crate::input::Refusal;
+use crate::input::ImportError;
 use crate::ledger::Risk;
-use crate::model::{Primitive, Score, Test};
+use crate::model::{Condition, Primitive, Score};
 use crate::rules;
 
 /// What a failed check does to an instance.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Track {
-    /// The node attribute: 1 is good.
+    /// The node attribute, which is 1 while the check passes.
     pub attribute: String,
-    /// Added to the priority; 0 takes the addresses away.
+    /// Added to the priority. With 0, a failed check bans the node.
     pub weight: i64,
     pub is_reversed: bool,
-    /// A word for the constraint's id.
+    /// Used in the constraint's ID.
     pub name: String,
 }
 
 impl Track {
-    /// The score, and the nodes that get it.
-    pub(super) fn rule(&self) -> (Score, Test) {
+    /// The score and condition of the location rule.
+    pub(super) fn rule(&self) -> (Score, Condition) {
         let (score, value) = match self.weight {
             0 => (Score::Never, "0"),
             weight => (Score::Points(rules::RANK * weight), if weight > 0 { "1" } else { "0" }),
@@ -32,28 +32,28 @@ impl Track {
             (true, "0") => "1",
             (true, _) => "0",
         };
-        (score, Test::Is(self.attribute.clone(), "eq", value.to_owned()))
+        (score, Condition::Is(self.attribute.clone(), "eq", value.to_owned()))
     }
 }
 
 /// Reads `NAME [weight W] [reverse]`.
-fn weight(statement: &Statement, from: &[String]) -> Result<Option<(i64, bool)>, Refusal> {
+fn weight(statement: &Statement, from: &[String]) -> Result<Option<(i64, bool)>, ImportError> {
     let is_reversed = from.iter().any(|word| word == "reverse");
     let at = from.iter().position(|word| word == "weight");
     let Some(text) = at.and_then(|at| from.get(at + 1)) else { return Ok(None) };
     let weight: i64 = text
         .parse()
-        .map_err(|_| statement.refusal(format!("weight wants a number, not `{text}`")))?;
+        .map_err(|_| statement.error_at(format!("weight wants a number, not `{text}`")))?;
     Ok(Some((weight.clamp(-254, 254), is_reversed)))
 }
 
-/// What an instance or its group tracks; the agents for it are added.
+/// Reads the checks of an instance or sync group and adds resources for them.
 pub(super) fn read(
     draft: &mut Draft,
     hosts: &[Host],
     block: &Statement,
     host: usize,
-) -> Result<Vec<Track>, Refusal> {
+) -> Result<Vec<Track>, ImportError> {
     let mut tracks = Vec::new();
     for statement in &block.block {
         let kinds: &[&str] = match statement.name() {
@@ -95,7 +95,7 @@ pub(super) fn read(
                     kinds[0],
                     one.name()
                 );
-                draft.ledger.useless(one.directive, why);
+                draft.ledger.no_effect(one.directive, why);
                 continue;
             };
             let of_definition = definition
@@ -114,19 +114,19 @@ pub(super) fn read(
     Ok(tracks)
 }
 
-/// Adds the agent of a definition, once; gives its attribute.
+/// Adds the resource for a check unless it exists, and returns its node attribute.
 fn agent(
     draft: &mut Draft,
     host: &Host,
     definition: &Statement,
     weight: i64,
-) -> Result<Option<String>, Refusal> {
+) -> Result<Option<String>, ImportError> {
     let name = definition.arg(0);
     let get = |name: &str| definition.get(name);
     let text = |name: &str| get(name).map_or("", |one| one.arg(0));
-    let time = |name: &str| -> Result<Option<u64>, Refusal> {
+    let time = |name: &str| -> Result<Option<u64>, ImportError> {
         let Some(one) = get(name) else { return Ok(None) };
-        let wrong = || one.refusal(format!("{name} wants seconds, not `{}`", one.arg(0)));
+        let wrong = || one.error_at(format!("{name} wants seconds, not `{}`", one.arg(0)));
         rules::milliseconds(one.arg(0)).map(Some).ok_or_else(wrong)
     };
     let user = host.global("script_user").map_or("", |one| one.arg(0));
@@ -137,7 +137,7 @@ fn agent(
         "vrrp_script" => {
             let script = get("script").map(Statement::rest).unwrap_or_default();
             if script.is_empty() {
-                return Err(definition.refusal(format!("the vrrp_script {name} has no script")));
+                return Err(definition.error_at(format!("the vrrp_script {name} has no script")));
             }
             interval = rules::interval(time("interval")?.unwrap_or(1000).max(1000));
             let timeout = time("timeout")?.map(rules::interval).unwrap_or_default();
@@ -201,7 +201,7 @@ fn agent(
     Ok(Some(name.to_owned()))
 }
 
-/// Half of all checks only ask whether a service runs.
+/// Many checks only test whether a service runs. Suggests letting the cluster manage that service.
 fn advise(draft: &mut Draft, name: &str, command: &str) {
     let words: Vec<&str> = command.split_whitespace().collect();
     let program = |word: &&str| word.rsplit('/').next().unwrap_or("").to_owned();

@@ -1,10 +1,9 @@
-//! The language of `keepalived.conf`: statements, blocks, definitions, lines for one node, files
-//! that are included.
+//! Parses `keepalived.conf`: statements, blocks, variable definitions, per-node lines and includes.
 
 use std::collections::BTreeMap;
 
 use crate::draft::Draft;
-use crate::input::{Input, Refusal, placeholder};
+use crate::input::{ImportError, Input, placeholder};
 use crate::ledger::{Directive, shown};
 
 /// A statement, with its block if it has one.
@@ -29,43 +28,43 @@ impl Statement {
         self.words.get(at + 1).map_or("", String::as_str)
     }
 
-    /// All behind the name.
+    /// Everything after the name.
     pub(super) fn rest(&self) -> String {
         self.words.get(1..).unwrap_or_default().join(" ")
     }
 
-    /// The last statement of that name in the block: it is the one that counts.
+    /// The last statement with this name in the block, which overrides earlier ones.
     pub(super) fn get(&self, name: &str) -> Option<&Statement> {
         self.block.iter().rev().find(|one| one.name() == name)
     }
 
-    /// The statement and all in its block.
+    /// The statement and its descendants.
     pub(super) fn all(&self) -> Vec<&Statement> {
         let mut found = vec![self];
         self.block.iter().for_each(|one| found.extend(one.all()));
         found
     }
 
-    /// A refusal at this place.
-    pub(super) fn refusal(&self, why: impl Into<String>) -> Refusal {
-        Refusal { file: self.path.clone(), line: Some(self.line), why: why.into() }
+    /// Builds an error located at this statement.
+    pub(super) fn error_at(&self, why: impl Into<String>) -> ImportError {
+        ImportError { file: self.path.clone(), line: Some(self.line), why: why.into() }
     }
 
-    /// A number behind the name.
-    pub(super) fn number<N: std::str::FromStr>(&self) -> Result<N, Refusal> {
+    /// Parses the argument as a number.
+    pub(super) fn number<N: std::str::FromStr>(&self) -> Result<N, ImportError> {
         let text = self.arg(0);
         text.parse()
-            .map_err(|_| self.refusal(format!("{} wants a number, not `{text}`", self.name())))
+            .map_err(|_| self.error_at(format!("{} wants a number, not `{text}`", self.name())))
     }
 }
 
-/// Gives the files that a pattern stands for, beside the file that includes them.
-pub type Include<'a> = &'a dyn Fn(&str, &str) -> Result<Vec<Input>, Refusal>;
+/// Reads the files that match a pattern, relative to the including file.
+pub type Include<'a> = &'a dyn Fn(&str, &str) -> Result<Vec<Input>, ImportError>;
 
-/// A file that includes itself would never end.
+/// Limits recursive includes.
 const DEPTH_MAX: usize = 10;
 
-/// Statements whose words are names, which may look like anything.
+/// Statements with user-chosen names, which are exempt from placeholder detection.
 const NAMES: &[&str] = &[
     "vrrp_instance",
     "vrrp_script",
@@ -81,22 +80,22 @@ const NAMES: &[&str] = &[
 const BLOCKS_OF_NAMES: &[&str] =
     &["group", "track_script", "track_process", "track_file", "track_bfd", "authentication"];
 
-/// What goes through the whole reading of a node's configuration.
+/// Parser state for one node's configuration.
 struct Reader<'a> {
     include: Include<'a>,
-    /// The node's name up to its first dot, if the user gave it.
+    /// The node's short name, if the user gave it.
     id: Option<String>,
     values: BTreeMap<String, String>,
     /// Lines for other nodes.
     excluded: Vec<(Directive, String)>,
 }
 
-/// Reads a node's file; also the lines that count on other nodes only.
+/// Parses a node's file. Also returns the lines that apply only to other nodes.
 pub(super) fn read(
     draft: &mut Draft,
     input: &Input,
     include: Include<'_>,
-) -> Result<(Vec<Statement>, Vec<(Directive, String)>), Refusal> {
+) -> Result<(Vec<Statement>, Vec<(Directive, String)>), ImportError> {
     let id = input.node.as_deref().map(|node| node.split('.').next().unwrap_or(node).to_owned());
     let mut reader = Reader { include, id, values: BTreeMap::new(), excluded: Vec::new() };
     let mut open = Vec::new();
@@ -104,7 +103,7 @@ pub(super) fn read(
     reader.file(draft, input, 0, &mut open, &mut top)?;
     if let Some(statement) = open.first() {
         let statement: &Statement = statement;
-        return Err(statement.refusal(format!(
+        return Err(statement.error_at(format!(
             "the block of `{}` is never closed with `}}`",
             statement.words.join(" ")
         )));
@@ -112,7 +111,6 @@ pub(super) fn read(
     Ok((top, reader.excluded))
 }
 
-/// A piece of a line.
 #[derive(Debug, PartialEq)]
 enum Token {
     Word(String),
@@ -158,7 +156,7 @@ impl Reader<'_> {
         depth: usize,
         open: &mut Vec<Statement>,
         top: &mut Vec<Statement>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ImportError> {
         let mut lines = input.text.lines().enumerate();
         while let Some((n, line)) = lines.next() {
             let mut text = line.trim().to_owned();
@@ -189,7 +187,7 @@ impl Reader<'_> {
         input: &Input,
         line: usize,
         text: &str,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ImportError> {
         let (name, value) = text[1..].split_once('=').unwrap_or((&text[1..], ""));
         let value = value.split(['#', '!']).next().unwrap_or("").trim();
         let value = value.trim_matches('"').to_owned();
@@ -201,26 +199,26 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Puts in definitions; a line may repeat itself, or count on some nodes only.
+    /// Expands variables, repetitions (`~SEQ`, `~LST`) and `@node` conditions.
     fn expand(
         &mut self,
         draft: &mut Draft,
         input: &Input,
         line: usize,
         text: &str,
-    ) -> Result<Vec<String>, Refusal> {
+    ) -> Result<Vec<String>, ImportError> {
         let mut text = text;
         if let Some(rest) = text.strip_prefix('@') {
             let (id, rest) = rest.split_once([' ', '\t']).unwrap_or((rest, ""));
             let (wanted, is_other) = id.strip_prefix('^').map_or((id, false), |id| (id, true));
             let Some(own) = &self.id else {
                 let why = format!(
-                    "the line counts on some nodes only: say which one the file is for, as \
+                    "the line applies to some nodes only: say which one the file is for, as \
                      `{wanted}={}`, once for each \
                      node",
                     input.path
                 );
-                return Err(Refusal::at(&input.file(), line, why));
+                return Err(ImportError::at(&input.file(), line, why));
             };
             if (own == wanted) == is_other {
                 let directive = draft.ledger.read(&input.file(), line, "", text);
@@ -240,10 +238,10 @@ impl Reader<'_> {
                 args.iter().map(|value| (*value).to_owned()).collect()
             } else {
                 sequence(&args).ok_or_else(|| {
-                    Refusal::at(
+                    ImportError::at(
                         &input.file(),
                         line,
-                        "~SEQ wants a name, a first number, a step and a last number",
+                        "~SEQ needs a name, a first number, a step and a last number",
                     )
                 })?
             };
@@ -267,7 +265,7 @@ impl Reader<'_> {
         Ok(vec![self.substitute(input, line, text)?])
     }
 
-    fn substitute(&self, input: &Input, line: usize, text: &str) -> Result<String, Refusal> {
+    fn substitute(&self, input: &Input, line: usize, text: &str) -> Result<String, ImportError> {
         let mut out = String::new();
         let mut rest = text;
         while let Some(at) = rest.find('$') {
@@ -287,9 +285,8 @@ impl Reader<'_> {
                 "_BANG" => Some("!".to_owned()),
                 "_INSTANCE" => self.id.clone(),
                 _ if name.starts_with("_RANDOM") => {
-                    let why = "a random value: nothing sensible can come out. Write the value \
-                               that it is to have";
-                    return Err(Refusal::at(&input.file(), line, why));
+                    let why = "cannot import a random value; replace it with a fixed one";
+                    return Err(ImportError::at(&input.file(), line, why));
                 }
                 _ => self.values.get(name).cloned(),
             };
@@ -316,13 +313,13 @@ impl Reader<'_> {
         depth: usize,
         open: &mut Vec<Statement>,
         top: &mut Vec<Statement>,
-    ) -> Result<(), Refusal> {
-        let at = |why: &str| Refusal::at(&input.file(), line, why);
+    ) -> Result<(), ImportError> {
+        let at = |why: &str| ImportError::at(&input.file(), line, why);
         if ["{{", "{%", "<%"]
             .iter()
             .any(|mark| text.split(['#', '!']).next().unwrap_or("").contains(mark))
         {
-            return Err(Refusal::at(
+            return Err(ImportError::at(
                 &input.file(),
                 line,
                 placeholder(text.trim()).unwrap_or_default(),
@@ -335,7 +332,7 @@ impl Reader<'_> {
             match token {
                 Token::Word(word) => words.push(word),
                 Token::Open if words.is_empty() => {
-                    // The brace may stand on a line of its own.
+                    // The brace may be on a line of its own.
                     let list = open.last_mut().map_or(&mut *top, |outer| &mut outer.block);
                     let Some(statement) = list.pop() else {
                         return Err(at("`{` without a word before it"));
@@ -367,11 +364,11 @@ impl Reader<'_> {
             let files = (self.include)(&input.path, &words[1])?;
             let directive = draft.ledger.read(&input.file(), line, "", &words.join(" "));
             if files.is_empty() {
-                draft.ledger.useless(directive, "there is no such file here");
+                draft.ledger.no_effect(directive, "there is no such file here");
                 return Ok(());
             }
             if depth == DEPTH_MAX {
-                return Err(at("files include each other without an end"));
+                return Err(at("includes are nested too deeply; check for a cycle"));
             }
             let names: Vec<&str> = files.iter().map(|file| file.path.as_str()).collect();
             draft.ledger.carried(directive, format!("read: {}", names.join(", ")));
@@ -409,20 +406,20 @@ fn sequence(args: &[&str]) -> Option<Vec<String>> {
         .then(|| (0..=count).map(|n| (from + n * step).to_string()).collect())
 }
 
-/// Makes a statement of words.
+/// Builds a statement and registers it in the ledger.
 fn enter(
     draft: &mut Draft,
     input: &Input,
     line: usize,
     words: Vec<String>,
     open: &[Statement],
-) -> Result<Statement, Refusal> {
+) -> Result<Statement, ImportError> {
     let outer = open.last().map_or("", Statement::name);
     if !NAMES.contains(&words[0].as_str())
         && !BLOCKS_OF_NAMES.contains(&outer)
         && let Some(why) = words.iter().find_map(|word| placeholder(word))
     {
-        return Err(Refusal::at(&input.file(), line, why));
+        return Err(ImportError::at(&input.file(), line, why));
     }
     let shown: Vec<&str> = match words.as_slice() {
         [name, rest @ ..] => std::iter::once(name.as_str())
@@ -438,7 +435,7 @@ fn enter(
 mod tests {
     use super::*;
 
-    fn parse(text: &str, node: Option<&str>) -> Result<Vec<Statement>, Refusal> {
+    fn parse(text: &str, node: Option<&str>) -> Result<Vec<Statement>, ImportError> {
         let input = Input {
             path: "k.conf".into(),
             node: node.map(str::to_owned),

@@ -1,4 +1,4 @@
-//! keepalived: one file for each node.
+//! Imports keepalived configurations, one file per node.
 
 mod balancer;
 mod checks;
@@ -8,7 +8,7 @@ mod nodes;
 mod service;
 
 use crate::draft::Draft;
-use crate::input::{Input, Refusal};
+use crate::input::{ImportError, Input};
 use crate::ledger::{Ledger, List, Risk};
 use crate::model::pair;
 use crate::rules;
@@ -19,7 +19,7 @@ use instance::Instance;
 /// A node's configuration.
 struct Host {
     name: String,
-    /// The user said so.
+    /// Whether the user named the node with `NODE=`.
     is_named: bool,
     path: String,
     text: String,
@@ -31,7 +31,7 @@ impl Host {
         self.top.iter().filter(move |one| one.name() == name)
     }
 
-    /// A setting of the whole file.
+    /// Looks up a global setting.
     fn global(&self, name: &str) -> Option<&Statement> {
         self.all("global_defs").filter_map(|block| block.get(name)).last()
     }
@@ -40,8 +40,12 @@ impl Host {
 /// Imports the files of all nodes.
 ///
 /// # Errors
-/// What cannot be read.
-pub fn import(draft: &mut Draft, inputs: &[&Input], include: Include<'_>) -> Result<(), Refusal> {
+/// Invalid input.
+pub fn import(
+    draft: &mut Draft,
+    inputs: &[&Input],
+    include: Include<'_>,
+) -> Result<(), ImportError> {
     let mut hosts = Vec::new();
     let mut excluded = Vec::new();
     let names = nodes::names(inputs);
@@ -51,7 +55,7 @@ pub fn import(draft: &mut Draft, inputs: &[&Input], include: Include<'_>) -> Res
                 "a second file for the node {name}: say which node each is for, as `NODE={}`",
                 input.path
             );
-            return Err(Refusal::whole(&input.path, why));
+            return Err(ImportError::whole(&input.path, why));
         }
         let (top, lines) = grammar::read(draft, input, include)?;
         excluded.extend(lines);
@@ -69,24 +73,24 @@ pub fn import(draft: &mut Draft, inputs: &[&Input], include: Include<'_>) -> Res
         host.top.iter().for_each(|one| elsewhere(&mut draft.ledger, host, one));
     }
     for (directive, id) in excluded {
-        let why = format!("it counts only on {}", id.trim_start_matches('^'));
-        if !draft.ledger.is_settled(directive) {
-            draft.ledger.useless(directive, why);
+        let why = format!("it applies only to {}", id.trim_start_matches('^'));
+        if !draft.ledger.has_outcome(directive) {
+            draft.ledger.no_effect(directive, why);
         }
     }
     Ok(())
 }
 
-/// Says something of all in a block that is not settled yet.
+/// Records an outcome for all remaining statements in a block.
 fn below(ledger: &mut Ledger, statement: &Statement, say: impl Fn(&mut Ledger, &Statement)) {
     for one in statement.all() {
-        if !ledger.is_settled(one.directive) {
+        if !ledger.has_outcome(one.directive) {
             say(ledger, one);
         }
     }
 }
 
-/// What does not belong to an instance.
+/// Handles the statements outside VRRP instances.
 fn elsewhere(ledger: &mut Ledger, host: &Host, top: &Statement) {
     match top.name() {
         "global_defs" => {
@@ -108,7 +112,7 @@ fn elsewhere(ledger: &mut Ledger, host: &Host, top: &Statement) {
         "vrrp_script" | "vrrp_track_process" | "vrrp_track_file" | "track_file" => {
             below(ledger, top, |ledger, one| {
                 let why = format!("no instance tracks {}, so it never ran", top.arg(0));
-                ledger.useless(one.directive, why);
+                ledger.no_effect(one.directive, why);
             })
         }
         "bfd_instance" => below(ledger, top, |ledger, one| {
@@ -120,14 +124,14 @@ fn elsewhere(ledger: &mut Ledger, host: &Host, top: &Statement) {
             );
         }),
         "vrrp_sync_group" => below(ledger, top, |ledger, one| {
-            ledger.useless(one.directive, "none of its instances is defined");
+            ledger.no_effect(one.directive, "none of its instances is defined");
         }),
         name => below(ledger, top, |ledger, one| {
             let why = format!(
-                "`{name}` is not a word of keepalived that is known here: keepalived logs it, and \
+                "`{name}` is not a known keepalived keyword: keepalived logs it, and \
                  goes on without it"
             );
-            ledger.useless(one.directive, why);
+            ledger.no_effect(one.directive, why);
         }),
     }
 }
@@ -155,7 +159,7 @@ fn global(ledger: &mut Ledger, one: &Statement) {
         | "smtp_connect_timeout"
         | "smtp_helo_name" => {
             below(ledger, one, |ledger, one| {
-                ledger.useless(
+                ledger.no_effect(
                     one.directive,
                     "no instance has smtp_alert, so fail-overs sent no mail",
                 );
@@ -168,7 +172,7 @@ fn global(ledger: &mut Ledger, one: &Statement) {
             || name.contains("dbus") =>
         {
             below(ledger, one, |ledger, one| {
-                let why = "what happens in the cluster is told by `crm_mon` and by alerts (`crm \
+                let why = "cluster events are reported by `crm_mon` and by alerts (`crm \
                            configure alert`)";
                 ledger.dropped(one.directive, Risk::Low, why);
             });
@@ -176,7 +180,7 @@ fn global(ledger: &mut Ledger, one: &Statement) {
         }
         _ => {
             below(ledger, one, |ledger, one| {
-                ledger.not_needed(one.directive, "it was about keepalived's own work")
+                ledger.not_needed(one.directive, "it only affected keepalived itself")
             });
             return;
         }
@@ -184,7 +188,7 @@ fn global(ledger: &mut Ledger, one: &Statement) {
     below(ledger, one, |ledger, one| ledger.carried(one.directive, what));
 }
 
-/// An alert that sends mail, if an instance had one.
+/// Adds a mail alert if any instance had `smtp_alert`.
 fn mail(draft: &mut Draft, hosts: &[Host], instances: &[&Instance<'_>]) {
     let is_on = |one: &Statement| rules::boolean(one.arg(0)).unwrap_or(true);
     let wants = instances.iter().any(|one| one.tree.get("smtp_alert").is_some_and(is_on))
@@ -236,7 +240,7 @@ fn mail(draft: &mut Draft, hosts: &[Host], instances: &[&Instance<'_>]) {
     }
     if recipients.is_empty() {
         ledger.note(
-            List::Useless,
+            List::NoEffect,
             Risk::Low,
             "smtp_alert is on, and notification_email names no address",
         );

@@ -1,16 +1,16 @@
-//! Names and addresses of the nodes, and how long one may be silent.
+//! Derives node names, addresses and the token timeout.
 
 use std::net::IpAddr;
 
 use super::Host;
 use super::instance::Group;
 use crate::draft::Draft;
-use crate::input::{Input, Refusal};
+use crate::input::{ImportError, Input};
 use crate::ledger::{List, Risk};
 use crate::model::pair;
 use crate::rules;
 
-/// Names for the nodes: as the user said; else the words that tell the files apart.
+/// Uses the node names given by the user, or else the parts of the paths that differ.
 pub(super) fn names(inputs: &[&Input]) -> Vec<String> {
     let words = |path: &str| -> Vec<String> {
         let path = path.strip_suffix(".conf").unwrap_or(path);
@@ -25,7 +25,7 @@ pub(super) fn names(inputs: &[&Input]) -> Vec<String> {
         if let Some(node) = &input.node {
             return node.clone();
         }
-        // The file's own name tells more than its folders.
+        // Prefer the file name over directory names.
         let own: Vec<String> =
             all[at].iter().filter(|word| !word.is_empty() && !is_common(word)).cloned().collect();
         let file = words(input.path.rsplit('/').next().unwrap_or(""));
@@ -40,7 +40,7 @@ pub(super) fn import(
     draft: &mut Draft,
     hosts: &[Host],
     groups: &[Group<'_>],
-) -> Result<(), Refusal> {
+) -> Result<(), ImportError> {
     let Draft { cluster, ledger, hosts: known } = draft;
     let mut own: Vec<Option<String>> = vec![None; hosts.len()];
     let mut peers: Vec<Vec<String>> = vec![Vec::new(); hosts.len()];
@@ -50,7 +50,7 @@ pub(super) fn import(
             let text = source.arg(0);
             let address = text.split('/').next().unwrap_or("");
             if address.parse::<IpAddr>().is_err() {
-                return Err(source.refusal(format!("`{text}` is not an IP address")));
+                return Err(source.error_at(format!("`{text}` is not an IP address")));
             }
             own[one.host].get_or_insert_with(|| address.to_owned());
             if text.contains('/') {
@@ -64,7 +64,7 @@ pub(super) fn import(
             for peer in &block.block {
                 let address = peer.name().split('/').next().unwrap_or("").to_owned();
                 if address.parse::<IpAddr>().is_err() {
-                    return Err(peer.refusal(format!("`{}` is not an IP address", peer.name())));
+                    return Err(peer.error_at(format!("`{}` is not an IP address", peer.name())));
                 }
                 if !peers[one.host].contains(&address) {
                     peers[one.host].push(address.clone());
@@ -160,8 +160,7 @@ fn silence(draft: &mut Draft, groups: &[Group<'_>]) {
             if is_least {
                 let what = format!(
                     "token: {token}: a silent node counts as dead after {} ms, not {silence} ms. \
-                     Shorter ones end healthy \
-                     rings under load",
+                     Shorter timeouts cause false failures under load",
                     token * 11 / 5
                 );
                 ledger.different(statement.directive, Risk::Low, what);
@@ -199,7 +198,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_tell_the_names() {
+    fn names_come_from_paths() {
         let named = |paths: &[&str]| {
             let inputs: Vec<Input> = paths
                 .iter()

@@ -1,4 +1,4 @@
-//! Instances as resources: addresses, routes and scripts that move together.
+//! Converts VRRP instances to groups of addresses, routes and scripts.
 
 use std::net::IpAddr;
 
@@ -7,25 +7,25 @@ use super::grammar::Statement;
 use super::instance::{Group, Instance, addresses};
 use super::{Host, below, mail};
 use crate::draft::Draft;
-use crate::input::Refusal;
+use crate::input::ImportError;
 use crate::ledger::{List, Risk};
-use crate::model::{Primitive, Score, Stay, pair};
+use crate::model::{Failback, Primitive, Score, pair};
 use crate::rules::{self, RANK};
 
 /// Instances that move together.
 struct Unit<'a> {
     name: String,
     groups: Vec<&'a Group<'a>>,
-    /// What the files say of them as a whole, with the node's place in the list of files.
+    /// The `vrrp_sync_group` statements, each with the index of its node's file.
     sync: Vec<(usize, &'a Statement)>,
 }
 
-/// Adds all services; gives what constraints name, with its addresses.
+/// Adds all services and returns each one's resource ID and addresses.
 pub(super) fn import(
     draft: &mut Draft,
     hosts: &[Host],
     groups: &[Group<'_>],
-) -> Result<Vec<(String, Vec<String>)>, Refusal> {
+) -> Result<Vec<(String, Vec<String>)>, ImportError> {
     let mut targets = Vec::new();
     for unit in units(draft, hosts, groups) {
         if let Some(target) = service(draft, hosts, &unit)? {
@@ -103,7 +103,7 @@ fn service(
     draft: &mut Draft,
     hosts: &[Host],
     unit: &Unit<'_>,
-) -> Result<Option<(String, Vec<String>)>, Refusal> {
+) -> Result<Option<(String, Vec<String>)>, ImportError> {
     let group = draft.cluster.names.claim(&unit.name, "instance");
     let mut members = Vec::new();
     let mut routes = Vec::new();
@@ -118,12 +118,15 @@ fn service(
     let best = unit.groups.iter().max_by_key(|group| group.best().priority);
     let Some(best) = best else { return Ok(None) };
     let has_weights = tracks.iter().any(|track| track.weight != 0);
-    let stay = stay(draft, best, has_weights);
-    let Some(target) = draft.cluster.add_service(group.clone(), members, stay, Vec::new()) else {
+    let failback = failback(draft, best, has_weights);
+    let Some(target) = draft.cluster.add_service(group.clone(), members, failback, Vec::new())
+    else {
         for one in unit.groups.iter().flat_map(|group| &group.instances) {
             below(&mut draft.ledger, one.tree, |ledger, statement| {
-                ledger
-                    .useless(statement.directive, "the instance has neither addresses nor scripts");
+                ledger.no_effect(
+                    statement.directive,
+                    "the instance has neither addresses nor scripts",
+                );
             });
         }
         return Ok(None);
@@ -132,10 +135,10 @@ fn service(
     for track in &tracks {
         let (score, test) = track.rule();
         draft.cluster.rule(&format!("{group}-{}", track.name), &target, score, test);
-        matters(draft, best, track);
+        check_weight(draft, best, track);
     }
     for one in unit.groups.iter().flat_map(|group| &group.instances) {
-        one.tree.block.iter().for_each(|statement| settle(draft, one, statement, &target));
+        one.tree.block.iter().for_each(|statement| record_outcome(draft, one, statement, &target));
         draft.ledger.carried(one.tree.directive, target.clone());
     }
     for (_, sync) in &unit.sync {
@@ -153,7 +156,7 @@ fn address_resources(
     group: &Group<'_>,
     members: &mut Vec<String>,
     ips: &mut Vec<String>,
-) -> Result<(), Refusal> {
+) -> Result<(), ImportError> {
     let first = group.first();
     let interfaces_differ = group.instances.iter().any(|one| one.interface != first.interface);
     for other in &group.instances {
@@ -194,18 +197,18 @@ fn address_resources(
     Ok(())
 }
 
-fn address(entry: &Statement) -> Result<(Primitive, String), Refusal> {
+fn address(entry: &Statement) -> Result<(Primitive, String), ImportError> {
     let text = entry.name();
     let (ip, mask) = text.split_once('/').unwrap_or((text, ""));
     let Ok(parsed) = ip.parse::<IpAddr>() else {
-        return Err(entry.refusal(format!("`{text}` is not an IP address")));
+        return Err(entry.error_at(format!("`{text}` is not an IP address")));
     };
-    // Without a mask it was the address alone; the agent would take the interface's.
+    // keepalived defaults to a host mask, whereas the agent defaults to the interface's mask.
     let mask = match (mask, parsed) {
         ("", IpAddr::V4(_)) => 32,
         ("", IpAddr::V6(_)) => 128,
         (mask, _) => crate::heartbeat::netmask(mask).ok_or_else(|| {
-            entry.refusal(format!("`{mask}` is not the length of a network mask"))
+            entry.error_at(format!("`{mask}` is not the length of a network mask"))
         })?,
     };
     let (mut nic, mut broadcast, mut label) = (String::new(), String::new(), String::new());
@@ -229,7 +232,7 @@ fn address(entry: &Statement) -> Result<(Primitive, String), Refusal> {
             _ => {}
         }
     }
-    // `brd +` lets the system work it out, as the agent does.
+    // `brd +` means "derive it", which is the agent's default.
     let broadcast = if matches!(broadcast.as_str(), "+" | "-") { String::new() } else { broadcast };
     let mut agent = Primitive::new("IPaddr2")
         .param("ip", ip)
@@ -246,7 +249,7 @@ fn route_resources(
     draft: &mut Draft,
     group: &Group<'_>,
     members: &mut Vec<String>,
-) -> Result<(), Refusal> {
+) -> Result<(), ImportError> {
     let tree = group.first().tree;
     for entry in tree
         .block
@@ -304,7 +307,7 @@ fn route_resources(
     Ok(())
 }
 
-/// All programs that were called at a change, as one resource.
+/// Converts all notify scripts to one resource.
 fn script(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>, group: &str) -> Option<String> {
     let (mut start, mut stop): (Vec<String>, Vec<String>) = (Vec::new(), Vec::new());
     let mut user = String::new();
@@ -317,7 +320,7 @@ fn script(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>, group: &str) -> Op
     let priority = unit.groups.iter().map(|group| group.best().priority).max().unwrap_or(100);
     for (host, kind, name, tree) in of_sync.into_iter().chain(of_instances) {
         let command = |of: &str| {
-            // Behind the command there may be a user and its group.
+            // A user and group may follow the command.
             let one = tree.get(of)?;
             let words = one.words.get(1..).unwrap_or_default();
             let is_one_word =
@@ -373,14 +376,14 @@ fn script(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>, group: &str) -> Op
     Some(id)
 }
 
-/// All that the instances track, each once.
-fn tracks(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>) -> Result<Vec<Track>, Refusal> {
+/// The instances' checks, without duplicates.
+fn tracks(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>) -> Result<Vec<Track>, ImportError> {
     let mut tracks: Vec<Track> = Vec::new();
     let best = unit.groups.iter().map(|group| group.best().priority).max().unwrap_or(0);
     let mut add = |found: Vec<Track>, has_weights: bool| {
         for track in found {
             let is_known = tracks.iter().any(|known| known.attribute == track.attribute);
-            // Weights change the priority of one instance: that of the group is its highest one.
+            // Weights apply to one instance; a group uses the highest priority of its instances.
             if !is_known && (track.weight == 0 || has_weights) {
                 tracks.push(track);
             }
@@ -395,7 +398,7 @@ fn tracks(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>) -> Result<Vec<Trac
     for (host, sync) in &unit.sync {
         add(checks::read(draft, hosts, sync, *host)?, true);
     }
-    // An instance's own card is always watched.
+    // keepalived implicitly tracks an instance's own interface.
     for one in unit.groups.iter().flat_map(|group| &group.instances) {
         let is_own = one.tree.get("dont_track_primary").is_none();
         if is_own && !one.interface.is_empty() && one.interface != "lo" {
@@ -407,10 +410,10 @@ fn tracks(draft: &mut Draft, hosts: &[Host], unit: &Unit<'_>) -> Result<Vec<Trac
     Ok(tracks)
 }
 
-/// `nopreempt` counts on the node with the highest priority, and only with `state BACKUP`.
-fn stay(draft: &mut Draft, group: &Group<'_>, has_weights: bool) -> Stay {
+/// `nopreempt` applies only on the node with the highest priority, and only with `state BACKUP`.
+fn failback(draft: &mut Draft, group: &Group<'_>, has_weights: bool) -> Failback {
     let best = group.best();
-    let mut stay = Stay::GoesHome;
+    let mut failback = Failback::Returns;
     for one in &group.instances {
         let Some(statement) = one.tree.get("nopreempt") else { continue };
         let ledger = &mut draft.ledger;
@@ -418,22 +421,22 @@ fn stay(draft: &mut Draft, group: &Group<'_>, has_weights: bool) -> Stay {
             let why = "with `state MASTER` it has no effect: the addresses go back to the node \
                        with the highest priority. If \
                        they are to stay: `crm configure rsc_defaults resource-stickiness=1000`";
-            ledger.useless(statement.directive, why);
+            ledger.no_effect(statement.directive, why);
         } else if one.priority < best.priority {
-            let why = "it counts on the node with the highest priority only";
-            ledger.useless(statement.directive, why);
+            let why = "it applies to the node with the highest priority only";
+            ledger.no_effect(statement.directive, why);
         } else {
-            stay = if has_weights { Stay::AtAnyPrice } else { Stay::Stays };
+            failback = if has_weights { Failback::AlwaysStays } else { Failback::Stays };
             ledger.carried(
                 statement.directive,
                 "resource-stickiness: the addresses stay until their node fails",
             );
         }
     }
-    stay
+    failback
 }
 
-/// Preferences in the order of the priorities.
+/// Converts priorities to location constraints.
 fn place(
     draft: &mut Draft,
     hosts: &[Host],
@@ -448,7 +451,7 @@ fn place(
     for one in &group.instances {
         let rank = ranks.iter().position(|rank| *rank == one.priority).unwrap_or(0);
         let score = match (has_weights, one.priority) {
-            // The owner of the address: no weight changes its priority.
+            // Priority 255 marks the address owner, to which weights do not apply.
             (true, 255) => Score::Always,
             (true, priority) => Score::Points(RANK * priority),
             (false, _) => Score::Points(RANK * i64::try_from(rank).unwrap_or(0)),
@@ -457,14 +460,14 @@ fn place(
     }
 }
 
-/// Says when a weight can never change the order of two nodes.
-fn matters(draft: &mut Draft, group: &Group<'_>, track: &Track) {
+/// Reports a weight that is too small to change the order of two nodes.
+fn check_weight(draft: &mut Draft, group: &Group<'_>, track: &Track) {
     let mut priorities: Vec<i64> = group.instances.iter().map(|one| one.priority).collect();
     priorities.sort_unstable();
     let [.., second, first] = priorities.as_slice() else { return };
     if track.weight != 0 && first - second > track.weight.abs() {
         draft.ledger.note(
-            List::Useless,
+            List::NoEffect,
             Risk::Service,
             format!(
                 "{}: its weight {} never moves anything: the priorities {first} and {second} are \
@@ -478,8 +481,8 @@ fn matters(draft: &mut Draft, group: &Group<'_>, track: &Track) {
     }
 }
 
-/// What became of an instance's statements.
-fn settle(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, target: &str) {
+/// Records the outcome of an instance's statements.
+fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, target: &str) {
     let ledger = &mut draft.ledger;
     let name = statement.name();
     let carried = match name {
@@ -538,7 +541,7 @@ fn settle(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, target: 
             ledger.dropped(statement.directive, Risk::Low, why);
             return;
         }
-        "smtp_alert" => "an alert of the cluster, if notification_email names somebody".to_owned(),
+        "smtp_alert" => "an alert of the cluster, if notification_email has a recipient".to_owned(),
         "garp_master_repeat" | "garp_master_refresh" if !statement.arg(0).is_empty() => {
             "arp_count, arp_count_refresh".to_owned()
         }
@@ -549,12 +552,12 @@ fn settle(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, target: 
             if matches!(word, "MASTER" | "BACKUP") {
                 ledger.not_needed(
                     statement.directive,
-                    "it was about the first moment only; the priorities decide",
+                    "it only set the initial state; the priorities decide",
                 );
             } else {
                 let why =
                     format!("`{word}` is neither MASTER nor BACKUP, and was taken for BACKUP");
-                ledger.useless(statement.directive, why);
+                ledger.no_effect(statement.directive, why);
             }
             return;
         }
@@ -572,7 +575,7 @@ fn settle(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, target: 
                 .and_then(|id| id.number::<u8>().ok())
                 .unwrap_or(0);
             let what = format!(
-                "the addresses have the node's own MAC address now, and gratuitous ARP tells the \
+                "the addresses have the node's own MAC address now, and gratuitous ARP notifies the \
                  network of a move. For \
                  devices that ignore it: ocf:heartbeat:iface-macvlan with \
                  mac=00:00:5e:00:01:{id:02x} in front of the \
@@ -650,10 +653,10 @@ fn settle(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, target: 
         _ => {
             below(ledger, statement, |ledger, one| {
                 let why = format!(
-                    "`{name}` is not a word of keepalived that is known here: keepalived logs it, \
+                    "`{name}` is not a known keepalived keyword: keepalived logs it, \
                      and goes on without it"
                 );
-                ledger.useless(one.directive, why);
+                ledger.no_effect(one.directive, why);
             });
             return;
         }

@@ -1,4 +1,4 @@
-//! A saved CIB, brought up to date.
+//! Upgrades a saved CIB.
 
 use crm::grammar::World;
 use crm::session::Session;
@@ -7,23 +7,22 @@ use xml::Element;
 
 use crate::draft::Draft;
 use crate::heartbeat::{Script, script};
-use crate::input::{Input, Refusal, is_bracketed, placeholder};
+use crate::input::{ImportError, Input, is_bracketed, placeholder};
 use crate::ledger::{Directive, Risk, shown};
 use crate::model::Cluster;
 
-/// A configuration of resources that the old cluster had in a CIB.
+/// The old cluster's CIB.
 #[derive(Clone, Debug)]
 pub struct Configuration {
-    /// Numbers and names of the nodes.
+    /// IDs and names of the nodes.
     pub nodes: Vec<(String, String)>,
-    /// The document.
     pub document: Element,
-    /// Where it is from.
+    /// The input file.
     pub path: String,
 }
 
-/// Agents without a class or provider are those of the provider heartbeat: the result may not
-/// depend on what is installed here.
+/// Resolves unqualified agents to `ocf:heartbeat`, so that the result does not depend on what is
+/// installed.
 pub(super) struct Heartbeat;
 
 impl World for Heartbeat {
@@ -41,12 +40,12 @@ const OWN: &[&str] = &[
     "have-watchdog",
 ];
 
-pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, Refusal> {
+pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, ImportError> {
     let parsed = xml::parse(&input.text).map_err(|error| {
         let line = usize::try_from(error.line).unwrap_or(1);
-        Refusal::at(&input.file(), line, format!("column {}: {}", error.column, error.what))
+        ImportError::at(&input.file(), line, format!("column {}: {}", error.column, error.what))
     })?;
-    // Some people save the configuration alone.
+    // The file may contain only the `configuration` section.
     let document = if parsed.name() == "configuration" {
         Element::new("cib")
             .with("validate-with", "pacemaker-1.0")
@@ -56,7 +55,7 @@ pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, Re
         parsed
     };
     let Some(configuration) = document.child("configuration") else {
-        return Err(Refusal::whole(&input.path, "the CIB has no configuration"));
+        return Err(ImportError::whole(&input.path, "the CIB has no configuration"));
     };
     for section in configuration.children() {
         for object in section.children() {
@@ -83,7 +82,7 @@ pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, Re
     Ok(Configuration { nodes: nodes(&document), document, path: input.path.clone() })
 }
 
-/// Numbers and names, from the list of nodes and from constraints.
+/// Collects node IDs and names from the node list and the constraints.
 pub(super) fn nodes(document: &Element) -> Vec<(String, String)> {
     let mut found: Vec<(String, String)> = Vec::new();
     let mut add = |id: &str, name: Option<&str>| {
@@ -106,7 +105,12 @@ pub(super) fn nodes(document: &Element) -> Vec<(String, String)> {
     found
 }
 
-fn entry(draft: &mut Draft, input: &Input, section: &str, part: &Element) -> Result<(), Refusal> {
+fn entry(
+    draft: &mut Draft,
+    input: &Input,
+    section: &str,
+    part: &Element,
+) -> Result<(), ImportError> {
     let line = part.line().and_then(|line| usize::try_from(line).ok()).unwrap_or(1);
     for pair in part.descendants().filter(|pair| pair.name() == "nvpair") {
         let (name, value) = (pair.get("name").unwrap_or(""), pair.get("value").unwrap_or(""));
@@ -122,20 +126,20 @@ fn entry(draft: &mut Draft, input: &Input, section: &str, part: &Element) -> Res
         kind => format!("{kind} {}", part.id().unwrap_or("")),
     };
     let id = draft.ledger.read(&input.file(), line, "", &text);
-    settle(draft, id, section, part);
+    record_outcome(draft, id, section, part);
     Ok(())
 }
 
-/// Refuses templates, and names values that may be some.
+/// Rejects template placeholders, and warns about values that look like one.
 pub(super) fn value_of(
     draft: &mut Draft,
     input: &Input,
     line: usize,
     name: &str,
     value: &str,
-) -> Result<(), Refusal> {
+) -> Result<(), ImportError> {
     if let Some(why) = placeholder(value) {
-        return Err(Refusal::at(&input.file(), line, format!("{name}: {why}")));
+        return Err(ImportError::at(&input.file(), line, format!("{name}: {why}")));
     }
     if is_bracketed(value) {
         let value = shown(name, value);
@@ -152,8 +156,8 @@ pub(super) fn value_of(
     Ok(())
 }
 
-/// What becomes of an object, by what it is.
-pub(super) fn settle(draft: &mut Draft, id: Directive, section: &str, part: &Element) {
+/// Records the outcome of a CIB object.
+pub(super) fn record_outcome(draft: &mut Draft, id: Directive, section: &str, part: &Element) {
     let ledger = &mut draft.ledger;
     let name = part.get("name").unwrap_or("");
     if section == "crm_config" {
@@ -192,7 +196,7 @@ pub(super) fn settle(draft: &mut Draft, id: Directive, section: &str, part: &Ele
             ledger.carried(id, "its attributes; numbers of nodes are those of corosync.conf now")
         }
         _ if has("heartbeat", "") => {
-            ledger.different(id, Risk::Low, "a script of Heartbeat is an agent of today")
+            ledger.different(id, Risk::Low, "an agent replaces the Heartbeat script")
         }
         _ if has("ocf", "pingd") => {
             ledger.different(id, Risk::Low, "ocf:pacemaker:ping does what pingd did")
@@ -202,13 +206,16 @@ pub(super) fn settle(draft: &mut Draft, id: Directive, section: &str, part: &Ele
     }
 }
 
-/// The configuration as text, with the nodes' numbers of today.
+/// Renders the configuration as crm shell text, with the new node IDs.
 ///
 /// # Errors
-/// What the grammar of no version allows.
-pub(super) fn text(draft: &mut Draft, configuration: &Configuration) -> Result<String, Refusal> {
+/// The CIB is not valid under any schema version.
+pub(super) fn text(
+    draft: &mut Draft,
+    configuration: &Configuration,
+) -> Result<String, ImportError> {
     let mut document = configuration.document.clone();
-    let refuse = |why: String| Refusal::whole(&configuration.path, why);
+    let refuse = |why: String| ImportError::whole(&configuration.path, why);
     if let Some(status) = document.child_mut("status") {
         status.retain_children(|_| false);
     }
@@ -225,7 +232,7 @@ pub(super) fn text(draft: &mut Draft, configuration: &Configuration) -> Result<S
     let upgraded = cib::upgrade::upgrade_to(&document, cib::schema::LATEST).map_err(|_| {
         let found = cib::schema::validate(&document).err().unwrap_or_default();
         let first = found.first().map(ToString::to_string).unwrap_or_default();
-        refuse(format!("the CIB is valid in no version of its grammar: {first}"))
+        refuse(format!("the CIB is not valid under any schema version: {first}"))
     })?;
     let mut document = upgraded.document;
     document.for_each_mut(&mut promotable);
@@ -272,8 +279,7 @@ pub(super) fn text(draft: &mut Draft, configuration: &Configuration) -> Result<S
     Ok(text.lines().map(|line| with_provider(line) + "\n").collect())
 }
 
-/// A short name of an agent means what is installed where it is read: the full one means the same
-/// everywhere.
+/// Qualifies agent names, because the meaning of a short name depends on what is installed.
 fn with_provider(line: &str) -> String {
     let mut words = line.splitn(4, ' ');
     let (Some(keyword @ ("primitive" | "rsc_template")), Some(id), Some(agent)) =
@@ -314,7 +320,7 @@ fn update(part: &mut Element, nodes: &[(String, String)], looks: &mut Vec<String
     }
 }
 
-/// Newer versions of the grammar allow one rule in a location constraint.
+/// Newer schemas allow only one rule per location constraint.
 fn one_rule_each(constraints: &mut Element) {
     let mut split = Vec::new();
     for constraint in constraints.shared_children() {
@@ -336,15 +342,15 @@ fn one_rule_each(constraints: &mut Element) {
     split.into_iter().for_each(|one| constraints.push(one));
 }
 
-/// A master is a promotable clone, with today's names of roles and options.
+/// Converts `master` to a promotable clone, with the current role and option names.
 fn promotable(part: &mut Element) {
-    let of_today = |word: &str| match word {
+    let current_name = |word: &str| match word {
         "Master" => Some("Promoted"),
         "Slave" => Some("Unpromoted"),
         _ => None,
     };
     for name in ["role", "rsc-role", "with-rsc-role"] {
-        if let Some(role) = part.get(name).and_then(of_today) {
+        if let Some(role) = part.get(name).and_then(current_name) {
             part.set(name, role);
         }
     }
@@ -354,7 +360,7 @@ fn promotable(part: &mut Element) {
                 Some("master-max") => "promoted-max",
                 Some("master-node-max") => "promoted-node-max",
                 Some("target-role") => {
-                    if let Some(role) = part.get("value").and_then(of_today) {
+                    if let Some(role) = part.get("value").and_then(current_name) {
                         part.set("value", role);
                     }
                     return;
@@ -434,7 +440,7 @@ fn heartbeat(part: &mut Element, looks: &mut Vec<String>) {
     }
 }
 
-/// Numbers of nodes were made of addresses; now they are those of the node list.
+/// Replaces node IDs derived from addresses with those of the node list.
 fn renumber(document: &mut Element, cluster: &Cluster) {
     let Some(nodes) = document.child_mut("configuration").and_then(|all| all.child_mut("nodes"))
     else {

@@ -1,23 +1,23 @@
-//! Pacemaker as a plug-in of Corosync 1; also configurations of Pacemaker that come with a cluster
-//! of Heartbeat.
+//! Imports clusters that ran Pacemaker as a Corosync 1 plug-in, and the CIB of those that ran it on
+//! Heartbeat.
 
 mod cib;
 mod conf;
 mod language;
 
 use crate::draft::Draft;
-use crate::input::{Input, Kind, Refusal};
+use crate::input::{ImportError, Input, Kind};
 use crate::ledger::Risk;
 pub use cib::Configuration;
 
 /// Reads the resources, if a CIB or a text of the crm shell is among the files.
 ///
 /// # Errors
-/// What cannot be read.
+/// Invalid input.
 pub fn configuration(
     draft: &mut Draft,
     inputs: &[(Kind, Input)],
-) -> Result<Option<Configuration>, Refusal> {
+) -> Result<Option<Configuration>, ImportError> {
     let mut found = None;
     for (kind, input) in inputs {
         let read = match kind {
@@ -27,7 +27,7 @@ pub fn configuration(
         };
         if found.replace(read).is_some() {
             let why = "a second configuration of resources: import one of them";
-            return Err(Refusal::whole(&input.path, why));
+            return Err(ImportError::whole(&input.path, why));
         }
     }
     Ok(found)
@@ -36,12 +36,12 @@ pub fn configuration(
 /// Imports a `corosync.conf` of any version, with files of `service.d`.
 ///
 /// # Errors
-/// What cannot be read.
+/// Invalid input.
 pub fn import(
     draft: &mut Draft,
     inputs: &[&Input],
     configuration: Option<&Configuration>,
-) -> Result<(), Refusal> {
+) -> Result<(), ImportError> {
     conf::import(draft, inputs, configuration)?;
     if configuration.is_none() {
         draft.ledger.to_do(
@@ -58,8 +58,8 @@ pub fn import(
 /// The resources of a cluster that had them in a CIB, as text for the crm shell.
 ///
 /// # Errors
-/// What the grammar of no version allows.
-pub fn resources(draft: &mut Draft, configuration: &Configuration) -> Result<(), Refusal> {
+/// The CIB is not valid under any schema version.
+pub fn resources(draft: &mut Draft, configuration: &Configuration) -> Result<(), ImportError> {
     draft.cluster.resources.text = Some(cib::text(draft, configuration)?);
     Ok(())
 }

@@ -1,6 +1,5 @@
-//! The acceptance walk: what the tutorials show, and what must hold when things break, on three
-//! hosts with nothing but our commands (the agents are Debian's `resource-agents`, the web server
-//! is its `apache2`).
+//! Acceptance tests: tutorials and failure scenarios on three hosts that run our commands. The
+//! agents come from Debian's `resource-agents`, and the web server is Debian's `apache2`.
 //!
 //! `quorate acceptance` runs all scenarios, `quorate acceptance NAME…` some. Every step is one line
 //! of output; the last line counts them.
@@ -41,34 +40,34 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use crate::lab::{Lab, Said};
+use crate::lab::{CommandOutput, Lab};
 use score::Score;
 
-/// A scenario: its name, what it is about, and its steps.
+/// A scenario's name, description and entry point.
 type Scenario = (&'static str, &'static str, fn(&mut Walk) -> io::Result<()>);
 
 const SCENARIOS: &[Scenario] = &[
-    ("start", "a machine on which something is missing: it is named", start::run),
+    ("start", "startup errors on a misconfigured host", start::run),
     ("engine", "every generation of corosync.conf, and the engine's tools", engine::run),
     ("clients", "a C program that calls every function of Corosync's libraries", clients::run),
     ("knet", "two links, encrypted: lost networks, wrong and new keys", knet::run),
     ("nozzle", "a network device over the links, ours and Debian's", nozzle::run),
-    ("pload", "the load test that ends engines of both kinds", pload::run),
+    ("pload", "the built-in load test, on our engine and Debian's", pload::run),
     ("mixed", "rings of ours and Debian's engines: order, faults, replacement", mixed::run),
     ("handbook", "the handbook, command by command; power cuts", handbook::run),
-    ("handbook-knet", "the handbook on encrypted links", handbook::run_on_links),
+    ("handbook-knet", "the handbook on encrypted links", handbook::run_on_knet),
     ("notes", "groups, rules, standby, clones, promotable clones, services", notes::run),
     ("faults", "failing resources, partitions, killed daemons", faults::run),
     ("events", "alerts, systemd units, suicide, questions without a DC", events::run),
-    ("merges", "partitions that mend", merges::run),
-    ("doctor", "what breaks clusters is found and named", doctor::run),
-    ("report", "secrets brought to all nodes, a report from all nodes without any", report::run),
+    ("merges", "healing of partitions", merges::run),
+    ("doctor", "quorate doctor finds network and configuration faults", doctor::run),
+    ("report", "cibsecret distributes secrets; crm_report omits them", report::run),
     ("shell", "crm cluster and crm corosync: services and files of all nodes", shell::run),
-    ("history", "what happened: from the nodes, and from a report", history::run),
-    ("import", "clusters of Heartbeat, cman, keepalived and Corosync 1 move over", import::run),
-    ("outside", "tools beyond the cluster, over TLS and in clear text", outside::run),
-    ("doors", "who may connect to which daemon, and do what there", doors::run),
-    ("text", "control characters, broken files, full disks: named, never stored raw", text::run),
+    ("history", "crm history, from live nodes and from a report", history::run),
+    ("import", "migration from Heartbeat, cman, keepalived and Corosync 1", import::run),
+    ("outside", "remote administration over TLS and in clear text", outside::run),
+    ("doors", "access control of the daemons", doors::run),
+    ("text", "control characters, invalid files, full disks", text::run),
     (
         "changes",
         "several administrators change the configuration; nothing acknowledged is lost",
@@ -76,39 +75,39 @@ const SCENARIOS: &[Scenario] = &[
     ),
     ("files", "tools write into the file that CIB_file names; pcs on top of them", files::run),
     ("remote", "remote nodes and guests: tools, moves, losses; ours among Debian's", remote::run),
-    ("bundles", "a service in containers, ours beside Debian's", remote::bundles::run),
+    ("bundles", "a service in containers, compared with Debian's", remote::bundles::run),
     (
         "progress",
         "transitions that repeat, slow agents, late monitors: the cluster goes on",
         progress::run,
     ),
-    ("fencing", "levels, a leader that is the target, unfencing, slow switches", fencing::run),
+    ("fencing", "levels, fencing of the originator, unfencing, slow devices", fencing::run),
     (
         "fence-devices",
         "devices of every kind and origin, secrets; fencing mixed with Debian's",
         fence_devices::run,
     ),
     ("versions", "clusters of several releases: theirs and our earlier ones", versions::run),
-    ("pages", "the documentation's examples print what it shows", pages::run),
+    ("pages", "the documentation's examples match the real output", pages::run),
     ("input", "bad configuration, bad updates, random bytes", input::run),
 ];
 
-/// What parts of scenarios need, and plain hosts do not have.
+/// A capability that plain hosts lack.
 pub(crate) const FAILING_NETWORK: &str = "networks that fail";
 
-/// What scenarios need that plain hosts do not have. All others run there, too.
+/// Scenarios that cannot run on plain hosts, with the capability that each needs.
 const NEEDS: &[(&str, &str)] = &[
     ("clients", "Debian's libraries, whose paths are fixed"),
     ("knet", FAILING_NETWORK),
     ("nozzle", "network devices"),
     ("pload", "Debian's engine, whose paths are fixed"),
     ("mixed", "networks that fail, and Debian's engine"),
-    ("handbook", "an address on a card"),
-    ("handbook-knet", "an address on a card"),
-    ("notes", "an address on a card"),
+    ("handbook", "a network interface"),
+    ("handbook-knet", "a network interface"),
+    ("notes", "a network interface"),
     ("merges", FAILING_NETWORK),
-    ("doctor", "cards with addresses and limits of their own"),
-    ("import", "addresses on a card"),
+    ("doctor", "network interfaces with their own addresses and MTUs"),
+    ("import", "network interfaces"),
     ("outside", "other users"),
     ("doors", "other users"),
     ("remote", FAILING_NETWORK),
@@ -118,11 +117,11 @@ const NEEDS: &[(&str, &str)] = &[
 ];
 
 /// Scenarios with parts that plain hosts skip.
-const IN_PART: &[&str] = &["faults", "events", "text"];
+const PARTLY_SKIPPED: &[&str] = &["faults", "events", "text"];
 
-/// Whether a scenario skips parts between plain hosts.
+/// Whether a scenario skips some parts on plain hosts.
 pub(crate) fn is_partial(scenario: &str) -> bool {
-    IN_PART.contains(&scenario)
+    PARTLY_SKIPPED.contains(&scenario)
 }
 
 /// What a scenario needs that plain hosts do not have.
@@ -130,12 +129,12 @@ pub(crate) fn needs(scenario: &str) -> Option<&'static str> {
     NEEDS.iter().find(|(name, _)| *name == scenario).map(|(_, what)| *what)
 }
 
-/// The scenarios' names, and what they are about.
+/// Names and descriptions of all scenarios.
 pub(crate) fn scenarios() -> impl Iterator<Item = (&'static str, &'static str)> {
     SCENARIOS.iter().map(|(name, about, _)| (*name, *about))
 }
 
-/// Runs the scenarios named (all, without names). `true` when every step held.
+/// Runs the named scenarios, or all if none is named. Returns whether every step passed.
 pub fn run(tree: &Path, names: &[String]) -> io::Result<bool> {
     if let Some(unknown) = names.iter().find(|name| SCENARIOS.iter().all(|(n, ..)| n != name)) {
         let known: Vec<&str> = SCENARIOS.iter().map(|(name, ..)| *name).collect();
@@ -144,52 +143,52 @@ pub fn run(tree: &Path, names: &[String]) -> io::Result<bool> {
             known.join(", ")
         )));
     }
-    let mut walk = Walk {
+    let mut runner = Walk {
         lab: Lab::new(3, tree, HANDBOOK_CONF)?,
         tree: tree.to_owned(),
         log_folder: String::new(),
-        on_links: false,
+        uses_knet: false,
         score: Score::default(),
     };
     for (name, about, scenario) in SCENARIOS {
         if !names.is_empty() && !names.iter().any(|wanted| wanted == name) {
             continue;
         }
-        if let Some(what) = needs(name).filter(|_| walk.lab.is_plain()) {
-            walk.score.skipped.push(format!("{name} needs {what}"));
+        if let Some(what) = needs(name).filter(|_| runner.lab.is_plain()) {
+            runner.score.skipped.push(format!("{name} needs {what}"));
             continue;
         }
         println!("== {name}: {about}");
-        walk.log_folder = (*name).to_owned();
+        runner.log_folder = (*name).to_owned();
         let begun = Instant::now();
         for n in 1..=3 {
-            walk.lab.reset(n, HANDBOOK_CONF)?;
+            runner.lab.reset(n, HANDBOOK_CONF)?;
         }
-        walk.on_links = false;
-        if let Err(error) = scenario(&mut walk) {
-            walk.verdict(name, Err(format!("the scenario could not go on: {error}")));
+        runner.uses_knet = false;
+        if let Err(error) = scenario(&mut runner) {
+            runner.verdict(name, Err(format!("the scenario was aborted: {error}")));
         }
         println!("   ({:.0} s)", begun.elapsed().as_secs_f64());
     }
-    println!("{}", walk.score);
-    Ok(walk.score.is_good())
+    println!("{}", runner.score);
+    Ok(runner.score.is_good())
 }
 
-/// The handbook's configuration, to the letter.
+/// The handbook's configuration, verbatim.
 pub(crate) const HANDBOOK_CONF: &str = include_str!("../../conf/handbook.conf");
 
-/// A node list of today, unicast.
+/// A current configuration: node list and unicast.
 pub(crate) const MODERN_CONF: &str = include_str!("../../conf/modern.conf");
 
 /// Two links, encrypted.
 pub(crate) const KNET_CONF: &str = include_str!("../../conf/knet.conf");
 
-/// A lab, and the score so far.
+/// Runs steps in a lab and counts their results.
 pub(crate) struct Walk {
     pub lab: Lab,
-    /// The hosts have two cables and a key, their ids are 1, 2, 3.
-    pub on_links: bool,
-    /// What is tested. Logs are kept beside it.
+    /// Whether the hosts use knet: two networks, a key, and node IDs 1, 2, 3.
+    pub uses_knet: bool,
+    /// The installed tree under test. Logs are saved next to it.
     tree: PathBuf,
     /// The folder below `acceptance-logs` for the logs of failed steps.
     log_folder: String,
@@ -198,7 +197,7 @@ pub(crate) struct Walk {
 
 /// One step under construction: a command on a host and what its output must look like.
 pub(crate) struct Step<'a> {
-    walk: &'a mut Walk,
+    runner: &'a mut Walk,
     name: String,
     host: usize,
     line: String,
@@ -219,7 +218,7 @@ impl Walk {
     /// A step: the shell line `line` on host `n`.
     pub(crate) fn step(&mut self, name: &str, host: usize, line: &str) -> Step<'_> {
         Step {
-            walk: self,
+            runner: self,
             name: name.to_owned(),
             host,
             line: line.to_owned(),
@@ -239,7 +238,7 @@ impl Walk {
         !is_plain
     }
 
-    /// Records what was found out without a command.
+    /// Records the result of a check that the scenario made itself.
     pub(crate) fn verdict(&mut self, name: &str, result: Result<(), String>) {
         match result {
             Ok(()) => {
@@ -257,8 +256,8 @@ impl Walk {
         }
     }
 
-    /// What the hosts logged until a step failed: all of it beside the tree, the end of it here,
-    /// for whoever reads the output of a machine that is gone.
+    /// Saves the hosts' logs next to the tree after a failed step. Also prints their last lines,
+    /// since a CI machine's files may be gone when the output is read.
     fn keep_logs(&self, failed: &str) {
         let folder =
             self.tree.parent().unwrap_or(&self.tree).join("acceptance-logs").join(&self.log_folder);
@@ -266,17 +265,17 @@ impl Walk {
         for n in 1..=self.lab.hosts().len() {
             for log in ["pacemaker/pacemaker.log", "cluster/corosync.log"] {
                 let line = format!("cat /var/log/{log}");
-                let Ok(said) = self.lab.sh(n, &line) else { continue };
+                let Ok(output) = self.lab.sh(n, &line) else { continue };
                 let kept = folder.join(format!(
                     "{}-{}-{}",
                     self.score.failed.len(),
                     crate::lab::name(n),
                     log.rsplit('/').next().unwrap_or(log)
                 ));
-                let _ = std::fs::write(kept, format!("# {failed}\n{}", said.text));
+                let _ = std::fs::write(kept, format!("# {failed}\n{}", output.text));
                 if self.score.failed.len() == 1 {
                     println!("     {}: end of {log}:", crate::lab::name(n));
-                    for line in tail(&said.text, 12).lines() {
+                    for line in tail(&output.text, 12).lines() {
                         println!("     | {line}");
                     }
                 }
@@ -285,28 +284,28 @@ impl Walk {
     }
 
     /// The host that runs a resource, as host `asked` sees it.
-    pub(crate) fn place_of(&self, asked: usize, resource: &str) -> Option<usize> {
-        let said = self.lab.sh(asked, &format!("crm_resource -W -r {resource}")).ok()?;
-        (1..=3).find(|n| said.text.contains(&format!("is running on: {}", crate::lab::name(*n))))
+    pub(crate) fn host_of(&self, asked: usize, resource: &str) -> Option<usize> {
+        let output = self.lab.sh(asked, &format!("crm_resource -W -r {resource}")).ok()?;
+        (1..=3).find(|n| output.text.contains(&format!("is running on: {}", crate::lab::name(*n))))
     }
 
-    /// The controller, as host `asked` sees it.
+    /// The DC, as host `asked` sees it.
     pub(crate) fn dc(&self, asked: usize) -> Option<usize> {
-        let said = self.lab.sh(asked, "crmadmin -D").ok()?;
-        (1..=3).find(|n| said.text.contains(&crate::lab::name(*n)))
+        let output = self.lab.sh(asked, "crmadmin -D").ok()?;
+        (1..=3).find(|n| output.text.contains(&crate::lab::name(*n)))
     }
 
-    /// Power on, with what the scenario's engine needs beside its configuration.
+    /// Powers a host on, adding the key and second network if the scenario needs them.
     pub(crate) fn power_on(&mut self, n: usize) -> io::Result<()> {
-        if self.on_links { knet::power_on(self, n, &knet::KEY) } else { self.lab.power_on(n) }
+        if self.uses_knet { knet::power_on(self, n, &knet::KEY) } else { self.lab.power_on(n) }
     }
 
     /// The id of a host's engine.
     pub(crate) fn node_id(&self, n: usize) -> u32 {
-        if self.on_links { n as u32 } else { self.lab.host(n).node_id() }
+        if self.uses_knet { n as u32 } else { self.lab.host(n).node_id() }
     }
 
-    /// Power on with all daemons, on every host that is off.
+    /// Powers on every host that is off and starts all its daemons.
     pub(crate) fn everything_on(&mut self) -> io::Result<()> {
         for n in 1..=3 {
             if self.lab.host(n).pid().is_none() {
@@ -335,7 +334,7 @@ impl Step<'_> {
         self
     }
 
-    /// Seconds in which it may become true.
+    /// Retries the step for up to this many seconds.
     pub(crate) fn within(mut self, seconds: u64) -> Self {
         self.within = Duration::from_secs(seconds);
         self
@@ -353,15 +352,14 @@ impl Step<'_> {
         self
     }
 
-    /// Does it. Gives what the command said last.
+    /// Runs the step and returns the output of its last attempt.
     pub(crate) fn check(self) -> String {
         let begun = Instant::now();
         loop {
-            let said = self.walk.lab.sh(self.host, &self.line).unwrap_or_else(|error| Said {
-                status: 255,
-                text: format!("could not be run: {error}"),
+            let output = self.runner.lab.sh(self.host, &self.line).unwrap_or_else(|error| {
+                CommandOutput { status: 255, text: format!("could not be run: {error}") }
             });
-            let problem = self.problem(&said);
+            let problem = self.problem(&output);
             if problem.is_none() || begun.elapsed() >= self.within {
                 let result = match problem {
                     None => Ok(()),
@@ -369,12 +367,12 @@ impl Step<'_> {
                         "{}# {}   (status {})\n{problem}{}",
                         crate::lab::name(self.host),
                         self.line,
-                        said.status,
-                        tail(&said.text, 25)
+                        output.status,
+                        tail(&output.text, 25)
                     )),
                 };
-                self.walk.verdict(&self.name, result);
-                return said.text;
+                self.runner.verdict(&self.name, result);
+                return output.text;
             }
             // Each attempt starts processes: poll less often in a long wait.
             std::thread::sleep(
@@ -383,22 +381,22 @@ impl Step<'_> {
         }
     }
 
-    fn problem(&self, said: &Said) -> Option<String> {
+    fn problem(&self, output: &CommandOutput) -> Option<String> {
         let mut text = String::new();
-        let translate = |pattern: &String| self.walk.lab.translate(self.host, pattern);
+        let translate = |pattern: &String| self.runner.lab.translate(self.host, pattern);
         for pattern in self.has.iter().map(translate) {
-            if !said.text.lines().any(|line| matches(line, &pattern)) {
+            if !output.text.lines().any(|line| matches(line, &pattern)) {
                 text.push_str(&format!("missing: {pattern}\n"));
             }
         }
         for pattern in self.lacks.iter().map(translate) {
-            if said.text.lines().any(|line| matches(line, &pattern)) {
+            if output.text.lines().any(|line| matches(line, &pattern)) {
                 text.push_str(&format!("should not be there: {pattern}\n"));
             }
         }
         match self.status {
-            Status::Ok if said.status != 0 => text.push_str("it should succeed\n"),
-            Status::Fails if said.status == 0 => text.push_str("it should fail\n"),
+            Status::Ok if output.status != 0 => text.push_str("it should succeed\n"),
+            Status::Fails if output.status == 0 => text.push_str("it should fail\n"),
             _ => {}
         }
         (!text.is_empty()).then_some(text)
@@ -424,11 +422,11 @@ pub(crate) fn matches(line: &str, pattern: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{IN_PART, NEEDS, SCENARIOS, matches};
+    use super::{NEEDS, PARTLY_SKIPPED, SCENARIOS, matches};
 
     #[test]
-    fn what_is_needed_is_needed_by_a_scenario() {
-        for name in NEEDS.iter().map(|(name, _)| name).chain(IN_PART) {
+    fn requirements_name_existing_scenarios() {
+        for name in NEEDS.iter().map(|(name, _)| name).chain(PARTLY_SKIPPED) {
             assert!(SCENARIOS.iter().any(|(known, ..)| known == name), "{name}");
         }
     }

@@ -1,7 +1,7 @@
-//! A document of many megabytes: loaded, changed by several clients at once, and given to a node
-//! that joins meanwhile.
+//! Benchmarks a CIB of many megabytes: loading it, concurrent changes, and a node joining
+//! meanwhile.
 //!
-//! Its resources are switched off, so that the document is what costs, not the actions.
+//! The resources are disabled, so that only CIB handling is measured.
 
 use std::io;
 use std::process::{Child, Stdio};
@@ -13,17 +13,17 @@ use super::Cluster;
 use crate::lab::name;
 
 const CLIENTS: usize = 5;
-const CHANGING: Duration = Duration::from_secs(60);
-/// When the node is switched on that joins.
+const CHANGE_PERIOD: Duration = Duration::from_secs(60);
+/// Delay before the joining node is powered on.
 const JOINS_AFTER: Duration = Duration::from_secs(10);
 
 impl Cluster<'_> {
     pub(super) fn with_document(&mut self, megabytes: usize) -> io::Result<()> {
         let nodes = self.size.nodes;
         self.step("the document is loaded", |c| {
-            let made_up = made_up(nodes, megabytes * 1_000_000);
+            let generated = generated(nodes, megabytes * 1_000_000);
             c.replace(
-                &made_up,
+                &generated,
                 &[("stop-all-resources", "true"), ("enable-startup-probes", "false")],
             )?;
             c.idle(1)
@@ -46,14 +46,14 @@ impl Cluster<'_> {
             for (client, child) in clients.into_iter().enumerate() {
                 changes += c.count(client, child)?;
             }
-            let done = begun + CHANGING;
+            let done = begun + CHANGE_PERIOD;
             c.idle(1)?;
             Ok(done)
         })?;
         self.table.note(
             "changes a second, by 5 clients at once (cibadmin -M)",
             self.side,
-            changes as f64 / CHANGING.as_secs_f64(),
+            changes as f64 / CHANGE_PERIOD.as_secs_f64(),
         );
         if let Some(joined) = joined {
             self.table.note(
@@ -65,10 +65,10 @@ impl Cluster<'_> {
         Ok(())
     }
 
-    /// A client on host `n` that sets an option to 1, 2, 3, … for a minute, and says a line for
-    /// each time that the cluster has taken it.
+    /// Starts a client on host `n` that increments an option for a minute and prints a line per
+    /// acknowledged change.
     fn change(&self, n: usize, client: usize) -> io::Result<Child> {
-        let seconds = CHANGING.as_secs();
+        let seconds = CHANGE_PERIOD.as_secs();
         let set = format!("bench-{client}");
         let line = format!(
             "n=0; timeout {seconds} sh -c 'while :; do n=$((n+1)); cibadmin -M -c -o \
@@ -83,25 +83,26 @@ impl Cluster<'_> {
             .spawn()
     }
 
-    /// How many changes a client made. The last one it was told of must be in the document.
+    /// Counts a client's changes and checks that the last acknowledged one is in the CIB.
     fn count(&self, client: usize, child: Child) -> io::Result<usize> {
-        let said = child.wait_with_output()?;
-        let said = String::from_utf8_lossy(&said.stdout);
-        let last: usize = said.lines().last().and_then(|line| line.parse().ok()).unwrap_or(0);
-        let there = self.ask(1, &format!("crm_attribute -t crm_config -n bench-{client} -G -q"));
+        let output = child.wait_with_output()?;
+        let output = String::from_utf8_lossy(&output.stdout);
+        let last: usize = output.lines().last().and_then(|line| line.parse().ok()).unwrap_or(0);
+        let there =
+            self.run_checked(1, &format!("crm_attribute -t crm_config -n bench-{client} -G -q"));
         let there = there.ok().and_then(|text| text.trim().parse().ok()).unwrap_or(0);
         if there < last {
             let host = name(1);
             return Err(io::Error::other(format!(
-                "a change is lost: client {client} was told of {last}, {host} has {there}"
+                "a change is lost: client {client} last wrote {last}, {host} has {there}"
             )));
         }
-        Ok(said.lines().count())
+        Ok(output.lines().count())
     }
 }
 
 /// The text of a document of about that many bytes: resources, their operations and constraints.
-fn made_up(nodes: usize, bytes: usize) -> String {
+fn generated(nodes: usize, bytes: usize) -> String {
     const SOME: usize = 1000;
     let of = |resources| big(nodes, resources, State::Start);
     of(SOME * bytes / of(SOME).len())
@@ -112,9 +113,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn made_up_documents_have_their_size() {
+    fn generated_cib_has_requested_size() {
         for megabytes in [1, 3] {
-            let length = made_up(3, megabytes * 1_000_000).len();
+            let length = generated(3, megabytes * 1_000_000).len();
             let off = length.abs_diff(megabytes * 1_000_000);
             assert!(off < megabytes * 50_000, "{megabytes} MB: {length} bytes");
         }

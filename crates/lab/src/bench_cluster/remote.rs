@@ -1,4 +1,4 @@
-//! Many remote nodes: connected, at rest, and taken over from a node that is lost.
+//! Benchmarks many remote nodes: connecting, idling, and failover of their connections.
 
 use std::io;
 use std::path::Path;
@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use xml::Element;
 
-use super::{Cluster, PATIENCE};
+use super::{Cluster, TIMEOUT};
 use crate::bench::Side;
 use crate::demo::engine_conf_with_token;
 use crate::lab::{address, name, wait_until};
@@ -16,12 +16,12 @@ impl Cluster<'_> {
         let nodes = self.size.nodes;
         let daemon = self.remote_daemon()?;
         for n in 1..=nodes {
-            self.bring_key(n)?;
+            self.install_key(n)?;
         }
         for n in nodes + 1..=nodes + remote {
             self.lab.reset(n, &engine_conf_with_token(nodes, std::time::Duration::from_secs(1)))?;
             self.lab.set_tree(n, tree, self.side == Side::Ours);
-            self.bring_key(n)?;
+            self.install_key(n)?;
             self.lab.power_on(n)?;
             self.lab.start(n, &[&daemon], "/var/log/pacemaker-remoted.out")?;
         }
@@ -41,8 +41,8 @@ impl Cluster<'_> {
         })
     }
 
-    /// What remote nodes run: Debian's package for them excludes that of cluster nodes, so its daemon
-    /// may lie elsewhere, where hosts do not see it.
+    /// Returns the remote daemon's path. Debian's package conflicts with `pacemaker`, so its daemon
+    /// may be unpacked in a directory that the hosts cannot see.
     fn remote_daemon(&self) -> io::Result<String> {
         const OURS: &str = "/usr/sbin/pacemaker-remoted";
         if self.side == Side::Ours {
@@ -50,23 +50,27 @@ impl Cluster<'_> {
         }
         let place = std::env::var("QUORATE_REMOTED").unwrap_or_else(|_| OURS.to_owned());
         std::fs::copy(&place, self.lab.shared().join("pacemaker-remoted")).map_err(|error| {
-            io::Error::new(error.kind(), format!("{place}: {error} (QUORATE_REMOTED says where)"))
+            io::Error::new(
+                error.kind(),
+                format!("{place}: {error} (set QUORATE_REMOTED to its path)"),
+            )
         })?;
         Ok("/run/lab/pacemaker-remoted".to_owned())
     }
 
-    fn bring_key(&self, n: usize) -> io::Result<()> {
+    fn install_key(&self, n: usize) -> io::Result<()> {
         let folder = self.lab.host(n).disk().join("etc/pacemaker");
         std::fs::create_dir_all(&folder)?;
         std::fs::write(folder.join("authkey"), "a key for measurements, of no secrecy at all")
     }
 
-    /// Waits until so many remote nodes are online.
+    /// Waits until the given number of remote nodes is online.
     fn all_online(&self, n: usize, remote: usize) -> io::Result<()> {
         let begun = Instant::now();
         let mut there = 0;
-        wait_until(PATIENCE, || {
-            there = self.lab.sh(n, "timeout 30 crm_mon -1").map_or(0, |said| online(&said.text));
+        wait_until(TIMEOUT, || {
+            there =
+                self.lab.sh(n, "timeout 30 crm_mon -1").map_or(0, |output| online(&output.text));
             there == remote
         })
         .map(drop)
@@ -77,7 +81,7 @@ impl Cluster<'_> {
     }
 }
 
-/// How many remote nodes `crm_mon -1` has in its line of those that are online.
+/// Counts the online remote nodes in the output of `crm_mon -1`.
 fn online(text: &str) -> usize {
     text.lines()
         .find_map(|line| line.trim().strip_prefix("* RemoteOnline: ["))

@@ -1,4 +1,4 @@
-//! Running a command of each side on its own copy of a document, and judging the difference.
+//! Runs our command and Debian's on separate copies of a file, and compares the results.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -6,26 +6,26 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 /// Random numbers that are the same in every run (xorshift).
-pub struct Dice(pub u64);
+pub struct Rng(pub u64);
 
-impl Dice {
+impl Rng {
     /// A number below the bound.
-    pub fn roll(&mut self, bound: usize) -> usize {
+    pub fn below(&mut self, bound: usize) -> usize {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
         self.0 ^= self.0 << 17;
         (self.0 % bound.max(1) as u64) as usize
     }
 
-    /// One of several.
+    /// Picks a random element.
     pub fn pick<'a, T>(&mut self, from: &'a [T]) -> &'a T {
-        &from[self.roll(from.len())]
+        &from[self.below(from.len())]
     }
 }
 
-/// How a command ended.
+/// The result of a command.
 #[derive(Clone, Debug)]
-pub struct End {
+pub struct Outcome {
     pub code: i32,
     pub out: String,
     pub err: String,
@@ -33,7 +33,7 @@ pub struct End {
     pub file: String,
 }
 
-/// A reason for a difference: the words that tell it in the document of differences.
+/// The reason for a difference, quoted from the compatibility documentation.
 pub type Reason = &'static str;
 
 /// Where commands are run.
@@ -57,7 +57,7 @@ impl Sides {
         Sides { folder, debian, ran: 0, refused: 0, wrong: Vec::new(), explained: BTreeMap::new() }
     }
 
-    fn run(&self, is_ours: bool, document: &str, line: &[String]) -> End {
+    fn run(&self, is_ours: bool, document: &str, line: &[String]) -> Outcome {
         let folder = self.folder.join(if is_ours { "ours" } else { "debian" });
         let file = folder.join("cib.work");
         let _ = fs::remove_file(&file);
@@ -84,7 +84,7 @@ impl Sides {
             .output()
             .expect("Debian's commands (pacemaker-cli-utils) run");
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-        End {
+        Outcome {
             code: output.status.code().unwrap_or(-1),
             out: text(&output.stdout),
             err: text(&output.stderr),
@@ -92,19 +92,19 @@ impl Sides {
         }
     }
 
-    /// Runs a command line on both sides; `judge` says what differs, or why it may.
+    /// Runs a command line on both sides and classifies the results with a callback.
     pub fn compare(
         &mut self,
         document: &str,
         line: &[String],
-        judge: impl Fn(&End, &End) -> Verdict,
+        classify: impl Fn(&Outcome, &Outcome) -> Verdict,
     ) {
         let theirs = self.run(false, document, line);
         let ours = self.run(true, document, line);
         self.ran += 1;
         self.refused += usize::from(theirs.code != 0);
         let shows = std::env::var_os("QUORATE_SHOW").is_some();
-        let said = || {
+        let printed = || {
             format!(
                 "{line:?}\n  debian {}: {}| {}\n  ours   {}: {}| {}",
                 theirs.code,
@@ -115,27 +115,27 @@ impl Sides {
                 short(&ours.err)
             )
         };
-        match judge(&theirs, &ours) {
+        match classify(&theirs, &ours) {
             Verdict::Same => {}
             Verdict::Explained(reason) => {
                 *self.explained.entry(reason).or_default() += 1;
                 if shows {
-                    println!("({reason}) {}", said());
+                    println!("({reason}) {}", printed());
                 }
             }
-            Verdict::Wrong(what) => self.wrong.push(format!("{what}: {}", said())),
+            Verdict::Wrong(what) => self.wrong.push(format!("{what}: {}", printed())),
         }
     }
 
     /// Fails if anything differed that is not explained.
-    /// The reasons must be told in `docs/compatibility.md`.
+    /// The reasons must appear in `docs/compatibility.md`.
     pub fn finish(self, least: usize, least_refused: usize) {
         let Sides { ran, refused, wrong, explained, .. } = self;
         println!("{ran} command lines, {refused} refused; explained: {explained:?}");
         let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/compatibility.md");
         let docs = fs::read_to_string(docs).unwrap();
         for reason in explained.keys() {
-            assert!(docs.contains(reason), "docs/compatibility.md does not tell: {reason}");
+            assert!(docs.contains(reason), "docs/compatibility.md does not mention: {reason}");
         }
         let all = std::env::var_os("QUORATE_SHOW").is_some();
         let shown = if all { wrong.len() } else { 10 };
@@ -145,7 +145,7 @@ impl Sides {
     }
 }
 
-/// What is to be thought of two ends.
+/// The result of comparing both sides.
 pub enum Verdict {
     Same,
     Explained(Reason),

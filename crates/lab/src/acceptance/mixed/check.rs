@@ -1,64 +1,63 @@
-//! What the engine promises a process group, held against what every talker saw.
+//! Checks the test clients' records against the engine's guarantees for a process group.
 //!
 //! - *Integrity*: a message is delivered as it was sent, at most once.
-//! - *Per sender*: while the sender is a member its messages come without a gap, and from the first
-//!   one on if it joined while we were there; nothing comes from who is no member.
-//! - *One order*: two talkers deliver the messages they have in common in the same order.
-//! - *Own messages*: who ends in order has delivered everything it sent.
-//! - *Memberships*: a ring's identity means the same members everywhere.
-//! - *Virtual synchrony*: talkers that go together from one membership to the next have delivered
-//!   the same things in between, in the same order. (Not those few messages that are so long that
-//!   the client library sends them in parts: a newcomer may lack the first part.)
+//! - *Per sender*: a member's messages arrive without gaps, starting from its first if it joined
+//!   after the receiver. Nothing is delivered from non-members.
+//! - *Total order*: two clients deliver the messages they have in common in the same order.
+//! - *Own messages*: a client that exits cleanly has delivered everything it sent.
+//! - *Memberships*: a ring ID has the same members everywhere.
+//! - *Virtual synchrony*: clients that move together from one membership to the next deliver the
+//!   same events in between, in the same order. Messages fragmented by the client library are
+//!   exempt, because a new member may miss the first fragment.
 //!
-//! One thing is let pass on Debian's engine: when its synchronisation is interrupted by the next
-//! membership, it forgets who was lost in between (`corosync-services.md` §5.8: the down list knows
-//! the last change only). So where a record of its skips a ring number (they go up by four), who
-//! stays may have been away.
+//! One deviation is tolerated on Debian's engine. If a new membership interrupts its
+//! synchronisation, it does not report nodes lost in between (`corosync-services.md` §5.8: the down
+//! list covers only the last change). So where its record skips a ring number (they increase by
+//! four), an apparently continuous member may have left and rejoined.
 //!
-//! Records in, complaints out: nothing here reads a file or a clock.
-//! Source: `spec/corosync-services.md` §5.5, §5.8 (what is delivered when), `spec/totem.md` §9.
+//! This module does no I/O. Source: `spec/corosync-services.md` §5.5, §5.8, `spec/totem.md` §9.
 
 use std::collections::BTreeMap;
 
-use crate::talk::is_in_parts;
+use crate::talk::is_fragmented;
 
-use super::record::{Event, MessageId, Record, Ring, Why};
+use super::record::{Cause, Event, MessageId, Record, Ring};
 
-/// No more of one kind than this are told.
-const TOLD: usize = 6;
-/// What a newcomer may lack of a node with our engine: the message it came in the midst of, and a
-/// few that a talker sees before it is told of the newcomer.
-const LACKED_MAX: usize = 4;
+/// Maximum number of violations reported per kind.
+const REPORTED_MAX: usize = 6;
+/// How many messages from our engine a new member may miss: the one in transit when it joined, and
+/// a few delivered before its join was announced.
+const MISSED_MAX: usize = 4;
 
-/// Everything that is wrong with these records; empty when all promises were kept.
+/// Returns the violations found in these records.
 pub(crate) fn check(records: &[Record]) -> Vec<String> {
     let mut found = Vec::new();
     for record in records {
-        found.extend(senders(record).into_iter().take(TOLD));
+        found.extend(senders(record).into_iter().take(REPORTED_MAX));
         found.extend(own(record));
     }
-    found.extend(order(records).into_iter().take(TOLD));
-    found.extend(memberships(records).into_iter().take(TOLD));
-    found.extend(synchrony(records).into_iter().take(TOLD));
+    found.extend(order(records).into_iter().take(REPORTED_MAX));
+    found.extend(memberships(records).into_iter().take(REPORTED_MAX));
+    found.extend(synchrony(records).into_iter().take(REPORTED_MAX));
     found
 }
 
-/// What is known of a sender.
+/// The next message expected from a sender.
 #[derive(Clone, Copy)]
 enum Expect {
-    /// It joined before our eyes: its first message is number 0 of a new life.
+    /// The sender joined after us: number 0 of a new incarnation.
     First,
-    /// It was there before us, or came with its node: any number to begin with.
+    /// The sender was already a member, or arrived in a merge: any number.
     Any,
-    /// The one behind this one.
+    /// The successor of this message.
     After(MessageId),
 }
 
 fn senders(record: &Record) -> Vec<String> {
     let mut found = Vec::new();
-    // A node's process, and what to expect of it.
+    // Process ID and next expected message, by node.
     let mut present: BTreeMap<u32, (u32, Expect)> = BTreeMap::new();
-    // The highest number of every life, for who comes back.
+    // Highest message number per incarnation, to check senders that rejoin.
     let mut highest: BTreeMap<(u32, u32), u32> = BTreeMap::new();
     for (at, event) in record.events.iter().enumerate() {
         match event {
@@ -66,11 +65,11 @@ fn senders(record: &Record) -> Vec<String> {
                 present.insert(*node, (*pid, Expect::Any));
             }
             Event::Joined { node, pid, why } => {
-                let expect = if *why == Why::Itself { Expect::First } else { Expect::Any };
+                let expect = if *why == Cause::Process { Expect::First } else { Expect::Any };
                 present.insert(*node, (*pid, expect));
             }
             Event::Left { node, pid, .. } => {
-                // The one after it may be there already.
+                // The node's next process may have joined already.
                 if present.get(node).is_some_and(|(known, _)| known == pid) {
                     present.remove(node);
                 }
@@ -80,7 +79,7 @@ fn senders(record: &Record) -> Vec<String> {
             }
             Event::Ring { .. } => {}
             Event::Message(id) => {
-                let known = highest.get(&(id.node, id.life)).copied();
+                let known = highest.get(&(id.node, id.incarnation)).copied();
                 let why = match present.get(&id.node).map(|(_, expect)| *expect) {
                     None => Some("from no member".to_owned()),
                     Some(Expect::First) if id.count != 0 => Some("is its first".to_owned()),
@@ -89,25 +88,27 @@ fn senders(record: &Record) -> Vec<String> {
                     }
                     Some(Expect::After(last)) => {
                         let next = MessageId { count: last.count.wrapping_add(1), ..last };
-                        let is_let_pass =
-                            || known.is_none_or(|known| id.count > known) && forgets(record, at);
-                        (*id != next && !is_let_pass()).then(|| format!("after {last:?}"))
+                        let is_tolerated = || {
+                            known.is_none_or(|known| id.count > known) && may_omit_leave(record, at)
+                        };
+                        (*id != next && !is_tolerated()).then(|| format!("after {last:?}"))
                     }
                 };
                 if let Some(why) = why {
                     found.push(format!("{record}: {id:?} {why}"));
                 }
                 present.entry(id.node).and_modify(|(_, expect)| *expect = Expect::After(*id));
-                highest.insert((id.node, id.life), known.map_or(id.count, |k| k.max(id.count)));
+                highest
+                    .insert((id.node, id.incarnation), known.map_or(id.count, |k| k.max(id.count)));
             }
         }
     }
     found
 }
 
-/// Whether Debian's engine may have forgotten somebody around this event: between the last
-/// membership before it and the next one after it, or at either of them, rings were skipped.
-fn forgets(record: &Record, at: usize) -> bool {
+/// Whether Debian's engine may have omitted a leave near this event: ring numbers were skipped at
+/// or between the surrounding memberships.
+fn may_omit_leave(record: &Record, at: usize) -> bool {
     let ring = |event: &Event| match event {
         Event::Ring { ring, .. } => Some(*ring),
         _ => None,
@@ -128,7 +129,9 @@ fn skips(from: Ring, to: Ring) -> bool {
 
 fn own(record: &Record) -> Option<String> {
     let sent = record.ended?;
-    let own = record.messages().filter(|id| (id.node, id.life) == (record.node, record.life));
+    let own = record
+        .messages()
+        .filter(|id| (id.node, id.incarnation) == (record.node, record.incarnation));
     let delivered = own.count();
     (delivered != sent as usize)
         .then(|| format!("{record}: sent {sent}, delivered {delivered} of them"))
@@ -170,74 +173,76 @@ fn memberships(records: &[Record]) -> Vec<String> {
     found
 }
 
-/// From one membership to the next, and who went that way together.
+/// Two consecutive memberships and the members that moved between them together.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-struct Passage {
+struct ViewChange {
     from: Ring,
     to: Ring,
     survivors: Vec<u32>,
 }
 
-/// What was seen on a passage.
+/// An event delivered between two memberships.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Thing {
+enum Delivery {
     Message(MessageId),
     Joined { node: u32, pid: u32 },
     Left { node: u32 },
 }
 
-struct Leg<'a> {
+struct Interval<'a> {
     record: &'a Record,
-    /// Whether the talker came in the midst of it.
+    /// Whether the client joined during this interval.
     is_first: bool,
-    /// Nodes that were not with the talker's before this membership. A message of theirs that
-    /// began to be sent before cannot be put together here, nor can what shares its packets:
-    /// of each of them the talker may lack the first ones (`totem.md` §8.4).
+    /// Nodes that were not in the client's previous membership. The client may miss their first
+    /// messages: it cannot reassemble one that was already partly sent, nor those that share its
+    /// packets (`totem.md` §8.4).
     fresh: Vec<u32>,
-    things: Vec<Thing>,
+    deliveries: Vec<Delivery>,
 }
 
-fn legs(record: &Record) -> Vec<(Passage, Leg<'_>)> {
+fn intervals(record: &Record) -> Vec<(ViewChange, Interval<'_>)> {
     let mut found = Vec::new();
     let mut from: Option<(Ring, Vec<u32>)> = None;
-    let mut things = Vec::new();
+    let mut deliveries = Vec::new();
     let mut lost = Vec::new();
-    // In this leg, and in the next one.
+    // New nodes in this interval and in the next.
     let (mut fresh, mut coming) = (Vec::new(), Vec::new());
     let mut is_first = true;
-    // Memberships are told to every client, also before it is in a group.
+    // Clients receive membership events even before they join a group.
     let is_own =
         |event: &Event| matches!(event, Event::Joined { node, .. } if *node == record.node);
     let start = record.events.iter().position(is_own).unwrap_or(record.events.len());
     for event in &record.events[start..] {
         match event {
             Event::Present { .. } | Event::Garbled { .. } => {}
-            Event::Message(id) if is_in_parts(id.count) => {}
-            Event::Message(id) => things.push(Thing::Message(*id)),
-            Event::Joined { node, pid, why: Why::Itself } => {
-                things.push(Thing::Joined { node: *node, pid: *pid });
+            Event::Message(id) if is_fragmented(id.count) => {}
+            Event::Message(id) => deliveries.push(Delivery::Message(*id)),
+            Event::Joined { node, pid, why: Cause::Process } => {
+                deliveries.push(Delivery::Joined { node: *node, pid: *pid });
             }
-            Event::Left { node, why: Why::Itself, .. } => things.push(Thing::Left { node: *node }),
+            Event::Left { node, why: Cause::Process, .. } => {
+                deliveries.push(Delivery::Left { node: *node })
+            }
             Event::Joined { node, .. } => coming.push(*node),
             Event::Left { node, .. } => lost.push(*node),
             Event::Ring { ring, members } => {
-                let things = std::mem::take(&mut things);
+                let deliveries = std::mem::take(&mut deliveries);
                 let lost = std::mem::take(&mut lost);
-                // Who came, and who has not been heard since it came.
-                let has_spoken = |node: &u32| {
-                    things
-                        .iter()
-                        .any(|thing| matches!(thing, Thing::Message(id) if id.node == *node))
+                // A node counts as new until a message from it is delivered.
+                let has_sent = |node: &u32| {
+                    deliveries.iter().any(
+                        |delivery| matches!(delivery, Delivery::Message(id) if id.node == *node),
+                    )
                 };
-                coming.extend(fresh.iter().filter(|node| !has_spoken(node)));
+                coming.extend(fresh.iter().filter(|node| !has_sent(node)));
                 let was_fresh = std::mem::replace(&mut fresh, std::mem::take(&mut coming));
-                let is_told_again = from.as_ref().is_some_and(|(from, _)| from == ring);
-                if from.is_none() || is_told_again {
+                let is_repeated = from.as_ref().is_some_and(|(from, _)| from == ring);
+                if from.is_none() || is_repeated {
                     fresh.clone_from(members);
                 }
-                if is_told_again {
-                    // Told at its coming what the running synchronisation is about, the talker
-                    // is told again when that ends: there it begins.
+                if is_repeated {
+                    // A client that joins during synchronisation gets the membership twice, at once
+                    // and on completion. Start at the second.
                     is_first = false;
                     continue;
                 }
@@ -247,8 +252,11 @@ fn legs(record: &Record) -> Vec<(Passage, Leg<'_>)> {
                         continue;
                     }
                     survivors.retain(|node| !lost.contains(node) && members.contains(node));
-                    let passage = Passage { from, to: *ring, survivors };
-                    found.push((passage, Leg { record, is_first, fresh: was_fresh, things }));
+                    let view_change = ViewChange { from, to: *ring, survivors };
+                    found.push((
+                        view_change,
+                        Interval { record, is_first, fresh: was_fresh, deliveries },
+                    ));
                     is_first = false;
                 }
             }
@@ -258,18 +266,19 @@ fn legs(record: &Record) -> Vec<(Passage, Leg<'_>)> {
 }
 
 fn synchrony(records: &[Record]) -> Vec<String> {
-    let mut together: BTreeMap<Passage, Vec<Leg<'_>>> = BTreeMap::new();
-    for (passage, leg) in records.iter().flat_map(legs) {
-        together.entry(passage).or_default().push(leg);
+    let mut together: BTreeMap<ViewChange, Vec<Interval<'_>>> = BTreeMap::new();
+    for (view_change, interval) in records.iter().flat_map(intervals) {
+        together.entry(view_change).or_default().push(interval);
     }
     let is_ours = |id: &MessageId| {
-        let is_it = |record: &&Record| (record.node, record.life) == (id.node, id.life);
+        let is_it =
+            |record: &&Record| (record.node, record.incarnation) == (id.node, id.incarnation);
         records.iter().find(is_it).is_some_and(|record| !record.is_debian)
     };
     let mut found = Vec::new();
-    for (passage, legs) in &together {
-        for (at, one) in legs.iter().enumerate() {
-            for other in &legs[..at] {
+    for (view_change, intervals) in &together {
+        for (at, one) in intervals.iter().enumerate() {
+            for other in &intervals[..at] {
                 let (mine, theirs) = (since_join(one, other), since_join(other, one));
                 found.extend(too_early(mine, theirs, other, is_ours));
                 found.extend(too_early(theirs, mine, one, is_ours));
@@ -283,8 +292,8 @@ fn synchrony(records: &[Record]) -> Vec<String> {
                      number {place}: {:?}, {:?}",
                     one.record,
                     other.record,
-                    passage.from,
-                    passage.to,
+                    view_change.from,
+                    view_change.to,
                     mine.len(),
                     theirs.len(),
                     mine.get(place),
@@ -296,50 +305,54 @@ fn synchrony(records: &[Record]) -> Vec<String> {
     found
 }
 
-/// What `one` saw since `other` came: all, unless `other` came in the midst.
-fn since_join<'a>(one: &'a Leg<'_>, other: &Leg<'_>) -> &'a [Thing] {
+/// The events of `one` since `other` joined; all of them if `other` was already a member.
+fn since_join<'a>(one: &'a Interval<'_>, other: &Interval<'_>) -> &'a [Delivery] {
     let (node, pid) = (other.record.node, other.record.pid);
-    let joined = one.things.iter().rposition(|thing| *thing == Thing::Joined { node, pid });
+    let joined =
+        one.deliveries.iter().rposition(|delivery| *delivery == Delivery::Joined { node, pid });
     match joined {
-        // The newcomer counts from the membership it is told at once, just behind its own coming.
-        Some(at) if other.is_first => &one.things[at + 1..],
-        _ => &one.things,
+        // The new member starts at the membership event that directly follows its own join.
+        Some(at) if other.is_first => &one.deliveries[at + 1..],
+        _ => &one.deliveries,
     }
 }
 
-/// Without the first messages of who was fresh to `other`, up to the first that it has.
-fn whole(things: &[Thing], theirs: &[Thing], other: &Leg<'_>) -> Vec<Thing> {
-    things.iter().filter(|thing| early(thing, theirs, other).is_none()).copied().collect()
+/// Omits the initial messages that `other` may have missed from new nodes.
+fn whole(deliveries: &[Delivery], theirs: &[Delivery], other: &Interval<'_>) -> Vec<Delivery> {
+    deliveries.iter().filter(|delivery| early(delivery, theirs, other).is_none()).copied().collect()
 }
 
-/// Whether a thing is one of the first messages that `other` may lack.
-fn early(thing: &Thing, theirs: &[Thing], other: &Leg<'_>) -> Option<MessageId> {
-    let message = |thing: &Thing| match thing {
-        Thing::Message(id) => Some(*id),
-        Thing::Joined { .. } | Thing::Left { .. } => None,
+/// Whether an event is an initial message that `other` may have missed.
+fn early(delivery: &Delivery, theirs: &[Delivery], other: &Interval<'_>) -> Option<MessageId> {
+    let message = |delivery: &Delivery| match delivery {
+        Delivery::Message(id) => Some(*id),
+        Delivery::Joined { .. } | Delivery::Left { .. } => None,
     };
-    let id = message(thing).filter(|id| other.fresh.contains(&id.node))?;
+    let id = message(delivery).filter(|id| other.fresh.contains(&id.node))?;
     let first = theirs.iter().filter_map(message).find(|there| there.node == id.node);
-    let is_early = first.is_none_or(|first| first.life == id.life && id.count < first.count);
+    let is_early =
+        first.is_none_or(|first| first.incarnation == id.incarnation && id.count < first.count);
     is_early.then_some(id)
 }
 
-/// Our engine sends the rest of a half sent message by itself, so that newcomers lack that one, and
-/// not all up to a lucky cut. `is_ours` tells who sends through it.
+/// Our engine sends the rest of a partly sent message in separate packets, so new members miss only
+/// that message. `is_ours` selects the senders that use our engine.
 fn too_early(
-    things: &[Thing],
-    theirs: &[Thing],
-    other: &Leg<'_>,
+    deliveries: &[Delivery],
+    theirs: &[Delivery],
+    other: &Interval<'_>,
     is_ours: impl Fn(&MessageId) -> bool,
 ) -> Option<String> {
-    let has_spoken = |id: &MessageId| {
-        theirs.iter().any(|thing| matches!(thing, Thing::Message(there) if there.node == id.node))
+    let has_sent = |id: &MessageId| {
+        theirs
+            .iter()
+            .any(|delivery| matches!(delivery, Delivery::Message(there) if there.node == id.node))
     };
-    let lacked = things.iter().filter_map(|thing| early(thing, theirs, other));
-    let lacked: Vec<MessageId> = lacked.filter(|id| is_ours(id) && has_spoken(id)).collect();
-    (lacked.len() > LACKED_MAX).then(|| {
-        let (record, count) = (other.record, lacked.len());
-        format!("{record}: came in the midst of a message and lacks {count}, from {:?}", lacked[0])
+    let missed = deliveries.iter().filter_map(|delivery| early(delivery, theirs, other));
+    let missed: Vec<MessageId> = missed.filter(|id| is_ours(id) && has_sent(id)).collect();
+    (missed.len() > MISSED_MAX).then(|| {
+        let (record, count) = (other.record, missed.len());
+        format!("{record}: joined during a message and lacks {count}, from {:?}", missed[0])
     })
 }
 
@@ -347,13 +360,13 @@ fn too_early(
 mod tests {
     use super::*;
 
-    /// Events in the record's own words, all in one line.
-    fn record(node: u32, life: u32, line: &str) -> Record {
-        let text = format!("me {node} {life} {}\n{}\n", node * 10, line.replace(", ", "\n"));
+    /// Builds a record from comma-separated events.
+    fn record(node: u32, incarnation: u32, line: &str) -> Record {
+        let text = format!("me {node} {incarnation} {}\n{}\n", node * 10, line.replace(", ", "\n"));
         Record::parse(&text).unwrap()
     }
 
-    /// Two talkers that see the same; then the second one's record is changed.
+    /// Builds two consistent records, then modifies the second.
     fn two(change: impl Fn(&str) -> String) -> Vec<String> {
         let line = "p 1 10, j 2 20 1, r 1 4 1 2, m 1 0 0, m 2 0 0, m 1 0 1, l 1 10 0, r 2 8 2, m 2 0 1, \
                     j 1 10 0, r 1 12 1 2, m 1 0 5, m 2 0 2, l 3 30 0, r 1 16 1 2, end 3";
@@ -364,13 +377,13 @@ mod tests {
     }
 
     #[test]
-    fn what_is_right_is_right() {
+    fn consistent_records_pass() {
         assert_eq!(two(str::to_owned), Vec::<String>::new());
         assert_eq!(check(&[]), Vec::<String>::new());
     }
 
     #[test]
-    fn every_broken_promise_is_named() {
+    fn every_violation_is_reported() {
         let cases = [
             ("m 2 0 1, ", "", "Message"),                           // a gap
             ("m 2 0 0, m 1 0 1", "m 1 0 1, m 2 0 0", "same place"), // another order
@@ -391,9 +404,9 @@ mod tests {
         }
     }
 
-    /// Debian's engine forgets who was away; ours does not.
+    /// Only Debian's engine may omit a leave.
     #[test]
-    fn what_debian_forgets_is_let_pass() {
+    fn omitted_leave_is_tolerated_on_debian() {
         let line = "p 1 10, j 2 20 1, r 1 4 1 2, m 1 0 0, m 1 0 4, l 3 30 0, r 1 16 1 2, m 1 0 7";
         let ours = record(2, 0, line);
         assert_eq!(check(std::slice::from_ref(&ours)).len(), 2);
@@ -403,7 +416,7 @@ mod tests {
     }
 
     #[test]
-    fn a_talker_that_joins_is_heard_from_its_first_message() {
+    fn new_sender_must_start_at_zero() {
         let one = "j 1 10 1, r 1 4 1 2, j 2 20 1, m 2 7 1, end 0";
         let found = check(&[record(1, 0, one)]);
         assert_eq!(found.len(), 1, "{found:?}");
@@ -411,11 +424,11 @@ mod tests {
     }
 
     #[test]
-    fn who_came_in_the_midst_is_compared_from_there() {
+    fn late_member_is_compared_from_its_join() {
         let old = "j 1 10 1, r 1 4 1 2, m 1 0 0, j 2 20 1, m 1 0 1, m 1 0 2, r 1 8 1 2";
         let new = "r 1 4 1 2, p 1 10, j 2 20 1, r 1 4 1 2, m 1 0 1, m 1 0 2, r 1 8 1 2";
         assert_eq!(check(&[record(1, 0, old), record(2, 0, new)]), Vec::<String>::new());
-        // The other way round: it came while the ring was not yet synchronised.
+        // The client joined before the ring was synchronised.
         let early = "p 1 10, j 2 20 1, r 1 4 1 2, m 1 0 0, r 1 4 1 2, m 1 0 1, m 1 0 2, r 1 8 1 2";
         let before = "j 1 10 1, j 2 20 1, m 1 0 0, r 1 4 1 2, m 1 0 1, m 1 0 2, r 1 8 1 2";
         assert_eq!(check(&[record(1, 0, before), record(2, 0, early)]), Vec::<String>::new());
@@ -430,7 +443,7 @@ mod tests {
         let two = "j 2 20 1, r 2 4 2, m 2 0 0, m 2 0 1, m 2 0 2, j 1 10 0, r 1 8 1 2, m 1 0 1, m 2 0 3, m 1 0 2, r 1 12 1 2";
         let of = |two: &str| check(&[record(1, 0, one), record(2, 0, two)]);
         assert_eq!(of(two), Vec::<String>::new());
-        // Only the first ones, and only the others'.
+        // Only initial messages from other nodes may be missing.
         assert!(!of(&two.replace("m 1 0 2, ", "")).is_empty());
         assert!(!of(&two.replace("m 2 0 3, ", "")).is_empty());
         // Later nothing may be missing.
@@ -441,7 +454,7 @@ mod tests {
     }
 
     #[test]
-    fn a_newcomer_may_lack_few() {
+    fn missed_messages_are_limited() {
         let many = |from: u32| (from..9).map(|n| format!("m 1 0 {n}, ")).collect::<String>();
         let one = format!("j 1 10 1, r 1 4 1, j 2 20 0, r 1 8 1 2, {}r 1 12 1 2", many(0));
         let two = |from| {
@@ -454,14 +467,14 @@ mod tests {
         assert_eq!(check(&[record(1, 0, &one), two(1)]), Vec::<String>::new());
         let found = check(&[record(1, 0, &one), two(7)]);
         assert!(found.iter().any(|text| text.contains("lacks 7")), "{found:?}");
-        // Debian's cuts are its own affair.
+        // The limit does not apply to Debian's engine.
         let debian = Record { is_debian: true, ..record(1, 0, &one) };
         assert_eq!(check(&[debian, two(7)]), Vec::<String>::new());
     }
 
     #[test]
-    fn who_parted_in_between_is_not_compared() {
-        // Node 2 lost node 1 on the way: what it delivered then is its own affair.
+    fn partitioned_members_are_not_compared() {
+        // Node 2 lost node 1 in between, so their deliveries may differ.
         let one = "j 1 10 1, r 1 4 1 2, j 2 20 1, m 2 0 0, r 1 8 1 2";
         let two = "j 2 20 1, r 1 4 1 2, m 2 0 0, m 2 0 1, l 1 10 0, j 1 10 0, r 1 8 1 2";
         assert_eq!(check(&[record(1, 0, one), record(2, 0, two)]), Vec::<String>::new());

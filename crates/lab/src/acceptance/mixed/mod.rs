@@ -1,12 +1,11 @@
-//! Mixed rings: engines of ours and Debian's in one ring, on every transport. Messages of mixed
-//! sizes flow from all nodes while each node is switched off and comes back, while the network
-//! parts and merges, while everything goes wrong at random, and while the nodes are replaced one
-//! after the other. [`check`] holds what the talkers wrote down against what the engine promises.
+//! Runs our engine and Debian's in one ring, on every transport. All nodes send messages of mixed
+//! sizes during power cuts, partitions, random faults and a rolling replacement. [`check`] then
+//! verifies the test clients' records.
 //!
-//! `QUORATE_MIXED_MESSAGES` is how many messages each ring exchanges at least (3000),
-//! `QUORATE_MIXED_SECONDS` how long things go wrong at random (20), `QUORATE_MIXED_SEED` which
-//! things (1), `QUORATE_MIXED_ONLY` a word that the rings' names must have, `QUORATE_MIXED_KEEP` a
-//! directory for records and logs of what failed, `QUORATE_MIXED_DEBUG` makes the engines talk.
+//! Environment: `QUORATE_MIXED_MESSAGES` is the minimum number of messages per ring (default 3000).
+//! `QUORATE_MIXED_SECONDS` (20) and `QUORATE_MIXED_SEED` (1) control the random faults.
+//! `QUORATE_MIXED_ONLY` selects rings by a substring of their name. `QUORATE_MIXED_KEEP` is a
+//! directory for the records and logs of failed runs. `QUORATE_MIXED_DEBUG` enables debug logging.
 
 mod check;
 mod record;
@@ -22,7 +21,7 @@ use super::Walk;
 use super::knet::KEY;
 use crate::lab::wait_until;
 
-/// A transport as the configuration says it.
+/// A transport and its `corosync.conf` settings.
 pub(super) struct Transport {
     pub name: &'static str,
     totem: &'static str,
@@ -41,27 +40,27 @@ const TRANSPORTS: [Transport; 5] = [
     Transport { name: "knet on 2 links", totem: "transport: knet", links: 2 },
 ];
 
-/// Patience with what must happen; the machine may be busy.
-const PATIENCE: Duration = Duration::from_secs(60);
-/// A talker that is started again counts its lives from a number of its own.
-const LIVES: usize = 1000;
-/// Messages a second from each node, once the first ones are through.
+/// Generous, because the machine may be busy.
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// Incarnation numbers reserved for each start of a test client.
+const INCARNATIONS_PER_START: usize = 1000;
+/// Messages per second from each node after the initial burst.
 const RATE: &str = "150";
 
-/// What the environment asks for.
-struct Wish {
+/// Settings from the environment.
+struct Settings {
     messages: usize,
     seconds: u64,
     seed: u64,
     only: String,
 }
 
-impl Wish {
-    fn read() -> Wish {
+impl Settings {
+    fn read() -> Settings {
         let number = |name: &str, default: u64| {
             std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(default)
         };
-        Wish {
+        Settings {
             messages: number("QUORATE_MIXED_MESSAGES", 3000) as usize,
             seconds: number("QUORATE_MIXED_SECONDS", 20),
             seed: number("QUORATE_MIXED_SEED", 1),
@@ -70,53 +69,53 @@ impl Wish {
     }
 }
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
-    let Some(debian) = debian_tree(walk)? else { return Ok(()) };
-    let ours = walk.lab.tree(1).to_owned();
-    let wish = Wish::read();
-    let result = rings(walk, &wish, &ours, &debian);
-    walk.lab.set_weather(None);
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+    let Some(debian) = debian_tree(runner)? else { return Ok(()) };
+    let ours = runner.lab.tree(1).to_owned();
+    let settings = Settings::read();
+    let result = rings(runner, &settings, &ours, &debian);
+    runner.lab.set_impairment(None);
     for n in 1..=3 {
-        walk.lab.power_off(n)?;
-        walk.lab.set_tree(n, &ours, true);
+        runner.lab.power_off(n)?;
+        runner.lab.set_tree(n, &ours, true);
     }
     result
 }
 
-/// A tree for hosts that run Debian's engine: of ours it has only what the lab itself needs. `None`,
-/// and loud, when Debian's engine is not there.
-pub(super) fn debian_tree(walk: &Walk) -> io::Result<Option<PathBuf>> {
+/// Builds a tree with only the lab's own commands, for hosts that run Debian's engine. Prints a
+/// notice and returns `None` if that engine is not installed.
+pub(super) fn debian_tree(runner: &Walk) -> io::Result<Option<PathBuf>> {
     if !Path::new("/usr/sbin/corosync").exists() {
         println!("SKIPPED: Debian's corosync is not installed here, so NO mixed ring is tested");
         println!("         (apt-get install corosync, with a policy-rc.d that forbids starts)");
         return Ok(None);
     }
-    let debian = walk.lab.shared().join("debian");
+    let debian = runner.lab.shared().join("debian");
     fs::create_dir_all(debian.join("usr/bin"))?;
-    fs::copy(walk.lab.tree(1).join("usr/bin/quorate"), debian.join("usr/bin/quorate"))?;
+    fs::copy(runner.lab.tree(1).join("usr/bin/quorate"), debian.join("usr/bin/quorate"))?;
     Ok(Some(debian))
 }
 
-fn rings(walk: &mut Walk, wish: &Wish, ours: &Path, debian: &Path) -> io::Result<()> {
-    type Plot = fn(&mut Ring<'_>, &Wish) -> Result<(), String>;
-    let mut plots: Vec<(String, &Transport, &[usize], Plot)> = Vec::new();
+fn rings(runner: &mut Walk, settings: &Settings, ours: &Path, debian: &Path) -> io::Result<()> {
+    type Case = fn(&mut Ring<'_>, &Settings) -> Result<(), String>;
+    let mut cases: Vec<(String, &Transport, &[usize], Case)> = Vec::new();
     for transport in &TRANSPORTS {
         for nodes in [&[2][..], &[1, 3]] {
             let name = format!("{}, {} of ours + {}", transport.name, nodes.len(), 3 - nodes.len());
-            plots.push((name, transport, nodes, kills_and_parts));
+            cases.push((name, transport, nodes, power_cuts_and_partition));
         }
     }
-    plots.push(("rolling replacement on knet".into(), &TRANSPORTS[3], &[], replace));
-    plots.push(("rolling replacement on udpu".into(), &TRANSPORTS[1], &[], replace));
-    plots.push(("random faults on knet".into(), &TRANSPORTS[3], &[1, 3], storm::run));
-    plots.push(("random faults on udpu".into(), &TRANSPORTS[1], &[2], storm::run));
-    for (name, transport, nodes, plot) in plots {
-        if !name.contains(&wish.only) {
+    cases.push(("rolling replacement on knet".into(), &TRANSPORTS[3], &[], replace));
+    cases.push(("rolling replacement on udpu".into(), &TRANSPORTS[1], &[], replace));
+    cases.push(("random faults on knet".into(), &TRANSPORTS[3], &[1, 3], storm::run));
+    cases.push(("random faults on udpu".into(), &TRANSPORTS[1], &[2], storm::run));
+    for (name, transport, nodes, case) in cases {
+        if !name.contains(&settings.only) {
             continue;
         }
-        walk.lab.set_weather(None);
-        let mut ring = Ring::new(walk, transport, nodes, ours, debian)?;
-        let result = plot(&mut ring, wish).and_then(|()| ring.judge());
+        runner.lab.set_impairment(None);
+        let mut ring = Ring::new(runner, transport, nodes, ours, debian)?;
+        let result = case(&mut ring, settings).and_then(|()| ring.verify());
         let result = match result {
             Ok(text) => {
                 println!("     {text}");
@@ -124,23 +123,23 @@ fn rings(walk: &mut Walk, wish: &Wish, ours: &Path, debian: &Path) -> io::Result
             }
             Err(why) => Err(format!("{why}\n{}", ring.logs(&name))),
         };
-        walk.verdict(&name, result);
+        runner.verdict(&name, result);
     }
     Ok(())
 }
 
-/// Three hosts, their engines and their talkers.
+/// Three hosts, each with an engine and a test client.
 pub(super) struct Ring<'a> {
-    pub walk: &'a mut Walk,
+    pub runner: &'a mut Walk,
     transport: &'a Transport,
     ours: &'a Path,
-    /// Where the talkers write.
+    /// Where the clients write their records.
     dir: PathBuf,
-    /// Which engine was there in each thousand of lives.
+    /// The engine used for each block of incarnation numbers.
     is_debian: Vec<bool>,
 }
 
-/// What a talker says of itself.
+/// The content of a client's status file.
 #[derive(Clone, Copy)]
 struct Status {
     own: usize,
@@ -150,48 +149,50 @@ struct Status {
 impl<'a> Ring<'a> {
     /// Three hosts, those of `nodes` with our engine, all off.
     fn new(
-        walk: &'a mut Walk,
+        runner: &'a mut Walk,
         transport: &'a Transport,
         nodes: &[usize],
         ours: &'a Path,
         debian: &'a Path,
     ) -> io::Result<Ring<'a>> {
-        let dir = walk.lab.shared().join("talk");
+        let dir = runner.lab.shared().join("talk");
         match fs::remove_dir_all(&dir) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => fs::create_dir(&dir)?,
         }
         for n in 1..=3 {
-            walk.lab.reset(n, &conf(transport))?;
+            runner.lab.reset(n, &conf(transport))?;
             let is_ours = nodes.contains(&n);
-            walk.lab.set_tree(n, if is_ours { ours } else { debian }, is_ours);
+            runner.lab.set_tree(n, if is_ours { ours } else { debian }, is_ours);
         }
-        Ok(Ring { walk, transport, ours, dir, is_debian: vec![false] })
+        Ok(Ring { runner, transport, ours, dir, is_debian: vec![false] })
     }
 
-    /// Power, engine and talker. The talker's first `burst` messages come as fast as they go.
+    /// Starts a host, its engine and its client. The first `burst` messages are sent at full speed.
     pub fn switch_on(&mut self, n: usize, burst: usize, members: usize) -> Result<(), String> {
         (|| {
-            let lab = &mut self.walk.lab;
+            let lab = &mut self.runner.lab;
             lab.power_on(n)?;
             if self.transport.links > 1 {
                 lab.second_cable(n)?;
             }
             fs::write(lab.host(n).disk().join("etc/corosync/authkey"), KEY)?;
             lab.start_engine(n)?;
-            let life = self.is_debian.len() * LIVES;
+            let incarnation = self.is_debian.len() * INCARNATIONS_PER_START;
             self.is_debian.push(lab.tree(n) != self.ours);
-            let (life, burst, members) = (life.to_string(), burst.to_string(), members.to_string());
-            let words = ["quorate", "lab-talk", "/run/lab/talk", &life, &burst, &members, RATE];
+            let (incarnation, burst, members) =
+                (incarnation.to_string(), burst.to_string(), members.to_string());
+            let words =
+                ["quorate", "lab-talk", "/run/lab/talk", &incarnation, &burst, &members, RATE];
             lab.start(n, &words, "/var/log/talk.out")
         })()
         .map_err(|error: io::Error| format!("switching on host {n}: {error}"))
     }
 
     pub fn switch_off(&mut self, n: usize) -> Result<(), String> {
-        let off = self.walk.lab.power_off(n);
+        let off = self.runner.lab.power_off(n);
         off.map_err(|error| format!("switching off host {n}: {error}"))?;
-        // What it said last is not what it says.
+        // Remove the stale status file.
         match fs::remove_file(self.dir.join(format!("status.{n}"))) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.to_string()),
             _ => Ok(()),
@@ -200,14 +201,14 @@ impl<'a> Ring<'a> {
 
     /// Cuts a host off from the others.
     pub fn part(&mut self, n: usize) -> Result<(), String> {
-        let lab = &mut self.walk.lab;
+        let lab = &mut self.runner.lab;
         let second = if self.transport.links > 1 { lab.plug_link(n, 1, false) } else { Ok(()) };
         second.and_then(|()| lab.partition(&[n])).map_err(|error| format!("partition: {error}"))
     }
 
-    /// One network again.
+    /// Heals the partition.
     pub fn merge(&mut self, n: usize) -> Result<(), String> {
-        let lab = &mut self.walk.lab;
+        let lab = &mut self.runner.lab;
         let second = if self.transport.links > 1 { lab.plug_link(n, 1, true) } else { Ok(()) };
         second.and_then(|()| lab.heal()).map_err(|error| format!("heal: {error}"))
     }
@@ -219,10 +220,15 @@ impl<'a> Ring<'a> {
         Some(Status { own, members })
     }
 
-    /// Waits until these hosts' talkers see so many members.
-    pub fn see(&self, what: &str, hosts: &[usize], members: usize) -> Result<(), String> {
+    /// Waits until the clients on these hosts see the given number of members.
+    pub fn wait_for_members(
+        &self,
+        what: &str,
+        hosts: &[usize],
+        members: usize,
+    ) -> Result<(), String> {
         let sees = |n: &usize| self.status(*n).is_some_and(|status| status.members == members);
-        wait_until(PATIENCE, || hosts.iter().all(sees)).map(|_| ()).ok_or_else(|| {
+        wait_until(TIMEOUT, || hosts.iter().all(sees)).map(|_| ()).ok_or_else(|| {
             let seen: Vec<String> = hosts
                 .iter()
                 .map(|n| {
@@ -234,17 +240,17 @@ impl<'a> Ring<'a> {
         })
     }
 
-    /// All three on, `burst` messages from each exchanged.
+    /// Starts all hosts and waits until each has sent `burst` messages.
     pub fn begin(&mut self, burst: usize) -> Result<(), String> {
         for n in 1..=3 {
             self.switch_on(n, burst, 3)?;
         }
-        self.see("the ring forms", &[1, 2, 3], 3)?;
-        // As long as it goes on.
+        self.wait_for_members("the ring forms", &[1, 2, 3], 3)?;
+        // Keep waiting as long as there is progress.
         let mut last = 0;
         loop {
             let own = |n: usize| self.status(n).map_or(0, |status| status.own);
-            if wait_until(PATIENCE, || (1..=3).all(|n| own(n) >= burst)).is_some() {
+            if wait_until(TIMEOUT, || (1..=3).all(|n| own(n) >= burst)).is_some() {
                 return Ok(());
             }
             let sum = (1..=3).map(own).sum();
@@ -255,12 +261,12 @@ impl<'a> Ring<'a> {
         }
     }
 
-    /// Ends the talkers, reads their records, checks them; what there was, in numbers.
-    fn judge(&mut self) -> Result<String, String> {
-        self.see("at the end", &[1, 2, 3], 3)?;
+    /// Stops the clients, checks their records, and returns statistics.
+    fn verify(&mut self) -> Result<String, String> {
+        self.wait_for_members("at the end", &[1, 2, 3], 3)?;
         fs::write(self.dir.join("stop"), "").map_err(|error| error.to_string())?;
         let mut records = Vec::new();
-        wait_until(PATIENCE, || {
+        wait_until(TIMEOUT, || {
             records = self.records().unwrap_or_default();
             records.iter().filter(|record| record.ended.is_some()).count() == 3
         });
@@ -270,7 +276,7 @@ impl<'a> Ring<'a> {
         let (ended, nodes) = (ended.clone().count(), ended.map(|r| r.node).collect::<Vec<_>>());
         if ended != 3 {
             let found = found.join("\n");
-            return Err(format!("talkers ended in order: {nodes:?}, not all three\n{found}"));
+            return Err(format!("clients that exited cleanly: {nodes:?}, not all three\n{found}"));
         }
         if !found.is_empty() {
             return Err(found.join("\n"));
@@ -291,38 +297,39 @@ impl<'a> Ring<'a> {
     }
 
     fn records(&self) -> Result<Vec<Record>, String> {
-        let said = |error: io::Error| error.to_string();
+        let output = |error: io::Error| error.to_string();
         let mut records = Vec::new();
-        for entry in fs::read_dir(&self.dir).map_err(said)? {
-            let entry = entry.map_err(said)?;
+        for entry in fs::read_dir(&self.dir).map_err(output)? {
+            let entry = entry.map_err(output)?;
             let name = entry.file_name().to_string_lossy().into_owned();
             if name.starts_with("record.") {
-                let text = fs::read_to_string(entry.path()).map_err(said)?;
+                let text = fs::read_to_string(entry.path()).map_err(output)?;
                 let mut record = Record::parse(&text).map_err(|why| format!("{name}: {why}"))?;
-                let engine = self.is_debian.get(record.life as usize / LIVES);
+                let engine =
+                    self.is_debian.get(record.incarnation as usize / INCARNATIONS_PER_START);
                 record.is_debian = engine.copied().unwrap_or(false);
                 records.push(record);
             }
         }
-        records.sort_by_key(|record| (record.node, record.life));
+        records.sort_by_key(|record| (record.node, record.incarnation));
         Ok(records)
     }
 
-    /// The ends of the engines' logs.
+    /// The last lines of the engines' logs.
     fn logs(&self, name: &str) -> String {
         let mut text = String::new();
         if let Some(dir) = std::env::var_os("QUORATE_MIXED_KEEP") {
             text.push_str(&self.keep(&Path::new(&dir).join(name.replace(['/', ' '], "-"))));
         }
         for n in 1..=3 {
-            let log = self.walk.lab.host(n).disk().join("var/log/corosync.out");
+            let log = self.runner.lab.host(n).disk().join("var/log/corosync.out");
             let log = fs::read_to_string(log).unwrap_or_default();
             text.push_str(&format!("host {n}:\n{}\n", super::tail(&log, 12)));
         }
         text
     }
 
-    /// Records and logs, for whoever looks into it.
+    /// Saves records and logs for debugging.
     fn keep(&self, dir: &Path) -> String {
         let copy = || -> io::Result<()> {
             fs::create_dir_all(dir)?;
@@ -331,7 +338,7 @@ impl<'a> Ring<'a> {
                 fs::copy(entry.path(), dir.join(entry.file_name()))?;
             }
             for n in 1..=3 {
-                let log = self.walk.lab.host(n).disk().join("var/log/corosync.out");
+                let log = self.runner.lab.host(n).disk().join("var/log/corosync.out");
                 fs::copy(log, dir.join(format!("corosync.{n}.log")))?;
             }
             Ok(())
@@ -343,43 +350,43 @@ impl<'a> Ring<'a> {
     }
 }
 
-/// Messages, the power cut of each node, a partition.
-fn kills_and_parts(ring: &mut Ring<'_>, wish: &Wish) -> Result<(), String> {
-    ring.begin(wish.messages.div_ceil(3))?;
+/// Power-cycles each node, then partitions the network, all under load.
+fn power_cuts_and_partition(ring: &mut Ring<'_>, settings: &Settings) -> Result<(), String> {
+    ring.begin(settings.messages.div_ceil(3))?;
     for n in 1..=3 {
         let others: Vec<usize> = (1..=3).filter(|other| *other != n).collect();
         ring.switch_off(n)?;
-        ring.see(&format!("host {n} is switched off"), &others, 2)?;
+        ring.wait_for_members(&format!("host {n} is switched off"), &others, 2)?;
         ring.switch_on(n, 0, 1)?;
-        ring.see(&format!("host {n} comes back"), &[1, 2, 3], 3)?;
+        ring.wait_for_members(&format!("host {n} comes back"), &[1, 2, 3], 3)?;
     }
     ring.part(1)?;
-    ring.see("the network parts", &[2, 3], 2)?;
-    ring.see("the network parts", &[1], 1)?;
+    ring.wait_for_members("the network is partitioned", &[2, 3], 2)?;
+    ring.wait_for_members("the network is partitioned", &[1], 1)?;
     ring.merge(1)?;
-    ring.see("the network is one again", &[1, 2, 3], 3)
+    ring.wait_for_members("the partition heals", &[1, 2, 3], 3)
 }
 
-/// Debian's engines on all nodes become ours, one after the other.
-fn replace(ring: &mut Ring<'_>, wish: &Wish) -> Result<(), String> {
-    ring.begin(wish.messages.div_ceil(3))?;
+/// Replaces Debian's engine with ours, node by node.
+fn replace(ring: &mut Ring<'_>, settings: &Settings) -> Result<(), String> {
+    ring.begin(settings.messages.div_ceil(3))?;
     for n in 1..=3 {
         let others: Vec<usize> = (1..=3).filter(|other| *other != n).collect();
         let end = "kill -TERM $(cat /run/corosync.pid); while pidof corosync; do sleep 0.05; done";
-        let said = ring.walk.lab.sh(n, &format!("timeout 30 sh -c '{end}'"));
-        let said = said.map_err(|error| error.to_string())?;
-        if !said.is_ok() {
-            return Err(format!("the engine of host {n} does not end: {}", said.text));
+        let output = ring.runner.lab.sh(n, &format!("timeout 30 sh -c '{end}'"));
+        let output = output.map_err(|error| error.to_string())?;
+        if !output.is_ok() {
+            return Err(format!("the engine of host {n} does not end: {}", output.text));
         }
-        ring.see(&format!("host {n} leaves"), &others, 2)?;
+        ring.wait_for_members(&format!("host {n} leaves"), &others, 2)?;
         ring.switch_off(n)?;
-        ring.walk.lab.set_tree(n, ring.ours, true);
+        ring.runner.lab.set_tree(n, ring.ours, true);
         ring.switch_on(n, 0, 1)?;
-        ring.see(&format!("host {n} comes back with our engine"), &[1, 2, 3], 3)?;
-        let said = ring.walk.lab.sh(n, "corosync -v");
-        let said = said.map_err(|error| error.to_string())?;
-        if !said.text.contains("Quorate") {
-            return Err(format!("host {n} does not run ours: {}", said.text));
+        ring.wait_for_members(&format!("host {n} comes back with our engine"), &[1, 2, 3], 3)?;
+        let output = ring.runner.lab.sh(n, "corosync -v");
+        let output = output.map_err(|error| error.to_string())?;
+        if !output.text.contains("Quorate") {
+            return Err(format!("host {n} does not run ours: {}", output.text));
         }
     }
     Ok(())

@@ -1,15 +1,14 @@
-//! What one talker saw: the lines that `lab-talk` writes, and the events they stand for.
+//! Parses the event records that `lab-talk` writes.
 //!
-//! A talker whose engine or host died leaves a record that ends anywhere; a last line without its
-//! end is no line.
+//! A record may be truncated if the engine or host died. An incomplete last line is ignored.
 
 use std::fmt;
 
-/// Names a message: its sender, the sender's life, a number that counts from 0 in each life.
+/// Identifies a message by sender, incarnation, and a number that starts at 0 in each incarnation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct MessageId {
     pub node: u32,
-    pub life: u32,
+    pub incarnation: u32,
     pub count: u32,
 }
 
@@ -20,53 +19,65 @@ pub(crate) struct Ring {
     pub seq: u64,
 }
 
-/// Why somebody joined or left the group.
+/// Why a process joined or left the group.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Why {
-    /// By itself: the change has its place among the messages.
-    Itself,
-    /// With its node, when the ring changed.
+pub(crate) enum Cause {
+    /// The process itself joined or left. This event is ordered with the messages.
+    Process,
+    /// Its node joined or left the ring.
     Node,
 }
 
-/// One thing that a talker saw.
+/// An event that a test client received.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Event {
-    /// Who was in the group when this talker came.
-    Present { node: u32, pid: u32 },
-    /// Somebody joined.
-    Joined { node: u32, pid: u32, why: Why },
-    /// Somebody left.
-    Left { node: u32, pid: u32, why: Why },
-    /// A message.
+    /// A process that was already a member when this client joined.
+    Present {
+        node: u32,
+        pid: u32,
+    },
+    Joined {
+        node: u32,
+        pid: u32,
+        why: Cause,
+    },
+    Left {
+        node: u32,
+        pid: u32,
+        why: Cause,
+    },
     Message(MessageId),
-    /// A message that is not what its sender sent.
-    Garbled { node: u32 },
-    /// A membership, after all that belongs to the one before.
-    Ring { ring: Ring, members: Vec<u32> },
+    /// A corrupted message.
+    Garbled {
+        node: u32,
+    },
+    /// A new membership, delivered after all events of the previous one.
+    Ring {
+        ring: Ring,
+        members: Vec<u32>,
+    },
 }
 
-/// One life of one talker.
+/// The events of one incarnation of a client, that is, one connection to the engine.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Record {
     pub node: u32,
-    pub life: u32,
+    pub incarnation: u32,
     pub pid: u32,
     pub events: Vec<Event>,
-    /// Whether its engine was Debian's: see [`super::check`] on what that one forgets.
+    /// Whether the engine was Debian's, for which [`super::check`] tolerates omitted leaves.
     pub is_debian: bool,
-    /// How many messages it had sent when it ended in order; `None` when it was cut off.
+    /// Number of messages sent; `None` unless the client exited cleanly.
     pub ended: Option<u32>,
 }
 
 impl fmt::Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "node {} life {}", self.node, self.life)
+        write!(f, "node {} life {}", self.node, self.incarnation)
     }
 }
 
 impl Record {
-    /// Reads a record.
     pub(crate) fn parse(text: &str) -> Result<Record, String> {
         let mut record = Record::default();
         let whole = text.rfind('\n').map_or("", |end| &text[..end]);
@@ -83,7 +94,7 @@ impl Record {
         let mut id = || number().and_then(|n| u32::try_from(n).ok());
         let event = match kind {
             "me" => {
-                (self.node, self.life, self.pid) = (id()?, id()?, id()?);
+                (self.node, self.incarnation, self.pid) = (id()?, id()?, id()?);
                 return Some(());
             }
             "end" => {
@@ -93,7 +104,7 @@ impl Record {
             "p" => Event::Present { node: id()?, pid: id()? },
             "j" => Event::Joined { node: id()?, pid: id()?, why: why(id()?) },
             "l" => Event::Left { node: id()?, pid: id()?, why: why(id()?) },
-            "m" => Event::Message(MessageId { node: id()?, life: id()?, count: id()? }),
+            "m" => Event::Message(MessageId { node: id()?, incarnation: id()?, count: id()? }),
             "bad" => Event::Garbled { node: id()? },
             "r" => {
                 let ring = Ring { node: id()?, seq: number()? };
@@ -116,8 +127,8 @@ impl Record {
 }
 
 /// 1: by itself, 0: with its node.
-fn why(word: u32) -> Why {
-    if word == 0 { Why::Node } else { Why::Itself }
+fn why(word: u32) -> Cause {
+    if word == 0 { Cause::Node } else { Cause::Process }
 }
 
 #[cfg(test)]
@@ -129,20 +140,23 @@ mod tests {
         let text =
             "me 1 2000 77\np 2 9\nj 1 77 1\nr 1 8 1 2\nm 2 0 5\nbad 2\nl 2 9 0\nend 3\nm 1 20";
         let record = Record::parse(text).unwrap();
-        assert_eq!((record.node, record.life, record.pid, record.ended), (1, 2000, 77, Some(3)));
+        assert_eq!(
+            (record.node, record.incarnation, record.pid, record.ended),
+            (1, 2000, 77, Some(3))
+        );
         let expected = [
             Event::Present { node: 2, pid: 9 },
-            Event::Joined { node: 1, pid: 77, why: Why::Itself },
+            Event::Joined { node: 1, pid: 77, why: Cause::Process },
             Event::Ring { ring: Ring { node: 1, seq: 8 }, members: vec![1, 2] },
-            Event::Message(MessageId { node: 2, life: 0, count: 5 }),
+            Event::Message(MessageId { node: 2, incarnation: 0, count: 5 }),
             Event::Garbled { node: 2 },
-            Event::Left { node: 2, pid: 9, why: Why::Node },
+            Event::Left { node: 2, pid: 9, why: Cause::Node },
         ];
         assert_eq!(record.events, expected);
     }
 
     #[test]
-    fn what_is_no_record_is_refused() {
+    fn invalid_records_are_rejected() {
         for text in ["m 1 2\n", "x\n", "m 1 2 99999999999\n", "r 1\n", "r 1 2 x\n", "\n\n"] {
             assert!(Record::parse(text).is_err(), "{text:?}");
         }

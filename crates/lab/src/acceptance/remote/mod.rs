@@ -1,8 +1,8 @@
 //! Remote nodes and guests: hosts that run resources without being members of the cluster. Two hosts
 //! are the cluster, the third runs the remote node's daemon alone.
 //!
-//! First all of it is ours ([`ours`], [`fenced`]), then parts of it are Debian's ([`debian`]). Containers
-//! are a scenario of their own ([`bundles`]).
+//! [`ours`] and [`fenced`] use only our daemons; [`debian`] mixes them with Debian's. Containers
+//! have a separate scenario, [`bundles`].
 
 pub(super) mod bundles;
 mod debian;
@@ -14,15 +14,14 @@ use std::io;
 use super::{MODERN_CONF, Walk};
 
 /// The host outside of the cluster.
-const FAR: usize = 3;
+const REMOTE_HOST: usize = 3;
 
-/// What it runs.
 const DAEMON: &str = "/usr/sbin/pacemaker-remoted";
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
-    ours::run(walk)?;
-    fenced::run(walk)?;
-    debian::run(walk)
+pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+    ours::run(runner)?;
+    fenced::run(runner)?;
+    debian::run(runner)
 }
 
 /// The modern configuration without its third node.
@@ -34,22 +33,22 @@ fn two_nodes() -> String {
         .replace("quorum {\n", "quorum {\n    two_node: 1\n    wait_for_all: 0\n")
 }
 
-/// Hosts that are on, with the same key, and run nothing.
-fn hosts_with_a_key(walk: &mut Walk) -> io::Result<()> {
+/// Powers the hosts on with a shared key, without starting daemons.
+fn hosts_with_a_key(runner: &mut Walk) -> io::Result<()> {
     for n in 1..=3 {
-        walk.lab.power_on(n)?;
-        bring_key(walk, n, "a key for tests, of no secrecy at all")?;
+        runner.lab.power_on(n)?;
+        install_key(runner, n, "a key for tests, of no secrecy at all")?;
     }
     Ok(())
 }
 
-fn bring_key(walk: &Walk, n: usize, key: &str) -> io::Result<()> {
-    let folder = walk.lab.host(n).disk().join("etc/pacemaker");
+fn install_key(runner: &Walk, n: usize, key: &str) -> io::Result<()> {
+    let folder = runner.lab.host(n).disk().join("etc/pacemaker");
     std::fs::create_dir_all(&folder)?;
     std::fs::write(folder.join("authkey"), key)
 }
 
 /// Starts the remote node's daemon.
-fn start_far(walk: &Walk, program: &str) -> io::Result<()> {
-    walk.lab.start(FAR, &[program], "/var/log/pacemaker-remoted.out")
+fn start_remoted(runner: &Walk, program: &str) -> io::Result<()> {
+    runner.lab.start(REMOTE_HOST, &[program], "/var/log/pacemaker-remoted.out")
 }

@@ -1,13 +1,13 @@
-//! From an old release over ours to the newest, node by node, while the cluster works.
+//! Tests a rolling upgrade from an old Pacemaker to Quorate, and then to the newest Pacemaker.
 
 use std::io;
 
-use super::{Cluster, PATIENCE, Role, document};
+use super::{Cluster, Role, TIMEOUT, document};
 
-/// Sets an attribute each second, for about as long as a node is replaced.
+/// Sets an attribute every second, for about as long as replacing a node takes.
 const LOAD: &str = "for i in $(seq 40); do timeout 20 attrd_updater -n load -U $i; sleep 1; done";
 
-/// Stops a node in order, gives it these programs, and starts it: the others must go on as before.
+/// Stops a node cleanly, replaces its software and restarts it. The other nodes must be unaffected.
 pub(super) fn replace(
     cluster: &mut Cluster<'_>,
     what: &str,
@@ -15,7 +15,7 @@ pub(super) fn replace(
     role: Role,
 ) -> io::Result<()> {
     let others: Vec<usize> = (1..=3).filter(|other| *other != n).collect();
-    let before = document::operations(&cluster.walk.lab, others[0], &others);
+    let before = document::operations(&cluster.runner.lab, others[0], &others);
     cluster.stop(n)?;
     cluster.set(n, role, false)?;
     cluster.start(n)?;
@@ -27,7 +27,7 @@ pub(super) fn replace(
 
 pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     if cluster.newest.is_none() {
-        println!("SKIPPED: the newest release is not there, so NO cluster goes over ours to it");
+        println!("SKIPPED: the newest release is not there, so NO rolling upgrade is tested");
         return Ok(());
     }
     for n in 1..=3 {
@@ -41,20 +41,23 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     {
         for n in 1..=3 {
             let other = if n == 1 { 2 } else { 1 };
-            cluster.walk.lab.start(other, &["/bin/sh", "-c", LOAD], "/var/log/load.out")?;
+            cluster.runner.lab.start(other, &["/bin/sh", "-c", LOAD], "/var/log/load.out")?;
             replace(cluster, what, n, role)?;
             if role == Role::Ours {
                 let set = format!("crm_feature_set=\"{}\"", cluster.system.set);
                 cluster
-                    .walk
+                    .runner
                     .step("  the old release could still return", n, "cibadmin --query | head -n 1")
                     .has(&[&set, "pacemaker-3.9"])
                     .check();
             }
-            cluster.walk.step("  a resource moves", other, "crm_resource --move -r quote").check();
+            cluster
+                .runner
+                .step("  a resource moves", other, "crm_resource --move -r quote")
+                .check();
             cluster.wait_until_idle(other);
             cluster
-                .walk
+                .runner
                 .step("  its ban is cleared", other, "crm_resource --clear -r quote")
                 .check();
         }
@@ -62,17 +65,17 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     cluster.nothing_fenced();
     let line = "cibadmin --upgrade --force && cibadmin --query | head -n 1";
     cluster
-        .walk
+        .runner
         .step("the CIB is upgraded at the end", 1, line)
         .has(&["pacemaker-4.0"])
         .within(60)
         .check();
     let set = cluster.newest.map_or("", |newest| newest.set.as_str());
     cluster
-        .walk
+        .runner
         .step("  and has the newest feature set", 1, "cibadmin --query | head -n 1")
         .has(&[&format!("crm_feature_set=\"{set}\"")])
-        .within(PATIENCE)
+        .within(TIMEOUT)
         .check();
     Ok(())
 }
