@@ -50,7 +50,7 @@ static void restarts(int policy)
 	unsigned instance = 0;
 	char data[16] = "";
 	size_t size = 0;
-	CALL(sam_initialize(500, policy));
+	CALL(sam_initialize(2000, policy));
 	CALL(sam_data_store("kept data", 10));
 	CALL(sam_register(&instance));
 	printf("instance %u\n", instance);
