@@ -149,7 +149,7 @@ fn configuration(runner: &mut Walk) {
     let conf = "/etc/corosync/corosync.conf";
     runner
         .step("what the engine would refuse is refused", 1, &crm("corosync set totem.token soon"))
-        .has(&["stays as it was*totem.token*expected to be integer"])
+        .has(&["was not changed*totem.token*expected to be integer"])
         .fails()
         .check();
     let line = format!("chmod 640 {conf} && {}", crm("corosync set totem.token 2500"));
