@@ -1,6 +1,6 @@
 //! Reads and changes permanent and transient node attributes.
 
-use cib::Rc;
+use cib::ResultCode;
 use pacemaker_client::attrd::{Attrd, Update, Which};
 use regex_lite::Regex;
 
@@ -64,7 +64,7 @@ impl Attributes {
     pub fn get(&mut self, name: &str) -> Result<Vec<Found>, AttributeError> {
         let found = nvpairs::find(&mut self.source, &self.section, &named(name));
         match found.map_err(AttributeError::Cib)? {
-            none if none.is_empty() => Err(AttributeError::Cib(Rc::ENXIO)),
+            none if none.is_empty() => Err(AttributeError::Cib(ResultCode::ENXIO)),
             found => Ok(found),
         }
     }

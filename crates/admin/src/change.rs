@@ -3,7 +3,7 @@
 //! A commit reads the CIB, merges the change into it ([`cib::merge`]), and sends a patch that
 //! applies only to the version it read. If another client wrote first, the commit is retried.
 
-use cib::Rc;
+use cib::ResultCode;
 use cib::merge::{self, Conflict};
 use xml::Element;
 
@@ -48,11 +48,11 @@ pub enum CommitError {
 impl CibStore for Source {
     fn read(&mut self) -> Result<Element, String> {
         let query = Call { op: "cib_query", options: call::SCOPE_LOCAL, ..Call::default() };
-        let failed = |rc: Rc| format!("cannot read the CIB: {rc}");
+        let failed = |rc: ResultCode| format!("cannot read the CIB: {rc}");
         let answer = self.call(&query).map_err(failed)?;
         match (answer.rc, answer.output) {
-            (Rc::OK, Some(cib)) => Ok(cib),
-            (Rc::OK, None) => {
+            (ResultCode::OK, Some(cib)) => Ok(cib),
+            (ResultCode::OK, None) => {
                 Err("cannot read the CIB: the CIB manager sent an empty reply".into())
             }
             (rc, _) => Err(failed(rc)),
@@ -62,8 +62,8 @@ impl CibStore for Source {
     fn patch(&mut self, patch: &Element) -> Result<(), PatchError> {
         let call = Call { op: "cib_apply_diff", data: Some(patch), ..Call::default() };
         match self.call(&call).map_or_else(|rc| rc, |answer| answer.rc) {
-            Rc::OK => Ok(()),
-            Rc::OLD_DATA => Err(PatchError::Outdated),
+            ResultCode::OK => Ok(()),
+            ResultCode::OLD_DATA => Err(PatchError::Outdated),
             rc => Err(PatchError::Other(rc.to_string())),
         }
     }

@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use cib::Rc;
+use cib::ResultCode;
 use pacemaker_client::attrd::Attrd;
 use pacemaker_client::controld::Controld;
 use scheduler::ids::{NodeIx, RscIx};
@@ -170,7 +170,7 @@ fn to_admin_error(error: nvpairs::AttributeError) -> AdminError {
         nvpairs::AttributeError::Cib(rc) | nvpairs::AttributeError::Refused(rc) => {
             AdminError::CleanupFailed(rc)
         }
-        _ => AdminError::CleanupFailed(Rc::ENXIO),
+        _ => AdminError::CleanupFailed(ResultCode::ENXIO),
     }
 }
 

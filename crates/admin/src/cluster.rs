@@ -3,7 +3,7 @@
 use std::fmt::{self, Display};
 use std::sync::Arc;
 
-use cib::Rc;
+use cib::ResultCode;
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{Role, Variant};
 use status::View;
@@ -162,7 +162,7 @@ impl Cluster {
     /// Performs a CIB operation. Any result other than OK is an error.
     pub fn change(&mut self, call: &Call<'_>) -> Result<(), AdminError> {
         let answer = self.source.call(call).map_err(AdminError::Refused)?;
-        if answer.rc == Rc::OK { Ok(()) } else { Err(AdminError::Refused(answer.rc)) }
+        if answer.rc == ResultCode::OK { Ok(()) } else { Err(AdminError::Refused(answer.rc)) }
     }
 }
 

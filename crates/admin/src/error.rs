@@ -1,18 +1,18 @@
 //! Errors of administrative operations, with their messages and exit statuses.
 
 use base::CrmExit;
-use cib::Rc;
+use cib::ResultCode;
 
 /// Why an operation failed. Steps completed before the failure were reported as progress.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AdminError {
     #[error("Could not connect to the CIB: {0}")]
-    NoCib(Rc),
+    NoCib(ResultCode),
     #[error("Could not obtain the current CIB: {0}")]
-    ReadFailed(Rc),
+    ReadFailed(ResultCode),
     /// A request failed and changed nothing.
     #[error("{0}")]
-    Refused(Rc),
+    Refused(ResultCode),
     #[error("Resource '{0}' not found")]
     NoResource(String),
     #[error("Node '{0}' not found")]
@@ -39,14 +39,14 @@ pub enum AdminError {
     #[error("'{0}' is already running on {1}")]
     AlreadyOnNode(String, String),
     #[error("Error connecting to the controller: {0}")]
-    NoController(Rc),
+    NoController(ResultCode),
     #[error("{0}")]
-    ControllerRequestFailed(Rc),
+    ControllerRequestFailed(ResultCode),
     #[error("Aborting because no messages received in {0} seconds")]
     NoReply(u64),
     /// The attribute manager did not clear the fail counts.
     #[error("Unable to clean up resource history: {0}")]
-    CleanupFailed(Rc),
+    CleanupFailed(ResultCode),
     #[error("{resource} is not running{} and so cannot be restarted", on_node(.node.as_deref()))]
     NotRunning {
         resource: String,

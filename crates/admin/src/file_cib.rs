@@ -9,7 +9,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use cib::Rc;
+use cib::ResultCode;
 use cib::operation::{Op, call};
 use cib::request::{self, Request};
 use pacemaker_client::account;
@@ -33,7 +33,7 @@ impl FileCib {
     /// # Errors
     /// `ENXIO` if the file does not exist. `SCHEMA_VALIDATION` if it is unreadable or not a CIB;
     /// the reason is printed to stderr.
-    pub fn open(path: &str) -> Result<FileCib, Rc> {
+    pub fn open(path: &str) -> Result<FileCib, ResultCode> {
         if path == "-" {
             let text =
                 source::read_stdin().map_err(|error| unreadable(Path::new("stdin"), &error))?;
@@ -57,8 +57,8 @@ impl FileCib {
     /// # Errors
     /// The file cannot be written; the reason is printed to stderr. The result of the operation
     /// itself is in the reply.
-    pub fn call(&mut self, call: &Call<'_>, user: Option<&str>) -> Result<Reply, Rc> {
-        let Some(op) = Op::parse(call.op) else { return Err(Rc::EOPNOTSUPP) };
+    pub fn call(&mut self, call: &Call<'_>, user: Option<&str>) -> Result<Reply, ResultCode> {
+        let Some(op) = Op::parse(call.op) else { return Err(ResultCode::EOPNOTSUPP) };
         let is_read_only = !op.modifies() || call.options & call::DRYRUN != 0;
         let mut open = match &self.path {
             Some(path) if !is_read_only && !is_live(path) => {
@@ -84,7 +84,7 @@ impl FileCib {
         };
         let outcome = request::perform(&self.document, op, &request);
         let rc = outcome.rc;
-        if let (Rc::OK, Some(mut document), false) = (rc, outcome.document, is_read_only) {
+        if let (ResultCode::OK, Some(mut document), false) = (rc, outcome.document, is_read_only) {
             if op == Op::Upgrade {
                 crate::log::schema_upgrade(&outcome.upgrade_steps, &document);
             }
@@ -104,36 +104,36 @@ impl FileCib {
     }
 }
 
-fn unreadable(path: &Path, error: &io::Error) -> Rc {
+fn unreadable(path: &Path, error: &io::Error) -> ResultCode {
     if error.kind() == io::ErrorKind::NotFound {
         // Print nothing: the caller may only be testing whether the file exists.
-        return Rc::ENXIO;
+        return ResultCode::ENXIO;
     }
     print_error(&format!("Cannot read {}: {}", path.display(), reason(error)));
-    Rc::SCHEMA_VALIDATION
+    ResultCode::SCHEMA_VALIDATION
 }
 
-fn unwritable(path: &Path, error: &io::Error) -> Rc {
+fn unwritable(path: &Path, error: &io::Error) -> ResultCode {
     print_error(&format!("Cannot write {}: {}", path.display(), reason(error)));
-    Rc::of_io(error)
+    ResultCode::of_io(error)
 }
 
 /// The error text without the "(os error N)" suffix.
 fn reason(error: &io::Error) -> String {
     error
         .raw_os_error()
-        .map_or_else(|| error.to_string(), |errno| Rc::from_standard(errno).description())
+        .map_or_else(|| error.to_string(), |errno| ResultCode::from_standard(errno).description())
 }
 
-fn parsed(path: &Path, bytes: Vec<u8>) -> Result<Arc<Element>, Rc> {
+fn parsed(path: &Path, bytes: Vec<u8>) -> Result<Arc<Element>, ResultCode> {
     let text = source::decode_file(path, bytes).map_err(|error| unreadable(path, &error))?;
     document_of(path, &text)
 }
 
-fn document_of(path: &Path, text: &str) -> Result<Arc<Element>, Rc> {
+fn document_of(path: &Path, text: &str) -> Result<Arc<Element>, ResultCode> {
     let no_document = |why: String| {
         print_error(&format!("{}: {why}", path.display()));
-        Rc::SCHEMA_VALIDATION
+        ResultCode::SCHEMA_VALIDATION
     };
     let mut document =
         xml::parse(text).map_err(|error| no_document(format!("not well-formed: {error}")))?;
@@ -154,7 +154,7 @@ fn is_live(path: &Path) -> bool {
 
 /// Saves a CIB so that a crash leaves either the old or the new content. Updates the signature file
 /// if one exists. Errors are also printed to stderr.
-pub fn save(path: &Path, document: &Element) -> Result<(), Rc> {
+pub fn save(path: &Path, document: &Element) -> Result<(), ResultCode> {
     if is_live(path) {
         return save_live(path, document);
     }
@@ -171,7 +171,7 @@ pub fn save(path: &Path, document: &Element) -> Result<(), Rc> {
     }
 }
 
-fn write_into(open: &mut LockedFile, path: &Path, document: &Element) -> Result<(), Rc> {
+fn write_into(open: &mut LockedFile, path: &Path, document: &Element) -> Result<(), ResultCode> {
     source::encode_file(path, document.to_pretty())
         .and_then(|bytes| open.replace(&bytes))
         .and_then(|()| sign(path, document))
@@ -195,7 +195,7 @@ fn sign(path: &Path, document: &Element) -> io::Result<()> {
 
 /// Writes the CIB manager's own file as it would: signed, owned by the daemon user, and with a
 /// backup of the previous version.
-fn save_live(path: &Path, document: &Element) -> Result<(), Rc> {
+fn save_live(path: &Path, document: &Element) -> Result<(), ResultCode> {
     let store = cib::store::Store::new(cib::store::DIRECTORY.path(), account::daemon_ids());
     store.write(document, &status::clock::ctime(status::clock::now())).map_err(|error| {
         print_error(&format!("Cannot write {}: {error}", path.display()));

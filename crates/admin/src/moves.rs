@@ -2,7 +2,7 @@
 //! Source: `spec/cli-pacemaker.md` §8.2.
 
 use base::dates::{DateTime, Duration};
-use cib::Rc;
+use cib::ResultCode;
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::Variant;
 use status::clock;
@@ -185,7 +185,7 @@ fn put(cluster: &mut Cluster, op: &str, data: &Element) -> Result<(), AdminError
     let options = if op == "cib_modify" { call::CAN_CREATE } else { 0 };
     let call = Call { op, section: Some("constraints"), data: Some(data), options, host: None };
     match cluster.change(&call) {
-        Err(AdminError::Refused(Rc::ENXIO)) if op == "cib_delete" => Ok(()),
+        Err(AdminError::Refused(ResultCode::ENXIO)) if op == "cib_delete" => Ok(()),
         result => result,
     }
 }

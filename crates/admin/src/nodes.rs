@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cib::Rc;
+use cib::ResultCode;
 use pacemaker_client::attrd::Attrd;
 use pacemaker_client::client::{Client, ClientError};
 use pacemaker_client::controld::Controld;
@@ -37,7 +37,7 @@ pub struct Node {
 }
 
 /// The local node's name, from a resource agent's environment or else from the controller.
-pub fn local_name() -> Result<String, Rc> {
+pub fn local_name() -> Result<String, ResultCode> {
     for variable in ["OCF_RESKEY_CRM_meta_on_node", "OCF_RESKEY_CRM_meta_on_node_uuid"] {
         if let Ok(name) = std::env::var(variable)
             && !name.is_empty()
@@ -48,7 +48,7 @@ pub fn local_name() -> Result<String, Rc> {
     let info = Controld::connect_patiently("crm_node", STARTUP_TIMEOUT)
         .and_then(|mut controller| controller.node_info(None, None, TIMEOUT))
         .map_err(result_code)?;
-    info.uname.ok_or(Rc::ENXIO)
+    info.uname.ok_or(ResultCode::ENXIO)
 }
 
 /// The node that corresponds to this host.
@@ -112,9 +112,9 @@ pub fn find<'a>(nodes: &'a [Node], name: &str) -> Option<&'a Node> {
 }
 
 /// Reads the CIB and looks up a node with [`find`].
-pub fn of_name(source: &mut Source, name: &str) -> Result<Option<Node>, Rc> {
+pub fn of_name(source: &mut Source, name: &str) -> Result<Option<Node>, ResultCode> {
     let answer = source.call(&Call { op: "cib_query", ..Call::default() })?;
-    if answer.rc != Rc::OK {
+    if answer.rc != ResultCode::OK {
         return Err(answer.rc);
     }
     let Some(cib) = answer.output else { return Ok(None) };
@@ -135,7 +135,7 @@ pub fn purge(location: &CibLocation, tool: &'static str, name: &str) -> Result<(
         let call =
             Call { op: "cib_delete", section: Some(section), data: Some(&data), ..Call::default() };
         let answer = source.call(&call).map_err(AdminError::Refused)?;
-        if !matches!(answer.rc, Rc::OK | Rc::ENXIO) {
+        if !matches!(answer.rc, ResultCode::OK | ResultCode::ENXIO) {
             return Err(AdminError::Refused(answer.rc));
         }
     }

@@ -5,7 +5,7 @@
 
 use base::CrmExit;
 use base::text::shown;
-use cib::Rc;
+use cib::ResultCode;
 use regex_lite::Regex;
 use xml::Element;
 
@@ -173,26 +173,34 @@ impl Section {
 
 /// Returns the selected pairs in document order, including those nested deeper in a set. A missing
 /// section counts as empty.
-pub fn find(source: &mut Source, section: &Section, selector: &Selector) -> Result<Vec<Found>, Rc> {
+pub fn find(
+    source: &mut Source,
+    section: &Section,
+    selector: &Selector,
+) -> Result<Vec<Found>, ResultCode> {
     let answer = source.call(&Call {
         op: "cib_query",
         section: Some(section.cib_section()),
         ..Call::default()
     })?;
     match answer.rc {
-        Rc::OK => {}
-        Rc::ENXIO => return Ok(Vec::new()),
+        ResultCode::OK => {}
+        ResultCode::ENXIO => return Ok(Vec::new()),
         other => return Err(other),
     }
     let Some(whole) = answer.output else { return Ok(Vec::new()) };
     select(&whole, section, selector)
 }
 
-fn select(whole: &Element, section: &Section, selector: &Selector) -> Result<Vec<Found>, Rc> {
+fn select(
+    whole: &Element,
+    section: &Section,
+    selector: &Selector,
+) -> Result<Vec<Found>, ResultCode> {
     let pattern = match &selector.pattern {
         Some(pattern) => Some(Regex::new(pattern).map_err(|error| {
             print_error(&format!("invalid regular expression `{pattern}`: {error}"));
-            Rc::ENXIO
+            ResultCode::ENXIO
         })?),
         None => None,
     };
@@ -226,15 +234,15 @@ pub enum AttributeError {
     #[error("several attributes match; select one by its id")]
     Several(Vec<Found>),
     #[error("Could not connect to the CIB: {0}")]
-    NoCib(Rc),
+    NoCib(ResultCode),
     /// Reading the CIB or updating the attribute manager failed.
     #[error("Error performing operation: {0}")]
-    Cib(Rc),
+    Cib(ResultCode),
     /// The CIB manager rejected the change.
     #[error("Error performing operation: {0}")]
-    Refused(Rc),
+    Refused(ResultCode),
     #[error("Could not get local node name: {0}")]
-    NoLocalName(Rc),
+    NoLocalName(ResultCode),
     #[error("Could not map name={0} to a UUID")]
     NoNode(String),
 }
@@ -270,8 +278,8 @@ pub fn set(
     if matches.is_empty() {
         let name = match (&selector.name, &selector.pattern) {
             (Some(name), _) => name.clone(),
-            (None, Some(_)) => return Err(AttributeError::Cib(Rc::ENXIO)),
-            (None, None) => return Err(AttributeError::Cib(Rc::EINVAL)),
+            (None, Some(_)) => return Err(AttributeError::Cib(ResultCode::ENXIO)),
+            (None, None) => return Err(AttributeError::Cib(ResultCode::EINVAL)),
         };
         let set = selector.set.clone().unwrap_or_else(|| section.default_set());
         let id = selector.id.clone().unwrap_or_else(|| sanitized_id(&format!("{set}-{name}")));
@@ -292,7 +300,7 @@ pub fn set(
             host: None,
         };
         let answer = source.call(&call).map_err(AttributeError::Cib)?;
-        if answer.rc != Rc::OK {
+        if answer.rc != ResultCode::OK {
             return Err(AttributeError::Refused(answer.rc));
         }
     }
@@ -324,7 +332,7 @@ pub fn delete(
             ..Call::default()
         };
         let answer = source.call(&call).map_err(AttributeError::Cib)?;
-        if answer.rc != Rc::OK {
+        if answer.rc != ResultCode::OK {
             return Err(AttributeError::Refused(answer.rc));
         }
     }

@@ -3,7 +3,7 @@
 //!
 //! Source: `spec/cli-pacemaker.md` §8.2.
 
-use cib::Rc;
+use cib::ResultCode;
 use scheduler::ids::RscIx;
 use scheduler::model::Variant;
 use xml::Element;
@@ -176,7 +176,8 @@ fn replace_element(
     edit: impl FnOnce(&mut Element),
 ) -> Result<(), AdminError> {
     let id = cluster.config_id(rsc);
-    let mut element = cluster.configured(&id).ok_or(AdminError::Refused(Rc::ENXIO))?.clone();
+    let mut element =
+        cluster.configured(&id).ok_or(AdminError::Refused(ResultCode::ENXIO))?.clone();
     edit(&mut element);
     let xpath = format!("//{}[@id='{id}']", element.name());
     cluster.change(&Call {

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::{io, process};
 
-use cib::Rc;
+use cib::ResultCode;
 use xml::Element;
 
 use crate::file_cib;
@@ -41,13 +41,13 @@ pub struct Outcome {
 
 impl DryRun {
     /// Copies the CIB at `location` to a temporary shadow CIB.
-    pub fn begin(location: &CibLocation) -> Result<DryRun, Rc> {
+    pub fn begin(location: &CibLocation) -> Result<DryRun, ResultCode> {
         let mut source = location.open("quorate", OpenMode::ReadOnly)?;
         let before = source.document()?;
         let serial = NEXT_SERIAL.fetch_add(1, Ordering::Relaxed);
         let name = format!("{PREFIX}{}-{serial}", process::id());
         let file = location.shadow_file(&name);
-        make_private(&file).map_err(|error| Rc::of_io(&error))?;
+        make_private(&file).map_err(|error| ResultCode::of_io(&error))?;
         file_cib::save(&file, &before)?;
         let location = location.with_shadow(Some(&name));
         Ok(DryRun { before, is_live: source.is_live(), file, location })
@@ -59,7 +59,7 @@ impl DryRun {
     }
 
     /// Reads the result and deletes the copy.
-    pub fn end(self) -> Result<Outcome, Rc> {
+    pub fn end(self) -> Result<Outcome, ResultCode> {
         let mut copy = Source::open_file(&self.file.to_string_lossy(), None)?;
         let after = copy.document()?;
         Ok(Outcome { before: self.before.clone(), after, is_live: self.is_live })

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cib::Rc;
+use cib::ResultCode;
 use pacemaker_client::attrd::Attrd;
 use pacemaker_client::brake::{self, Notice};
 use pacemaker_client::fenced::Fenced;
@@ -13,7 +13,7 @@ use status::{FenceEvent, FenceState, Live, View};
 use crate::nodes;
 use crate::source::{CibLocation, OpenMode, result_code};
 
-pub fn cluster_state(location: &CibLocation, tool: &'static str) -> Result<View, Rc> {
+pub fn cluster_state(location: &CibLocation, tool: &'static str) -> Result<View, ResultCode> {
     // The local daemons have no information about a file or another cluster.
     if !location.is_local() {
         let document = location.open(tool, OpenMode::ReadOnly)?.document()?;
@@ -26,12 +26,12 @@ pub fn cluster_state(location: &CibLocation, tool: &'static str) -> Result<View,
 
 /// Queries the local daemons for state that is not in the CIB. `node` is the local node's name, if
 /// already known.
-pub fn query_daemons(tool: &'static str, node: Option<String>) -> Result<Live, Rc> {
+pub fn query_daemons(tool: &'static str, node: Option<String>) -> Result<Live, ResultCode> {
     let ping = Pacemakerd::connect(tool).and_then(|mut daemon| daemon.ping(Duration::from_secs(5)));
     let pacemakerd = match ping.map_err(result_code) {
         Ok(status) => Some((status.friendly().to_owned(), status.state.clone())),
         // A remote node has no pacemakerd but is still connected to the cluster.
-        Err(Rc::EREMOTEIO) => None,
+        Err(ResultCode::EREMOTEIO) => None,
         Err(rc) => return Err(rc),
     };
     let node = node.or_else(|| nodes::local_name().ok());

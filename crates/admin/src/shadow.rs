@@ -4,7 +4,7 @@
 use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 
-use cib::Rc;
+use cib::ResultCode;
 use rustix::fs::Mode;
 use xml::Element;
 
@@ -14,21 +14,21 @@ use crate::source::{Call, CibLocation, OpenMode, call};
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ShadowError {
     #[error("Could not access shadow instance '{0}': {1}")]
-    ReadFailed(String, Rc),
+    ReadFailed(String, ResultCode),
     #[error("Shadow instance '{0}' is not valid XML: {1}")]
     InvalidXml(String, String),
     #[error("Couldn't create user-specific shadow directory {0}: {1}")]
-    CreateDirFailed(String, Rc),
+    CreateDirFailed(String, ResultCode),
     #[error("Could not create shadow instance '{0}': {1}")]
-    WriteFailed(String, Rc),
+    WriteFailed(String, ResultCode),
     #[error("Could not remove shadow instance '{0}': {1}")]
-    RemoveFailed(String, Rc),
+    RemoveFailed(String, ResultCode),
     #[error("Shadow instance '{0}' holds no configuration")]
     Empty(String),
     #[error("Could not connect to CIB: {0}")]
-    NoCluster(Rc),
+    NoCluster(ResultCode),
     #[error("Could not commit shadow instance '{0}' to the CIB: {1}")]
-    Refused(String, Rc),
+    Refused(String, ResultCode),
 }
 
 /// The names of all shadow CIBs, sorted.
@@ -43,7 +43,7 @@ pub fn names(location: &CibLocation) -> Vec<String> {
 
 pub fn read(location: &CibLocation, name: &str) -> Result<Element, ShadowError> {
     let text = std::fs::read_to_string(location.shadow_file(name))
-        .map_err(|error| ShadowError::ReadFailed(name.to_owned(), Rc::of_io(&error)))?;
+        .map_err(|error| ShadowError::ReadFailed(name.to_owned(), ResultCode::of_io(&error)))?;
     xml::parse(&text).map_err(|error| ShadowError::InvalidXml(name.to_owned(), error.to_string()))
 }
 
@@ -67,17 +67,16 @@ fn make_own_dir(location: &CibLocation, file: &Path) -> Result<(), ShadowError> 
     if location.shadow_dir.is_some() {
         return Ok(());
     }
-    std::fs::DirBuilder::new()
-        .mode(0o700)
-        .create(dir)
-        .map_err(|error| ShadowError::CreateDirFailed(dir.display().to_string(), Rc::of_io(&error)))
+    std::fs::DirBuilder::new().mode(0o700).create(dir).map_err(|error| {
+        ShadowError::CreateDirFailed(dir.display().to_string(), ResultCode::of_io(&error))
+    })
 }
 
 /// Deletes a shadow CIB. Succeeds if it does not exist.
 pub fn remove(location: &CibLocation, name: &str) -> Result<(), ShadowError> {
     match std::fs::remove_file(location.shadow_file(name)) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-            Err(ShadowError::RemoveFailed(name.to_owned(), Rc::of_io(&error)))
+            Err(ShadowError::RemoveFailed(name.to_owned(), ResultCode::of_io(&error)))
         }
         _ => Ok(()),
     }
@@ -102,7 +101,7 @@ pub fn commit(
     let call =
         Call { op: "cib_replace", section, data: Some(data), options: call::VERBOSE, host: None };
     match real.call(&call).map_or_else(|rc| rc, |answer| answer.rc) {
-        Rc::OK => Ok(()),
+        ResultCode::OK => Ok(()),
         rc => Err(ShadowError::Refused(name.to_owned(), rc)),
     }
 }

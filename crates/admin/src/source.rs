@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use bzip2::Compression;
 use bzip2::read::{BzEncoder, MultiBzDecoder};
-use cib::Rc;
+use cib::ResultCode;
 use pacemaker_client::cib::remote::{Password, Target};
 use pacemaker_client::cib::{Live, Op, Request};
 use pacemaker_client::client::{ClientError, default_buffer};
@@ -64,7 +64,7 @@ pub struct Call<'a> {
 
 #[derive(Clone, Debug)]
 pub struct Reply {
-    pub rc: Rc,
+    pub rc: ResultCode,
     /// The requested data, or details of a failure.
     pub output: Option<Element>,
 }
@@ -168,19 +168,19 @@ impl CibLocation {
     /// # Errors
     /// `ENXIO` if the file does not exist, `ENOTCONN` if the cluster is unreachable,
     /// `CONNECTION_DENIED` if this user may not connect.
-    pub fn open(&self, tool: &str, mode: OpenMode) -> Result<Source, Rc> {
+    pub fn open(&self, tool: &str, mode: OpenMode) -> Result<Source, ResultCode> {
         if let Some(path) = self.active_shadow_file() {
             return Source::open_file(&path.to_string_lossy(), self.user.clone());
         }
         self.open_real(tool, mode).inspect_err(|rc| {
-            if let (Some(path), Rc::ENXIO) = (&self.file, *rc) {
+            if let (Some(path), ResultCode::ENXIO) = (&self.file, *rc) {
                 print_error(&format!("CIB_file names {path}, which does not exist"));
             }
         })
     }
 
     /// Like [`open`](Self::open), but ignores the shadow CIB.
-    pub fn open_real(&self, tool: &str, mode: OpenMode) -> Result<Source, Rc> {
+    pub fn open_real(&self, tool: &str, mode: OpenMode) -> Result<Source, ResultCode> {
         let user = self.user.clone();
         match (&self.file, self.remote.clone()) {
             (Some(path), _) => Source::open_file(path, user),
@@ -200,21 +200,25 @@ pub fn user_name(uid: u32) -> Option<String> {
 }
 
 /// The result code that tools report for an IPC error.
-pub fn result_code(error: ClientError) -> Rc {
+pub fn result_code(error: ClientError) -> ResultCode {
     match error {
         // A stopped daemon has no socket; tools report that as a refused connection.
-        ClientError::Io(io) if io.kind() == io::ErrorKind::NotFound => Rc::ECONNREFUSED,
+        ClientError::Io(io) if io.kind() == io::ErrorKind::NotFound => ResultCode::ECONNREFUSED,
         other => other.rc(),
     }
 }
 
 /// The result code that tools report when they cannot connect to a local daemon.
-pub fn no_connection(error: ClientError) -> Rc {
-    if result_code(error) == Rc::EACCES { Rc::CONNECTION_DENIED } else { Rc::ENOTCONN }
+pub fn no_connection(error: ClientError) -> ResultCode {
+    if result_code(error) == ResultCode::EACCES {
+        ResultCode::CONNECTION_DENIED
+    } else {
+        ResultCode::ENOTCONN
+    }
 }
 
 impl Source {
-    pub fn open_file(path: &str, user: Option<String>) -> Result<Source, Rc> {
+    pub fn open_file(path: &str, user: Option<String>) -> Result<Source, ResultCode> {
         Ok(Source { inner: Inner::File(FileCib::open(path)?), user, timeout: TIMEOUT })
     }
 
@@ -223,7 +227,7 @@ impl Source {
         Source { inner: Inner::File(FileCib::in_memory(document)), user: None, timeout: TIMEOUT }
     }
 
-    fn open_local(tool: &str, mode: OpenMode, user: Option<String>) -> Result<Source, Rc> {
+    fn open_local(tool: &str, mode: OpenMode, user: Option<String>) -> Result<Source, ResultCode> {
         let service = if mode == OpenMode::ReadWrite { "cib_rw" } else { "cib_ro" };
         let live = Live::connect_patiently(service, &client_name(tool), STARTUP_TIMEOUT).map_err(
             |error| {
@@ -238,7 +242,11 @@ impl Source {
 
     /// Fails with `ENOTCONN` if the host is unreachable, `EPERM` if TLS fails, and `EPROTO` if the
     /// login is rejected.
-    fn open_remote(tool: &str, target: &Target, user: Option<String>) -> Result<Source, Rc> {
+    fn open_remote(
+        tool: &str,
+        target: &Target,
+        user: Option<String>,
+    ) -> Result<Source, ResultCode> {
         match Live::connect_to(target, tool) {
             Ok(live) => Ok(Source { inner: Inner::Remote(Box::new(live)), user, timeout: TIMEOUT }),
             Err(error) => {
@@ -274,11 +282,11 @@ impl Source {
     /// # Errors
     /// The request could not be processed at all. The result of the operation itself is in the
     /// [`Reply`].
-    pub fn call(&mut self, call: &Call<'_>) -> Result<Reply, Rc> {
+    pub fn call(&mut self, call: &Call<'_>) -> Result<Reply, ResultCode> {
         match &mut self.inner {
             Inner::File(file) => file.call(call, self.user.as_deref()),
             Inner::Live(live) | Inner::Remote(live) => {
-                let Some(op) = Op::parse(call.op) else { return Err(Rc::EOPNOTSUPP) };
+                let Some(op) = Op::parse(call.op) else { return Err(ResultCode::EOPNOTSUPP) };
                 let request = Request {
                     section: call.section,
                     data: call.data.cloned(),
@@ -287,9 +295,9 @@ impl Source {
                     host: call.host,
                 };
                 Ok(match live.call(op, &request, self.timeout) {
-                    Ok(output) => Reply { rc: Rc::OK, output },
+                    Ok(output) => Reply { rc: ResultCode::OK, output },
                     Err(failure) => {
-                        if failure.rc == Rc::EMSGSIZE {
+                        if failure.rc == ResultCode::EMSGSIZE {
                             print_error(&too_long_message(call));
                         }
                         Reply { rc: failure.rc, output: failure.output }
@@ -300,19 +308,19 @@ impl Source {
     }
 
     /// Reads the whole CIB.
-    pub fn document(&mut self) -> Result<Element, Rc> {
+    pub fn document(&mut self) -> Result<Element, ResultCode> {
         let answer = self.call(&Call { op: "cib_query", ..Call::default() })?;
         match (answer.rc, answer.output) {
-            (Rc::OK, Some(document)) => Ok(document),
-            (Rc::OK, None) => Err(Rc::ENOENT),
+            (ResultCode::OK, Some(document)) => Ok(document),
+            (ResultCode::OK, None) => Err(ResultCode::ENOENT),
             (rc, _) => Err(rc),
         }
     }
 
     /// Subscribes to change notifications, which arrive as events on
     /// [`connection`](Self::connection).
-    pub fn subscribe(&mut self) -> Result<(), Rc> {
-        let Some(live) = self.connection() else { return Err(Rc::EOPNOTSUPP) };
+    pub fn subscribe(&mut self) -> Result<(), ResultCode> {
+        let Some(live) = self.connection() else { return Err(ResultCode::EOPNOTSUPP) };
         live.subscribe().map_err(result_code)
     }
 

@@ -4,7 +4,7 @@
 //! The attribute managers drop a node's attributes when it leaves. If one remains in the CIB, it
 //! must be deleted directly, because they ignore requests to delete unknown attributes.
 
-use cib::Rc;
+use cib::ResultCode;
 use pacemaker_client::attrd::Attrd;
 use xml::Element;
 
@@ -37,8 +37,8 @@ pub(crate) fn in_document(
         })
         .map_err(AttributeError::Cib)?;
     match answer.rc {
-        Rc::OK => {}
-        Rc::ENXIO => return Ok(Vec::new()),
+        ResultCode::OK => {}
+        ResultCode::ENXIO => return Ok(Vec::new()),
         other => return Err(AttributeError::Cib(other)),
     }
     let all = answer.output.iter().flat_map(Element::descendants);
@@ -76,7 +76,7 @@ pub fn remove(
             ..Call::default()
         };
         let answer = source.call(&call).map_err(AttributeError::Cib)?;
-        if !matches!(answer.rc, Rc::OK | Rc::ENXIO) {
+        if !matches!(answer.rc, ResultCode::OK | ResultCode::ENXIO) {
             return Err(AttributeError::Refused(answer.rc));
         }
     }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use cib::Rc;
+use cib::ResultCode;
 use pacemaker_client::controld::Controld;
 use scheduler::{Input, PlanOptions};
 use status::clock;
@@ -89,7 +89,7 @@ impl IdleWatcher {
             None => true,
             Some(Ok(state)) => state == "S_IDLE",
             // The cluster has no DC; an election will follow.
-            Some(Err(Rc::ETIMEDOUT)) => false,
+            Some(Err(ResultCode::ETIMEDOUT)) => false,
             Some(Err(rc)) => return Err(AdminError::ControllerRequestFailed(rc)),
         };
         self.idle = if is_idle { self.idle + 1 } else { 0 };

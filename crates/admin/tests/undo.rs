@@ -9,7 +9,7 @@ use admin::undo::undo;
 use cib::journal::Journal;
 use cib::operation::call;
 use cib::request::{Request, perform};
-use cib::{CibVersion, Op, Rc, diff, sample};
+use cib::{CibVersion, Op, ResultCode, diff, sample};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use xml::{Element, Node};
@@ -78,17 +78,23 @@ struct Cluster {
 }
 
 impl Cluster {
-    fn request(&mut self, op: Op, section: &str, data: Option<&Element>, options: u32) -> Rc {
+    fn request(
+        &mut self,
+        op: Op,
+        section: &str,
+        data: Option<&Element>,
+        options: u32,
+    ) -> ResultCode {
         let request = Request { section, input: data, options, ..Request::default() };
         let outcome = perform(&self.cib, op, &request);
-        if let (Rc::OK, Some(document)) = (outcome.rc, outcome.document) {
+        if let (ResultCode::OK, Some(document)) = (outcome.rc, outcome.document) {
             self.journal.record(&self.cib, &document);
             self.cib = document;
         }
         outcome.rc
     }
 
-    fn change(&mut self, change: &Change) -> Rc {
+    fn change(&mut self, change: &Change) -> ResultCode {
         self.request(change.op, &change.section, change.data.as_ref(), change.options)
     }
 }
@@ -100,7 +106,7 @@ impl CibStore for Cluster {
 
     fn patch(&mut self, patch: &Element) -> Result<(), PatchError> {
         match self.request(Op::Patch, "", Some(patch), 0) {
-            Rc::OK => Ok(()),
+            ResultCode::OK => Ok(()),
             rc => Err(PatchError::Other(format!("{rc:?}"))),
         }
     }
@@ -128,7 +134,7 @@ fn undo_restores_the_configuration_and_preserves_later_changes() {
         cluster.change(&option("node-health-base", serial));
         let before = cluster.cib.clone();
         let change = random_change(&mut random, serial);
-        let is_done = cluster.change(&change) == Rc::OK;
+        let is_done = cluster.change(&change) == ResultCode::OK;
         if !is_done || !diff::configuration_changed(&before, &cluster.cib) {
             continue;
         }
@@ -136,8 +142,8 @@ fn undo_restores_the_configuration_and_preserves_later_changes() {
         let mut expected = Cluster { cib: before, journal: Journal::default() };
         if serial % 2 == 0 {
             let other = option("cluster-delay", serial);
-            assert_eq!(cluster.change(&other), Rc::OK);
-            assert_eq!(expected.change(&other), Rc::OK);
+            assert_eq!(cluster.change(&other), ResultCode::OK);
+            assert_eq!(expected.change(&other), ResultCode::OK);
         }
         let journal = cluster.journal.clone();
         assert_eq!(undo(&mut cluster, &journal, version), Ok(Vec::new()), "{}", change.section);

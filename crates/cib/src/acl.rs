@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use xml::{Element, Node, NodePath, XPath};
 
 use crate::diff::same;
-use crate::rc::Rc;
+use crate::rc::ResultCode;
 use crate::settings::{ENABLE_ACL, Values};
 
 pub use access::{Access, AccessMap};
@@ -215,15 +215,20 @@ fn copy_readable(
 ///
 /// # Errors
 /// [`Rc::EACCES`].
-pub fn check_change(old: &Element, new: &Element, user: &str, groups: &[String]) -> Result<(), Rc> {
+pub fn check_change(
+    old: &Element,
+    new: &Element,
+    user: &str,
+    groups: &[String],
+) -> Result<(), ResultCode> {
     let entries = entries(old, user, groups);
     if entries.is_empty() {
-        return Err(Rc::EACCES);
+        return Err(ResultCode::EACCES);
     }
     let (old_marks, new_marks) = (marks(old, &entries), marks(new, &entries));
     let root = NodePath::root();
     let check = Check { old_marks: &old_marks, new_marks: &new_marks };
-    if check.element((old, &root), (new, &root), false) { Ok(()) } else { Err(Rc::EACCES) }
+    if check.element((old, &root), (new, &root), false) { Ok(()) } else { Err(ResultCode::EACCES) }
 }
 
 struct Check<'a> {
@@ -356,21 +361,21 @@ mod tests {
         assert_eq!(attempt(&["configuration", "constraints"], location), Ok(()));
         assert_eq!(
             attempt(&["configuration", "resources"], "<primitive id='n' class='z'/>"),
-            Err(Rc::EACCES)
+            Err(ResultCode::EACCES)
         );
         let mut new = cib.clone();
         new.set("dc-uuid", "2");
-        assert_eq!(check_change(&cib, &new, "ann", &[]), Err(Rc::EACCES));
+        assert_eq!(check_change(&cib, &new, "ann", &[]), Err(ResultCode::EACCES));
         // Nor the version: it decides whose document wins.
         for counter in ["admin_epoch", "epoch", "num_updates"] {
             let mut new = cib.clone();
             new.set(counter, "7");
-            assert_eq!(check_change(&cib, &new, "ann", &[]), Err(Rc::EACCES), "{counter}");
+            assert_eq!(check_change(&cib, &new, "ann", &[]), Err(ResultCode::EACCES), "{counter}");
         }
         let mut new = cib.clone();
         new.at_mut(&["configuration", "resources"]).unwrap().clear_children();
-        assert_eq!(check_change(&cib, &new, "ann", &[]), Err(Rc::EACCES));
-        assert_eq!(check_change(&cib, &cib.clone(), "eve", &[]), Err(Rc::EACCES));
+        assert_eq!(check_change(&cib, &new, "ann", &[]), Err(ResultCode::EACCES));
+        assert_eq!(check_change(&cib, &cib.clone(), "eve", &[]), Err(ResultCode::EACCES));
     }
 
     #[test]
@@ -388,7 +393,10 @@ mod tests {
             check_change(&cib, &new, "ann", &[])
         };
         let plain = Element::new("acl_target").with("id", "bob");
-        assert_eq!(attempt(&|c| c.child_mut("acls").unwrap().push(plain.clone())), Err(Rc::EACCES));
+        assert_eq!(
+            attempt(&|c| c.child_mut("acls").unwrap().push(plain.clone())),
+            Err(ResultCode::EACCES)
+        );
         assert_eq!(attempt(&|c| c.child_mut("resources").unwrap().push(plain.clone())), Ok(()));
         // Of two that only their place tells apart the first goes.
         let first_goes = |place: &'static str| {
@@ -398,6 +406,6 @@ mod tests {
             })
         };
         assert_eq!(first_goes("rsc_location"), Ok(()));
-        assert_eq!(first_goes("rsc_order"), Err(Rc::EACCES));
+        assert_eq!(first_goes("rsc_order"), Err(ResultCode::EACCES));
     }
 }

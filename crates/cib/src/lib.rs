@@ -32,5 +32,5 @@ pub mod version;
 pub use document::empty;
 pub use feature_set::FeatureSet;
 pub use operation::Op;
-pub use rc::Rc;
+pub use rc::ResultCode;
 pub use version::{CibVersion, FEATURE_SET, NEWEST_FEATURE_SET};

@@ -14,7 +14,7 @@ use xml::{Element, Node, NodePath, XPath};
 
 use self::index::{Index, MANY};
 use crate::document::{find_or_make_section, find_section};
-use crate::rc::Rc;
+use crate::rc::ResultCode;
 
 /// What an operation did that a comparison of the trees cannot tell.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -32,13 +32,13 @@ pub struct Effect {
 #[derive(Debug, Clone, PartialEq)]
 pub struct CreateError {
     /// The result code of the whole.
-    pub rc: Rc,
+    pub rc: ResultCode,
     /// `<failed>…</failed>`, the answer to the client.
     pub failed: Option<Element>,
 }
 
-impl From<Rc> for CreateError {
-    fn from(rc: Rc) -> CreateError {
+impl From<ResultCode> for CreateError {
+    fn from(rc: ResultCode) -> CreateError {
         CreateError { rc, failed: None }
     }
 }
@@ -65,7 +65,7 @@ pub fn create(
     let mut add = |object: &Element| {
         let added = match &mut target {
             Some(target) => add_object(target, index.as_mut(), object),
-            None => Err(Rc::EINVAL),
+            None => Err(ResultCode::EINVAL),
         };
         added.map_err(|rc| CreateError {
             rc,
@@ -84,14 +84,14 @@ pub fn create(
 ///
 /// # Errors
 /// [`Rc::ENXIO`] if nothing matches.
-pub fn create_xpath(cib: &mut Element, xpath: &str, input: &Element) -> Result<Effect, Rc> {
-    let path = matches(cib, xpath).into_iter().next().ok_or(Rc::ENXIO)?;
-    let target = cib.element_at_mut(&path).ok_or(Rc::ENXIO)?;
+pub fn create_xpath(cib: &mut Element, xpath: &str, input: &Element) -> Result<Effect, ResultCode> {
+    let path = matches(cib, xpath).into_iter().next().ok_or(ResultCode::ENXIO)?;
+    let target = cib.element_at_mut(&path).ok_or(ResultCode::ENXIO)?;
     target.push(input.clone());
     Ok(Effect { appended: true, ..Effect::default() })
 }
 
-fn failed(object: &Element, rc: Rc) -> Element {
+fn failed(object: &Element, rc: ResultCode) -> Element {
     let mut failed = Element::new("failed_update");
     if let Some(id) = object.id() {
         failed.set("id", id);
@@ -103,7 +103,11 @@ fn failed(object: &Element, rc: Rc) -> Element {
         .with_child(object.clone())
 }
 
-fn add_object(parent: &mut Element, index: Option<&mut Index>, object: &Element) -> Result<(), Rc> {
+fn add_object(
+    parent: &mut Element,
+    index: Option<&mut Index>,
+    object: &Element,
+) -> Result<(), ResultCode> {
     let exists = match &index {
         Some(index) => index.has(object),
         None => parent.children().any(|child| {
@@ -111,7 +115,7 @@ fn add_object(parent: &mut Element, index: Option<&mut Index>, object: &Element)
         }),
     };
     if exists {
-        return Err(Rc::EEXIST);
+        return Err(ResultCode::EEXIST);
     }
     let mut added = Element::new(object.name());
     merge(&mut added, object);
@@ -135,20 +139,20 @@ pub fn modify(
     section: &str,
     input: &Element,
     can_create: bool,
-) -> Result<Effect, Rc> {
+) -> Result<Effect, ResultCode> {
     let section_path = find_or_make_section(cib, section);
     let target = cib.element_at(&section_path).and_then(|top| find_below(top, input, true));
     if let Some(below) = target {
         let mut path = section_path;
         below.steps().for_each(|step| path.push(step));
-        let target = cib.element_at_mut(&path).ok_or(Rc::ENXIO)?;
+        let target = cib.element_at_mut(&path).ok_or(ResultCode::ENXIO)?;
         merge(target, input);
         return Ok(Effect::default());
     }
     if !can_create {
-        return Err(Rc::ENXIO);
+        return Err(ResultCode::ENXIO);
     }
-    cib.element_at_mut(&section_path).ok_or(Rc::ENXIO)?.push(input.clone());
+    cib.element_at_mut(&section_path).ok_or(ResultCode::ENXIO)?.push(input.clone());
     Ok(Effect { appended: true, ..Effect::default() })
 }
 
@@ -164,17 +168,17 @@ pub fn modify_xpath(
     multiple: bool,
     can_create: bool,
     strict: bool,
-) -> Result<Effect, Rc> {
+) -> Result<Effect, ResultCode> {
     let paths = matches(cib, xpath);
     if paths.is_empty() {
-        return Err(Rc::ENXIO);
+        return Err(ResultCode::ENXIO);
     }
     let mut merged = false;
     for path in &paths {
         let Some(top) = cib.element_at_mut(path) else { continue };
         let Some(below) = find_below(top, input, true) else {
             if strict {
-                return Err(Rc::ENXIO);
+                return Err(ResultCode::ENXIO);
             }
             continue;
         };
@@ -188,8 +192,8 @@ pub fn modify_xpath(
     if merged {
         return Ok(Effect::default());
     }
-    let first = paths.first().filter(|_| can_create).ok_or(Rc::ENXIO)?;
-    cib.element_at_mut(first).ok_or(Rc::ENXIO)?.push(input.clone());
+    let first = paths.first().filter(|_| can_create).ok_or(ResultCode::ENXIO)?;
+    cib.element_at_mut(first).ok_or(ResultCode::ENXIO)?.push(input.clone());
     Ok(Effect { appended: true, ..Effect::default() })
 }
 
@@ -430,7 +434,7 @@ impl<'a> Olds<'a> {
 ///
 /// # Errors
 /// None today; the signature is that of the other operations.
-pub fn delete(cib: &mut Element, section: &str, input: &Element) -> Result<Effect, Rc> {
+pub fn delete(cib: &mut Element, section: &str, input: &Element) -> Result<Effect, ResultCode> {
     let Some(top) = find_section(cib, section) else { return Ok(Effect::default()) };
     if input.name() == section {
         let is_large = input.nodes().len() >= MANY;
@@ -513,13 +517,13 @@ fn delete_one(cib: &mut Element, top: &NodePath, pattern: &Element) {
 ///
 /// # Errors
 /// [`Rc::EINVAL`] if the root itself matches.
-pub fn delete_xpath(cib: &mut Element, xpath: &str, multiple: bool) -> Result<Effect, Rc> {
+pub fn delete_xpath(cib: &mut Element, xpath: &str, multiple: bool) -> Result<Effect, ResultCode> {
     let mut paths = matches(cib, xpath);
     if !multiple {
         paths.truncate(1);
     }
     if paths.iter().any(NodePath::is_root) {
-        return Err(Rc::EINVAL);
+        return Err(ResultCode::EINVAL);
     }
     // Backwards, so that the addresses of those still to go stay true.
     let mut kept: Vec<NodePath> = Vec::new();
@@ -544,9 +548,9 @@ pub fn replace(
     section: &str,
     input: &Element,
     counts: bool,
-) -> Result<Effect, Rc> {
+) -> Result<Effect, ResultCode> {
     let top = if input.name() == section { "" } else { section };
-    let top = find_section(cib, top).ok_or(Rc::ENXIO)?;
+    let top = find_section(cib, top).ok_or(ResultCode::ENXIO)?;
     let below = cib.element_at(&top).and_then(|element| {
         if input.id().is_some() {
             find_below(element, input, false)
@@ -555,12 +559,12 @@ pub fn replace(
         }
     });
     let mut path = top;
-    below.ok_or(Rc::ENXIO)?.steps().for_each(|step| path.push(step));
+    below.ok_or(ResultCode::ENXIO)?.steps().for_each(|step| path.push(step));
     // `configuration` itself changes only if something in it does.
     let forced_configuration = counts
         && find_section(cib, "configuration")
             .is_some_and(|top| path != top && path.is_within(&top));
-    let target = cib.element_at_mut(&path).ok_or(Rc::ENXIO)?;
+    let target = cib.element_at_mut(&path).ok_or(ResultCode::ENXIO)?;
     *target = input.clone();
     Ok(Effect { forced: counts, forced_configuration, ..Effect::default() })
 }
@@ -580,10 +584,10 @@ pub fn replace_xpath(
     xpath: &str,
     input: &Element,
     multiple: bool,
-) -> Result<Effect, Rc> {
+) -> Result<Effect, ResultCode> {
     let mut paths = matches(cib, xpath);
     if paths.is_empty() {
-        return Err(Rc::ENXIO);
+        return Err(ResultCode::ENXIO);
     }
     if !multiple {
         paths.truncate(1);
@@ -591,7 +595,7 @@ pub fn replace_xpath(
     let in_configuration = find_section(cib, "configuration")
         .is_some_and(|top| paths.iter().any(|path| path.is_within(&top)));
     for path in paths.iter().rev() {
-        let parent = path.parent().ok_or(Rc::EINVAL)?;
+        let parent = path.parent().ok_or(ResultCode::EINVAL)?;
         cib.remove_at(path);
         if let Some(parent) = cib.element_at_mut(&parent) {
             parent.push(input.clone());

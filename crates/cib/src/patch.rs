@@ -12,7 +12,7 @@ use xml::{Element, Node, NodePath};
 use self::address::Finder;
 use crate::digest;
 use crate::feature_set::FeatureSet;
-use crate::rc::Rc;
+use crate::rc::ResultCode;
 use crate::version::{CibVersion, counter_of};
 
 /// Source and target version of a patch of format 2. Missing numbers count as 1, as upstream
@@ -36,21 +36,21 @@ pub fn versions(patch: &Element) -> Option<(CibVersion, CibVersion)> {
 ///
 /// # Errors
 /// [`Rc::DIFF_RESYNC`] if we miss something before it, [`Rc::OLD_DATA`] if it is behind us.
-pub fn check_version(cib: &Element, patch: &Element) -> Result<(), Rc> {
+pub fn check_version(cib: &Element, patch: &Element) -> Result<(), ResultCode> {
     let own = CibVersion::of(cib);
     let (source, target) = versions(patch).unwrap_or_else(|| {
         (own, CibVersion { num_updates: own.num_updates.saturating_add(1), ..own })
     });
     for (own, source) in own.fields().into_iter().zip(source.fields()) {
         if own < source {
-            return Err(Rc::DIFF_RESYNC);
+            return Err(ResultCode::DIFF_RESYNC);
         }
         if own > source {
-            return Err(Rc::OLD_DATA);
+            return Err(ResultCode::OLD_DATA);
         }
     }
     let rises = source.fields().into_iter().zip(target.fields()).any(|(from, to)| to > from);
-    if rises { Ok(()) } else { Err(Rc::OLD_DATA) }
+    if rises { Ok(()) } else { Err(ResultCode::OLD_DATA) }
 }
 
 /// Applies a patch to a copy of the document.
@@ -59,9 +59,9 @@ pub fn check_version(cib: &Element, patch: &Element) -> Result<(), Rc> {
 /// The version does not fit ([`check_version`]), an address leads nowhere or the result does not
 /// have the patch's digest ([`Rc::DIFF_FAILED`]), or the patch is of an unknown format
 /// ([`Rc::EINVAL`]).
-pub fn apply(cib: &Element, patch: &Element) -> Result<Element, Rc> {
+pub fn apply(cib: &Element, patch: &Element) -> Result<Element, ResultCode> {
     if patch.name() != "diff" {
-        return Err(Rc::DIFF_FAILED);
+        return Err(ResultCode::DIFF_FAILED);
     }
     let result = match patch.get("format") {
         None if patch.child("diff-added").is_some() => legacy::apply(cib, patch)?,
@@ -72,12 +72,12 @@ pub fn apply(cib: &Element, patch: &Element) -> Result<Element, Rc> {
             apply_changes(&mut result, patch)?;
             result
         }
-        Some(_) => return Err(Rc::EINVAL),
+        Some(_) => return Err(ResultCode::EINVAL),
     };
     if let Some(wanted) = patch.get("digest") {
         let writer = FeatureSet::of(cib).unwrap_or(FeatureSet::MIN);
         if !digest::is_for_feature_set(&result, writer, wanted) {
-            return Err(Rc::DIFF_FAILED);
+            return Err(ResultCode::DIFF_FAILED);
         }
     }
     Ok(result)
@@ -97,7 +97,7 @@ impl Placement {
     }
 }
 
-fn apply_changes(cib: &mut Element, patch: &Element) -> Result<(), Rc> {
+fn apply_changes(cib: &mut Element, patch: &Element) -> Result<(), ResultCode> {
     let mut finder = Finder::default();
     // Errors do not end the work upstream; the result is thrown away all the same, so here they do.
     for change in patch.children_named("change") {
@@ -107,14 +107,14 @@ fn apply_changes(cib: &mut Element, patch: &Element) -> Result<(), Rc> {
                 let position = change.get("position").map(counter_of);
                 if let Some(found) = finder.locate(cib, path, position) {
                     if found.is_root() {
-                        return Err(Rc::DIFF_FAILED);
+                        return Err(ResultCode::DIFF_FAILED);
                     }
                     finder.remove(cib, &found);
                 }
             }
             Some("modify") => modify(cib, &mut finder, path, change)?,
             Some("create" | "move") => {}
-            _ => return Err(Rc::DIFF_FAILED),
+            _ => return Err(ResultCode::DIFF_FAILED),
         }
     }
     // Per parent; deep parents first, so that the addresses of the others stay true.
@@ -125,27 +125,27 @@ fn apply_changes(cib: &mut Element, patch: &Element) -> Result<(), Rc> {
         let position = usize::try_from(position).unwrap_or(usize::MAX);
         match change.get("operation") {
             Some("create") => {
-                let parent = finder.locate(cib, path, None).ok_or(Rc::DIFF_FAILED)?;
-                let node = change.nodes().first().ok_or(Rc::DIFF_FAILED)?.clone();
+                let parent = finder.locate(cib, path, None).ok_or(ResultCode::DIFF_FAILED)?;
+                let node = change.nodes().first().ok_or(ResultCode::DIFF_FAILED)?.clone();
                 placements.entry(parent).or_default().push(Placement::Create { position, node });
             }
             Some("move") => {
-                let node = finder.locate(cib, path, None).ok_or(Rc::DIFF_FAILED)?;
-                let parent = node.parent().ok_or(Rc::DIFF_FAILED)?;
-                let from = node.position().ok_or(Rc::DIFF_FAILED)?;
+                let node = finder.locate(cib, path, None).ok_or(ResultCode::DIFF_FAILED)?;
+                let parent = node.parent().ok_or(ResultCode::DIFF_FAILED)?;
+                let from = node.position().ok_or(ResultCode::DIFF_FAILED)?;
                 placements.entry(parent).or_default().push(Placement::Move { position, from });
             }
             _ => {}
         }
     }
     for (parent, placements) in placements.into_iter().rev() {
-        let parent = cib.element_at_mut(&parent).ok_or(Rc::DIFF_FAILED)?;
+        let parent = cib.element_at_mut(&parent).ok_or(ResultCode::DIFF_FAILED)?;
         place(parent, placements)?;
     }
     Ok(())
 }
 
-fn place(parent: &mut Element, mut placements: Vec<Placement>) -> Result<(), Rc> {
+fn place(parent: &mut Element, mut placements: Vec<Placement>) -> Result<(), ResultCode> {
     placements.sort_by_key(Placement::position);
     // Take out what moves, then put everything in, lowest position first.
     let moving: BTreeSet<usize> = placements
@@ -168,9 +168,9 @@ fn place(parent: &mut Element, mut placements: Vec<Placement>) -> Result<(), Rc>
         match placement {
             Placement::Create { position, node } => stay.insert(position.min(stay.len()), node),
             Placement::Move { position, from } => {
-                let node = taken.remove(&from).ok_or(Rc::DIFF_FAILED)?;
+                let node = taken.remove(&from).ok_or(ResultCode::DIFF_FAILED)?;
                 if position > stay.len() {
-                    return Err(Rc::DIFF_FAILED);
+                    return Err(ResultCode::DIFF_FAILED);
                 }
                 stay.insert(position, node);
             }
@@ -180,11 +180,16 @@ fn place(parent: &mut Element, mut placements: Vec<Placement>) -> Result<(), Rc>
     Ok(())
 }
 
-fn modify(cib: &mut Element, finder: &mut Finder, path: &str, change: &Element) -> Result<(), Rc> {
-    let found = finder.locate(cib, path, None).ok_or(Rc::DIFF_FAILED)?;
+fn modify(
+    cib: &mut Element,
+    finder: &mut Finder,
+    path: &str,
+    change: &Element,
+) -> Result<(), ResultCode> {
+    let found = finder.locate(cib, path, None).ok_or(ResultCode::DIFF_FAILED)?;
     let result = change.child("change-result").and_then(|result| result.children().next());
-    let result = result.ok_or(Rc::ENOMSG)?;
-    let target = cib.element_at_mut(&found).ok_or(Rc::DIFF_FAILED)?;
+    let result = result.ok_or(ResultCode::ENOMSG)?;
+    let target = cib.element_at_mut(&found).ok_or(ResultCode::DIFF_FAILED)?;
     target.retain_attrs(|_, _| false);
     for (name, value) in result.attrs() {
         target.set(name, value);

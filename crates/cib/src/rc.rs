@@ -12,9 +12,9 @@ use base::CrmExit;
 
 /// The result of an operation. When used as an error, it is never [`Self::OK`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Rc(i32);
+pub struct ResultCode(i32);
 
-impl Rc {
+impl ResultCode {
     pub const OK: Self = Self(0);
     pub const EPERM: Self = Self(1);
     pub const ENOENT: Self = Self(2);
@@ -191,19 +191,19 @@ impl Rc {
     }
 }
 
-impl fmt::Display for Rc {
+impl fmt::Display for ResultCode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(&self.description())
     }
 }
 
-impl fmt::Debug for Rc {
+impl fmt::Debug for ResultCode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} ({})", self.symbol(), self.wire())
     }
 }
 
-impl std::error::Error for Rc {}
+impl std::error::Error for ResultCode {}
 
 /// Pacemaker's own codes: number, name, text; ascending.
 pub const PCMK: &[(i32, &str, &str)] = &[
@@ -374,24 +374,24 @@ pub const ERRNO: &[(i32, &str, &str)] = &[
 ];
 
 /// Pacemaker's own legacy codes: number (negated on the wire), name, code; ascending.
-pub const LEGACY: &[(i32, &str, Rc)] = &[
-    (201, "pcmk_err_generic", Rc::GENERIC),
-    (202, "pcmk_err_no_quorum", Rc::NO_QUORUM),
-    (203, "pcmk_err_schema_validation", Rc::SCHEMA_VALIDATION),
-    (204, "pcmk_err_transform_failed", Rc::TRANSFORM_FAILED),
-    (205, "pcmk_err_old_data", Rc::OLD_DATA),
-    (206, "pcmk_err_diff_failed", Rc::DIFF_FAILED),
-    (207, "pcmk_err_diff_resync", Rc::DIFF_RESYNC),
-    (208, "pcmk_err_cib_modified", Rc::CIB_MODIFIED),
-    (209, "pcmk_err_cib_backup", Rc::CIB_BACKUP),
-    (210, "pcmk_err_cib_save", Rc::CIB_SAVE),
-    (211, "pcmk_err_schema_unchanged", Rc::SCHEMA_UNCHANGED),
-    (212, "pcmk_err_cib_corrupt", Rc::CIB_CORRUPT),
-    (213, "pcmk_err_multiple", Rc::MULTIPLE),
-    (214, "pcmk_err_node_unknown", Rc::NODE_UNKNOWN),
-    (215, "pcmk_err_already", Rc::ALREADY),
-    (216, "pcmk_err_bad_nvpair", Rc::BAD_NVPAIR),
-    (217, "pcmk_err_unknown_format", Rc::UNKNOWN_FORMAT),
+pub const LEGACY: &[(i32, &str, ResultCode)] = &[
+    (201, "pcmk_err_generic", ResultCode::GENERIC),
+    (202, "pcmk_err_no_quorum", ResultCode::NO_QUORUM),
+    (203, "pcmk_err_schema_validation", ResultCode::SCHEMA_VALIDATION),
+    (204, "pcmk_err_transform_failed", ResultCode::TRANSFORM_FAILED),
+    (205, "pcmk_err_old_data", ResultCode::OLD_DATA),
+    (206, "pcmk_err_diff_failed", ResultCode::DIFF_FAILED),
+    (207, "pcmk_err_diff_resync", ResultCode::DIFF_RESYNC),
+    (208, "pcmk_err_cib_modified", ResultCode::CIB_MODIFIED),
+    (209, "pcmk_err_cib_backup", ResultCode::CIB_BACKUP),
+    (210, "pcmk_err_cib_save", ResultCode::CIB_SAVE),
+    (211, "pcmk_err_schema_unchanged", ResultCode::SCHEMA_UNCHANGED),
+    (212, "pcmk_err_cib_corrupt", ResultCode::CIB_CORRUPT),
+    (213, "pcmk_err_multiple", ResultCode::MULTIPLE),
+    (214, "pcmk_err_node_unknown", ResultCode::NODE_UNKNOWN),
+    (215, "pcmk_err_already", ResultCode::ALREADY),
+    (216, "pcmk_err_bad_nvpair", ResultCode::BAD_NVPAIR),
+    (217, "pcmk_err_unknown_format", ResultCode::UNKNOWN_FORMAT),
 ];
 
 #[cfg(test)]
@@ -400,23 +400,23 @@ mod tests {
 
     #[test]
     fn codes_have_texts_and_exit_codes() {
-        let schema = Rc::from_wire(-203);
-        assert_eq!(schema, Rc::SCHEMA_VALIDATION);
+        let schema = ResultCode::from_wire(-203);
+        assert_eq!(schema, ResultCode::SCHEMA_VALIDATION);
         assert_eq!(schema.to_string(), "Update does not conform to the configured schema");
         assert_eq!(schema.exit(), CrmExit::Config);
-        assert_eq!(Rc::from_wire(6), Rc::ENXIO);
-        assert_eq!(Rc::ENXIO.exit(), CrmExit::Nosuch);
-        assert_eq!(Rc::from_wire(-9999).to_string(), "Unknown error 9999");
-        assert!(Rc::OK.ok().is_ok() && Rc::EINVAL.ok() == Err(Rc::EINVAL));
+        assert_eq!(ResultCode::from_wire(6), ResultCode::ENXIO);
+        assert_eq!(ResultCode::ENXIO.exit(), CrmExit::Nosuch);
+        assert_eq!(ResultCode::from_wire(-9999).to_string(), "Unknown error 9999");
+        assert!(ResultCode::OK.ok().is_ok() && ResultCode::EINVAL.ok() == Err(ResultCode::EINVAL));
     }
 
     #[test]
     fn legacy_numbers_round_trip() {
         for number in -2000..=0 {
-            assert_eq!(Rc::from_wire(number).wire(), number);
+            assert_eq!(ResultCode::from_wire(number).wire(), number);
         }
-        assert_eq!(Rc::from_wire(-205).standard(), -1013);
-        assert_eq!(Rc::NO_DC.wire(), -201);
+        assert_eq!(ResultCode::from_wire(-205).standard(), -1013);
+        assert_eq!(ResultCode::NO_DC.wire(), -201);
     }
 
     #[test]

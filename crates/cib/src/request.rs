@@ -24,7 +24,7 @@ use crate::feature_set::FeatureSet;
 use crate::operation::{Op, call};
 use crate::ops::{self, Effect};
 use crate::patch;
-use crate::rc::Rc;
+use crate::rc::ResultCode;
 use crate::schema;
 use crate::upgrade::{self, Step, Upgraded};
 use crate::version::{CibVersion, NEWEST_FEATURE_SET, compare_feature_sets};
@@ -97,7 +97,7 @@ impl Request<'_> {
     }
 
     /// Refuses a change that the user may not make.
-    fn check_rights(&self, old: &Element, new: &Element) -> Result<(), Rc> {
+    fn check_rights(&self, old: &Element, new: &Element) -> Result<(), ResultCode> {
         if acl::applies(old, self.user) {
             acl::check_change(old, new, self.user, &self.groups())?;
         }
@@ -109,7 +109,7 @@ impl Request<'_> {
 #[derive(Debug, Clone)]
 pub struct Outcome {
     /// How it ended.
-    pub rc: Rc,
+    pub rc: ResultCode,
     /// Data for the requester.
     pub output: Option<Arc<Element>>,
     /// The new document, if it changed.
@@ -126,7 +126,7 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    fn failed(rc: Rc) -> Outcome {
+    fn failed(rc: ResultCode) -> Outcome {
         Outcome {
             rc,
             output: None,
@@ -139,7 +139,7 @@ impl Outcome {
     }
 
     fn answer(output: Option<Arc<Element>>) -> Outcome {
-        Outcome { output, ..Outcome::failed(Rc::OK) }
+        Outcome { output, ..Outcome::failed(ResultCode::OK) }
     }
 }
 
@@ -151,7 +151,7 @@ pub fn perform(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Outcome {
         Op::Noop => Outcome::answer(None),
         Op::Transaction => transaction::commit(cib, request),
         _ if op.modifies() && op != Op::Primary => change(cib, op, request),
-        _ => Outcome::failed(Rc::EINVAL),
+        _ => Outcome::failed(ResultCode::EINVAL),
     }
 }
 
@@ -163,7 +163,7 @@ fn query(cib: &Arc<Element>, request: &Request<'_>) -> Outcome {
                 filtered = Arc::new(readable);
                 &filtered
             }
-            None => return Outcome::failed(Rc::EACCES),
+            None => return Outcome::failed(ResultCode::EACCES),
         }
     } else {
         cib
@@ -171,13 +171,15 @@ fn query(cib: &Arc<Element>, request: &Request<'_>) -> Outcome {
     if request.has(call::XPATH) {
         return query_xpath(cib, request);
     }
-    let Some(path) = find_section(cib, request.section) else { return Outcome::failed(Rc::ENXIO) };
+    let Some(path) = find_section(cib, request.section) else {
+        return Outcome::failed(ResultCode::ENXIO);
+    };
     if path.is_root() && !request.has(call::NO_CHILDREN) {
         return Outcome::answer(Some(Arc::clone(cib)));
     }
     match cib.element_at(&path) {
         Some(found) => Outcome::answer(Some(Arc::new(shown(found, request)))),
-        None => Outcome::failed(Rc::ENXIO),
+        None => Outcome::failed(ResultCode::ENXIO),
     }
 }
 
@@ -192,7 +194,7 @@ fn shown(element: &Element, request: &Request<'_>) -> Element {
 fn query_xpath(cib: &Element, request: &Request<'_>) -> Outcome {
     let paths = ops::matches(cib, request.section);
     if paths.is_empty() {
-        return Outcome::failed(Rc::ENXIO);
+        return Outcome::failed(ResultCode::ENXIO);
     }
     if request.has(call::XPATH_ADDRESS) && !request.has(call::NO_CHILDREN) {
         let mut list = Element::new("xpath-query");
@@ -238,7 +240,7 @@ fn change(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Outcome {
             diff,
             persist: configuration || op == Op::Replace && replaces_document(request),
             upgrade_steps,
-            ..Outcome::failed(Rc::OK)
+            ..Outcome::failed(ResultCode::OK)
         },
         Err(refused) => Outcome { diff, ..refused },
     }
@@ -301,7 +303,7 @@ fn judge(cib: &Arc<Element>, new: Element, is_judged: bool) -> Result<Arc<Elemen
     let new = Arc::new(new);
     if is_judged && let Err(problems) = verdict {
         let output = Some(new);
-        return Err(Outcome { output, problems, ..Outcome::failed(Rc::SCHEMA_VALIDATION) });
+        return Err(Outcome { output, problems, ..Outcome::failed(ResultCode::SCHEMA_VALIDATION) });
     }
     if is_valid {
         schema::remember_valid(&new);
@@ -314,7 +316,7 @@ fn replaces_document(request: &Request<'_>) -> bool {
     whole && request.input.is_some_and(|input| input.name() == "cib")
 }
 
-type Refused = (Rc, Option<Element>);
+type Refused = (ResultCode, Option<Element>);
 
 /// Runs the operation itself on the copy.
 fn contents(
@@ -324,7 +326,7 @@ fn contents(
     request: &Request<'_>,
     upgrade_steps: &mut Vec<Step>,
 ) -> Result<Effect, Refused> {
-    let only_rc = |rc: Rc| (rc, None);
+    let only_rc = |rc: ResultCode| (rc, None);
     let section = request.section;
     let multiple = request.has(call::MULTIPLE);
     let can_create = request.has(call::CAN_CREATE);
@@ -349,11 +351,11 @@ fn contents(
         }
         _ => {}
     }
-    let input = request.input.ok_or_else(|| only_rc(Rc::EINVAL))?;
+    let input = request.input.ok_or_else(|| only_rc(ResultCode::EINVAL))?;
     let input = if op == Op::Patch || xpath {
         input
     } else {
-        section_of_input(input, section).ok_or_else(|| only_rc(Rc::EINVAL))?
+        section_of_input(input, section).ok_or_else(|| only_rc(ResultCode::EINVAL))?
     };
     match op {
         Op::Create if xpath => {
@@ -389,7 +391,7 @@ fn contents(
             *new = patch::apply(new, input).map_err(only_rc)?;
             Ok(Effect::default())
         }
-        _ => Err(only_rc(Rc::EINVAL)),
+        _ => Err(only_rc(ResultCode::EINVAL)),
     }
 }
 
@@ -412,7 +414,7 @@ fn erase(cib: &mut Element) {
     *cib = erased;
 }
 
-fn upgrade_document(cib: &mut Element, request: &Request<'_>) -> Result<Vec<Step>, Rc> {
+fn upgrade_document(cib: &mut Element, request: &Request<'_>) -> Result<Vec<Step>, ResultCode> {
     // The set of a document is that of the oldest member: all can go on reading it. A file goes back
     // to the cluster it came from.
     let oldest = FeatureSet::of(cib).or(request.as_in);
@@ -420,7 +422,7 @@ fn upgrade_document(cib: &mut Element, request: &Request<'_>) -> Result<Vec<Step
     let max = request.schema_max.and_then(schema::version_of).unwrap_or(limit);
     let upgraded = upgrade::upgrade_to(cib, max)?;
     if !upgraded.raised {
-        return Err(Rc::SCHEMA_UNCHANGED);
+        return Err(ResultCode::SCHEMA_UNCHANGED);
     }
     let Upgraded { document, steps, .. } = upgraded;
     *cib = document;
@@ -436,30 +438,30 @@ fn replace_document(
     cib: &mut Element,
     input: &Element,
     request: &Request<'_>,
-) -> Result<Effect, Rc> {
+) -> Result<Effect, ResultCode> {
     if let Some(wanted) = request.digest
         && !digest::is_v2(input, wanted)
     {
-        return Err(Rc::OLD_DATA);
+        return Err(ResultCode::OLD_DATA);
     }
     if CibVersion::of(input) < CibVersion::of(cib) {
-        return Err(Rc::OLD_DATA);
+        return Err(ResultCode::OLD_DATA);
     }
     *cib = input.clone();
     Ok(Effect { forced: request.counts_replacing_all(), ..Effect::default() })
 }
 
 /// A newer feature set than ours, or counters that went back, are refused.
-fn acceptable(old: &Element, new: &Element) -> Result<(), Rc> {
+fn acceptable(old: &Element, new: &Element) -> Result<(), ResultCode> {
     if new
         .get("crm_feature_set")
         .is_some_and(|set| compare_feature_sets(set, NEWEST_FEATURE_SET).is_gt())
     {
-        return Err(Rc::EPROTONOSUPPORT);
+        return Err(ResultCode::EPROTONOSUPPORT);
     }
     let (old, new) = (CibVersion::of(old), CibVersion::of(new));
     if (new.admin_epoch, new.epoch) < (old.admin_epoch, old.epoch) {
-        return Err(Rc::OLD_DATA);
+        return Err(ResultCode::OLD_DATA);
     }
     Ok(())
 }

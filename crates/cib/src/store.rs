@@ -18,7 +18,7 @@ pub use trouble::Trouble;
 use crate::digest::{self, Escaping};
 use crate::document::empty;
 use crate::journal::Journal;
-use crate::rc::Rc;
+use crate::rc::ResultCode;
 use crate::schema;
 use crate::upgrade;
 
@@ -366,7 +366,7 @@ fn best_schema(document: &Element) -> Option<&'static str> {
 ///
 /// # Errors
 /// [`Rc::SCHEMA_VALIDATION`].
-pub fn usable(document: &Element) -> Result<(), Rc> {
+pub fn usable(document: &Element) -> Result<(), ResultCode> {
     if schema::validate(document).is_ok() {
         return Ok(());
     }

@@ -8,7 +8,7 @@
 
 use xml::Element;
 
-use crate::rc::Rc;
+use crate::rc::ResultCode;
 use crate::schema::{self, VERSIONS, Version};
 
 mod acls;
@@ -49,7 +49,7 @@ pub struct Upgraded {
 ///
 /// # Errors
 /// [`Rc::SCHEMA_VALIDATION`] if it is valid in no schema.
-pub fn upgrade(cib: &Element, max: Option<&str>) -> Result<Element, Rc> {
+pub fn upgrade(cib: &Element, max: Option<&str>) -> Result<Element, ResultCode> {
     let max = max.and_then(schema::version_of).unwrap_or(schema::LATEST);
     upgrade_to(cib, max).map(|upgraded| upgraded.document)
 }
@@ -58,7 +58,7 @@ pub fn upgrade(cib: &Element, max: Option<&str>) -> Result<Element, Rc> {
 ///
 /// # Errors
 /// [`Rc::SCHEMA_VALIDATION`] if it is valid in no schema.
-pub fn upgrade_to(cib: &Element, max: Version) -> Result<Upgraded, Rc> {
+pub fn upgrade_to(cib: &Element, max: Version) -> Result<Upgraded, ResultCode> {
     let mut done = Upgraded { document: cib.clone(), steps: Vec::new(), raised: false };
     let name = cib.get("validate-with").unwrap_or("");
     if name.eq_ignore_ascii_case("none") {
@@ -94,7 +94,7 @@ pub fn upgrade_to(cib: &Element, max: Version) -> Result<Upgraded, Rc> {
         }
         at += 1;
     }
-    let best = best.ok_or(Rc::SCHEMA_VALIDATION)?;
+    let best = best.ok_or(ResultCode::SCHEMA_VALIDATION)?;
     if best > start {
         done.document.set("validate-with", schema::name_of(best));
         done.raised = true;

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use cib::operation::call;
 use cib::request::{Outcome, Request, perform};
-use cib::{Op, Rc, digest, sample};
+use cib::{Op, ResultCode, digest, sample};
 use common::Dice;
 use xml::{Element, Node, NodePath, XPath};
 
@@ -285,7 +285,7 @@ fn nobody_sees_or_changes_what_he_may_not() {
         for (section, options) in questions {
             let outcome = attempt(&cib, Op::Query, section, options, None);
             let Some(output) = outcome.output else { continue };
-            assert_eq!(outcome.rc, Rc::OK);
+            assert_eq!(outcome.rc, ResultCode::OK);
             for element in output.descendants() {
                 match element.get("mark") {
                     Some(mark) => {
@@ -353,7 +353,7 @@ fn nobody_sees_or_changes_what_he_may_not() {
                 }
             };
             let Some(new) = outcome.document else {
-                refused += usize::from(outcome.rc == Rc::EACCES);
+                refused += usize::from(outcome.rc == ResultCode::EACCES);
                 continue;
             };
             changed += 1;

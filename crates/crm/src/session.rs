@@ -762,7 +762,7 @@ impl Session {
 
     /// Upgrades the document to the newest schema that Pacemaker 2.1.5 supports. Fails if it
     /// validates against no schema.
-    pub fn upgrade(&mut self) -> Result<(), cib::Rc> {
+    pub fn upgrade(&mut self) -> Result<(), cib::ResultCode> {
         let before = self.cib.get("validate-with").unwrap_or("").to_owned();
         *self.cib = cib::upgrade::upgrade(&self.cib, None)?;
         let after = self.cib.get("validate-with").unwrap_or("");

@@ -11,7 +11,7 @@ use std::os::fd::BorrowedFd;
 use std::sync::atomic::{AtomicI32, Ordering};
 use std::time::{Duration, Instant};
 
-use ::cib::Rc;
+use ::cib::ResultCode;
 use xml::Element;
 
 use crate::account;
@@ -53,27 +53,34 @@ pub enum ClientError {
     Protocol(String),
     /// The daemon answered with an error.
     #[error("{0}")]
-    Rc(Rc),
+    Rc(ResultCode),
 }
 
 impl ClientError {
     /// The equivalent Pacemaker result code, which maps to an exit code.
-    pub fn rc(&self) -> Rc {
+    pub fn rc(&self) -> ResultCode {
         match self {
-            ClientError::Io(error) if error.kind() == io::ErrorKind::NotFound => Rc::ENOTCONN,
-            ClientError::Io(error) => Rc::of_io(error),
-            ClientError::Untrusted { .. } => Rc::ECONNABORTED,
-            ClientError::Frame(FrameError::TooBig { .. }) => Rc::EMSGSIZE,
-            ClientError::Frame(_) | ClientError::Xml(_) => Rc::EBADMSG,
-            ClientError::Protocol(_) => Rc::EPROTO,
+            ClientError::Io(error) if error.kind() == io::ErrorKind::NotFound => {
+                ResultCode::ENOTCONN
+            }
+            ClientError::Io(error) => ResultCode::of_io(error),
+            ClientError::Untrusted { .. } => ResultCode::ECONNABORTED,
+            ClientError::Frame(FrameError::TooBig { .. }) => ResultCode::EMSGSIZE,
+            ClientError::Frame(_) | ClientError::Xml(_) => ResultCode::EBADMSG,
+            ClientError::Protocol(_) => ResultCode::EPROTO,
             ClientError::Rc(rc) => *rc,
         }
     }
 
     /// Whether the connection is permanently lost.
     pub fn is_disconnect(&self) -> bool {
-        matches!(self.rc(), Rc::ENOTCONN | Rc::ECONNRESET | Rc::ECONNREFUSED | Rc::ECONNABORTED)
-            || self.rc() == Rc::EPIPE
+        matches!(
+            self.rc(),
+            ResultCode::ENOTCONN
+                | ResultCode::ECONNRESET
+                | ResultCode::ECONNREFUSED
+                | ResultCode::ECONNABORTED
+        ) || self.rc() == ResultCode::EPIPE
     }
 }
 

@@ -138,7 +138,7 @@ impl Controld {
             match self.client.event(left)? {
                 Some(reply) if reply.get("reference") == Some(reference) => return Ok(reply),
                 Some(_) => {}
-                None => return Err(ClientError::Rc(::cib::Rc::ETIMEDOUT)),
+                None => return Err(ClientError::Rc(::cib::ResultCode::ETIMEDOUT)),
             }
         }
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::os::fd::BorrowedFd;
 use std::time::Duration;
 
-use ::cib::Rc;
+use ::cib::ResultCode;
 use xml::Element;
 
 use crate::client::{Client, ClientError};
@@ -191,7 +191,7 @@ impl Execd {
     ) -> Result<Option<(String, Option<String>, String)>, ClientError> {
         let reply = self.command("lrmd_rsc_info", Some(resource(id)), 0, 0)?;
         match rc_of(&reply) {
-            Err(ClientError::Rc(Rc::ENODEV)) => return Ok(None),
+            Err(ClientError::Rc(ResultCode::ENODEV)) => return Ok(None),
             other => other?,
         };
         let get = |name: &str| reply.get(name).map(str::to_owned);
@@ -274,7 +274,7 @@ fn rc_of(reply: &Element) -> Result<i32, ClientError> {
     let rc = reply.get("lrmd_rc").and_then(|rc| rc.parse::<i32>().ok());
     match rc {
         Some(rc) if rc >= 0 => Ok(rc),
-        Some(rc) => Err(ClientError::Rc(Rc::from_wire(rc))),
+        Some(rc) => Err(ClientError::Rc(ResultCode::from_wire(rc))),
         None => Err(ClientError::Protocol("reply without result".into())),
     }
 }

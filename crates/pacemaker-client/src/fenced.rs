@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::os::fd::BorrowedFd;
 use std::time::Duration;
 
-use ::cib::Rc;
+use ::cib::ResultCode;
 use base::Time;
 use qb::mainloop::now;
 use xml::Element;
@@ -47,7 +47,7 @@ pub struct Outcome {
     /// What the agent printed.
     pub output: Option<String>,
     /// The legacy code.
-    pub legacy: Rc,
+    pub legacy: ResultCode,
     /// Data of the answer.
     pub data: Option<Element>,
 }
@@ -56,7 +56,7 @@ impl Outcome {
     /// Reads a reply.
     pub fn of(reply: &Element) -> Outcome {
         let number = |name: &str| reply.get(name).and_then(|text| text.parse::<i32>().ok());
-        let legacy = number("st_rc").map_or(Rc::OK, Rc::from_wire);
+        let legacy = number("st_rc").map_or(ResultCode::OK, ResultCode::from_wire);
         let failed = i32::from(!legacy.is_ok());
         Outcome {
             status: number("op-status").unwrap_or(if legacy.is_ok() { 0 } else { 4 }),

@@ -66,7 +66,7 @@ impl Pacemakerd {
             match self.client.event(left)? {
                 Some(reply) if reply.get("crm_task") == Some(task) => return Ok(reply),
                 Some(_) => {}
-                None => return Err(ClientError::Rc(::cib::Rc::ETIMEDOUT)),
+                None => return Err(ClientError::Rc(::cib::ResultCode::ETIMEDOUT)),
             }
         }
     }
@@ -94,7 +94,7 @@ impl Pacemakerd {
         let reply = self.call("quit", timeout)?;
         match envelope::data(&reply).and_then(|data| data.get("op-status")) {
             Some("0") | None => Ok(()),
-            Some(_) => Err(ClientError::Rc(::cib::Rc::EACCES)),
+            Some(_) => Err(ClientError::Rc(::cib::ResultCode::EACCES)),
         }
     }
 }

@@ -7,7 +7,7 @@ use admin::source::{CibLocation, STARTUP_TIMEOUT, result_code};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, old, value};
 use base::text::shown;
-use cib::Rc;
+use cib::ResultCode;
 use pacemaker_client::attrd::{Attrd, Update, Which};
 use regex_lite::Regex;
 use xml::Element;
@@ -194,11 +194,11 @@ fn delete_stale(location: &CibLocation, which: &Which<'_>, node: Option<&str>) -
     }
 }
 
-fn open() -> Result<Attrd, Rc> {
+fn open() -> Result<Attrd, ResultCode> {
     Attrd::connect_patiently("attrd_updater", STARTUP_TIMEOUT).map_err(result_code)
 }
 
-fn could_not(what: &str, name: &str, value: Option<&str>, rc: Rc) -> Fail {
+fn could_not(what: &str, name: &str, value: Option<&str>, rc: ResultCode) -> Fail {
     let shown = value.map(|value| format!("={value}")).unwrap_or_default();
     Fail::new(rc.exit(), format!("Could not {what} {name}{shown}: {rc} ({})", rc.standard()))
 }

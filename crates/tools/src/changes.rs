@@ -57,8 +57,9 @@ pub fn undo_one(location: &CibLocation, args: &[String]) -> i32 {
 }
 
 fn open(location: &CibLocation, mode: OpenMode) -> Result<Source, Fail> {
-    let unreadable =
-        |rc: cib::Rc| Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"));
+    let unreadable = |rc: cib::ResultCode| {
+        Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"))
+    };
     let source = location.open("quorate", mode).map_err(unreadable)?;
     if !source.is_local() && !plan::is_dry_run(location) {
         let message = "the change journal is stored on the cluster nodes: run this command on a \
@@ -72,8 +73,9 @@ fn open(location: &CibLocation, mode: OpenMode) -> Result<Source, Fail> {
 fn journal(source: &mut Source) -> Result<(Journal, Element), Fail> {
     let store = Store::new(DIRECTORY.path(), None);
     for left in (0..TRIES).rev() {
-        let unreadable =
-            |rc: cib::Rc| Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"));
+        let unreadable = |rc: cib::ResultCode| {
+            Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"))
+        };
         let now = source.document().map_err(unreadable)?;
         match store.journal() {
             // Not every update is journaled, so on the last attempt a matching epoch is enough.

@@ -7,7 +7,7 @@ mod data;
 use admin::source::{self, Call, CibLocation, OpenMode, Source, call};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
-use cib::Rc;
+use cib::ResultCode;
 use xml::Element;
 
 use crate::output::{self, Fail, Out, text_element};
@@ -281,9 +281,9 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
             host: parsed.value("node"),
         })
         .map_err(|rc| failed(out, rc, None))?;
-    if answer.rc != Rc::OK {
+    if answer.rc != ResultCode::OK {
         // Already having the newest schema is not an error.
-        if command == "upgrade" && answer.rc == Rc::SCHEMA_UNCHANGED {
+        if command == "upgrade" && answer.rc == ResultCode::SCHEMA_UNCHANGED {
             out.err(&format!("Upgrade unnecessary: {}", answer.rc));
             return Ok(CrmExit::Ok);
         }
@@ -327,7 +327,7 @@ fn access_page(
     };
     match path {
         Some(path) => access::show(parsed, out, &document, &path).map(|()| CrmExit::Ok),
-        None => Err(failed(out, Rc::ENXIO, None)),
+        None => Err(failed(out, ResultCode::ENXIO, None)),
     }
 }
 
@@ -335,7 +335,7 @@ fn out_errors(command: &str) -> String {
     format!("--{command}")
 }
 
-fn failed(out: &mut Out, rc: Rc, output: Option<&Element>) -> Fail {
+fn failed(out: &mut Out, rc: ResultCode, output: Option<&Element>) -> Fail {
     out.err(&format!("cibadmin: CIB API call failed: {rc}"));
     if let Some(element) = output
         && element.name() == "failed"

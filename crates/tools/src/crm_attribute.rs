@@ -9,7 +9,7 @@ use admin::source::{CibLocation, OpenMode, Source, call};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
 use base::text::shown;
-use cib::Rc;
+use cib::ResultCode;
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
@@ -141,7 +141,7 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
-fn operation_failure(rc: Rc) -> Fail {
+fn operation_failure(rc: ResultCode) -> Fail {
     Fail::new(rc.exit(), format!("Error performing operation: {rc}"))
 }
 
@@ -276,7 +276,7 @@ fn query(
     let found = nvpairs::find(source, section, selector).map_err(operation_failure)?;
     if found.is_empty() {
         let Some(default) = parsed.value("default") else {
-            return Err(operation_failure(Rc::ENXIO));
+            return Err(operation_failure(ResultCode::ENXIO));
         };
         let name = selector.name.clone().or_else(|| selector.pattern.clone()).unwrap_or_default();
         print_attribute(out, section, &name, default);
@@ -322,7 +322,7 @@ fn report_error(
             Fail::silent(CrmExit::Multiple)
         }
         AttributeError::Refused(rc) => {
-            if let (Rc::EACCES, Some(value), Some(name)) = (rc, value, &selector.name) {
+            if let (ResultCode::EACCES, Some(value), Some(name)) = (rc, value, &selector.name) {
                 let set = selector.set.as_deref().unwrap_or("<null>");
                 out.err(&format!(
                     "Error setting {name}={value} (section={}, set={set}): {rc}",

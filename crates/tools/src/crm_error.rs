@@ -8,7 +8,7 @@ use xml::Element;
 
 use crate::output::{self, Fail, Out};
 use base::options::{Parsed, Table, flag};
-use cib::rc::{ERRNO, LEGACY, PCMK, Rc};
+use cib::rc::{ERRNO, LEGACY, PCMK, ResultCode};
 
 pub(crate) const TABLE: Table = Table {
     tool: "crm_error",
@@ -51,13 +51,14 @@ fn describe(kind: Kind, code: i32) -> (String, String) {
             }
             None => ("CRM_EX_UNKNOWN".to_owned(), "Unknown exit status".to_owned()),
         },
-        Kind::Rc => {
-            (Rc::from_standard(code).name().to_owned(), Rc::from_standard(code).description())
-        }
+        Kind::Rc => (
+            ResultCode::from_standard(code).name().to_owned(),
+            ResultCode::from_standard(code).description(),
+        ),
         Kind::Legacy => {
             let code = code.saturating_abs();
             if all(kind).contains(&code) {
-                let rc = Rc::from_wire(code);
+                let rc = ResultCode::from_wire(code);
                 (rc.symbol().to_owned(), rc.description())
             } else {
                 ("Unknown".to_owned(), format!("Unknown error {code}"))
@@ -70,8 +71,8 @@ fn describe(kind: Kind, code: i32) -> (String, String) {
 fn exit_of(kind: Kind, code: i32) -> CrmExit {
     match kind {
         Kind::Exit => CrmExit::from_code(code).unwrap_or(CrmExit::Error),
-        Kind::Rc => Rc::from_standard(code).exit(),
-        Kind::Legacy => Rc::from_wire(code).exit(),
+        Kind::Rc => ResultCode::from_standard(code).exit(),
+        Kind::Legacy => ResultCode::from_wire(code).exit(),
     }
 }
 
@@ -83,7 +84,7 @@ fn all(kind: Kind) -> Vec<i32> {
         }
         Kind::Legacy => {
             // The list of upstream's `crm_error` omits this code.
-            let listed = LEGACY.iter().filter(|row| row.2 != Rc::SCHEMA_UNCHANGED);
+            let listed = LEGACY.iter().filter(|row| row.2 != ResultCode::SCHEMA_UNCHANGED);
             ERRNO.iter().map(|row| row.0).chain(listed.map(|row| row.0)).collect()
         }
     }

@@ -7,7 +7,7 @@ use admin::nodes;
 use admin::source::{CibLocation, STARTUP_TIMEOUT, result_code};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, old, value};
-use cib::Rc;
+use cib::ResultCode;
 use pacemaker_client::client::ClientError;
 use pacemaker_client::controld::Controld;
 use xml::Element;
@@ -60,11 +60,11 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
-fn connection_failure(rc: Rc) -> Fail {
+fn connection_failure(rc: ResultCode) -> Fail {
     Fail::new(rc.exit(), format!("error: Could not connect to controller: {rc}"))
 }
 
-fn operation_failure(rc: Rc) -> Fail {
+fn operation_failure(rc: ResultCode) -> Fail {
     Fail::new(rc.exit(), format!("error: {rc}"))
 }
 
@@ -85,7 +85,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         }
         "cluster-id" => {
             let info = check_reply(open()?.node_info(None, None, TIMEOUT))?;
-            let id = info.id.ok_or_else(|| operation_failure(Rc::NODE_UNKNOWN))?;
+            let id = info.id.ok_or_else(|| operation_failure(ResultCode::NODE_UNKNOWN))?;
             out.line(&id);
             out.xml(|| Element::new("node-info").with("nodeid", id.as_str()));
         }

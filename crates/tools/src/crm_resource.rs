@@ -16,7 +16,7 @@ use admin::progress::{OnProgress, Progress};
 use admin::source::CibLocation;
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
-use cib::Rc;
+use cib::ResultCode;
 use scheduler::ids::{NodeIx, RscIx};
 
 use crate::list_options;
@@ -429,7 +429,7 @@ impl<'a> Job<'a> {
         out: &'a mut Out,
     ) -> Result<Job<'a>, Fail> {
         let cluster = Cluster::open(location, "crm_resource").inspect_err(|error| {
-            if *error == AdminError::ReadFailed(Rc::EACCES) {
+            if *error == AdminError::ReadFailed(ResultCode::EACCES) {
                 out.err(&error.to_string());
             }
         })?;

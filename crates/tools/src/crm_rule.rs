@@ -4,7 +4,7 @@ use admin::source::{self, CibLocation, OpenMode};
 use base::CrmExit;
 use base::dates::{DateTime, Duration};
 use base::options::{Arg, Parsed, Table, flag, old, value};
-use cib::Rc;
+use cib::ResultCode;
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
@@ -50,8 +50,8 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
 
 /// The result of evaluating a rule, or the reason why it cannot be evaluated.
 enum Verdict {
-    Is(Rc),
-    Unknown(Rc, &'static str),
+    Is(ResultCode),
+    Unknown(ResultCode, &'static str),
 }
 
 fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
@@ -94,10 +94,10 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         let rc = match verdict {
             Verdict::Is(rc) => {
                 out.line(&match rc {
-                    Rc::AFTER_RANGE => format!("Rule {id} is expired"),
-                    Rc::BEFORE_RANGE => format!("Rule {id} has not yet taken effect"),
-                    Rc::OP_UNSATISFIED => format!("Rule {id} does not satisfy conditions"),
-                    Rc::WITHIN_RANGE => format!("Rule {id} is still in effect"),
+                    ResultCode::AFTER_RANGE => format!("Rule {id} is expired"),
+                    ResultCode::BEFORE_RANGE => format!("Rule {id} has not yet taken effect"),
+                    ResultCode::OP_UNSATISFIED => format!("Rule {id} does not satisfy conditions"),
+                    ResultCode::WITHIN_RANGE => format!("Rule {id} is still in effect"),
                     _ => format!("Rule {id} satisfies conditions"),
                 });
                 rc
@@ -107,7 +107,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
                 rc
             }
         };
-        let exit = if rc == Rc::WITHIN_RANGE { CrmExit::Ok } else { rc.exit() };
+        let exit = if rc == ResultCode::WITHIN_RANGE { CrmExit::Ok } else { rc.exit() };
         out.xml(|| {
             Element::new("rule-check").with("rule-id", id).with("rc", exit.code().to_string())
         });
@@ -123,16 +123,18 @@ fn check(document: &Element, id: &str, at: DateTime, now: i64, zone: i32) -> Ver
     let mut rules = document
         .descendants()
         .filter(|element| element.name() == "rule" && element.id() == Some(id));
-    let Some(rule) = rules.next() else { return Verdict::Unknown(Rc::ENXIO, "Rule not found") };
+    let Some(rule) = rules.next() else {
+        return Verdict::Unknown(ResultCode::ENXIO, "Rule not found");
+    };
     if rules.next().is_some() {
-        return Verdict::Unknown(Rc::ENXIO, "More than one rule with given ID found");
+        return Verdict::Unknown(ResultCode::ENXIO, "More than one rule with given ID found");
     }
     let mut dates = rule.descendants().filter(|element| element.name() == "date_expression");
     let Some(expression) = dates.next() else {
-        return Verdict::Unknown(Rc::EOPNOTSUPP, "Rule does not have a date expression");
+        return Verdict::Unknown(ResultCode::EOPNOTSUPP, "Rule does not have a date expression");
     };
     if dates.next().is_some() {
-        return Verdict::Unknown(Rc::EOPNOTSUPP, "Rule has more than one date expression");
+        return Verdict::Unknown(ResultCode::EOPNOTSUPP, "Rule has more than one date expression");
     }
     let date = |name: &str| expression.get(name).and_then(|text| DateTime::parse(text, now, zone));
     let (start, end) = (date("start"), date("end"));
@@ -140,28 +142,28 @@ fn check(document: &Element, id: &str, at: DateTime, now: i64, zone: i32) -> Ver
         "date_spec" => match expression.child("date_spec") {
             Some(spec) if spec.has("years") => years(spec, at),
             _ => Verdict::Unknown(
-                Rc::EOPNOTSUPP,
+                ResultCode::EOPNOTSUPP,
                 "Rule must either not use date_spec, or use date_spec with years=",
             ),
         },
         "gt" => match start {
-            Some(start) if at.epoch > start.epoch => Verdict::Is(Rc::WITHIN_RANGE),
-            Some(_) => Verdict::Is(Rc::BEFORE_RANGE),
-            None => Verdict::Unknown(Rc::UNPACK_ERROR, "Rule has an invalid start date"),
+            Some(start) if at.epoch > start.epoch => Verdict::Is(ResultCode::WITHIN_RANGE),
+            Some(_) => Verdict::Is(ResultCode::BEFORE_RANGE),
+            None => Verdict::Unknown(ResultCode::UNPACK_ERROR, "Rule has an invalid start date"),
         },
         "lt" => match end {
-            Some(end) if at.epoch < end.epoch => Verdict::Is(Rc::WITHIN_RANGE),
-            Some(_) => Verdict::Is(Rc::AFTER_RANGE),
-            None => Verdict::Unknown(Rc::UNPACK_ERROR, "Rule has an invalid end date"),
+            Some(end) if at.epoch < end.epoch => Verdict::Is(ResultCode::WITHIN_RANGE),
+            Some(_) => Verdict::Is(ResultCode::AFTER_RANGE),
+            None => Verdict::Unknown(ResultCode::UNPACK_ERROR, "Rule has an invalid end date"),
         },
         _ => {
             let end = end.or_else(|| end_after_duration(expression, start?));
             if start.is_some_and(|start| at.epoch < start.epoch) {
-                Verdict::Is(Rc::BEFORE_RANGE)
+                Verdict::Is(ResultCode::BEFORE_RANGE)
             } else if end.is_some_and(|end| at.epoch > end.epoch) {
-                Verdict::Is(Rc::AFTER_RANGE)
+                Verdict::Is(ResultCode::AFTER_RANGE)
             } else {
-                Verdict::Is(Rc::WITHIN_RANGE)
+                Verdict::Is(ResultCode::WITHIN_RANGE)
             }
         }
     }
@@ -197,13 +199,13 @@ fn years(spec: &Element, at: DateTime) -> Verdict {
     let ranges: Vec<(i64, i64)> =
         spec.get("years").unwrap_or("").split(',').filter_map(range).collect();
     let Some(last) = ranges.iter().map(|(_, high)| *high).max() else {
-        return Verdict::Unknown(Rc::UNPACK_ERROR, "Rule has invalid years");
+        return Verdict::Unknown(ResultCode::UNPACK_ERROR, "Rule has invalid years");
     };
     if fields.year > last {
-        return Verdict::Is(Rc::AFTER_RANGE);
+        return Verdict::Is(ResultCode::AFTER_RANGE);
     }
     if !ranges.iter().any(|(low, high)| (*low..=*high).contains(&fields.year)) {
-        return Verdict::Is(Rc::BEFORE_RANGE);
+        return Verdict::Is(ResultCode::BEFORE_RANGE);
     }
     for (name, value) in [
         ("months", fields.month),
@@ -218,10 +220,10 @@ fn years(spec: &Element, at: DateTime) -> Verdict {
     ] {
         let Some(text) = spec.get(name) else { continue };
         if !text.split(',').filter_map(range).any(|(low, high)| (low..=high).contains(&value)) {
-            return Verdict::Is(Rc::OP_UNSATISFIED);
+            return Verdict::Is(ResultCode::OP_UNSATISFIED);
         }
     }
-    Verdict::Is(Rc::OK)
+    Verdict::Is(ResultCode::OK)
 }
 
 #[cfg(test)]

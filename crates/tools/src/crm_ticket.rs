@@ -4,7 +4,7 @@
 use admin::source::{Call, CibLocation, OpenMode, Source, call};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, old, value};
-use cib::Rc;
+use cib::ResultCode;
 use status::clock::ctime;
 use status::tickets::without_state;
 use xml::Element;
@@ -74,7 +74,7 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
-fn failed(rc: Rc) -> Fail {
+fn failed(rc: ResultCode) -> Fail {
     Fail::new(rc.exit(), format!("Error performing operation: {rc}"))
 }
 
@@ -233,7 +233,7 @@ fn change(
     let answer = source
         .call(&Call { op, section, data: Some(&data), options: call::CAN_CREATE, host: None })
         .map_err(failed)?;
-    if answer.rc == Rc::OK { Ok(()) } else { Err(failed(answer.rc)) }
+    if answer.rc == ResultCode::OK { Ok(()) } else { Err(failed(answer.rc)) }
 }
 
 fn cleanup(
@@ -258,7 +258,7 @@ fn cleanup(
     let call =
         Call { op: "cib_delete", section: Some("status"), data: Some(&data), ..Call::default() };
     let answer = source.call(&call).map_err(failed)?;
-    if answer.rc == Rc::OK { Ok(CrmExit::Ok) } else { Err(failed(answer.rc)) }
+    if answer.rc == ResultCode::OK { Ok(CrmExit::Ok) } else { Err(failed(answer.rc)) }
 }
 
 fn is_true(state: &Element, name: &str) -> bool {
@@ -299,7 +299,7 @@ fn query(
         let Some(id) = ticket else { return Err(Fail::usage("Must supply ticket ID with -t")) };
         let value =
             states.first().and_then(|state| state.get(attribute)).or(parsed.value("default"));
-        let Some(value) = value else { return Err(failed(Rc::ENXIO)) };
+        let Some(value) = value else { return Err(failed(ResultCode::ENXIO)) };
         out.value(value);
         let found = Element::new("attribute").with("name", attribute).with("value", value);
         xml.push(Element::new("ticket").with("id", id).with_child(found));
@@ -382,8 +382,8 @@ fn constraints(out: &mut Out, ticket: Option<&str>, document: &Element) -> Resul
         })
         .collect();
     if found.is_empty() {
-        let why = format!("Could not show ticket constraints: {}", Rc::ENXIO);
-        return Err(Fail::new(Rc::ENXIO.exit(), why));
+        let why = format!("Could not show ticket constraints: {}", ResultCode::ENXIO);
+        return Err(Fail::new(ResultCode::ENXIO.exit(), why));
     }
     out.line("Constraints XML:\n");
     let (mut tickets, mut resources) = (Element::new("tickets"), Element::new("resources"));

@@ -7,7 +7,7 @@ use admin::nodes::{self, Kind};
 use admin::source::{Call, CibLocation, OpenMode, STARTUP_TIMEOUT, result_code};
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
-use cib::Rc;
+use cib::ResultCode;
 use pacemaker_client::controld::Controld;
 use pacemaker_client::pacemakerd::Pacemakerd;
 use xml::Element;
@@ -72,13 +72,13 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))
 }
 
-fn failed(rc: Rc) -> Fail {
+fn failed(rc: ResultCode) -> Fail {
     Fail::new(rc.exit(), format!("error: Command failed: {rc}"))
 }
 
 /// Reports a failed request to the controller.
-fn request_failure(rc: Rc, out: &mut Out, timeout: Duration) -> Fail {
-    if rc == Rc::ETIMEDOUT {
+fn request_failure(rc: ResultCode, out: &mut Out, timeout: Duration) -> Fail {
+    if rc == ResultCode::ETIMEDOUT {
         let ms = timeout.as_millis();
         out.err(&format!("error: No reply received from controller before timeout ({ms}ms)"));
     }
@@ -125,7 +125,7 @@ fn show_dc(out: &mut Out, timeout: Duration) -> Result<CrmExit, Fail> {
     let answer = loop {
         let left = deadline.saturating_duration_since(Instant::now());
         match controller.ping(None, attempt_timeout.min(left)).map_err(result_code) {
-            Err(Rc::ETIMEDOUT) if left > attempt_timeout => attempt_timeout *= 2,
+            Err(ResultCode::ETIMEDOUT) if left > attempt_timeout => attempt_timeout *= 2,
             Err(rc) => return Err(request_failure(rc, out, timeout)),
             Ok(answer) => break answer,
         }
@@ -168,7 +168,7 @@ fn pacemakerd(name: &str, out: &mut Out, timeout: Duration) -> Result<CrmExit, F
     let status = status.map_err(|error| {
         let rc = result_code(error);
         // A remote node has no pacemakerd; that is not a connection error.
-        if rc != Rc::EREMOTEIO {
+        if rc != ResultCode::EREMOTEIO {
             out.err(&format!("error: Could not connect to launcher: {rc}"));
         }
         failed(rc)

@@ -46,7 +46,7 @@ impl State {
         match named.or_else(compressed_file) {
             Some(path) => State::from_file(&path),
             None => {
-                let unreadable = |rc: cib::Rc| {
+                let unreadable = |rc: cib::ResultCode| {
                     Fail::new(rc.exit(), format!("Could not read the cluster's CIB: {rc}"))
                 };
                 let mut source = location.open(tool, OpenMode::ReadOnly).map_err(unreadable)?;

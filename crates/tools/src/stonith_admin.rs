@@ -12,7 +12,7 @@ use agents::judge::Ended;
 use agents::plugin::FenceProgram;
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
-use cib::Rc;
+use cib::ResultCode;
 use pacemaker_client::ClientError;
 use pacemaker_client::fenced::{Fenced, Outcome, options};
 use xml::Element;
@@ -199,12 +199,12 @@ fn open(parsed: &Parsed) -> Result<Fenced, Fail> {
 /// The exit status and message for a failed operation.
 fn describe_failure(outcome: &Outcome) -> (CrmExit, String) {
     let rc = outcome.legacy;
-    if rc != Rc::OK {
+    if rc != ResultCode::OK {
         return (rc.exit(), rc.description());
     }
     // Execution status 10 means that no fence device is available.
     if outcome.status == 10 {
-        return (CrmExit::Nosuch, Rc::ENODEV.description());
+        return (CrmExit::Nosuch, ResultCode::ENODEV.description());
     }
     (CrmExit::Error, outcome.reason.clone().unwrap_or_else(|| "Error occurred".to_owned()))
 }
@@ -402,7 +402,7 @@ fn metadata(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
             Err(Fail::silent(CrmExit::Error))
         }
         Err(_) => {
-            out.err(&format!("Can't get fence agent meta-data: {}", Rc::ENODEV));
+            out.err(&format!("Can't get fence agent meta-data: {}", ResultCode::ENODEV));
             Err(Fail::silent(CrmExit::Nosuch))
         }
     }

@@ -294,7 +294,7 @@ fn count(
     operation: Option<&str>,
     interval: Option<&str>,
 ) -> Result<Score, i32> {
-    let report_error = |rc: cib::Rc| {
+    let report_error = |rc: cib::ResultCode| {
         print_error(&format!("crm_failcount: Could not connect to the CIB: {rc}"));
         rc.exit().code()
     };

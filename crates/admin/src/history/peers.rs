@@ -80,10 +80,10 @@ impl Peer<'_> {
         let answer = self.manager.call(Op::Kept, &request, REPLY_TIMEOUT);
         match answer.map_err(|failure| failure.rc) {
             Ok(Some(answer)) => Ok(answer),
-            Err(cib::Rc::EACCES) => {
+            Err(cib::ResultCode::EACCES) => {
                 Err("with ACLs enabled, only root and hacluster may read its logs".to_owned())
             }
-            Err(cib::Rc::ETIMEDOUT) => {
+            Err(cib::ResultCode::ETIMEDOUT) => {
                 Err("it did not answer; check that it runs a current release of Quorate".to_owned())
             }
             Ok(None) => Err("it sent an empty reply".to_owned()),

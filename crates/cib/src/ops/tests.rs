@@ -34,14 +34,14 @@ fn create_adds_what_is_new() {
     );
     let error = create(&mut cib, "nodes", &el("<nodes><node id='2' uname='z'/></nodes>"), false);
     let error = error.unwrap_err();
-    assert_eq!(error.rc, Rc::EEXIST);
+    assert_eq!(error.rc, ResultCode::EEXIST);
     assert_eq!(
         error.failed.unwrap().to_text(),
         "<failed><failed_update id=\"2\" object_type=\"node\" operation=\"cib_create\" \
          reason=\"File exists\"><node id=\"2\" uname=\"z\"/></failed_update></failed>"
     );
     let missing = create(&mut cib, "rsc_defaults", &el("<meta_attributes id='m'/>"), false);
-    assert_eq!(missing.unwrap_err().rc, Rc::EINVAL);
+    assert_eq!(missing.unwrap_err().rc, ResultCode::EINVAL);
     assert!(cib.at(&["configuration", "rsc_defaults"]).is_none());
 }
 
@@ -57,7 +57,7 @@ fn modify_merges_and_never_removes() {
          <x id=\"1\" y=\"2\"/></node></nodes>"
     );
     let new = el("<node id='9' uname='z'/>");
-    assert_eq!(modify(&mut cib, "nodes", &new, false), Err(Rc::ENXIO));
+    assert_eq!(modify(&mut cib, "nodes", &new, false), Err(ResultCode::ENXIO));
     assert!(modify(&mut cib, "nodes", &new, true).unwrap().appended);
     assert!(nodes(&cib).ends_with("<node id=\"9\" uname=\"z\"/></nodes>"));
     modify(&mut cib, "", &el("<cib epoch='epoch++' n='n+=7'/>"), false).unwrap();
@@ -73,12 +73,15 @@ fn an_xpath_modify_stops_at_its_first_match() {
     assert_eq!(cib.find_id("2").unwrap().get("x"), Some("1"));
     assert_eq!(
         modify_xpath(&mut cib, "//node[@id='1']", &input, false, false, false),
-        Err(Rc::ENXIO)
+        Err(ResultCode::ENXIO)
     );
-    assert_eq!(modify_xpath(&mut cib, "//node", &input, true, false, true), Err(Rc::ENXIO));
+    assert_eq!(modify_xpath(&mut cib, "//node", &input, true, false, true), Err(ResultCode::ENXIO));
     modify_xpath(&mut cib, "//node", &input, false, false, false).unwrap();
-    assert_eq!(modify_xpath(&mut cib, "//nothing", &input, true, false, false), Err(Rc::ENXIO));
-    assert_eq!(modify_xpath(&mut cib, "//[", &input, true, false, false), Err(Rc::ENXIO));
+    assert_eq!(
+        modify_xpath(&mut cib, "//nothing", &input, true, false, false),
+        Err(ResultCode::ENXIO)
+    );
+    assert_eq!(modify_xpath(&mut cib, "//[", &input, true, false, false), Err(ResultCode::ENXIO));
 }
 
 #[test]
@@ -89,7 +92,7 @@ fn delete_takes_the_first_that_fits() {
     delete(&mut cib, "nodes", &el("<node id='77'/>")).unwrap();
     delete(&mut cib, "nodes", &el("<nodes><node id='1'/></nodes>")).unwrap();
     assert_eq!(nodes(&cib), "<nodes/>");
-    assert_eq!(delete_xpath(&mut cib, "/cib", false), Err(Rc::EINVAL));
+    assert_eq!(delete_xpath(&mut cib, "/cib", false), Err(ResultCode::EINVAL));
     delete_xpath(&mut cib, "//nothing", false).unwrap();
 
     let mut cib = doc();
@@ -107,7 +110,7 @@ fn replace_needs_a_target() {
     assert_eq!(nodes(&cib), "<nodes><node id=\"7\" uname=\"q\"/></nodes>");
     replace(&mut cib, "nodes", &el("<node id='7' uname='r'/>"), false).unwrap();
     assert_eq!(nodes(&cib), "<nodes><node id=\"7\" uname=\"r\"/></nodes>");
-    assert_eq!(replace(&mut cib, "nodes", &el("<node id='8'/>"), false), Err(Rc::ENXIO));
+    assert_eq!(replace(&mut cib, "nodes", &el("<node id='8'/>"), false), Err(ResultCode::ENXIO));
 
     let mut cib = doc();
     replace_xpath(&mut cib, "//node[@id='1']", &el("<node id='1' uname='z'/>"), false).unwrap();
@@ -115,7 +118,7 @@ fn replace_needs_a_target() {
         nodes(&cib),
         "<nodes><node id=\"2\" uname=\"b\"/><node id=\"1\" uname=\"z\"/></nodes>"
     );
-    assert_eq!(replace_xpath(&mut cib, "//x", &el("<x/>"), false), Err(Rc::ENXIO));
+    assert_eq!(replace_xpath(&mut cib, "//x", &el("<x/>"), false), Err(ResultCode::ENXIO));
 }
 
 #[test]

@@ -6,14 +6,14 @@
 
 use xml::{Element, Node};
 
-use crate::rc::Rc;
+use crate::rc::ResultCode;
 use crate::version::CibVersion;
 
 /// The attribute that says that an element came or went as a whole.
 const MARKER: &str = "__crm_diff_marker__";
 
 /// Applies the changes; the digest is the caller's business.
-pub(super) fn apply(cib: &Element, patch: &Element) -> Result<Element, Rc> {
+pub(super) fn apply(cib: &Element, patch: &Element) -> Result<Element, ResultCode> {
     check_version(cib, patch)?;
     let mut result = cib.clone();
     if let Some(removed) = patch.child("diff-removed").and_then(|part| part.child("cib")) {
@@ -25,7 +25,7 @@ pub(super) fn apply(cib: &Element, patch: &Element) -> Result<Element, Rc> {
     Ok(result)
 }
 
-fn check_version(cib: &Element, patch: &Element) -> Result<(), Rc> {
+fn check_version(cib: &Element, patch: &Element) -> Result<(), ResultCode> {
     let own = CibVersion::of(cib);
     // A patch without versions (`crm_diff --no-version`) is for any.
     let version =
@@ -34,9 +34,9 @@ fn check_version(cib: &Element, patch: &Element) -> Result<(), Rc> {
         return Ok(());
     };
     match own.cmp(&source) {
-        std::cmp::Ordering::Less => Err(Rc::DIFF_RESYNC),
-        std::cmp::Ordering::Greater => Err(Rc::OLD_DATA),
-        std::cmp::Ordering::Equal if target <= source => Err(Rc::OLD_DATA),
+        std::cmp::Ordering::Less => Err(ResultCode::DIFF_RESYNC),
+        std::cmp::Ordering::Greater => Err(ResultCode::OLD_DATA),
+        std::cmp::Ordering::Equal if target <= source => Err(ResultCode::OLD_DATA),
         std::cmp::Ordering::Equal => Ok(()),
     }
 }
@@ -51,7 +51,7 @@ fn position(parent: &Element, wanted: &Element) -> Option<usize> {
     })
 }
 
-fn remove(target: &mut Element, removed: &Element) -> Result<(), Rc> {
+fn remove(target: &mut Element, removed: &Element) -> Result<(), ResultCode> {
     let names: Vec<String> = removed
         .attrs()
         .map(|(name, _)| name.to_owned())
@@ -83,7 +83,7 @@ fn remove(target: &mut Element, removed: &Element) -> Result<(), Rc> {
     Ok(())
 }
 
-fn add(target: &mut Element, added: &Element) -> Result<(), Rc> {
+fn add(target: &mut Element, added: &Element) -> Result<(), ResultCode> {
     // Of an element that changed all attributes are listed, in the order that the digest is of; of
     // one that is only on the way there may be fewer.
     if target.attrs().all(|(name, _)| added.has(name)) {
@@ -102,7 +102,7 @@ fn add(target: &mut Element, added: &Element) -> Result<(), Rc> {
                 target.push(copy);
             }
             Node::Element(child) => {
-                let at = position(target, child).ok_or(Rc::DIFF_FAILED)?;
+                let at = position(target, child).ok_or(ResultCode::DIFF_FAILED)?;
                 if let Some(Node::Element(inner)) = target.nodes_mut().get_mut(at) {
                     add(std::sync::Arc::make_mut(inner), child)?;
                 }

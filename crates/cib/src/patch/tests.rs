@@ -110,9 +110,9 @@ fn a_patch_is_only_for_its_version() {
     let v = |n| format!("admin_epoch='0' epoch='5' num_updates='{n}'");
     for (from, to, expected) in [
         (3, 4, Ok(())),
-        (2, 3, Err(Rc::OLD_DATA)),
-        (4, 5, Err(Rc::DIFF_RESYNC)),
-        (3, 3, Err(Rc::OLD_DATA)),
+        (2, 3, Err(ResultCode::OLD_DATA)),
+        (4, 5, Err(ResultCode::DIFF_RESYNC)),
+        (3, 3, Err(ResultCode::OLD_DATA)),
     ] {
         assert_eq!(apply(&cib, &patch(&v(from), &v(to))).map(|_| ()), expected, "{from} {to}");
     }
@@ -143,7 +143,7 @@ fn a_wrong_digest_or_address_fails_the_patch() {
     patch.set("digest", digest::v2(&new));
     assert_eq!(apply(&old, &patch), Ok(new.clone()));
     patch.set("digest", digest::v2(&old));
-    assert_eq!(apply(&old, &patch), Err(Rc::DIFF_FAILED));
+    assert_eq!(apply(&old, &patch), Err(ResultCode::DIFF_FAILED));
     patch.unset("digest");
     patch.push(
         Element::new("change")
@@ -151,7 +151,7 @@ fn a_wrong_digest_or_address_fails_the_patch() {
             .with("path", "/cib/b")
             .with("position", "0"),
     );
-    assert_eq!(apply(&old, &patch), Err(Rc::DIFF_FAILED));
+    assert_eq!(apply(&old, &patch), Err(ResultCode::DIFF_FAILED));
 }
 
 #[test]
@@ -201,8 +201,8 @@ fn patches_of_format_1_are_read() {
          <configuration><nodes><node id=\"1\" uname=\"a\" type=\"member\"/><node id=\"3\" \
          uname=\"c\"/></nodes><resources/></configuration></cib>"
     );
-    assert_eq!(apply(&new, &patch), Err(Rc::OLD_DATA));
+    assert_eq!(apply(&new, &patch), Err(ResultCode::OLD_DATA));
     let mut wrong = patch.clone();
     wrong.set("digest", "00000000000000000000000000000000");
-    assert_eq!(apply(&old, &wrong), Err(Rc::DIFF_FAILED));
+    assert_eq!(apply(&old, &wrong), Err(ResultCode::DIFF_FAILED));
 }

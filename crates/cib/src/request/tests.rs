@@ -210,11 +210,11 @@ fn a_change_is_stamped_and_its_patch_leads_there() {
 #[test]
 fn a_refused_change_changes_nothing_and_shows_what_it_was() {
     let outcome = run(Op::Create, "resources", 0, Some("<primitive id='B' colour='red'/>"));
-    assert_eq!(outcome.rc, Rc::SCHEMA_VALIDATION);
+    assert_eq!(outcome.rc, ResultCode::SCHEMA_VALIDATION);
     assert!(outcome.document.is_none() && !outcome.persist);
     assert!(outcome.output.unwrap().find_id("B").is_some());
     let outcome = run(Op::Modify, "", 0, Some("<cib crm_feature_set='9.0.0'/>"));
-    assert_eq!(outcome.rc, Rc::EPROTONOSUPPORT);
+    assert_eq!(outcome.rc, ResultCode::EPROTONOSUPPORT);
 }
 
 #[test]
@@ -251,7 +251,7 @@ fn a_full_copy_keeps_its_counters() {
     let outcome = perform(&doc(), Op::Replace, &request);
     assert_eq!(outcome.document.unwrap().to_text(), input.to_text());
     request.digest = Some("0123");
-    assert_eq!(perform(&doc(), Op::Replace, &request).rc, Rc::OLD_DATA);
+    assert_eq!(perform(&doc(), Op::Replace, &request).rc, ResultCode::OLD_DATA);
 }
 
 #[test]
@@ -271,7 +271,7 @@ fn a_document_given_for_a_section_stands_for_that_section() {
     assert!(new.find_id("Z").is_some() && new.find_id("A").is_some());
     for op in [Op::Replace, Op::Modify, Op::Create, Op::Delete] {
         let outcome = attempt(op, "resources", "<cib epoch='99'/>");
-        assert_eq!((outcome.rc, outcome.document.is_none()), (Rc::EINVAL, true), "{op:?}");
+        assert_eq!((outcome.rc, outcome.document.is_none()), (ResultCode::EINVAL, true), "{op:?}");
     }
 }
 
@@ -317,7 +317,7 @@ fn a_transaction_counts_each_change_and_itself() {
     ] {
         let requests: Vec<&str> = requests.iter().map(String::as_str).collect();
         let outcome = commit(&cib, "", &requests);
-        assert_eq!(outcome.rc, Rc::OK, "{requests:?}");
+        assert_eq!(outcome.rc, ResultCode::OK, "{requests:?}");
         assert_eq!(outcome.document.is_some(), outcome.diff.is_some(), "{requests:?}");
         if let (Some(new), Some(patch)) = (outcome.document, outcome.diff) {
             let patched = patch::apply(&cib, &patch).unwrap();
@@ -335,20 +335,20 @@ fn a_transaction_is_applied_as_a_whole_or_not_at_all() {
     assert!(commit(&doc(), "", &[]).rc.is_ok());
     let first = status("1");
     for (second, rc) in [
-        ("<cib_command cib_op='cib_query'/>", Rc::EOPNOTSUPP),
-        ("<cib_command cib_op='cib_commit_transact'/>", Rc::EOPNOTSUPP),
-        ("<cib_command cib_op='cib_bump' cib_host='n1'/>", Rc::EOPNOTSUPP),
-        ("<cib_command/>", Rc::EOPNOTSUPP),
-        ("<cib_command cib_op='cib_modify' cib_section='nodes'/>", Rc::EINVAL),
+        ("<cib_command cib_op='cib_query'/>", ResultCode::EOPNOTSUPP),
+        ("<cib_command cib_op='cib_commit_transact'/>", ResultCode::EOPNOTSUPP),
+        ("<cib_command cib_op='cib_bump' cib_host='n1'/>", ResultCode::EOPNOTSUPP),
+        ("<cib_command/>", ResultCode::EOPNOTSUPP),
+        ("<cib_command cib_op='cib_modify' cib_section='nodes'/>", ResultCode::EINVAL),
         (
             "<cib_command cib_op='cib_create' cib_section='nodes'><cib_calldata>\
              <node id='1' uname='n1'/></cib_calldata></cib_command>",
-            Rc::EEXIST,
+            ResultCode::EEXIST,
         ),
         (
             "<cib_command cib_op='cib_create' cib_section='nodes'><cib_calldata>\
              <node id='9' colour='red'/></cib_calldata></cib_command>",
-            Rc::SCHEMA_VALIDATION,
+            ResultCode::SCHEMA_VALIDATION,
         ),
     ] {
         let outcome = commit(&doc(), "", &[&first, second]);
@@ -357,7 +357,7 @@ fn a_transaction_is_applied_as_a_whole_or_not_at_all() {
     }
     let input = xml::parse("<cib/>").unwrap();
     let request = Request { input: Some(&input), ..Request::default() };
-    assert_eq!(perform(&doc(), Op::Transaction, &request).rc, Rc::EINVAL);
+    assert_eq!(perform(&doc(), Op::Transaction, &request).rc, ResultCode::EINVAL);
 }
 
 #[test]
@@ -391,6 +391,10 @@ fn rights_hold_in_a_transaction_and_for_the_whole() {
         ("ann", epoch),
         ("eve", &status),
     ] {
-        assert_eq!(commit(&cib, user, &[&status, request]).rc, Rc::EACCES, "{user} {request}");
+        assert_eq!(
+            commit(&cib, user, &[&status, request]).rc,
+            ResultCode::EACCES,
+            "{user} {request}"
+        );
     }
 }

@@ -12,7 +12,7 @@ use xml::Element;
 use super::{Outcome, Request, attempt, conclude, judge, raise_counters};
 use crate::diff::configuration_changed;
 use crate::operation::Op;
-use crate::rc::Rc;
+use crate::rc::ResultCode;
 use crate::schema;
 use crate::version::CibVersion;
 
@@ -24,7 +24,7 @@ const ALLOWED: [Op; 8] =
 fn operation(command: &Element) -> Result<Op, Outcome> {
     let op = command.get("cib_op").and_then(Op::parse).filter(|op| ALLOWED.contains(op));
     let is_for_all = command.get("cib_host").is_none_or(str::is_empty);
-    op.filter(|_| is_for_all).ok_or_else(|| Outcome::failed(Rc::EOPNOTSUPP))
+    op.filter(|_| is_for_all).ok_or_else(|| Outcome::failed(ResultCode::EOPNOTSUPP))
 }
 
 /// Performs a transaction.
@@ -40,7 +40,7 @@ pub(super) fn commit(cib: &Arc<Element>, request: &Request<'_>) -> Outcome {
 
 fn attempt_all(cib: &Arc<Element>, request: &Request<'_>) -> Result<Outcome, Outcome> {
     let commands = request.input.filter(|input| input.name() == "cib_transaction");
-    let commands = commands.ok_or_else(|| Outcome::failed(Rc::EINVAL))?;
+    let commands = commands.ok_or_else(|| Outcome::failed(ResultCode::EINVAL))?;
     let mut document = Arc::clone(cib);
     let mut upgrade_steps = Vec::new();
     // A request set the version itself, instead of having its change counted.
@@ -79,6 +79,6 @@ fn attempt_all(cib: &Arc<Element>, request: &Request<'_>) -> Result<Outcome, Out
         diff,
         persist: configuration,
         upgrade_steps,
-        ..Outcome::failed(Rc::OK)
+        ..Outcome::failed(ResultCode::OK)
     })
 }

@@ -4,7 +4,7 @@ use std::io;
 
 use xml::{InputError, ParseError};
 
-use crate::rc::Rc;
+use crate::rc::ResultCode;
 
 /// Why a document could not be read or written. The system's and the parser's own reasons are part
 /// of the text: whoever repairs the disk or the file needs them.
@@ -35,14 +35,14 @@ pub enum Trouble {
 
 impl Trouble {
     /// The result code that tools end with.
-    pub fn rc(&self) -> Rc {
+    pub fn rc(&self) -> ResultCode {
         match self {
-            Trouble::Missing => Rc::ENOENT,
-            Trouble::System(error) => Rc::of_io(error),
-            Trouble::NoText(_) | Trouble::NoDocument(_) => Rc::CIB_CORRUPT,
-            Trouble::Modified => Rc::CIB_MODIFIED,
-            Trouble::Backup(_) => Rc::CIB_BACKUP,
-            Trouble::Save(_) => Rc::CIB_SAVE,
+            Trouble::Missing => ResultCode::ENOENT,
+            Trouble::System(error) => ResultCode::of_io(error),
+            Trouble::NoText(_) | Trouble::NoDocument(_) => ResultCode::CIB_CORRUPT,
+            Trouble::Modified => ResultCode::CIB_MODIFIED,
+            Trouble::Backup(_) => ResultCode::CIB_BACKUP,
+            Trouble::Save(_) => ResultCode::CIB_SAVE,
         }
     }
 

@@ -65,5 +65,5 @@ fn access_control_gets_its_new_words() {
 #[test]
 fn what_is_valid_nowhere_is_refused() {
     let old = cib("pacemaker-2.0", "<bogus/>");
-    assert_eq!(upgrade(&old, None), Err(Rc::SCHEMA_VALIDATION));
+    assert_eq!(upgrade(&old, None), Err(ResultCode::SCHEMA_VALIDATION));
 }

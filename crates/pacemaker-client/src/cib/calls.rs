@@ -3,7 +3,7 @@
 //!
 //! Source: `spec/pacemaker-ipc.md` §4.
 
-use ::cib::Rc;
+use ::cib::ResultCode;
 use xml::Element;
 
 use super::{Op, Request, call};
@@ -16,14 +16,14 @@ pub enum Event {
         /// Its call number.
         call: u32,
         /// The result code.
-        rc: Rc,
+        rc: ResultCode,
         /// The reply's data.
         output: Option<Element>,
     },
     /// The document changed, or an attempt to change it failed (see `rc`).
     Diff {
         /// How the operation ended.
-        rc: Rc,
+        rc: ResultCode,
         /// The operation's name.
         op: String,
         /// The patch to apply to a local copy.
@@ -114,9 +114,12 @@ impl Calls {
 }
 
 /// Result code and data of a reply. A patch that arrived too late is not an error for clients.
-pub(super) fn read_reply(reply: &Element) -> (Rc, Option<Element>) {
-    let rc = reply.get("cib_rc").and_then(|rc| rc.parse().ok()).map_or(Rc::EPROTO, Rc::from_wire);
-    let rc = if rc == Rc::DIFF_RESYNC { Rc::OK } else { rc };
+pub(super) fn read_reply(reply: &Element) -> (ResultCode, Option<Element>) {
+    let rc = reply
+        .get("cib_rc")
+        .and_then(|rc| rc.parse().ok())
+        .map_or(ResultCode::EPROTO, ResultCode::from_wire);
+    let rc = if rc == ResultCode::DIFF_RESYNC { ResultCode::OK } else { rc };
     let output = reply.child("cib_calldata").and_then(|wrapper| wrapper.children().next());
     (rc, output.cloned())
 }
@@ -137,7 +140,7 @@ pub fn read_event(event: Element) -> Event {
                 .and_then(|wrapper| wrapper.children().next())
                 .cloned();
             let op = event.get("cib_op").unwrap_or("").to_owned();
-            Event::Diff { rc: Rc::from_wire(rc), op, patch, notify: event }
+            Event::Diff { rc: ResultCode::from_wire(rc), op, patch, notify: event }
         }
         (Some("cib_notify"), Some("cib_refresh_notify")) => {
             let bits = number("cib_change_section").unwrap_or(7);
@@ -159,7 +162,10 @@ mod tests {
         )
         .unwrap();
         let Event::Reply { call, rc, output } = read_event(reply) else { panic!("no reply") };
-        assert_eq!((call, rc, output.unwrap().name().to_owned()), (3, Rc::ENXIO, "a".to_owned()));
+        assert_eq!(
+            (call, rc, output.unwrap().name().to_owned()),
+            (3, ResultCode::ENXIO, "a".to_owned())
+        );
         let notify = xml::parse(
             "<notify t='cib_notify' subt='cib_diff_notify' cib_op='cib_modify' cib_rc='0'>\
              <cib_update_result><diff format='2'/></cib_update_result></notify>",

@@ -7,7 +7,7 @@
 
 use std::sync::Arc;
 
-use ::cib::{CibVersion, Rc, patch};
+use ::cib::{CibVersion, ResultCode, patch};
 use xml::Element;
 
 /// Empty until the document is first fetched, and again after a missed change.
@@ -34,7 +34,9 @@ impl Copy {
             Ok(new) => Some(Arc::new(new)),
             // The fetched copy already includes this change. This does not apply to a patch that
             // targets our exact version: it may repair the content.
-            Err(Rc::OLD_DATA) if target_version(change) < Some(CibVersion::of(&document)) => {
+            Err(ResultCode::OLD_DATA)
+                if target_version(change) < Some(CibVersion::of(&document)) =>
+            {
                 Some(document)
             }
             Err(_) => None,

@@ -5,7 +5,7 @@ use std::os::fd::BorrowedFd;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use ::cib::Rc;
+use ::cib::ResultCode;
 use xml::Element;
 
 use super::calls::{self, Calls, Event, read_event, read_reply};
@@ -114,7 +114,7 @@ impl Live {
         match (self.call_once(op, request, timeout), &self.link) {
             // The document has outgrown this connection's buffer.
             (Err(failure), Link::Local(client))
-                if op == Op::Query && failure.rc == Rc::EMSGSIZE =>
+                if op == Op::Query && failure.rc == ResultCode::EMSGSIZE =>
             {
                 let again = Live::connect(client.service(), &client::program_name());
                 again.map_err(|error| error.rc())?.call_once(op, request, timeout)
@@ -144,7 +144,7 @@ impl Live {
         };
         let reply = reply.map_err(|error| error.rc())?;
         if let Some(status) = envelope::ack_status(&reply) {
-            let rc = if status == 0 { Rc::OK } else { Rc::EPROTO };
+            let rc = if status == 0 { ResultCode::OK } else { ResultCode::EPROTO };
             return rc.ok().map(|()| None).map_err(Failure::from);
         }
         let (rc, output) = read_reply(&reply);
@@ -205,7 +205,7 @@ impl Live {
         };
         match envelope::ack_status(&ack) {
             Some(0) | None => Ok(()),
-            Some(_) => Err(ClientError::Rc(Rc::EINVAL)),
+            Some(_) => Err(ClientError::Rc(ResultCode::EINVAL)),
         }
     }
 
@@ -256,7 +256,7 @@ impl Live {
             Link::Remote(_) => self,
         };
         let document = live.call(Op::Query, &Request::default(), CALL_TIMEOUT)?;
-        document.ok_or_else(|| Failure::from(Rc::EPROTO))
+        document.ok_or_else(|| Failure::from(ResultCode::EPROTO))
     }
 
     /// Applies an event to the copy. Returns `None` if the event was consumed internally.
@@ -273,7 +273,7 @@ impl Live {
     fn on_reply(
         &mut self,
         call: u32,
-        rc: Rc,
+        rc: ResultCode,
         output: Option<Element>,
     ) -> Result<Option<Event>, ClientError> {
         let reply = |call, rc, output| Ok(Some(Event::Reply { call, rc, output }));
@@ -289,12 +289,12 @@ impl Live {
                 self.whole.insert(number, FullQuery::Document(call));
                 Ok(None)
             }
-            Some(FullQuery::Document(first)) if rc == Rc::EMSGSIZE => match self.fetch() {
+            Some(FullQuery::Document(first)) if rc == ResultCode::EMSGSIZE => match self.fetch() {
                 Ok(document) => {
                     if let Some(copy) = &mut self.copy {
                         copy.set(Arc::new(document.clone()));
                     }
-                    reply(first, Rc::OK, Some(document))
+                    reply(first, ResultCode::OK, Some(document))
                 }
                 Err(failure) => reply(first, failure.rc, failure.output),
             },

@@ -19,7 +19,7 @@ pub use live::Live;
 
 use std::time::Duration;
 
-use ::cib::Rc;
+use ::cib::ResultCode;
 use xml::Element;
 
 /// The timeout of a synchronous call; the same default as in upstream's library.
@@ -31,13 +31,13 @@ pub const CALL_TIMEOUT: Duration = Duration::from_secs(120);
 #[error("{rc}")]
 pub struct Failure {
     /// The result code.
-    pub rc: Rc,
+    pub rc: ResultCode,
     /// The answer's data.
     pub output: Option<Element>,
 }
 
-impl From<Rc> for Failure {
-    fn from(rc: Rc) -> Failure {
+impl From<ResultCode> for Failure {
+    fn from(rc: ResultCode) -> Failure {
         Failure { rc, output: None }
     }
 }

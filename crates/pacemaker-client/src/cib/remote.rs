@@ -151,7 +151,7 @@ impl Remote {
     /// As upstream: `ENOTCONN` if the server is unreachable, `EPERM` if TLS fails, and a protocol
     /// error if the login is rejected.
     pub fn connect(target: &Target, name: &str) -> Result<(Remote, Calls), ClientError> {
-        let stream = dial(target).map_err(|_| ClientError::Rc(cib::Rc::ENOTCONN))?;
+        let stream = dial(target).map_err(|_| ClientError::Rc(cib::ResultCode::ENOTCONN))?;
         // Send short messages without delay.
         stream.set_nodelay(true)?;
         let channel = if target.encrypted {
@@ -190,7 +190,7 @@ impl Remote {
                 }
                 Err(error) => {
                     base::error!("TLS handshake failed: {error}");
-                    return Err(ClientError::Rc(cib::Rc::EPERM));
+                    return Err(ClientError::Rc(cib::ResultCode::EPERM));
                 }
             }
         }
@@ -207,7 +207,7 @@ impl Remote {
         self.send(&login, deadline)?;
         let answer = match self.receive(deadline) {
             Ok(Some(answer)) => answer,
-            Ok(None) => return Err(ClientError::Rc(cib::Rc::ETIME)),
+            Ok(None) => return Err(ClientError::Rc(cib::ResultCode::ETIME)),
             // Upstream's server rejects a login by closing the connection.
             Err(ClientError::Io(_)) => return Err(refused()),
             Err(error) => return Err(error),

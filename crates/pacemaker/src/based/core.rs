@@ -16,7 +16,7 @@ use base::{Now, Time};
 use cib::operation::call;
 use cib::request::{Outcome, Request, perform};
 use cib::settings::{CLUSTER_IPC_LIMIT, Values};
-use cib::{CibVersion, Op, Rc};
+use cib::{CibVersion, Op, ResultCode};
 use xml::Element;
 
 use super::copies::PendingSyncs;
@@ -57,7 +57,7 @@ pub enum Input<'a> {
     HistoryRead {
         to: Option<String>,
         request: Element,
-        result: Result<Element, Rc>,
+        result: Result<Element, ResultCode>,
     },
     /// The daemon received SIGTERM or SIGINT.
     Shutdown,
@@ -134,7 +134,7 @@ pub struct Based {
     pub(super) node: String,
     pub(super) cib: Arc<Element>,
     /// OK, or the reason why the CIB is unusable.
-    pub(super) status: Rc,
+    pub(super) status: ResultCode,
     pub(super) primary: bool,
     pub(super) stand_alone: bool,
     pub(super) clients: BTreeMap<u64, Client>,
@@ -160,7 +160,7 @@ impl Based {
         groups_of: fn(&str) -> Vec<String>,
         format_date: fn(i64) -> String,
     ) -> Based {
-        let status = cib::store::usable(&document).err().unwrap_or(Rc::OK);
+        let status = cib::store::usable(&document).err().unwrap_or(ResultCode::OK);
         let mut based = Based {
             node: node.to_owned(),
             cib: Arc::new(document),

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use cib::{CibVersion, FeatureSet, Rc, digest, schema};
+use cib::{CibVersion, FeatureSet, ResultCode, digest, schema};
 use xml::Element;
 
 /// The cluster's feature set, which the DC writes into the CIB.
@@ -26,7 +26,7 @@ pub fn number(message: &Element, name: &str) -> u32 {
 /// The reply to a request. `to_peer` is the node a peer's request came from.
 pub fn reply(
     request: &Element,
-    rc: Rc,
+    rc: ResultCode,
     output: Option<Arc<Element>>,
     to_peer: Option<&str>,
 ) -> Element {
@@ -53,7 +53,7 @@ pub fn reply(
 pub fn diff_notification(
     request: &Element,
     op: &str,
-    rc: Rc,
+    rc: ResultCode,
     input: Option<&Arc<Element>>,
     document: &Element,
     diff: &Element,
@@ -86,7 +86,7 @@ pub fn diff_notification(
 /// Both source and target of its patch are the new version. A client with an older copy gets
 /// `DIFF_RESYNC` and queries the CIB again, subject to ACLs. A client with a newer copy ignores the
 /// patch (`spec/cib.md` §9.4, step 1).
-pub fn redacted_notification(op: &str, rc: Rc, document: &Element) -> Element {
+pub fn redacted_notification(op: &str, rc: ResultCode, document: &Element) -> Element {
     let version = CibVersion::of(document);
     let counters = |name: &str| {
         let mut element = Element::new(name);
@@ -115,7 +115,7 @@ pub fn shortened(message: &Element) -> Element {
     short.clear_children();
     if message.get("t") != Some("cib_notify") {
         if short.get("cib_rc") == Some("0") {
-            short.set("cib_rc", Rc::EMSGSIZE.wire().to_string());
+            short.set("cib_rc", ResultCode::EMSGSIZE.wire().to_string());
         }
         return short;
     }

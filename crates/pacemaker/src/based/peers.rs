@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use base::log::Priority;
 use base::{CrmExit, Now, Time};
-use cib::{FeatureSet, Op, Rc, digest, schema};
+use cib::{FeatureSet, Op, ResultCode, digest, schema};
 use xml::Element;
 
 use super::core::{Based, Output};
@@ -88,7 +88,7 @@ impl Based {
             }
             Op::Shutdown => {
                 self.log(Priority::Info, format!("Peer {from} is shutting down"));
-                self.answer_peer(from, &message, Rc::OK, None);
+                self.answer_peer(from, &message, ResultCode::OK, None);
             }
             _ if is_reply => self.deliver(message),
             _ if host.is_some() && !for_us => {}
@@ -110,7 +110,8 @@ impl Based {
         match op {
             _ if op == Op::Patch => {
                 let rc = self.patch(now, message, delegated);
-                if matches!(rc, Rc::DIFF_FAILED | Rc::DIFF_RESYNC) && !self.primary {
+                if matches!(rc, ResultCode::DIFF_FAILED | ResultCode::DIFF_RESYNC) && !self.primary
+                {
                     self.ask_for_copy(None);
                 }
             }
@@ -128,11 +129,11 @@ impl Based {
             }
             Op::Ping => {
                 let response = messages::ping_response(message, &self.cib);
-                self.answer_peer(from, message, Rc::OK, Some(Arc::new(response)));
+                self.answer_peer(from, message, ResultCode::OK, Some(Arc::new(response)));
             }
             Op::Kept => self.read_history(Some(from), message),
             Op::IsPrimary => {
-                let rc = if self.primary { Rc::OK } else { Rc::EPERM };
+                let rc = if self.primary { ResultCode::OK } else { ResultCode::EPERM };
                 self.answer_peer(from, message, rc, None);
             }
             _ => {
@@ -143,12 +144,12 @@ impl Based {
     }
 
     /// Applies a patch, or rejects it while a full copy is outstanding.
-    fn patch(&mut self, now: Now, message: &Element, answer: bool) -> Rc {
+    fn patch(&mut self, now: Now, message: &Element, answer: bool) -> ResultCode {
         let waits = self.waiting_for_copy.filter(|refused| !self.primary && *refused < REFUSED_MAX);
         let (rc, output) = match waits {
             Some(refused) => {
                 self.waiting_for_copy = Some(refused + 1);
-                (Rc::DIFF_RESYNC, None)
+                (ResultCode::DIFF_RESYNC, None)
             }
             None => {
                 self.waiting_for_copy = None;
@@ -177,7 +178,7 @@ impl Based {
         &mut self,
         to: &str,
         request: &Element,
-        rc: Rc,
+        rc: ResultCode,
         output: Option<Arc<Element>>,
     ) {
         let reply = messages::reply(request, rc, output, Some(to));
@@ -303,7 +304,7 @@ impl Based {
         let upgraded = cib::upgrade::upgrade(&self.cib, Some(&limit));
         let (tag, result) = match &upgraded {
             Ok(new) if level(new) > level(&self.cib) => ("cib", Ok(new)),
-            Ok(_) => ("cib", Err(Rc::SCHEMA_UNCHANGED)),
+            Ok(_) => ("cib", Err(ResultCode::SCHEMA_UNCHANGED)),
             Err(rc) => ("cib", Err(*rc)),
         };
         let mut message = Element::new(tag)

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use base::options::{self, Opt, Parsed, UsageError, flag, value};
 use base::{CrmExit, Time};
 use cib::store::{DIRECTORY, Source, Store};
-use cib::{CibVersion, Rc};
+use cib::{CibVersion, ResultCode};
 use pacemaker_client::account;
 use pacemaker_client::cib::kept::Question;
 use qb::access::Door;
@@ -37,13 +37,13 @@ const CLUSTER: Token = Token(10);
 const SIGNALS: Token = Token(11);
 
 /// Reads the requested logs or scheduler inputs of this node.
-fn read_history(request: &xml::Element) -> Result<xml::Element, Rc> {
+fn read_history(request: &xml::Element) -> Result<xml::Element, ResultCode> {
     let question = messages::field(request, "cib_calldata").and_then(|data| Question::read(data));
     let log = std::env::var("PCMK_logfile").ok().map(|log| base::paths::named(&log));
-    let answer = question.ok_or(Rc::EINVAL)?.answer(base::paths::root(), log.as_deref());
+    let answer = question.ok_or(ResultCode::EINVAL)?.answer(base::paths::root(), log.as_deref());
     answer.map_err(|error| match error.kind() {
-        io::ErrorKind::NotFound => Rc::ENXIO,
-        _ => Rc::EACCES,
+        io::ErrorKind::NotFound => ResultCode::ENXIO,
+        _ => ResultCode::EACCES,
     })
 }
 

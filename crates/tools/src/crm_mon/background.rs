@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 use admin::source::CibLocation;
 use base::CrmExit;
 use base::options::Parsed;
-use cib::Rc;
+use cib::ResultCode;
 use pacemaker_client::cib::Event;
 use pacemaker_client::fenced::Fenced;
 use qb::mainloop::Signals;
@@ -167,7 +167,7 @@ fn fencing(event: &Element) -> Option<AgentEvent> {
         None => i32::try_from(rc)
             .ok()
             .filter(|rc| *rc <= 0)
-            .map_or(Rc::GENERIC, Rc::from_wire)
+            .map_or(ResultCode::GENERIC, ResultCode::from_wire)
             .description(),
     };
     Some(AgentEvent {

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use admin::source::CibLocation;
 use base::CrmExit;
 use base::options::Parsed;
-use cib::Rc;
+use cib::ResultCode;
 use qb::mainloop::Signals;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::Signal;
@@ -32,14 +32,14 @@ struct Terminal {
 }
 
 impl Terminal {
-    fn take() -> Result<Terminal, Rc> {
+    fn take() -> Result<Terminal, ResultCode> {
         let stdin = rustix::stdio::stdin();
-        let before =
-            termios::tcgetattr(stdin).map_err(|error| Rc::from_standard(error.raw_os_error()))?;
+        let before = termios::tcgetattr(stdin)
+            .map_err(|error| ResultCode::from_standard(error.raw_os_error()))?;
         let mut raw = before.clone();
         raw.local_modes.remove(termios::LocalModes::ICANON | termios::LocalModes::ECHO);
         termios::tcsetattr(stdin, OptionalActions::Now, &raw)
-            .map_err(|error| Rc::from_standard(error.raw_os_error()))?;
+            .map_err(|error| ResultCode::from_standard(error.raw_os_error()))?;
         print_best_effort("\x1b[?1049h\x1b[?25l");
         Ok(Terminal { before })
     }
@@ -111,7 +111,7 @@ pub(super) enum Connection {
 pub(super) fn connect(location: &CibLocation) -> Connection {
     match Watch::open(location) {
         Ok(watch) => Connection::Connected(Box::new(watch)),
-        Err(Rc::ENOTCONN | Rc::ECONNREFUSED) => Connection::Disconnected(
+        Err(ResultCode::ENOTCONN | ResultCode::ECONNREFUSED) => Connection::Disconnected(
             "Waiting until cluster is available on this node ...".to_owned(),
         ),
         Err(rc) => Connection::Disconnected(format!("Reconnecting... ({rc})")),

@@ -6,7 +6,7 @@
 use std::os::fd::BorrowedFd;
 
 use admin::source::{CibLocation, OpenMode, Source, result_code};
-use cib::Rc;
+use cib::ResultCode;
 use pacemaker_client::cib::Event;
 use pacemaker_client::fenced::Fenced;
 use status::View;
@@ -25,7 +25,7 @@ pub(super) struct Watch {
 }
 
 impl Watch {
-    pub(super) fn open(location: &CibLocation) -> Result<Watch, Rc> {
+    pub(super) fn open(location: &CibLocation) -> Result<Watch, ResultCode> {
         let mut source = location.open("crm_mon", OpenMode::ReadOnly)?;
         let fencer = if source.is_local() { listen() } else { None };
         let live = if source.is_local() {
@@ -51,7 +51,10 @@ impl Watch {
 
     /// Drains pending notifications and passes those of the CIB manager to the callback. An error
     /// means that the connection was lost.
-    pub(super) fn drain_events(&mut self, mut notify: impl FnMut(&View, &Event)) -> Result<(), Rc> {
+    pub(super) fn drain_events(
+        &mut self,
+        mut notify: impl FnMut(&View, &Event),
+    ) -> Result<(), ResultCode> {
         if let Some(connection) = self.source.connection() {
             while let Some(event) = connection.try_event().map_err(result_code)? {
                 self.has_new_document = true;
@@ -70,7 +73,7 @@ impl Watch {
     }
 
     /// Rebuilds the view. The other daemons are queried only if `due` is set.
-    pub(super) fn refresh(&mut self, due: bool) -> Result<(), Rc> {
+    pub(super) fn refresh(&mut self, due: bool) -> Result<(), ResultCode> {
         let has_notifications = self.source.is_live();
         let document = if self.has_new_document || !has_notifications {
             document(&mut self.source)?
@@ -103,7 +106,7 @@ fn listen() -> Option<Fenced> {
     Some(fencer)
 }
 
-fn document(source: &mut Source) -> Result<Element, Rc> {
+fn document(source: &mut Source) -> Result<Element, ResultCode> {
     if source.is_local()
         && let Some(connection) = source.connection()
     {

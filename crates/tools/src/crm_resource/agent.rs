@@ -9,7 +9,7 @@ use agents::class::{AgentName, Class};
 use agents::find::Places;
 use base::CrmExit;
 use base::options::Parsed;
-use cib::Rc;
+use cib::ResultCode;
 use status::Words;
 use xml::Element;
 
@@ -145,7 +145,7 @@ pub(super) fn metadata(out: &mut Out, spec: &str) -> Result<CrmExit, Fail> {
         }
         Err(_) if !Places::system().exists(&agent) => Err(failure_with_reason(
             CrmExit::Nosuch,
-            &format!("Metadata query for {spec} failed: {}", Rc::ENXIO),
+            &format!("Metadata query for {spec} failed: {}", ResultCode::ENXIO),
         )),
         Err(error) => Err(failure_with_reason(
             CrmExit::Error,

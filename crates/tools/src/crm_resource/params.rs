@@ -5,7 +5,7 @@ use admin::params::{self, Kind, Parameter};
 use admin::progress::{Progress, Setting};
 use admin::source::Call;
 use base::CrmExit;
-use cib::Rc;
+use cib::ResultCode;
 use xml::Element;
 
 use super::{Job, print_progress};
@@ -91,7 +91,7 @@ pub(super) fn remove(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
     let call =
         Call { op: "cib_delete", section: Some("resources"), data: Some(&data), ..Call::default() };
     match job.cluster.change(&call) {
-        Ok(()) | Err(AdminError::Refused(Rc::ENXIO)) => Ok(CrmExit::Ok),
+        Ok(()) | Err(AdminError::Refused(ResultCode::ENXIO)) => Ok(CrmExit::Ok),
         Err(error) => Err(error.into()),
     }
 }

@@ -49,7 +49,7 @@ pub(super) fn read(location: &CibLocation, parsed: &Parsed) -> Result<Simulation
     let in_place = parsed.has("in-place");
     let mut destinations = Vec::new();
     let (mut cib, text) = if parsed.has("live-check") {
-        let fail = |rc: cib::Rc| {
+        let fail = |rc: cib::ResultCode| {
             Fail::new(rc.exit_without_input(), format!("Live CIB query failed: {rc}"))
         };
         let cib = location

@@ -105,7 +105,7 @@ fn answers_are_found_among_notifications_and_none_of_those_is_lost() {
     live.subscribe().unwrap();
     let query =
         |live: &mut Live| live.call(Op::Query, &Request::default(), Duration::from_secs(60));
-    assert_eq!(query(&mut live).unwrap_err().rc, cib::Rc::ENXIO);
+    assert_eq!(query(&mut live).unwrap_err().rc, cib::ResultCode::ENXIO);
     assert_eq!(query(&mut live).unwrap().unwrap().name(), "a");
     // Buffered events make the descriptor readable.
     let mut fds = [PollFd::from_borrowed_fd(live.fd(), PollFlags::IN)];
@@ -135,7 +135,7 @@ fn answers_are_found_among_notifications_and_none_of_those_is_lost() {
 fn a_rejected_login_differs_from_a_closed_port() {
     let (target, server) = server(vec![vec![]]);
     let refused = Live::connect_to(&target, "x").unwrap_err();
-    assert_eq!(refused.rc(), cib::Rc::EPROTO);
+    assert_eq!(refused.rc(), cib::ResultCode::EPROTO);
     assert!(!refused.to_string().contains("geheim"));
     server.join().unwrap();
     // A port that is bound but not listening.
@@ -144,7 +144,7 @@ fn a_rejected_login_differs_from_a_closed_port() {
     bind(&taken, &SocketAddrV4::new([127, 0, 0, 1].into(), 0)).unwrap();
     let port = SocketAddrV4::try_from(getsockname(&taken).unwrap()).unwrap().port();
     let not_listening = Target { port: Some(port), ..target };
-    assert_eq!(Live::connect_to(&not_listening, "x").unwrap_err().rc(), cib::Rc::ENOTCONN);
+    assert_eq!(Live::connect_to(&not_listening, "x").unwrap_err().rc(), cib::ResultCode::ENOTCONN);
     let nowhere = Target { port: None, ..not_listening };
-    assert_eq!(Live::connect_to(&nowhere, "x").unwrap_err().rc(), cib::Rc::ENOTCONN);
+    assert_eq!(Live::connect_to(&nowhere, "x").unwrap_err().rc(), cib::ResultCode::ENOTCONN);
 }

@@ -8,23 +8,25 @@ impl Based {
         let (rc, output) = match op {
             Op::Primary => {
                 self.set_primary(true);
-                (Rc::OK, None)
+                (ResultCode::OK, None)
             }
             Op::Secondary | Op::AllSecondary => {
                 self.set_primary(false);
-                (Rc::OK, None)
+                (ResultCode::OK, None)
             }
-            Op::IsPrimary => (if self.primary { Rc::OK } else { Rc::EPERM }, None),
-            Op::Ping => (Rc::OK, Some(Arc::new(messages::ping_response(request, &self.cib)))),
+            Op::IsPrimary => (if self.primary { ResultCode::OK } else { ResultCode::EPERM }, None),
+            Op::Ping => {
+                (ResultCode::OK, Some(Arc::new(messages::ping_response(request, &self.cib))))
+            }
             Op::Schemas => match messages::newer_schemas(request) {
-                Some(schemas) => (Rc::OK, Some(Arc::new(schemas))),
-                None => (Rc::EINVAL, None),
+                Some(schemas) => (ResultCode::OK, Some(Arc::new(schemas))),
+                None => (ResultCode::EINVAL, None),
             },
             Op::Sync | Op::SyncOne if !self.stand_alone => {
                 // The client gets its reply when the group delivers the copy.
                 return self.send_copy(request, op == Op::Sync);
             }
-            Op::Sync | Op::SyncOne | Op::Shutdown | Op::Noop => (Rc::OK, None),
+            Op::Sync | Op::SyncOne | Op::Shutdown | Op::Noop => (ResultCode::OK, None),
             Op::Kept => return self.read_history(None, request),
             _ => self.perform(now, op, request),
         };
@@ -41,7 +43,7 @@ impl Based {
         let is_remote = to.is_none()
             && self.clients.values().any(|state| state.uuid == client && state.is_remote);
         if is_remote || cib::acl::applies(&self.cib, user) {
-            return self.on_history_read(to, request, Err(Rc::EACCES));
+            return self.on_history_read(to, request, Err(ResultCode::EACCES));
         }
         self.push(Output::ReadHistory { to: to.map(str::to_owned), request: request.clone() });
     }
@@ -50,10 +52,10 @@ impl Based {
         &mut self,
         to: Option<&str>,
         request: &Element,
-        found: Result<Element, Rc>,
+        found: Result<Element, ResultCode>,
     ) {
         let (rc, output) = match found {
-            Ok(found) => (Rc::OK, Some(Arc::new(found))),
+            Ok(found) => (ResultCode::OK, Some(Arc::new(found))),
             Err(rc) => (rc, None),
         };
         match to {
@@ -76,7 +78,7 @@ impl Based {
         now: Now,
         op: Op,
         message: &Element,
-    ) -> (Rc, Option<Arc<Element>>) {
+    ) -> (ResultCode, Option<Arc<Element>>) {
         let repairs = matches!(op, Op::Replace | Op::Erase | Op::Upgrade);
         if !self.status.is_ok() && !repairs && op != Op::Noop {
             return (self.status, Some(Arc::clone(&self.cib)));
@@ -143,7 +145,7 @@ impl Based {
         let before = Arc::clone(&self.cib);
         if let Some(document) = outcome.document {
             self.cib = document;
-            self.status = Rc::OK;
+            self.status = ResultCode::OK;
             if outcome.persist {
                 self.push(Output::Persist(Arc::clone(&self.cib)));
             }
@@ -164,7 +166,7 @@ impl Based {
             self.log(priority, format!("CIB upgrade: {}", message.text));
         }
         let section = message.get("cib_section").filter(|section| !section.is_empty());
-        let priority = if outcome.rc.is_ok() || outcome.rc == Rc::SCHEMA_UNCHANGED {
+        let priority = if outcome.rc.is_ok() || outcome.rc == ResultCode::SCHEMA_UNCHANGED {
             Priority::Info
         } else {
             Priority::Warning
@@ -229,7 +231,7 @@ impl Based {
     pub(in crate::based) fn answer_client(
         &mut self,
         request: &Element,
-        rc: Rc,
+        rc: ResultCode,
         output: Option<Arc<Element>>,
     ) {
         if messages::number(request, "cib_callopt") & call::DISCARD_REPLY != 0 {

@@ -35,9 +35,9 @@ fn notifications_are_redacted_under_acls() {
     assert!(!text.contains("hush") && !text.contains("nvpair"), "{text}");
     // A client with an older copy must resync; the patch reveals nothing to a current one.
     let patch = messages::field(&notify, "cib_update_result").unwrap();
-    assert_eq!(cib::patch::apply(&copy, patch).unwrap_err(), cib::Rc::DIFF_RESYNC);
+    assert_eq!(cib::patch::apply(&copy, patch).unwrap_err(), cib::ResultCode::DIFF_RESYNC);
     let new = world.nodes[0].based.document();
-    assert_eq!(cib::patch::apply(new, patch).unwrap_err(), cib::Rc::OLD_DATA);
+    assert_eq!(cib::patch::apply(new, patch).unwrap_err(), cib::ResultCode::OLD_DATA);
 }
 
 /// If even the compressed message is too large, the client must neither hang nor miss the change.
@@ -53,7 +53,7 @@ fn oversized_messages_are_shortened() {
     let notify = messages::shortened(&world.nodes[0].events.pop().unwrap().1);
     let patch = messages::field(&notify, "cib_update_result").unwrap();
     // A client with a copy must resync; others still see which sections changed.
-    assert_eq!(cib::patch::apply(&copy, patch).unwrap_err(), cib::Rc::DIFF_RESYNC);
+    assert_eq!(cib::patch::apply(&copy, patch).unwrap_err(), cib::ResultCode::DIFF_RESYNC);
     let parts: Vec<&str> = cib::patch::changes(patch).map(|change| change.path).collect();
     assert_eq!(parts, ["/cib", "/cib/configuration/nodes"]);
     assert!(!notify.to_text().contains("uname="));

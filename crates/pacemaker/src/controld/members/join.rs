@@ -11,7 +11,7 @@ mod client;
 
 use base::NodeId;
 use base::log::Priority;
-use cib::{FeatureSet, Rc};
+use cib::{FeatureSet, ResultCode};
 use xml::Element;
 
 use crate::cluster::envelope;
@@ -311,7 +311,8 @@ impl Controller {
             self.log(Priority::Error, format!("Could not sync CIB for join-{join_id}: error {rc}"));
             // A CIB that was merely outdated is retried in the next round.
             let source = self.join.winner.as_ref().map(|winner| winner.node.clone());
-            let source = source.filter(|node| rc != Rc::OLD_DATA.wire() && !self.is_own(node));
+            let source =
+                source.filter(|node| rc != ResultCode::OLD_DATA.wire() && !self.is_own(node));
             if let Some(id) = source.and_then(|node| Some(self.group.peers().by_name(&node)?.id)) {
                 self.nodes.set_sync_failed(id, true);
             }
