@@ -77,7 +77,7 @@ pub enum AdminError {
     StillRecorded(Vec<String>),
     /// The timeout expired with these actions pending.
     #[error("timed out with these actions pending:\n{}", .0.join("\n"))]
-    Unsettled(Vec<String>),
+    NotIdle(Vec<String>),
 }
 
 impl AdminError {
@@ -99,7 +99,7 @@ impl AdminError {
             | AdminError::StillRunning(_)
             | AdminError::NotStarted(_)
             | AdminError::Interrupted => CrmExit::Error,
-            AdminError::NoReply(_) | AdminError::Unsettled(_) | AdminError::StillRecorded(_) => {
+            AdminError::NoReply(_) | AdminError::NotIdle(_) | AdminError::StillRecorded(_) => {
                 CrmExit::Timeout
             }
         }
@@ -119,7 +119,7 @@ impl AdminError {
             | AdminError::ControllerRequestFailed(_)
             | AdminError::MultipleActive(_)
             | AdminError::AlreadyOnNode(..)
-            | AdminError::Unsettled(_) => end,
+            | AdminError::NotIdle(_) => end,
             AdminError::NoCib(_)
             | AdminError::NoResource(_)
             | AdminError::NoNode(_)

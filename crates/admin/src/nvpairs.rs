@@ -232,7 +232,7 @@ fn select(
 #[derive(Debug, thiserror::Error)]
 pub enum AttributeError {
     #[error("several attributes match; select one by its id")]
-    Several(Vec<Found>),
+    MultipleMatches(Vec<Found>),
     #[error("Could not connect to the CIB: {0}")]
     NoCib(ResultCode),
     /// Reading the CIB or updating the attribute manager failed.
@@ -250,7 +250,7 @@ pub enum AttributeError {
 impl AttributeError {
     pub fn exit(&self) -> CrmExit {
         match self {
-            AttributeError::Several(_) => CrmExit::Multiple,
+            AttributeError::MultipleMatches(_) => CrmExit::Multiple,
             AttributeError::NoNode(_) => CrmExit::Nosuch,
             AttributeError::NoCib(rc)
             | AttributeError::Cib(rc)
@@ -273,7 +273,7 @@ pub fn set(
 ) -> Result<(), AttributeError> {
     let mut matches = find(source, section, selector).map_err(AttributeError::Cib)?;
     if matches.len() > 1 && selector.pattern.is_none() {
-        return Err(AttributeError::Several(matches));
+        return Err(AttributeError::MultipleMatches(matches));
     }
     if matches.is_empty() {
         let name = match (&selector.name, &selector.pattern) {
@@ -318,7 +318,7 @@ pub fn delete(
 ) -> Result<Vec<Found>, AttributeError> {
     let matches = find(source, section, selector).map_err(AttributeError::Cib)?;
     if matches.len() > 1 && selector.pattern.is_none() {
-        return Err(AttributeError::Several(matches));
+        return Err(AttributeError::MultipleMatches(matches));
     }
     for found in &matches {
         let data = Element::new("nvpair")

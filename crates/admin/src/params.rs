@@ -213,7 +213,7 @@ fn resolve_target(
         let all = pairs(cluster, &scope, parameter, true);
         if all.len() > 1 {
             let pairs = all.into_iter().map(|pair| (pair.id, pair.value)).collect();
-            on_progress(Progress::Several { name: name.clone(), pairs });
+            on_progress(Progress::MultipleMatches { name: name.clone(), pairs });
         }
     }
     if let Some(parent) = parent

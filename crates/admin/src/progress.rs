@@ -40,7 +40,7 @@ pub enum Progress {
     /// An XML attribute of a resource was deleted.
     UnsetElement { name: String },
     /// Both a clone and its child have a value.
-    Several { name: String, pairs: Vec<(String, String)> },
+    MultipleMatches { name: String, pairs: Vec<(String, String)> },
     /// The change is applied to the resource's parent clone.
     OnParent { action: &'static str, name: String, parent: String, resource: String },
     /// The change is applied to the clone's child, which already has a value.
@@ -72,7 +72,7 @@ impl Progress {
             Progress::DryRun { .. }
                 | Progress::SetElement { .. }
                 | Progress::UnsetElement { .. }
-                | Progress::Several { .. }
+                | Progress::MultipleMatches { .. }
                 | Progress::OnParent { .. }
                 | Progress::OnChild { .. }
         )
@@ -126,7 +126,7 @@ impl Display for Progress {
                 write!(f, "Deleted '{resource}' option: id={pair} name={name}")
             }
             Progress::UnsetElement { name } => write!(f, "Deleted attribute: {name}"),
-            Progress::Several { name, pairs } => {
+            Progress::MultipleMatches { name, pairs } => {
                 writeln!(f, "Multiple attributes match name={name}")?;
                 pairs.iter().try_for_each(|(id, value)| writeln!(f, "  Value: {value} \t(id={id})"))
             }

@@ -202,7 +202,7 @@ fn wait(
             return Err(to_error(rest));
         }
         if Instant::now() >= request.deadline {
-            return Err(AdminError::Unsettled(watcher.pending));
+            return Err(AdminError::NotIdle(watcher.pending));
         }
         std::thread::sleep(wait_idle::POLL_INTERVAL);
     }

@@ -40,7 +40,7 @@ pub fn until_idle(
     let mut watcher = IdleWatcher::watch(source, tool, IDLE_POLLS_MAX)?;
     while !watcher.is_finished(source)? {
         if Instant::now() >= deadline {
-            return Err(AdminError::Unsettled(watcher.pending));
+            return Err(AdminError::NotIdle(watcher.pending));
         }
         std::thread::sleep(POLL_INTERVAL);
     }

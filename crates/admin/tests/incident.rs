@@ -1,7 +1,7 @@
 //! Reconstructs incidents from scheduler inputs alone, without logs.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
-use admin::history::incident::{self, Edit, Evidence, Incident, Problem};
+use admin::history::incident::{self, ConfigChange, Evidence, Incident, Problem};
 use admin::history::records::Line;
 use admin::history::transitions::Transition;
 use xml::Element;
@@ -52,11 +52,11 @@ fn document(after: i64, states: &[State<'_>]) -> Element {
 struct Inputs(Vec<Element>);
 
 impl Evidence for Inputs {
-    fn last_change(&self, _: &Element) -> Option<Edit> {
+    fn last_change(&self, _: &Element) -> Option<ConfigChange> {
         let what = vec!["- primitive mail".to_owned(), "  web: port=80".to_owned()];
         let words = ["root", "crm", "n1"].map(str::to_owned);
         let [user, client, origin] = words;
-        Some(Edit { written: BEGUN - 60, user, client, origin, what })
+        Some(ConfigChange { written: BEGUN - 60, user, client, origin, what })
     }
     fn input(&self, transition: &Transition) -> Option<Element> {
         self.0.get(transition.name.parse::<usize>().ok()?).cloned()

@@ -9,7 +9,7 @@ mod sessions;
 
 use std::path::{Path, PathBuf};
 
-use admin::history::incident::{self, Edit, Evidence};
+use admin::history::incident::{self, ConfigChange, Evidence};
 use admin::history::records::{self, Clock, Line, Node, Span};
 use admin::history::transitions::{self, Transition};
 use admin::history::{archive, times};
@@ -131,7 +131,7 @@ impl HistoryData {
 }
 
 impl Evidence for HistoryData {
-    fn last_change(&self, cib: &Element) -> Option<Edit> {
+    fn last_change(&self, cib: &Element) -> Option<ConfigChange> {
         // The local journal applies neither to a report nor to a CIB file.
         let store = Store::new(DIRECTORY.path(), None);
         let journal = store.journal().filter(|_| self.is_live && live::is_live(&self.location))?;
@@ -142,7 +142,7 @@ impl Evidence for HistoryData {
         let step = steps.find(|step| {
             undo::is_manual(&step.change.client) && number(step.change.version) <= until
         })?;
-        Some(Edit {
+        Some(ConfigChange {
             written: clock::from_ctime(&step.change.written)?,
             user: step.change.user.clone(),
             client: step.change.client.clone(),

@@ -291,7 +291,7 @@ pub(crate) fn with_attributes(
 fn report(result: Result<(), AttributeError>) -> Outcome {
     let Err(error) = result else { return Outcome::Done };
     log::print_error(&format!("{TOOL}: {error}"));
-    if let AttributeError::Several(found) = error {
+    if let AttributeError::MultipleMatches(found) = error {
         for pair in found {
             console::out_escaped(&format!("  Value: {} \t(id={})\n", pair.value, pair.id));
         }

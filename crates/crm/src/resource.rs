@@ -303,7 +303,7 @@ pub(crate) fn wait(location: &CibLocation) -> bool {
     let Err(error) = wait_idle::wait(location, TOOL, wait_idle::DEFAULT_TIMEOUT) else {
         return true;
     };
-    if let AdminError::Unsettled(pending) = &error
+    if let AdminError::NotIdle(pending) = &error
         && !pending.is_empty()
     {
         console::out_escaped(&format!("Pending actions:\n{}\n", pending.join("\n")));

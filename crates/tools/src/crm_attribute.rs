@@ -310,7 +310,7 @@ fn report_error(
     value: Option<&str>,
 ) -> Fail {
     match error {
-        AttributeError::Several(found) => {
+        AttributeError::MultipleMatches(found) => {
             let name = selector.name.as_deref().unwrap_or("<null>");
             out.err(
                 "crm_attribute: Please choose from one of the matches below and supply the 'id' with --attr-id",

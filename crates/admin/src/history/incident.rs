@@ -88,7 +88,7 @@ pub struct Incident {
 
 /// A configuration change by an administrator.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Edit {
+pub struct ConfigChange {
     /// In seconds since 1970.
     pub written: i64,
     pub user: String,
@@ -103,13 +103,13 @@ pub struct Edit {
 /// The data from which an incident is reconstructed.
 pub trait Evidence {
     /// The last manual change up to this CIB version, if a change journal is available.
-    fn last_change(&self, cib: &Element) -> Option<Edit>;
+    fn last_change(&self, cib: &Element) -> Option<ConfigChange>;
     /// The scheduler input of a transition.
     fn input(&self, transition: &Transition) -> Option<Element>;
     /// The log lines of all nodes between two times, in milliseconds since 1970.
     fn lines(&self, from: i64, to: i64) -> Vec<Line>;
     /// The current CIB, or the one saved in the report.
-    fn present(&self) -> Option<Element>;
+    fn current_cib(&self) -> Option<Element>;
 }
 
 /// The cluster state at one point in time.
@@ -269,7 +269,7 @@ fn build_incident(
     evidence: &dyn Evidence,
 ) -> Incident {
     let before = first.checked_sub(1).and_then(|at| snapshots.get(&at));
-    let present = evidence.present().map(Snapshot::new);
+    let present = evidence.current_cib().map(Snapshot::new);
     let after = snapshots.get(&(end + 1)).or(present.as_ref());
     let ended = saved[end].ended.unwrap_or(saved[end].begun);
     let mut incident = Incident {
@@ -329,8 +329,9 @@ fn build_incident(
                 is_recent.then(|| text::change(&change))
             });
     }
-    incident.unresolved =
-        present.or_else(|| evidence.present().map(Snapshot::new)).map_or_else(Vec::new, unresolved);
+    incident.unresolved = present
+        .or_else(|| evidence.current_cib().map(Snapshot::new))
+        .map_or_else(Vec::new, unresolved);
     incident
 }
 
@@ -430,7 +431,7 @@ fn last_change_from_inputs(
     earlier: &[&Transition],
     now: &View,
     evidence: &dyn Evidence,
-) -> Option<Edit> {
+) -> Option<ConfigChange> {
     let get = |name: &str| now.cib.get(name).unwrap_or("").to_owned();
     if !undo::is_manual(&get("update-client")) {
         return None;
@@ -444,7 +445,7 @@ fn last_change_from_inputs(
         cib
     };
     let new = without_status(Element::clone(&now.cib));
-    Some(Edit {
+    Some(ConfigChange {
         written: clock::from_ctime(&get("cib-last-written"))?,
         user: get("update-user"),
         client: get("update-client"),

@@ -24,7 +24,7 @@ fn timeout(parsed: &Parsed) -> Result<Option<Duration>, Fail> {
 
 /// Prints the pending actions after a timeout.
 fn print_pending(out: &mut Out, result: Result<(), AdminError>) -> Result<CrmExit, Fail> {
-    if let Err(AdminError::Unsettled(pending)) = &result
+    if let Err(AdminError::NotIdle(pending)) = &result
         && !pending.is_empty()
     {
         out.line("Pending actions:");

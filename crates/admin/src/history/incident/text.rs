@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use scheduler::summary::{Change, Item};
 
-use super::{Edit, Incident, Problem, Service};
+use super::{ConfigChange, Incident, Problem, Service};
 
 /// How many names an abbreviated list shows.
 const NAMES_MAX: usize = 5;
@@ -108,7 +108,7 @@ fn at_most(lines: Vec<String>, limit: usize, what: &str) -> Vec<String> {
     lines
 }
 
-pub fn change(edit: &Edit) -> String {
+pub fn change(edit: &ConfigChange) -> String {
     let by = format!(
         "{} by {} on {} with {}",
         time(edit.written * 1000),
