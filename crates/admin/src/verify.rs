@@ -5,7 +5,7 @@ use std::sync::Arc;
 use cib::schema::Problem;
 use scheduler::model::{Matter, Message, Severity};
 use scheduler::{Input, PlanOptions};
-use status::{Words, clock, messages};
+use status::{Wording, clock, messages};
 use xml::Element;
 
 #[derive(Clone, Debug)]
@@ -35,7 +35,7 @@ impl Findings {
 }
 
 /// Checks a whole CIB. `words` selects the Pacemaker version whose wording is used.
-pub fn verify(mut cib: Element, words: Words) -> Findings {
+pub fn verify(mut cib: Element, words: Wording) -> Findings {
     cib.child_or_new("status");
     if let Err(problems) = cib::schema::validate(&cib) {
         return Findings { problems, messages: Vec::new() };
@@ -53,8 +53,8 @@ pub fn verify(mut cib: Element, words: Words) -> Findings {
     let mut found = scheduler::schedule(&Arc::new(cib), options).state.messages;
     found.extend(broken);
     let messages = match words {
-        Words::Pacemaker2 => found,
-        Words::Newest => messages::in_newest_wording(&found),
+        Wording::Pacemaker2 => found,
+        Wording::Newest => messages::in_newest_wording(&found),
     };
     Findings { problems: Vec::new(), messages }
 }

@@ -151,7 +151,7 @@ fn wait_for_startup(location: &CibLocation, timeout: Option<&String>) -> Result<
     let started = Instant::now();
     loop {
         let view = cluster_state(location, "crm_mon");
-        if view.as_ref().is_ok_and(|view| view.takes_part(&crate::local_node())) {
+        if view.as_ref().is_ok_and(|view| view.has_joined(&crate::local_node())) {
             let sections = Sections::DEFAULT.without(Sections::SUMMARY);
             let show = Show { brief: true, sections, ..Show::default() };
             return Ok(crate::status::print_text(location, &show));

@@ -4,7 +4,7 @@ use admin::change::{self, CibStore, CommitError};
 use admin::source::{self, CibLocation, OpenMode, Source};
 use admin::verify::Findings;
 use scheduler::model::{Matter, Severity};
-use status::Words;
+use status::Wording;
 use xml::Element;
 
 use crate::console;
@@ -77,8 +77,8 @@ fn cannot_be_checked(cib: &Element) -> bool {
     is_hidden
 }
 
-fn findings(cib: &Element) -> (Findings, Words) {
-    let words = Words::of(cib);
+fn findings(cib: &Element) -> (Findings, Wording) {
+    let words = Wording::of(cib);
     let found = admin::verify::verify(cib.clone(), words);
     if found.problems.is_empty() {
         return (found, words);
@@ -90,14 +90,16 @@ fn findings(cib: &Element) -> (Findings, Words) {
 
 /// Prints the findings in the wording of the cluster's Pacemaker version. Returns whether the
 /// configuration is valid.
-fn print_findings(found: &Findings, words: Words) -> bool {
+fn print_findings(found: &Findings, words: Wording) -> bool {
     found.problems.iter().for_each(|problem| console::error(&problem.to_string()));
     for message in &found.messages {
         let (text, severity) = (&message.text, message.severity);
         let is_config = matches!(severity, Severity::ConfigError | Severity::ConfigWarning);
         let named = |word: &str| match words {
-            Words::Newest if is_config => format!("{word}: {text}"),
-            Words::Newest | Words::Pacemaker2 => format!("({}) \t{word}: {text}", message.source),
+            Wording::Newest if is_config => format!("{word}: {text}"),
+            Wording::Newest | Wording::Pacemaker2 => {
+                format!("({}) \t{word}: {text}", message.source)
+            }
         };
         match severity {
             Severity::ConfigError | Severity::Error => console::error(&named("error")),
@@ -111,11 +113,11 @@ fn print_findings(found: &Findings, words: Words) -> bool {
         return true;
     }
     console::error(match (words, found.errors()) {
-        (Words::Newest, _) => "Configuration invalid",
-        (Words::Pacemaker2, 0) => {
+        (Wording::Newest, _) => "Configuration invalid",
+        (Wording::Pacemaker2, 0) => {
             "crm_verify: Warnings found during check: config may not be valid"
         }
-        (Words::Pacemaker2, _) => "crm_verify: Errors found during check: config not valid",
+        (Wording::Pacemaker2, _) => "crm_verify: Errors found during check: config not valid",
     });
     false
 }

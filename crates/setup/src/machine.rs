@@ -285,7 +285,7 @@ fn wait_until_online(conf: &[u8], is_interrupted: &dyn Fn() -> bool) -> Result<(
     loop {
         let view = admin::query::cluster_state(&CibLocation::from_environment(), TOOL);
         let is_online =
-            |view: &status::View| view.takes_part(&own) && (!has_others || view.count_online() > 1);
+            |view: &status::View| view.has_joined(&own) && (!has_others || view.count_online() > 1);
         if view.as_ref().is_ok_and(is_online) {
             return Ok(());
         }

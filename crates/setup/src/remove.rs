@@ -96,7 +96,7 @@ fn await_fencing(name: &str) -> Result<(), String> {
                  with --force"
                 )
             })?;
-        if !view.takes_part(name) && !view.is_unclean(name) {
+        if !view.has_joined(name) && !view.is_unclean(name) {
             return Ok(());
         }
         if Instant::now() > until {

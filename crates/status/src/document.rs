@@ -34,7 +34,7 @@ pub fn result(request: &str, elements: &[Element], exit: CrmExit, messages: &[St
 }
 
 /// The legacy format of `crm_mon --as-xml`: a `<crm_mon>` root and no `<status>` element.
-pub fn old_status(elements: Vec<Element>) -> String {
+pub fn legacy_status(elements: Vec<Element>) -> String {
     let mut root = Element::new("crm_mon").with("version", VERSION);
     elements.into_iter().for_each(|element| root.push(element));
     root.to_pretty()

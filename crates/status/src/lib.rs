@@ -33,7 +33,7 @@ pub mod xml_view;
 pub use fencing::{FenceEvent, FenceState};
 pub use one_line::OneLine;
 pub use sections::Sections;
-pub use wording::Words;
+pub use wording::Wording;
 
 /// Display options.
 #[derive(Clone, Debug)]
@@ -156,15 +156,15 @@ impl View {
     }
 
     /// The wording that matches the CIB's feature set.
-    pub fn words(&self) -> Words {
-        Words::of(&self.cib)
+    pub fn wording(&self) -> Wording {
+        Wording::of(&self.cib)
     }
 
     /// The scheduler's messages, in the wording that matches the CIB.
     pub fn messages(&self) -> Vec<Message> {
-        match self.words() {
-            Words::Pacemaker2 => self.sched.messages.clone(),
-            Words::Newest => messages::in_newest_wording(&self.sched.messages),
+        match self.wording() {
+            Wording::Pacemaker2 => self.sched.messages.clone(),
+            Wording::Newest => messages::in_newest_wording(&self.sched.messages),
         }
     }
 
@@ -173,7 +173,7 @@ impl View {
         Style {
             inactive: show.inactive,
             pending: show.pending,
-            v3: self.words() == Words::Newest,
+            v3: self.wording() == Wording::Newest,
             detail: show.detail,
             description: false,
         }
@@ -279,7 +279,7 @@ impl View {
     }
 
     /// Whether a node has fully joined the cluster. Its CIB manager responds well before that.
-    pub fn takes_part(&self, node: &str) -> bool {
+    pub fn has_joined(&self, node: &str) -> bool {
         let found = self.sched.node_by_name(node).map(|node| &self.sched.nodes[node]);
         found.is_some_and(|node| node.online && !node.pending)
     }
@@ -327,10 +327,10 @@ mod tests {
             );
             View::new(xml::parse(&text).unwrap(), 1_700_000_000, None)
         };
-        assert!(status(true, "member").takes_part("b"));
-        assert!(!status(false, "down").takes_part("b"));
-        assert!(!status(true, "down").takes_part("b"));
-        assert!(!status(true, "member").takes_part("c"));
+        assert!(status(true, "member").has_joined("b"));
+        assert!(!status(false, "down").has_joined("b"));
+        assert!(!status(true, "down").has_joined("b"));
+        assert!(!status(true, "member").has_joined("c"));
         assert_eq!(status(true, "member").count_online(), 2);
         assert_eq!(status(false, "down").count_online(), 1);
         assert!(status(false, "member").is_unclean("b") && !status(false, "down").is_unclean("a"));

@@ -4,7 +4,7 @@ use base::text::shown_lines;
 use scheduler::status_text::{About, Line};
 
 use super::facts::Failure;
-use super::{FenceEvent, FenceState, Sections, Show, View, Words};
+use super::{FenceEvent, FenceState, Sections, Show, View, Wording};
 use crate::clock::{ctime, iso_local};
 
 pub enum Block {
@@ -79,7 +79,7 @@ impl View {
             let items = self
                 .failures(show)
                 .iter()
-                .map(|failure| item(1, failure_text(failure, show.detail, self.words())))
+                .map(|failure| item(1, failure_text(failure, show.detail, self.wording())))
                 .collect();
             push_list(&mut blocks, "Failed Resource Actions", items);
         }
@@ -340,7 +340,7 @@ impl View {
                         if let Some(ms) = &op.queue_ms {
                             details.push(format!("queue-time=\"{ms}ms\""));
                         }
-                        details.push(format!("rc={} ({})", op.rc, self.words().exit(op.rc)));
+                        details.push(format!("rc={} ({})", op.rc, self.wording().exit(op.rc)));
                     }
                     if !details.is_empty() {
                         text.push_str(&format!(": {}", details.join(" ")));
@@ -483,7 +483,7 @@ pub fn fence_text(event: &FenceEvent, full: bool) -> String {
 }
 
 /// Describes a failed action as a sentence or, with `technical`, as `key=value` fields.
-pub fn failure_text(failure: &Failure, technical: bool, words: Words) -> String {
+pub fn failure_text(failure: &Failure, technical: bool, words: Wording) -> String {
     let result = words.exit(failure.rc);
     if technical {
         let mut text = format!(

@@ -8,7 +8,7 @@ use base::CrmExit;
 use xml::Element;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Words {
+pub enum Wording {
     /// Pacemaker 2.1.5.
     Pacemaker2,
     /// Pacemaker 3.0.
@@ -34,16 +34,16 @@ const NEWER_ATTRIBUTES: &[&str] = &["removed", "maintenance"];
 const ELEMENTS_WITH_NEWER_ATTRIBUTES: &[&str] =
     &["resource", "group", "clone", "bundle", "resource_history"];
 
-impl Words {
-    pub fn of(cib: &Element) -> Words {
+impl Wording {
+    pub fn of(cib: &Element) -> Wording {
         let is_ours = cib.get("crm_feature_set") == Some(cib::version::FEATURE_SET);
-        if is_ours { Words::Pacemaker2 } else { Words::Newest }
+        if is_ours { Wording::Pacemaker2 } else { Wording::Newest }
     }
 
     /// The text for an agent's exit status, as observed with Debian's `crm_mon`.
     pub fn exit(self, rc: i32) -> String {
         let text = match (self, rc) {
-            (Words::Newest, _) => {
+            (Wording::Newest, _) => {
                 return CrmExit::from_code(rc).map_or_else(
                     || "Unknown exit status".to_owned(),
                     |exit| exit.description().to_owned(),
@@ -69,16 +69,16 @@ impl Words {
     /// The text for an execution status.
     pub fn status(self, status: i32) -> &'static str {
         match (self, status) {
-            (Words::Pacemaker2, -1) => "pending",
-            (Words::Pacemaker2, 0) => "complete",
-            (Words::Pacemaker2, 2) => "Timed Out",
-            (Words::Pacemaker2, 3) => "NOT SUPPORTED",
-            (Words::Pacemaker2, 5) => "Hard error",
-            (Words::Pacemaker2, 6) => "Fatal error",
-            (Words::Pacemaker2, 8) => "Internal communication failure",
-            (Words::Pacemaker2, 9) => "Cannot execute now",
-            (Words::Pacemaker2, 10) => "No fence device",
-            (Words::Pacemaker2, 11) => "CIB secrets unavailable",
+            (Wording::Pacemaker2, -1) => "pending",
+            (Wording::Pacemaker2, 0) => "complete",
+            (Wording::Pacemaker2, 2) => "Timed Out",
+            (Wording::Pacemaker2, 3) => "NOT SUPPORTED",
+            (Wording::Pacemaker2, 5) => "Hard error",
+            (Wording::Pacemaker2, 6) => "Fatal error",
+            (Wording::Pacemaker2, 8) => "Internal communication failure",
+            (Wording::Pacemaker2, 9) => "Cannot execute now",
+            (Wording::Pacemaker2, 10) => "No fence device",
+            (Wording::Pacemaker2, 11) => "CIB secrets unavailable",
             (_, -1) => "Pending",
             (_, 0) => "Done",
             (_, 1) => "Cancelled",
@@ -99,7 +99,7 @@ impl Words {
     /// Orders attributes as 2.1.5 does, with newer ones last, because some consumers rely on their
     /// position.
     pub fn arrange(self, element: &mut Element) {
-        if self == Words::Newest {
+        if self == Wording::Newest {
             return;
         }
         element.for_each_mut(&mut |element| {
@@ -134,7 +134,7 @@ mod tests {
                     managed=\"1\"/><node maintenance=\"0\" pending=\"0\"/></a>";
         let element = xml::parse(text).unwrap();
         let mut arranged = element.clone();
-        Words::Pacemaker2.arrange(&mut arranged);
+        Wording::Pacemaker2.arrange(&mut arranged);
         assert_eq!(
             arranged.to_text(),
             "<a><cluster_options stonith-enabled=\"1\" symmetric-cluster=\"2\" fencing-enabled=\"1\"/>\
@@ -142,13 +142,13 @@ mod tests {
              <node maintenance=\"0\" pending=\"0\"/></a>"
         );
         let mut newest = element.clone();
-        Words::Newest.arrange(&mut newest);
+        Wording::Newest.arrange(&mut newest);
         assert_eq!(newest, element);
     }
 
     #[test]
     fn the_feature_set_selects_the_wording() {
-        let words = |set: &str| Words::of(&Element::new("cib").with("crm_feature_set", set));
+        let words = |set: &str| Wording::of(&Element::new("cib").with("crm_feature_set", set));
         assert_eq!(words("3.16.1").exit(0), "ok");
         assert_eq!(words("3.20.5").exit(0), "OK");
         assert_eq!(words("3.16.1").status(0), "complete");

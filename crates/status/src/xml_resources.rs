@@ -23,7 +23,7 @@ impl View {
                 list.push(element);
             }
         }
-        self.words().arrange(&mut list);
+        self.wording().arrange(&mut list);
         (!list.is_leaf()).then_some(list)
     }
 

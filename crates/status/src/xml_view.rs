@@ -58,7 +58,7 @@ impl View {
         if show.sections.has(Sections::BANS) {
             list.extend(self.bans_xml(show));
         }
-        let words = self.words();
+        let words = self.wording();
         list.iter_mut().for_each(|element| words.arrange(element));
         list
     }
@@ -239,7 +239,7 @@ impl View {
                         .with("call", op.call.to_string())
                         .with("task", op.task)
                         .with("rc", op.rc.to_string())
-                        .with("rc_text", self.words().exit(op.rc));
+                        .with("rc_text", self.wording().exit(op.rc));
                     if op.interval_ms > 0 {
                         operation.set("interval", format!("{}ms", op.interval_ms));
                     }
@@ -268,11 +268,11 @@ impl View {
             let mut element = Element::new("failure")
                 .with(if failure.no_key { "id" } else { "op_key" }, failure.op_key)
                 .with("node", failure.node)
-                .with("exitstatus", self.words().exit(failure.rc))
+                .with("exitstatus", self.wording().exit(failure.rc))
                 .with("exitreason", failure.reason)
                 .with("exitcode", failure.rc.to_string())
                 .with("call", failure.call)
-                .with("status", self.words().status(failure.status));
+                .with("status", self.wording().status(failure.status));
             if let Some(at) = failure.last_rc_change {
                 // These attributes are written only if the record has a time stamp.
                 element = element

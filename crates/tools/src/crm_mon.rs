@@ -320,7 +320,7 @@ fn one_shot(
     }
     match out.format {
         Format::Xml if parsed.has("as-xml") => {
-            out.replace_document(document::old_status(view.elements(&show)));
+            out.replace_document(document::legacy_status(view.elements(&show)));
         }
         Format::Xml => {
             for element in view.elements(&show) {

@@ -6,7 +6,7 @@ use admin::verify::{Findings, verify};
 use base::CrmExit;
 use base::options::{Parsed, Table, flag, value};
 use scheduler::model::Severity;
-use status::Words;
+use status::Wording;
 use xml::Element;
 
 use crate::output::{self, Fail, Out};
@@ -81,7 +81,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
             Fail::new(CrmExit::Cantcreat, format!("Could not write {path}: {error}"))
         })?;
     }
-    let words = if parsed.has("live-check") { Words::Pacemaker2 } else { Words::of(&cib) };
+    let words = if parsed.has("live-check") { Wording::Pacemaker2 } else { Wording::of(&cib) };
     let found = verify(cib, words);
     let mut report = Report { out, verbose, words, found: &found };
     report.schema(file.as_deref());
@@ -93,7 +93,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
 struct Report<'a> {
     out: &'a mut Out,
     verbose: usize,
-    words: Words,
+    words: Wording,
     found: &'a Findings,
 }
 
@@ -112,7 +112,7 @@ impl Report<'_> {
             }
             self.out.err(&format!("{place}{shown}"));
         }
-        if self.words == Words::Pacemaker2 && !self.found.problems.is_empty() {
+        if self.words == Wording::Pacemaker2 && !self.found.problems.is_empty() {
             self.out.err("CIB did not pass schema validation");
         }
     }
@@ -120,10 +120,10 @@ impl Report<'_> {
     fn messages(&mut self) {
         for message in &self.found.messages {
             match (self.words, message.severity) {
-                (Words::Newest, Severity::ConfigError) => {
+                (Wording::Newest, Severity::ConfigError) => {
                     self.detail(&format!("error: {}", message.text));
                 }
-                (Words::Newest, Severity::ConfigWarning) => {
+                (Wording::Newest, Severity::ConfigWarning) => {
                     self.detail(&format!("warning: {}", message.text));
                 }
                 _ => admin::log::scheduler_message(message),
@@ -142,7 +142,7 @@ impl Report<'_> {
         if self.found.is_clean() {
             return Ok(CrmExit::Ok);
         }
-        if self.words == Words::Pacemaker2 {
+        if self.words == Wording::Pacemaker2 {
             self.out.err(match self.found.errors() {
                 0 => "crm_verify: Warnings found during check: config may not be valid",
                 _ => "crm_verify: Errors found during check: config not valid",

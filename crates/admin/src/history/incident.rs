@@ -158,7 +158,7 @@ fn problems(view: &View) -> BTreeSet<Problem> {
         };
         let outcome = match failure.status {
             0 => base::agent_word(failure.rc).to_owned(),
-            status => view.words().status(status).to_lowercase(),
+            status => view.wording().status(status).to_lowercase(),
         };
         Problem::Failed {
             resource: failure.rsc,

@@ -139,7 +139,7 @@ fn operation(op: &Element, node: Option<&str>) -> Option<AgentEvent> {
             .ok()
             .and_then(CrmExit::from_code)
             .map_or_else(|| rc.to_string(), |exit| exit.description().to_owned()),
-        other => status::Words::Newest.status(i32::try_from(other).unwrap_or(1)).to_owned(),
+        other => status::Wording::Newest.status(i32::try_from(other).unwrap_or(1)).to_owned(),
     };
     Some(AgentEvent {
         node: op.get("on_node").or(node).unwrap_or("").to_owned(),

@@ -10,7 +10,7 @@ use agents::find::Places;
 use base::CrmExit;
 use base::options::Parsed;
 use cib::ResultCode;
-use status::Words;
+use status::Wording;
 use xml::Element;
 
 use super::{Job, failure_with_reason, operation_failure};
@@ -162,7 +162,7 @@ struct Run<'a> {
     agent: AgentName,
     params: BTreeMap<String, String>,
     overrides: Vec<(String, String)>,
-    words: Words,
+    words: Wording,
 }
 
 fn overrides(parsed: &Parsed) -> Result<Vec<(String, String)>, Fail> {
@@ -206,7 +206,8 @@ pub(super) fn by_spec(
         .filter_map(|(name, value)| Some((name.strip_prefix("OCF_RESKEY_")?.to_owned(), value)))
         .collect();
     params.extend(overrides.iter().cloned());
-    let run = Run { action, level, resource: None, agent, params, overrides, words: Words::Newest };
+    let run =
+        Run { action, level, resource: None, agent, params, overrides, words: Wording::Newest };
     run_agent(parsed, out, &run)
 }
 
@@ -239,7 +240,7 @@ pub(super) fn by_resource(
         params.insert(format!("CRM_meta_{}", name.replace("-", "_")), value.to_string());
     }
     params.extend(overrides.iter().cloned());
-    let words = job.cluster.view.words();
+    let words = job.cluster.view.wording();
     let run = Run { action, level, resource: Some(name), agent, params, overrides, words };
     run_agent(job.parsed, job.out, &run)
 }

@@ -183,14 +183,14 @@ fn show_operation(
         attr("call-id"),
         attr("rc-code"),
         attr("exec-time"),
-        job.cluster.view.words().status(status)
+        job.cluster.view.wording().status(status)
     ));
     let mut element = Element::new("operation")
         .with("op", key)
         .with("node", node)
         .with("call", attr("call-id"))
         .with("rc", attr("rc-code"))
-        .with("status", job.cluster.view.words().status(status))
+        .with("status", job.cluster.view.wording().status(status))
         .with("rsc", id)
         .with("agent", format!("{class}:{provider}:{kind}"));
     if let Some(at) = changed {

@@ -10,7 +10,7 @@ use base::CrmExit;
 use base::dates::DateTime;
 use base::options::Parsed;
 use cib::schema::{self, Version};
-use status::Words;
+use status::Wording;
 use status::clock;
 use xml::Element;
 
@@ -87,7 +87,7 @@ pub(super) fn read(location: &CibLocation, parsed: &Parsed) -> Result<Simulation
 /// Source: `spec/scheduler.md` §4, `spec/cib.md` §11.
 fn in_current_schema(cib: Element, text: &Text) -> Result<Element, Fail> {
     let name = cib.get("validate-with").unwrap_or("").to_owned();
-    if name.is_empty() && Words::of(&cib) == Words::Pacemaker2 {
+    if name.is_empty() && Wording::of(&cib) == Wording::Pacemaker2 {
         eprintln!(
             "Schema validation of configuration is disabled (enabling is encouraged and prevents \
              common misconfigurations)"

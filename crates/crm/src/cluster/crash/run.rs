@@ -145,7 +145,7 @@ fn cluster(location: &CibLocation) -> Result<Cluster, String> {
     let values = Values::of(&view.cib, |_| true);
     Ok(Cluster {
         here: crate::local_node(),
-        nodes: nodes.map(|name| (name.clone(), view.takes_part(&name))).collect(),
+        nodes: nodes.map(|name| (name.clone(), view.has_joined(&name))).collect(),
         fencing_enabled: view.sched.options.fencing,
         has_device: view.sched.have_fencing,
         action: view.sched.options.fencing_action.to_string(),
@@ -187,7 +187,7 @@ fn poll(
         let view = cluster_state(location, "crm").ok();
         let observation = Observation {
             process: daemon.and_then(process_of),
-            is_online: view.as_ref().is_some_and(|view| view.takes_part(&here)),
+            is_online: view.as_ref().is_some_and(|view| view.has_joined(&here)),
             fenced: view.and_then(|view| fenced_since(view.live?.fencing.ok()?, since)),
         };
         match test.observe(started.elapsed(), &observation) {
