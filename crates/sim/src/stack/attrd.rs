@@ -11,8 +11,8 @@ use pacemaker_client::cib::calls::{Calls, Event, read_event};
 use pacemaker_client::cib::{Op, Request, call};
 use xml::Element;
 
-use super::engine::{Party, Post, Told, id_of};
-use super::host::{ATTRD, Env, Host, Mail, Port};
+use super::engine::{CpgRequest, Daemon, EngineEvent, id_of};
+use super::host::{ATTRD, Env, Host, Port, Queued};
 
 pub(super) struct AttrdSide {
     pub(super) core: Attrd,
@@ -32,7 +32,7 @@ const KINDS: [&str; 2] = ["cib_refresh_notify", "cib_diff_notify"];
 
 impl Host {
     fn attrd(&mut self) -> Option<&mut AttrdSide> {
-        self.life.as_mut()?.attrd.as_mut()
+        self.daemons.as_mut()?.attrd.as_mut()
     }
 
     pub(super) fn start_attrd(&mut self, env: &mut Env<'_>, group: Group, pid: u32) {
@@ -44,7 +44,7 @@ impl Host {
         // The random latency of the queue serves as the retry delay.
         let cib = CibLink::new(cib, Duration::ZERO);
         let mine = format!("//node_state[@uname='{}']/transient_attributes", self.name);
-        if let Some(life) = &mut self.life {
+        if let Some(life) = &mut self.daemons {
             life.attrd = Some(AttrdSide { core, group, pid, cib, writes: Vec::new() });
         }
         if is_connected {
@@ -55,16 +55,16 @@ impl Host {
             };
             self.attrd_send_cib(env, Op::Delete, &erase);
         } else {
-            self.put(env, Port::AttrdReconnect, Mail::Nothing);
+            self.put(env, Port::AttrdReconnect, Queued::Nothing);
         }
-        self.posts.push((Party::Attrd, pid, Post::Join));
+        self.cpg_requests.push((Daemon::Attrd, pid, CpgRequest::Join));
         self.drain_attrd(env);
     }
 
     fn attrd_send_cib(&mut self, env: &mut Env<'_>, op: Op, request: &Request<'_>) -> Option<u32> {
         let cib = self.attrd()?.cib.connection()?;
         let (number, command) = cib.command(op, request, request.options & !call::SYNC);
-        self.put(env, Port::ToCib(ATTRD), Mail::Xml(command));
+        self.put(env, Port::ToCib(ATTRD), Queued::Xml(command));
         Some(number)
     }
 
@@ -105,7 +105,7 @@ impl Host {
                     self.attrd_send_cib(env, Op::Delete, &erase);
                 }
                 Output::Alert(_) | Output::Respond(..) => {}
-                Output::Log(_, text) => self.say(env, format!("attrd: {text}")),
+                Output::Log(_, text) => self.log(env, format!("attrd: {text}")),
             }
         }
         let now = env.now;
@@ -113,11 +113,11 @@ impl Host {
         if let Some(side) = self.attrd() {
             let pid = side.pid;
             side.group.flush(now, |bytes| {
-                posts.push((Party::Attrd, pid, Post::Message(bytes.to_vec())));
+                posts.push((Daemon::Attrd, pid, CpgRequest::Message(bytes.to_vec())));
                 true
             });
         }
-        self.posts.extend(posts);
+        self.cpg_requests.extend(posts);
     }
 
     /// Sends a client's update. Returns false if the attribute manager is not running.
@@ -126,10 +126,10 @@ impl Host {
         self.attrd_input(env, Input::Request(Caller::default(), &update))
     }
 
-    pub(super) fn attrd_on_group(&mut self, env: &mut Env<'_>, notice: Told) {
+    pub(super) fn attrd_on_group(&mut self, env: &mut Env<'_>, notice: EngineEvent) {
         let now = env.now;
         let Some(side) = self.attrd() else { return };
-        let events = super::taken_in(&mut side.group, now, notice);
+        let events = super::apply_to_group(&mut side.group, now, notice);
         side.core.handle_input(env.clocks(), Input::Peers(side.group.peers()));
         for event in events {
             match event {
@@ -140,9 +140,9 @@ impl Host {
                     self.attrd_input(env, Input::PeerChanged(&change));
                 }
                 GroupEvent::Refused { why, .. } => {
-                    self.troubles.push(format!("{}: attrd rejected a message: {why}", self.name));
+                    self.errors.push(format!("{}: attrd rejected a message: {why}", self.name));
                 }
-                GroupEvent::Evicted => self.die(env, Party::Attrd),
+                GroupEvent::Evicted => self.die(env, Daemon::Attrd),
                 GroupEvent::Membership { .. } => {}
             }
         }
@@ -175,7 +175,7 @@ impl Host {
         side.cib.disconnect(env.now);
         side.writes.clear();
         side.core.handle_input(env.clocks(), Input::CibLost);
-        self.put(env, Port::AttrdReconnect, Mail::Nothing);
+        self.put(env, Port::AttrdReconnect, Queued::Nothing);
     }
 
     pub(super) fn attrd_connect_cib(&mut self, env: &mut Env<'_>) {
@@ -186,7 +186,7 @@ impl Host {
         if self.attrd().is_some_and(|side| side.cib.record_attempt(env.now, calls)) {
             self.attrd_input(env, Input::CibReconnected);
         } else {
-            self.put(env, Port::AttrdReconnect, Mail::Nothing);
+            self.put(env, Port::AttrdReconnect, Queued::Nothing);
         }
     }
 

@@ -15,7 +15,7 @@ use super::document::{GUEST, REMOTE};
 pub(super) fn check(cluster: &mut Cluster) -> Vec<String> {
     let mut problems = Vec::new();
     for host in &mut cluster.hosts {
-        problems.append(&mut host.troubles);
+        problems.append(&mut host.errors);
     }
     controllers(cluster, &mut problems);
     if documents(cluster, &mut problems) {

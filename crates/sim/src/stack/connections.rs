@@ -6,7 +6,7 @@ use std::time::Duration;
 use pacemaker_client::cib::Op;
 use xml::Element;
 
-use super::{Cluster, Party};
+use super::{Cluster, Daemon};
 
 const NODES: usize = 3;
 const SETTLED: Duration = Duration::from_secs(40);
@@ -219,7 +219,7 @@ fn the_controller_with_a_connection_may_die() {
     for seed in 0..8 {
         let mut cluster = with_remote(seed);
         let host = cluster.holders("rem")[0];
-        cluster.with_host(host, |host, env| host.die(env, Party::Controld));
+        cluster.with_host(host, |host, env| host.die(env, Daemon::Controld));
         cluster.run_for(SETTLED);
         cluster.assert_stable("its controller is back");
         assert_eq!(cluster.runs_in("rem"), ["far"]);

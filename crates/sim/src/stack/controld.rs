@@ -14,9 +14,9 @@ use pacemaker_client::cib::{Op, Request, call};
 use pacemaker_client::fenced::options;
 use xml::Element;
 
-use super::engine::{Party, Post, Told};
-use super::host::{CONTROLD, Env, Host, Mail, Port};
-use super::remotes::Heard;
+use super::engine::{CpgRequest, Daemon, EngineEvent};
+use super::host::{CONTROLD, Env, Host, Port, Queued};
+use super::remotes::LinkEvent;
 
 /// The retry delay while the attribute manager is down.
 const RETRY: Duration = Duration::from_millis(100);
@@ -32,7 +32,7 @@ pub(super) struct ControldSide {
     updates: VecDeque<Element>,
     retry: Option<Time>,
     /// Whether it has subscribed to quorum notifications.
-    pub(super) tracks: bool,
+    pub(super) tracks_quorum: bool,
 }
 
 impl ControldSide {
@@ -52,7 +52,7 @@ fn now(env: &Env<'_>) -> Now {
 
 impl Host {
     pub(super) fn controld(&mut self) -> Option<&mut ControldSide> {
-        self.life.as_mut()?.controld.as_mut()
+        self.daemons.as_mut()?.controld.as_mut()
     }
 
     pub(super) fn start_controld(
@@ -75,7 +75,7 @@ impl Host {
             pid,
             respawned: false,
         };
-        if let Some(life) = &mut self.life {
+        if let Some(life) = &mut self.daemons {
             life.controld = Some(ControldSide {
                 core: Controller::new(group, setup),
                 pid,
@@ -85,7 +85,7 @@ impl Host {
                 last_fencer_call: 1,
                 updates: VecDeque::new(),
                 retry: None,
-                tracks: false,
+                tracks_quorum: false,
             });
         }
         self.controld_input(env, Input::Start);
@@ -118,11 +118,11 @@ impl Host {
         if let Some(side) = self.controld() {
             let pid = side.pid;
             side.core.group.flush(now, |bytes| {
-                posts.push((Party::Controld, pid, Post::Message(bytes.to_vec())));
+                posts.push((Daemon::Controld, pid, CpgRequest::Message(bytes.to_vec())));
                 true
             });
         }
-        self.posts.extend(posts);
+        self.cpg_requests.extend(posts);
     }
 
     fn perform(&mut self, env: &mut Env<'_>, output: Output) {
@@ -131,7 +131,7 @@ impl Host {
             Output::ReadLoad => {
                 self.feed_controld(env, Input::Load(Sample { cib: 0.0, load: 0.1 }))
             }
-            Output::Log(_, text) => self.say(env, format!("controld: {text}")),
+            Output::Log(_, text) => self.log(env, format!("controld: {text}")),
             Output::Connect(service) => {
                 let ok = self.connect(env, service);
                 self.feed_controld(env, Input::ConnectResult { service, ok });
@@ -145,15 +145,15 @@ impl Host {
             }
             Output::JoinGroup => {
                 if let Some(side) = self.controld() {
-                    side.tracks = true;
+                    side.tracks_quorum = true;
                     let pid = side.pid;
-                    self.posts.push((Party::Controld, pid, Post::Join));
+                    self.cpg_requests.push((Daemon::Controld, pid, CpgRequest::Join));
                 }
             }
             Output::LeaveGroup => {
                 if let Some(side) = self.controld() {
                     let pid = side.pid;
-                    self.posts.push((Party::Controld, pid, Post::Leave));
+                    self.cpg_requests.push((Daemon::Controld, pid, CpgRequest::Leave));
                 }
             }
             Output::Cib(tag, request) => {
@@ -174,7 +174,7 @@ impl Host {
                         let (number, command) =
                             cib.command(op, &fields, fields.options & !call::SYNC);
                         side.cib_calls.insert(number, tag);
-                        self.put(env, Port::ToCib(CONTROLD), Mail::Xml(command));
+                        self.put(env, Port::ToCib(CONTROLD), Queued::Xml(command));
                     }
                 }
             }
@@ -192,20 +192,20 @@ impl Host {
                 self.feed_controld(env, Input::ExecutorReply { tag, rc });
             }
             Output::Remote(node, order) => self.orders.push((node, order)),
-            Output::Scheduler(request) => self.put(env, Port::ToScheduler, Mail::Xml(request)),
+            Output::Scheduler(request) => self.put(env, Port::ToScheduler, Queued::Xml(request)),
             Output::Fencer(tag, command) => self.send_controld_to_fencer(env, tag, command),
-            Output::Metadata { key, .. } => self.put(env, Port::Metadata, Mail::Key(key)),
+            Output::Metadata { key, .. } => self.put(env, Port::Metadata, Queued::Key(key)),
             Output::Panic(reason) => {
-                self.say(env, format!("controld: panic: {reason}"));
+                self.log(env, format!("controld: panic: {reason}"));
                 self.panicked = true;
             }
             Output::StoreLastQuorum(ring) => self.last_quorum = ring,
             Output::Exit(code) => {
-                self.say(env, format!("the controller exits with status {code}"));
+                self.log(env, format!("the controller exits with status {code}"));
                 if code == 100 {
-                    self.troubles.push(format!("{}: the controller gave up", self.name));
+                    self.errors.push(format!("{}: the controller gave up", self.name));
                 }
-                self.die(env, Party::Controld);
+                self.die(env, Daemon::Controld);
             }
             Output::Disconnect(Service::Fencer) => {
                 if let Some(side) = self.controld() {
@@ -239,7 +239,7 @@ impl Host {
             }
             Service::Scheduler => true,
             Service::Fencer => self.connect_controld_to_fencer(env),
-            Service::Attributes => self.life.as_ref().is_some_and(|life| life.attrd.is_some()),
+            Service::Attributes => self.daemons.as_ref().is_some_and(|life| life.attrd.is_some()),
         }
     }
 
@@ -279,10 +279,10 @@ impl Host {
         let options = command.get("st_callopt").and_then(|text| text.parse().ok()).unwrap_or(0u32);
         command.set("st_callopt", (options & !options::SYNC).to_string());
         command.set("st_callid", call.to_string());
-        self.put(env, Port::ToFencer(CONTROLD), Mail::Xml(command));
+        self.put(env, Port::ToFencer(CONTROLD), Queued::Xml(command));
     }
 
-    pub(super) fn controld_hears_fencer(&mut self, env: &mut Env<'_>, event: &Element) {
+    pub(super) fn on_controld_fencer_event(&mut self, env: &mut Env<'_>, event: &Element) {
         if event.get("t") == Some("st_notify") {
             return self.controld_input(env, Input::FencerNotification(event));
         }
@@ -300,14 +300,22 @@ impl Host {
     }
 
     /// Handles an event from the link to a remote node.
-    pub(super) fn hears_remote(&mut self, env: &mut Env<'_>, node: &str, link: u64, event: &Heard) {
+    pub(super) fn on_remote_link_event(
+        &mut self,
+        env: &mut Env<'_>,
+        node: &str,
+        link: u64,
+        event: &LinkEvent,
+    ) {
         self.controld_input(
             env,
             match event {
-                Heard::Opened(result) => Input::RemoteOpened { node, link, result: result.clone() },
-                Heard::Reply(tag, reply) => Input::RemoteReply { node, link, tag: *tag, reply },
-                Heard::Event(event) => Input::RemoteEvent { node, link, event },
-                Heard::Lost => Input::RemoteLost { node, link },
+                LinkEvent::Opened(result) => {
+                    Input::RemoteOpened { node, link, result: result.clone() }
+                }
+                LinkEvent::Reply(tag, reply) => Input::RemoteReply { node, link, tag: *tag, reply },
+                LinkEvent::Event(event) => Input::RemoteEvent { node, link, event },
+                LinkEvent::Lost => Input::RemoteLost { node, link },
             },
         );
     }
@@ -326,34 +334,34 @@ impl Host {
     }
 
     /// Handles a CPG event. As in the real shell, pending quorum events are processed first.
-    pub(super) fn controld_hears(&mut self, env: &mut Env<'_>, event: Told) {
+    pub(super) fn on_controld_group_event(&mut self, env: &mut Env<'_>, event: EngineEvent) {
         while let Some(mail) = self.take(Port::Quorum) {
-            if let Mail::Told(event) = mail {
-                self.controld_counts(env, event);
+            if let Queued::Engine(event) = mail {
+                self.on_controld_quorum(env, event);
             }
         }
         let now = env.now;
         let Some(side) = self.controld() else { return };
-        let events = super::taken_in(&mut side.core.group, now, event);
+        let events = super::apply_to_group(&mut side.core.group, now, event);
         for (at, event) in events.iter().enumerate() {
             if matches!(event, GroupEvent::Peer(_)) {
                 let left = group::leaving(&events[at..]);
                 self.feed_controld(env, Input::GroupLeaving(&left));
             }
             if let GroupEvent::Refused { why: reason, .. } = event {
-                self.troubles.push(format!("{}: controld refuses a message: {reason}", self.name));
+                self.errors.push(format!("{}: controld refuses a message: {reason}", self.name));
             }
             self.controld_input(env, Input::Group(event));
         }
     }
 
-    pub(super) fn controld_counts(&mut self, env: &mut Env<'_>, event: Told) {
-        if let Told::Quorum { quorate, ring, members } = event {
+    pub(super) fn on_controld_quorum(&mut self, env: &mut Env<'_>, event: EngineEvent) {
+        if let EngineEvent::Quorum { quorate, ring, members } = event {
             self.controld_input(env, Input::Quorum { quorate, ring, members: &members });
         }
     }
 
-    pub(super) fn controld_reads_cib(&mut self, env: &mut Env<'_>, xml: Element) {
+    pub(super) fn on_controld_cib_event(&mut self, env: &mut Env<'_>, xml: Element) {
         match read_event(xml) {
             Event::Reply { call, rc, output } => {
                 let tag = self.controld().and_then(|side| side.cib_calls.remove(&call));
@@ -374,7 +382,7 @@ impl Host {
         }
     }
 
-    pub(super) fn controld_time_passes(&mut self, env: &mut Env<'_>) {
+    pub(super) fn on_controld_timeout(&mut self, env: &mut Env<'_>) {
         self.update_cpu_time(env);
         if let Some(side) = self.controld() {
             side.core.handle_timeout(now(env));

@@ -14,20 +14,21 @@ use rand::rngs::StdRng;
 
 /// A daemon that has a CPG group.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Party {
+pub(super) enum Daemon {
     Based,
     Attrd,
     Controld,
     Fenced,
 }
 
-impl Party {
-    pub(super) const ALL: [Party; 4] = [Party::Based, Party::Attrd, Party::Controld, Party::Fenced];
+impl Daemon {
+    pub(super) const ALL: [Daemon; 4] =
+        [Daemon::Based, Daemon::Attrd, Daemon::Controld, Daemon::Fenced];
 }
 
 /// A daemon's request to CPG.
 #[derive(Debug)]
-pub(super) enum Post {
+pub(super) enum CpgRequest {
     Join,
     Leave,
     Message(Vec<u8>),
@@ -35,7 +36,7 @@ pub(super) enum Post {
 
 /// An event from corosync.
 #[derive(Clone, Debug)]
-pub(super) enum Told {
+pub(super) enum EngineEvent {
     Message {
         from: NodeId,
         bytes: Rc<[u8]>,
@@ -56,7 +57,7 @@ pub(super) enum Told {
 }
 
 /// A host index and a daemon on that host.
-pub(super) type Listener = (usize, Party);
+pub(super) type Listener = (usize, Daemon);
 
 /// The corosync state of all hosts.
 pub(super) struct Engine {
@@ -68,7 +69,7 @@ pub(super) struct Engine {
     joined: BTreeMap<Listener, u32>,
     /// The member list last delivered to each daemon.
     seen: BTreeMap<Listener, Vec<Address>>,
-    posts: BTreeMap<Listener, VecDeque<(u32, Post)>>,
+    posts: BTreeMap<Listener, VecDeque<(u32, CpgRequest)>>,
     /// Either of two nodes has quorum alone, once it has seen the other (`two_node`, which brings
     /// `wait_for_all`).
     two_node: bool,
@@ -112,8 +113,8 @@ impl Engine {
     }
 
     /// The current quorum notification for a host.
-    pub(super) fn quorum(&self, host: usize) -> Told {
-        Told::Quorum {
+    pub(super) fn quorum(&self, host: usize) -> EngineEvent {
+        EngineEvent::Quorum {
             quorate: self.is_quorate(host),
             ring: self.ring[host],
             members: self.members(host).into_iter().map(id_of).collect(),
@@ -132,7 +133,7 @@ impl Engine {
         }
     }
 
-    pub(super) fn post(&mut self, who: Listener, pid: u32, post: Post) {
+    pub(super) fn post(&mut self, who: Listener, pid: u32, post: CpgRequest) {
         self.posts.entry(who).or_default().push_back((pid, post));
     }
 
@@ -141,7 +142,7 @@ impl Engine {
     }
 
     /// Processes the next request of a random daemon, and returns the resulting events.
-    pub(super) fn order(&mut self, random: &mut StdRng) -> Vec<(Listener, Told)> {
+    pub(super) fn order(&mut self, random: &mut StdRng) -> Vec<(Listener, EngineEvent)> {
         let waiting: Vec<Listener> = self
             .posts
             .iter()
@@ -156,23 +157,23 @@ impl Engine {
             return Vec::new();
         };
         match post {
-            Post::Join => {
+            CpgRequest::Join => {
                 self.joined.insert(who, pid);
                 self.group_changes(None)
             }
-            Post::Leave => {
+            CpgRequest::Leave => {
                 self.forget(who);
                 self.group_changes(None)
             }
-            Post::Message(_) if self.joined.get(&who) != Some(&pid) => Vec::new(),
-            Post::Message(bytes) => {
+            CpgRequest::Message(_) if self.joined.get(&who) != Some(&pid) => Vec::new(),
+            CpgRequest::Message(bytes) => {
                 let bytes: Rc<[u8]> = bytes.into();
                 let from = id_of(who.0);
                 self.members(who.0)
                     .into_iter()
                     .map(|host| (host, who.1))
                     .filter(|listener| self.joined.contains_key(listener))
-                    .map(|listener| (listener, Told::Message { from, bytes: bytes.clone() }))
+                    .map(|listener| (listener, EngineEvent::Message { from, bytes: bytes.clone() }))
                     .collect()
             }
         }
@@ -184,7 +185,7 @@ impl Engine {
     }
 
     /// Removes a dead daemon from its group.
-    pub(super) fn died(&mut self, who: Listener) -> Vec<(Listener, Told)> {
+    pub(super) fn died(&mut self, who: Listener) -> Vec<(Listener, EngineEvent)> {
         self.posts.remove(&who);
         self.forget(who);
         self.group_changes(None)
@@ -192,8 +193,8 @@ impl Engine {
 
     /// Resets a host within the token timeout. A new ring forms with the same members, but the
     /// host's daemons have left their groups.
-    pub(super) fn reset(&mut self, host: usize, tracking: &[bool]) -> Vec<(Listener, Told)> {
-        for party in Party::ALL {
+    pub(super) fn reset(&mut self, host: usize, tracking: &[bool]) -> Vec<(Listener, EngineEvent)> {
+        for party in Daemon::ALL {
             self.posts.remove(&(host, party));
             self.forget((host, party));
         }
@@ -202,7 +203,7 @@ impl Engine {
         for other in self.members(host) {
             self.ring[other] = self.next_ring;
             if other != host && tracking[other] {
-                events.push(((other, Party::Controld), self.quorum(other)));
+                events.push(((other, Daemon::Controld), self.quorum(other)));
             }
         }
         events
@@ -213,7 +214,7 @@ impl Engine {
         &mut self,
         partition: Vec<Option<usize>>,
         tracking: &[bool],
-    ) -> Vec<(Listener, Told)> {
+    ) -> Vec<(Listener, EngineEvent)> {
         let before: Vec<Vec<usize>> = (0..partition.len()).map(|host| self.members(host)).collect();
         let was_on: Vec<bool> = (0..partition.len()).map(|host| self.is_on(host)).collect();
         self.partition = partition;
@@ -221,7 +222,7 @@ impl Engine {
             let sees_all = self.members(host).len() == self.partition.len();
             self.has_seen_all[host] = self.is_on(host) && (self.has_seen_all[host] || sees_all);
             if !self.is_on(host) {
-                for party in Party::ALL {
+                for party in Daemon::ALL {
                     self.posts.remove(&(host, party));
                     self.forget((host, party));
                 }
@@ -240,7 +241,7 @@ impl Engine {
                 *next
             });
             if tracking[host] {
-                events.push(((host, Party::Controld), self.quorum(host)));
+                events.push(((host, Daemon::Controld), self.quorum(host)));
             }
         }
         events
@@ -248,7 +249,7 @@ impl Engine {
 
     /// Returns the pending configuration changes for all group members, leaves before joins.
     /// `reset` is a host that left the ring and has rejoined.
-    fn group_changes(&mut self, reset: Option<usize>) -> Vec<(Listener, Told)> {
+    fn group_changes(&mut self, reset: Option<usize>) -> Vec<(Listener, EngineEvent)> {
         let mut events = Vec::new();
         let listeners: Vec<Listener> = self.joined.keys().copied().collect();
         for listener in listeners {
@@ -273,11 +274,11 @@ impl Engine {
                     .collect();
                 let nodes = left.iter().map(|member| member.node);
                 let down = nodes.filter(|node| !here.contains(node)).collect();
-                events.push((listener, Told::Group { members: stay.clone(), left, down }));
+                events.push((listener, EngineEvent::Group { members: stay.clone(), left, down }));
             }
             if stay.len() < members.len() {
                 let (left, down) = (Vec::new(), Vec::new());
-                events.push((listener, Told::Group { members, left, down }));
+                events.push((listener, EngineEvent::Group { members, left, down }));
             }
         }
         events

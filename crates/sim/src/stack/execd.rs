@@ -13,18 +13,18 @@ use rand::RngExt;
 use xml::Element;
 
 use super::agents::AgentFault;
-use super::host::{EXECD, Env, Host, Mail, Port};
+use super::host::{EXECD, Env, Host, Port, Queued};
 
 impl Host {
     /// Handles a command from the controller and returns the reply.
     pub(super) fn ask_executor(&mut self, env: &mut Env<'_>, request: &Element) -> Option<Element> {
-        let life = self.life.as_mut()?;
+        let life = self.daemons.as_mut()?;
         life.executor.handle_input(exec_now(env), Input::Request { client: 1, request });
         self.drain_executor(env)
     }
 
     pub(super) fn connect_executor(&mut self, env: &mut Env<'_>) {
-        if let Some(life) = &mut self.life {
+        if let Some(life) = &mut self.daemons {
             let connected = Input::Connected {
                 client: 1,
                 uuid: format!("executor-{}", self.next_pid),
@@ -41,13 +41,13 @@ impl Host {
     }
 
     pub(super) fn executor_loses_client(&mut self, env: &mut Env<'_>) {
-        if let Some(life) = &mut self.life {
+        if let Some(life) = &mut self.daemons {
             life.executor.handle_input(exec_now(env), Input::Disconnected { client: 1 });
         }
     }
 
     pub(super) fn executor_timeout(&mut self, env: &mut Env<'_>) {
-        if let Some(life) = &mut self.life {
+        if let Some(life) = &mut self.daemons {
             life.executor.handle_timeout(exec_now(env));
         }
         self.drain_executor(env);
@@ -55,11 +55,12 @@ impl Host {
 
     pub(super) fn drain_executor(&mut self, env: &mut Env<'_>) -> Option<Element> {
         let mut answer = None;
-        while let Some(output) = self.life.as_mut().and_then(|life| life.executor.poll_output()) {
+        while let Some(output) = self.daemons.as_mut().and_then(|life| life.executor.poll_output())
+        {
             match output {
                 Output::Reply { reply, .. } => answer = Some(reply),
                 Output::Event { event, .. } => {
-                    self.put(env, Port::FromExecutor, Mail::Xml(event));
+                    self.put(env, Port::FromExecutor, Queued::Xml(event));
                 }
                 Output::Start { job, call } => self.run_agent(env, job, call),
                 Output::Fence { job, call } => self.ask_about_device(env, job, call),
@@ -83,7 +84,7 @@ impl Host {
         let mut takes = Duration::from_millis(env.random.random_range(5..300));
         let fault = self.running.fault(&call);
         if fault.is_some()
-            && let Some(life) = &mut self.life
+            && let Some(life) = &mut self.daemons
         {
             life.faulty_jobs.insert(job.0, call.clone());
         }
@@ -92,25 +93,26 @@ impl Host {
             Some(AgentFault::Slow(span)) => takes += span,
             Some(AgentFault::Fails) | None => {}
         }
-        self.put_after(env.now + takes, Port::Job(job.0), Mail::Ended(Box::new(call)));
+        self.put_after(env.now + takes, Port::Job(job.0), Queued::Ended(Box::new(call)));
     }
 
     /// Kills a slow or hanging agent. Others are left to finish, which they do quickly.
     fn kill_agent(&mut self, env: &mut Env<'_>, job: JobId) {
-        let Some(call) = self.life.as_mut().and_then(|life| life.faulty_jobs.remove(&job.0)) else {
+        let Some(call) = self.daemons.as_mut().and_then(|life| life.faulty_jobs.remove(&job.0))
+        else {
             return;
         };
         self.cut(&[Port::Job(job.0)]);
         self.running.killed(&call);
-        self.put(env, Port::Killed(job.0), Mail::Ended(Box::new(call)));
+        self.put(env, Port::Killed(job.0), Queued::Ended(Box::new(call)));
     }
 
     pub(super) fn job_ended(&mut self, env: &mut Env<'_>, job: JobId, call: &Call) {
         let outcome = self.running.act(call);
         if call.action != "monitor" {
-            self.say(env, format!("{} {}: {}", call.action, call.resource, outcome.rc));
+            self.log(env, format!("{} {}: {}", call.action, call.resource, outcome.rc));
         }
-        if let Some(life) = &mut self.life {
+        if let Some(life) = &mut self.daemons {
             life.faulty_jobs.remove(&job.0);
         }
         self.failed_stops += u64::from(call.action == "stop" && outcome.rc != ocf::OK);
@@ -118,13 +120,13 @@ impl Host {
     }
 
     pub(super) fn job_killed(&mut self, env: &mut Env<'_>, job: JobId, call: &Call) {
-        self.say(env, format!("{} {}: killed", call.action, call.resource));
+        self.log(env, format!("{} {}: killed", call.action, call.resource));
         self.failed_stops += u64::from(call.action == "stop");
         self.finish_job(env, job, Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Timeout));
     }
 
     fn finish_job(&mut self, env: &mut Env<'_>, job: JobId, outcome: Outcome) {
-        if let Some(life) = &mut self.life {
+        if let Some(life) = &mut self.daemons {
             let ended = Input::Ended { job, outcome, output: String::new() };
             life.executor.handle_input(exec_now(env), ended);
         }
@@ -134,30 +136,30 @@ impl Host {
     // --- fence devices --------------------------------------------------------------------------
 
     fn ask_about_device(&mut self, env: &mut Env<'_>, job: JobId, call: Call) {
-        let is_connected = self.life.as_ref().is_some_and(|life| life.fencer_requests.is_some())
+        let is_connected = self.daemons.as_ref().is_some_and(|life| life.fencer_requests.is_some())
             || self.connect_fencer(env, EXECD, "pacemaker-execd", 1, &[]);
-        let Some(life) = &mut self.life else { return };
+        let Some(life) = &mut self.daemons else { return };
         if !is_connected {
             let outcome = not_connected(&io::Error::from(io::ErrorKind::NotConnected));
             return self.finish_job(env, job, outcome);
         }
         match life.fencer_requests.get_or_insert_with(Requests::default).start(job, call) {
-            Ok(request) => self.put(env, Port::ToFencer(EXECD), Mail::Xml(request)),
+            Ok(request) => self.put(env, Port::ToFencer(EXECD), Queued::Xml(request)),
             Err(outcome) => self.finish_job(env, job, outcome),
         }
     }
 
     pub(super) fn executor_on_fencer_reply(&mut self, env: &mut Env<'_>, reply: &Element) {
-        let requests = self.life.as_mut().and_then(|life| life.fencer_requests.as_mut());
+        let requests = self.daemons.as_mut().and_then(|life| life.fencer_requests.as_mut());
         match requests.and_then(|requests| requests.answered(reply)) {
             Some(Next::Ended(job, outcome)) => self.finish_job(env, job, outcome),
-            Some(Next::Ask(request)) => self.put(env, Port::ToFencer(EXECD), Mail::Xml(request)),
+            Some(Next::Ask(request)) => self.put(env, Port::ToFencer(EXECD), Queued::Xml(request)),
             None => {}
         }
     }
 
     pub(super) fn executor_lost_fencer(&mut self, env: &mut Env<'_>) {
-        let Some(life) = &mut self.life else { return };
+        let Some(life) = &mut self.daemons else { return };
         let Some(requests) = life.fencer_requests.take() else { return };
         life.executor.handle_input(exec_now(env), Input::FencerLost);
         for job in requests.abandoned() {

@@ -16,8 +16,8 @@ use pacemaker_client::fenced::options;
 use rand::RngExt;
 use xml::Element;
 
-use super::engine::{Party, Post, Told};
-use super::host::{ADMIN, Env, FENCER, Host, Mail, Port};
+use super::engine::{CpgRequest, Daemon, EngineEvent};
+use super::host::{ADMIN, Env, FENCER, Host, Port, Queued};
 use super::power::{self, PowerAction};
 
 /// The delay between attempts to connect to the CIB manager.
@@ -58,12 +58,12 @@ impl FencedSide {
 
 impl Host {
     fn fenced(&mut self) -> Option<&mut FencedSide> {
-        self.life.as_mut()?.fenced.as_mut()
+        self.daemons.as_mut()?.fenced.as_mut()
     }
 
     /// Whether the fencer has a pending operation or agent job.
     pub(super) fn is_fencing(&self) -> bool {
-        let side = self.life.as_ref().and_then(|life| life.fenced.as_ref());
+        let side = self.daemons.as_ref().and_then(|life| life.fenced.as_ref());
         side.is_some_and(|side| side.core.is_busy())
     }
 
@@ -71,10 +71,10 @@ impl Host {
         let core = Core::new(&self.name, env.random.random()).with_incarnation(self.fresh_id());
         let side =
             FencedSide { core, group, pid, cib: CibLink::new(None, CIB_RETRY), last_request: 0 };
-        if let Some(life) = &mut self.life {
+        if let Some(life) = &mut self.daemons {
             life.fenced = Some(side);
         }
-        self.posts.push((Party::Fenced, pid, Post::Join));
+        self.cpg_requests.push((Daemon::Fenced, pid, CpgRequest::Join));
         self.fenced_connect_cib(env);
         self.fenced_update_peers(env);
     }
@@ -92,10 +92,10 @@ impl Host {
             match output {
                 // Only an administrator waits for a response.
                 Output::Respond { message, .. } => {
-                    self.put(env, Port::FromFencer(ADMIN), Mail::Xml(message));
+                    self.put(env, Port::FromFencer(ADMIN), Queued::Xml(message));
                 }
                 Output::Notify { client, message } => {
-                    self.put(env, Port::FromFencer(client), Mail::Xml(message));
+                    self.put(env, Port::FromFencer(client), Queued::Xml(message));
                 }
                 Output::Send { to, message } => {
                     let Some(side) = self.fenced() else { return };
@@ -105,13 +105,13 @@ impl Host {
                     self.run_fence_agent(env, job, &call.input(), timeout);
                 }
                 Output::ReadMetadata { agent } => {
-                    self.put(env, Port::FenceMetadata, Mail::Key(agent))
+                    self.put(env, Port::FenceMetadata, Queued::Key(agent))
                 }
                 Output::Panic(why) => {
-                    self.say(env, format!("fenced: panic: {why}"));
+                    self.log(env, format!("fenced: panic: {why}"));
                     self.panicked = true;
                 }
-                Output::Log(_, text) => self.say(env, format!("fenced: {text}")),
+                Output::Log(_, text) => self.log(env, format!("fenced: {text}")),
             }
         }
         let now = env.now;
@@ -119,11 +119,11 @@ impl Host {
         if let Some(side) = self.fenced() {
             let pid = side.pid;
             side.group.flush(now, |bytes| {
-                posts.push((Party::Fenced, pid, Post::Message(bytes.to_vec())));
+                posts.push((Daemon::Fenced, pid, CpgRequest::Message(bytes.to_vec())));
                 true
             });
         }
-        self.posts.extend(posts);
+        self.cpg_requests.extend(posts);
     }
 
     pub(super) fn fenced_timeout(&mut self, env: &mut Env<'_>) {
@@ -186,11 +186,11 @@ impl Host {
 
     // --- peers ----------------------------------------------------------------------------------
 
-    pub(super) fn fenced_on_group(&mut self, env: &mut Env<'_>, notice: Told) {
+    pub(super) fn fenced_on_group(&mut self, env: &mut Env<'_>, notice: EngineEvent) {
         let now = env.now;
         let Some(side) = self.fenced() else { return };
         let mut has_changed = false;
-        for event in super::taken_in(&mut side.group, now, notice) {
+        for event in super::apply_to_group(&mut side.group, now, notice) {
             match event {
                 GroupEvent::Message { name, xml, .. } => {
                     if std::mem::take(&mut has_changed) {
@@ -209,9 +209,9 @@ impl Host {
                 }
                 GroupEvent::Membership { .. } => has_changed = true,
                 GroupEvent::Refused { why, .. } => {
-                    self.troubles.push(format!("{}: fenced rejected a message: {why}", self.name));
+                    self.errors.push(format!("{}: fenced rejected a message: {why}", self.name));
                 }
-                GroupEvent::Evicted => self.die(env, Party::Fenced),
+                GroupEvent::Evicted => self.die(env, Daemon::Fenced),
             }
         }
         if has_changed {
@@ -239,7 +239,7 @@ impl Host {
         }
         let calls = self.connect_cib(env, FENCER, "stonith-ng", &["cib_diff_notify"]);
         if !self.fenced().is_some_and(|side| side.cib.record_attempt(env.now, calls)) {
-            return self.put_after(env.now + CIB_RETRY, Port::FencerReconnect, Mail::Nothing);
+            return self.put_after(env.now + CIB_RETRY, Port::FencerReconnect, Queued::Nothing);
         }
         self.fenced_reads_config(env);
     }
@@ -247,7 +247,7 @@ impl Host {
     pub(super) fn fenced_lost_cib(&mut self, env: &mut Env<'_>) {
         if let Some(side) = self.fenced() {
             side.cib.disconnect(env.now);
-            self.put_after(env.now + CIB_RETRY, Port::FencerReconnect, Mail::Nothing);
+            self.put_after(env.now + CIB_RETRY, Port::FencerReconnect, Queued::Nothing);
         }
     }
 
@@ -285,12 +285,12 @@ impl Host {
         self.next_id += 1;
         let port = Port::FenceAgent(self.next_id);
         for (after, power_action) in agent_run.power_actions {
-            self.put_after(env.now + after, port, Mail::PowerAction(env.now, power_action));
+            self.put_after(env.now + after, port, Queued::PowerAction(env.now, power_action));
         }
         let (after, ended) = agent_run.end;
         let (stdout, target, begun) = (agent_run.stdout, agent_run.target, env.now);
         let end = AgentEnd { pid, job, ended, stdout, target, begun };
-        self.put_after(env.now + after, port, Mail::AgentEnd(Box::new(end)));
+        self.put_after(env.now + after, port, Queued::AgentEnd(Box::new(end)));
     }
 
     /// Queues a power action for the cluster to apply. `begun` is when its agent started.
@@ -304,7 +304,7 @@ impl Host {
         let supply = power_action.supply.map(|supply| format!(" at supply {}", supply + 1));
         let text =
             format!("switches n{} {what}{}", power_action.target + 1, supply.unwrap_or_default());
-        self.say(env, text);
+        self.log(env, text);
         self.power_actions.push((begun, power_action));
     }
 

@@ -28,7 +28,7 @@ use super::agents::Running;
 use super::attrd::AttrdSide;
 use super::clock::epoch_at;
 use super::controld::ControldSide;
-use super::engine::{Party, Post, Told, id_of};
+use super::engine::{CpgRequest, Daemon, EngineEvent, id_of};
 use super::fenced::{AgentEnd, FencedSide, Report};
 use super::power::PowerAction;
 
@@ -49,7 +49,7 @@ pub(super) const WAITING: u64 = 100;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Port {
     /// A group's messages to its member.
-    Group(Party),
+    Group(Daemon),
     /// The quorum service to the controller.
     Quorum,
     /// A client to the CIB manager.
@@ -81,14 +81,14 @@ pub(super) enum Port {
     /// The fencer's next attempt to connect to the CIB manager.
     FencerReconnect,
     /// pacemakerd restarts a daemon.
-    Respawn(Party),
+    Respawn(Daemon),
     /// The attribute manager's next attempt to connect to the CIB manager.
     AttrdReconnect,
 }
 
 /// An entry in a queue.
-pub(super) enum Mail {
-    Told(Told),
+pub(super) enum Queued {
+    Engine(EngineEvent),
     Xml(Element),
     Document(Arc<Element>),
     Ended(Box<Call>),
@@ -147,18 +147,18 @@ pub(super) struct Host {
     disk: Element,
     /// The controller's file `last-quorum`.
     pub(super) last_quorum: Option<u64>,
-    pub(super) life: Option<Daemons>,
+    pub(super) daemons: Option<Daemons>,
     pub(super) running: Running,
     /// It does nothing before this time.
     pub(super) frozen_until: Time,
-    queues: BTreeMap<Port, VecDeque<(Time, Mail)>>,
-    pub(super) posts: Vec<(Party, u32, Post)>,
-    pub(super) deaths: Vec<Party>,
+    queues: BTreeMap<Port, VecDeque<(Time, Queued)>>,
+    pub(super) cpg_requests: Vec<(Daemon, u32, CpgRequest)>,
+    pub(super) deaths: Vec<Daemon>,
     pub(super) panicked: bool,
     /// The number of scheduler runs on this host.
     pub(super) plans: u32,
     /// Daemon misbehavior, which fails the run.
-    pub(super) troubles: Vec<String>,
+    pub(super) errors: Vec<String>,
     pub(super) next_pid: u32,
     pub(super) next_id: u64,
     /// Fence devices that this host cannot reach.
@@ -182,15 +182,15 @@ impl Host {
             name: format!("n{}", at + 1),
             disk: document,
             last_quorum: None,
-            life: None,
+            daemons: None,
             running: Running::default(),
             frozen_until: Time::ZERO,
             queues: BTreeMap::new(),
-            posts: Vec::new(),
+            cpg_requests: Vec::new(),
             deaths: Vec::new(),
             panicked: false,
             plans: 0,
-            troubles: Vec::new(),
+            errors: Vec::new(),
             next_pid: 100,
             next_id: 0,
             broken: BTreeSet::new(),
@@ -203,7 +203,7 @@ impl Host {
         }
     }
 
-    pub(super) fn say(&self, env: &Env<'_>, text: impl std::fmt::Display) {
+    pub(super) fn log(&self, env: &Env<'_>, text: impl std::fmt::Display) {
         if env.verbose {
             println!("{:>9.3} {}: {text}", env.now.as_millis() as f64 / 1000.0, self.name);
         }
@@ -212,7 +212,7 @@ impl Host {
     // --- queues -------------------------------------------------------------------------------
 
     /// Queues an entry with a random latency.
-    pub(super) fn put(&mut self, env: &mut Env<'_>, port: Port, mail: Mail) {
+    pub(super) fn put(&mut self, env: &mut Env<'_>, port: Port, mail: Queued) {
         let micros = match env.random.random_range(0..50) {
             0 => env.random.random_range(0..200_000),
             1..10 => env.random.random_range(0..10_000),
@@ -221,7 +221,7 @@ impl Host {
         self.put_after(env.now + Duration::from_micros(micros), port, mail);
     }
 
-    pub(super) fn put_after(&mut self, ready: Time, port: Port, mail: Mail) {
+    pub(super) fn put_after(&mut self, ready: Time, port: Port, mail: Queued) {
         let queue = self.queues.entry(port).or_default();
         let ready = queue.back().map_or(ready, |(last, _)| ready.max(*last));
         queue.push_back((ready, mail));
@@ -238,7 +238,7 @@ impl Host {
     pub(super) fn targets(&self) -> BTreeSet<usize> {
         let mail = self.queues.values().flatten().map(|(_, mail)| mail);
         let power_actions = mail.filter_map(|mail| {
-            if let Mail::PowerAction(_, power_action) = mail { Some(power_action) } else { None }
+            if let Queued::PowerAction(_, power_action) = mail { Some(power_action) } else { None }
         });
         power_actions
             .filter(|power_action| !power_action.on)
@@ -246,7 +246,7 @@ impl Host {
             .collect()
     }
 
-    pub(super) fn take(&mut self, port: Port) -> Option<Mail> {
+    pub(super) fn take(&mut self, port: Port) -> Option<Queued> {
         let mail = self.queues.get_mut(&port)?.pop_front();
         if self.queues.get(&port).is_some_and(VecDeque::is_empty) {
             self.queues.remove(&port);
@@ -278,7 +278,7 @@ impl Host {
 
     /// Starts the daemons. Corosync is already running.
     pub(super) fn boot(&mut self, env: &mut Env<'_>) {
-        self.life = Some(Daemons {
+        self.daemons = Some(Daemons {
             based: None,
             attrd: None,
             controld: None,
@@ -290,8 +290,8 @@ impl Host {
             work: 0,
         });
         self.frozen_until = Time::ZERO;
-        for party in Party::ALL {
-            if party != Party::Fenced || self.has_fencer {
+        for party in Daemon::ALL {
+            if party != Daemon::Fenced || self.has_fencer {
                 self.start(env, party);
             }
         }
@@ -299,57 +299,60 @@ impl Host {
 
     /// Cuts the power. Pending disk writes are lost.
     pub(super) fn crash(&mut self) {
-        self.life = None;
+        self.daemons = None;
         self.running = Running::default();
         self.queues.clear();
-        self.posts.clear();
+        self.cpg_requests.clear();
         self.deaths.clear();
         self.orders.clear();
         self.panicked = false;
     }
 
-    fn start(&mut self, env: &mut Env<'_>, party: Party) {
+    fn start(&mut self, env: &mut Env<'_>, party: Daemon) {
         self.next_pid += 1;
         let pid = self.next_pid;
         let names = (0..self.hosts).map(|host| (id_of(host), format!("n{}", host + 1))).collect();
-        let mut group =
-            Group::new(Address { node: id_of(self.at), pid }, &self.name, party != Party::Controld);
+        let mut group = Group::new(
+            Address { node: id_of(self.at), pid },
+            &self.name,
+            party != Daemon::Controld,
+        );
         group.set_names(names);
         match party {
-            Party::Based => {
+            Daemon::Based => {
                 // The status section is not restored from disk.
                 let mut document = self.disk.clone();
                 cib::store::settle(&mut document);
                 let core =
                     Based::new(&self.name, document, |_| Vec::new(), |epoch| format!("at {epoch}"));
-                if let Some(life) = &mut self.life {
+                if let Some(life) = &mut self.daemons {
                     life.based = Some(BasedSide { core, group, pid });
                 }
-                self.posts.push((Party::Based, pid, Post::Join));
+                self.cpg_requests.push((Daemon::Based, pid, CpgRequest::Join));
                 self.connect_cib(env, ADMIN, "cibadmin", &[]);
             }
-            Party::Attrd => self.start_attrd(env, group, pid),
-            Party::Controld => self.start_controld(env, group, pid, self.hosts),
-            Party::Fenced => self.start_fenced(env, group, pid),
+            Daemon::Attrd => self.start_attrd(env, group, pid),
+            Daemon::Controld => self.start_controld(env, group, pid, self.hosts),
+            Daemon::Fenced => self.start_fenced(env, group, pid),
         }
     }
 
     /// A daemon ends or is killed; pacemakerd starts it again.
-    pub(super) fn die(&mut self, env: &mut Env<'_>, party: Party) {
-        let Some(life) = &mut self.life else { return };
+    pub(super) fn die(&mut self, env: &mut Env<'_>, party: Daemon) {
+        let Some(life) = &mut self.daemons else { return };
         match party {
-            Party::Based => {
+            Daemon::Based => {
                 life.based = None;
                 self.cut(&[Port::ToCib(CONTROLD), Port::ToCib(ATTRD), Port::ToCib(ADMIN)]);
                 self.cut(&[Port::FromCib(CONTROLD), Port::FromCib(ATTRD), Port::FromCib(ADMIN)]);
                 self.cut(&[Port::ToCib(FENCER), Port::FromCib(FENCER)]);
             }
-            Party::Attrd => {
+            Daemon::Attrd => {
                 life.attrd = None;
                 self.cut(&[Port::ToCib(ATTRD), Port::FromCib(ATTRD), Port::AttrdReconnect]);
                 self.client_gone(env, ATTRD);
             }
-            Party::Controld => {
+            Daemon::Controld => {
                 life.controld = None;
                 self.executor_loses_client(env);
                 self.cut(&[Port::ToCib(CONTROLD), Port::FromCib(CONTROLD), Port::Quorum]);
@@ -359,7 +362,7 @@ impl Host {
                 self.fencer_client_gone(env, CONTROLD);
                 self.drain_executor(env);
             }
-            Party::Fenced => {
+            Daemon::Fenced => {
                 life.fenced = None;
                 for client in [CONTROLD, EXECD, ADMIN] {
                     self.cut(&[Port::ToFencer(client), Port::FromFencer(client)]);
@@ -369,15 +372,15 @@ impl Host {
             }
         }
         self.cut(&[Port::Group(party)]);
-        self.posts.retain(|(whose, ..)| *whose != party);
+        self.cpg_requests.retain(|(whose, ..)| *whose != party);
         self.deaths.push(party);
-        self.put_after(env.now + RESPAWN, Port::Respawn(party), Mail::Nothing);
-        if party == Party::Based {
+        self.put_after(env.now + RESPAWN, Port::Respawn(party), Queued::Nothing);
+        if party == Daemon::Based {
             self.controld_lost_cib(env);
             self.attrd_lost_cib(env);
             self.fenced_lost_cib(env);
         }
-        if party == Party::Fenced {
+        if party == Daemon::Fenced {
             self.controld_input(env, ControldInput::Disconnected(Service::Fencer));
             self.executor_lost_fencer(env);
         }
@@ -388,52 +391,62 @@ impl Host {
     /// Handles the first entry of a queue.
     pub(super) fn handle(&mut self, env: &mut Env<'_>, port: Port) {
         let Some(mail) = self.take(port) else { return };
-        if let Some(life) = &mut self.life {
+        if let Some(life) = &mut self.daemons {
             life.work += 1;
         }
         match (port, mail) {
-            (Port::Group(Party::Based), Mail::Told(notice)) => self.based_on_group(env, notice),
-            (Port::Group(Party::Attrd), Mail::Told(notice)) => self.attrd_on_group(env, notice),
-            (Port::Group(Party::Controld), Mail::Told(notice)) => self.controld_hears(env, notice),
-            (Port::Group(Party::Fenced), Mail::Told(notice)) => self.fenced_on_group(env, notice),
-            (Port::Quorum, Mail::Told(notice)) => self.controld_counts(env, notice),
-            (Port::ToCib(client), Mail::Xml(xml)) => {
+            (Port::Group(Daemon::Based), Queued::Engine(notice)) => {
+                self.based_on_group(env, notice)
+            }
+            (Port::Group(Daemon::Attrd), Queued::Engine(notice)) => {
+                self.attrd_on_group(env, notice)
+            }
+            (Port::Group(Daemon::Controld), Queued::Engine(notice)) => {
+                self.on_controld_group_event(env, notice)
+            }
+            (Port::Group(Daemon::Fenced), Queued::Engine(notice)) => {
+                self.fenced_on_group(env, notice)
+            }
+            (Port::Quorum, Queued::Engine(notice)) => self.on_controld_quorum(env, notice),
+            (Port::ToCib(client), Queued::Xml(xml)) => {
                 self.based_input(
                     env,
                     BasedInput::Request { client, id: 0, flags: 0, xml: Some(xml) },
                 );
             }
-            (Port::FromCib(CONTROLD), Mail::Xml(xml)) => self.controld_reads_cib(env, xml),
-            (Port::FromCib(ATTRD), Mail::Xml(xml)) => self.attrd_on_cib(env, xml),
-            (Port::FromCib(FENCER), Mail::Xml(xml)) => self.fenced_on_cib(env, xml),
-            (Port::FromCib(client), Mail::Xml(xml)) => self.on_admin_reply(client, &xml),
-            (Port::ToFencer(client), Mail::Xml(xml)) => self.fenced_on_request(env, client, &xml),
-            (Port::FromFencer(CONTROLD), Mail::Xml(xml)) => self.controld_hears_fencer(env, &xml),
-            (Port::FromFencer(EXECD), Mail::Xml(xml)) => self.executor_on_fencer_reply(env, &xml),
-            (Port::FromExecutor, Mail::Xml(xml)) => {
+            (Port::FromCib(CONTROLD), Queued::Xml(xml)) => self.on_controld_cib_event(env, xml),
+            (Port::FromCib(ATTRD), Queued::Xml(xml)) => self.attrd_on_cib(env, xml),
+            (Port::FromCib(FENCER), Queued::Xml(xml)) => self.fenced_on_cib(env, xml),
+            (Port::FromCib(client), Queued::Xml(xml)) => self.on_admin_reply(client, &xml),
+            (Port::ToFencer(client), Queued::Xml(xml)) => self.fenced_on_request(env, client, &xml),
+            (Port::FromFencer(CONTROLD), Queued::Xml(xml)) => {
+                self.on_controld_fencer_event(env, &xml)
+            }
+            (Port::FromFencer(EXECD), Queued::Xml(xml)) => self.executor_on_fencer_reply(env, &xml),
+            (Port::FromExecutor, Queued::Xml(xml)) => {
                 self.controld_input(env, ControldInput::ExecutorNotification(&xml));
             }
-            (Port::ToScheduler, Mail::Xml(xml)) => self.schedule(env, &xml),
-            (Port::FromScheduler, Mail::Xml(xml)) => {
+            (Port::ToScheduler, Queued::Xml(xml)) => self.schedule(env, &xml),
+            (Port::FromScheduler, Queued::Xml(xml)) => {
                 self.controld_input(env, ControldInput::SchedulerMessage(&xml));
             }
-            (Port::Metadata, Mail::Key(key)) => {
+            (Port::Metadata, Queued::Key(key)) => {
                 self.controld_input(
                     env,
                     ControldInput::Metadata { key: &key, text: Some(METADATA) },
                 );
             }
-            (Port::Disk, Mail::Document(document)) => self.disk = (*document).clone(),
-            (Port::Job(job), Mail::Ended(call)) => self.job_ended(env, JobId(job), &call),
-            (Port::Killed(job), Mail::Ended(call)) => self.job_killed(env, JobId(job), &call),
-            (Port::FenceAgent(_), Mail::PowerAction(begun, power_action)) => {
+            (Port::Disk, Queued::Document(document)) => self.disk = (*document).clone(),
+            (Port::Job(job), Queued::Ended(call)) => self.job_ended(env, JobId(job), &call),
+            (Port::Killed(job), Queued::Ended(call)) => self.job_killed(env, JobId(job), &call),
+            (Port::FenceAgent(_), Queued::PowerAction(begun, power_action)) => {
                 self.queue_power_action(env, begun, power_action)
             }
-            (Port::FenceAgent(_), Mail::AgentEnd(end)) => self.fence_agent_ended(env, *end),
-            (Port::FenceMetadata, Mail::Key(agent)) => self.fenced_on_metadata(env, agent),
+            (Port::FenceAgent(_), Queued::AgentEnd(end)) => self.fence_agent_ended(env, *end),
+            (Port::FenceMetadata, Queued::Key(agent)) => self.fenced_on_metadata(env, agent),
             (Port::FencerReconnect, _) => self.fenced_connect_cib(env),
             (Port::Respawn(party), _) => {
-                self.say(env, format!("pacemakerd starts {party:?} again"));
+                self.log(env, format!("pacemakerd starts {party:?} again"));
                 self.start(env, party);
             }
             (Port::AttrdReconnect, _) => self.attrd_connect_cib(env),
@@ -442,7 +455,7 @@ impl Host {
     }
 
     fn next_deadline(&self) -> Option<Time> {
-        let life = self.life.as_ref()?;
+        let life = self.daemons.as_ref()?;
         let based = life.based.iter().flat_map(|side| {
             side.core.next_deadline().into_iter().chain(side.group.next_deadline())
         });
@@ -465,13 +478,13 @@ impl Host {
         }
         self.drain_based(env);
         self.attrd_timeout(env);
-        self.controld_time_passes(env);
+        self.on_controld_timeout(env);
         self.fenced_timeout(env);
         self.executor_timeout(env);
     }
 
     pub(super) fn age(&self) -> (u64, u64) {
-        let work = self.life.as_ref().map_or(0, |life| life.work);
+        let work = self.daemons.as_ref().map_or(0, |life| life.work);
         (work / 10_000, work % 10_000 * 100)
     }
 
@@ -493,7 +506,7 @@ impl Host {
             privileged: true,
             is_remote: false,
         };
-        self.life.as_ref()?.based.as_ref()?;
+        self.daemons.as_ref()?.based.as_ref()?;
         let response = pacemaker_client::frame::flags::CLIENT_RESPONSE;
         self.based_input(env, BasedInput::Connected(client, new));
         let answers = self.based_input(
@@ -537,12 +550,12 @@ impl Host {
     }
 
     fn based(&mut self) -> Option<&mut BasedSide> {
-        self.life.as_mut()?.based.as_mut()
+        self.daemons.as_mut()?.based.as_mut()
     }
 
     fn drain_based(&mut self, env: &mut Env<'_>) -> Vec<Element> {
         let mut answers = Vec::new();
-        let Some(side) = self.life.as_mut().and_then(|life| life.based.as_mut()) else {
+        let Some(side) = self.daemons.as_mut().and_then(|life| life.based.as_mut()) else {
             return answers;
         };
         let mut outputs = Vec::new();
@@ -554,9 +567,9 @@ impl Host {
                 other => outputs.push(other),
             }
         }
-        let (pid, posts) = (side.pid, &mut self.posts);
+        let (pid, posts) = (side.pid, &mut self.cpg_requests);
         side.group.flush(env.now, |bytes| {
-            posts.push((Party::Based, pid, Post::Message(bytes.to_vec())));
+            posts.push((Daemon::Based, pid, CpgRequest::Message(bytes.to_vec())));
             true
         });
         for output in outputs {
@@ -564,17 +577,17 @@ impl Host {
                 BasedOutput::Respond { xml, .. } => answers.push(xml),
                 BasedOutput::Notify { clients, xml } => {
                     for client in clients.into_iter().filter(|client| *client != ADMIN) {
-                        self.put(env, Port::FromCib(client), Mail::Xml(xml.clone()));
+                        self.put(env, Port::FromCib(client), Queued::Xml(xml.clone()));
                     }
                 }
                 BasedOutput::Persist(document) => {
-                    self.put(env, Port::Disk, Mail::Document(document));
+                    self.put(env, Port::Disk, Queued::Document(document));
                 }
                 BasedOutput::Exit(code) => {
-                    self.say(env, format!("the CIB manager ends with {code}"));
-                    self.die(env, Party::Based);
+                    self.log(env, format!("the CIB manager ends with {code}"));
+                    self.die(env, Daemon::Based);
                 }
-                BasedOutput::Log(_, text) => self.say(env, format!("based: {text}")),
+                BasedOutput::Log(_, text) => self.log(env, format!("based: {text}")),
                 // Simulated hosts have no log files, and no client requests them.
                 BasedOutput::ReadHistory { .. }
                 | BasedOutput::Send { .. }
@@ -585,9 +598,9 @@ impl Host {
         answers
     }
 
-    fn based_on_group(&mut self, env: &mut Env<'_>, notice: Told) {
-        let Some(side) = self.life.as_mut().and_then(|life| life.based.as_mut()) else { return };
-        let events = super::taken_in(&mut side.group, env.now, notice);
+    fn based_on_group(&mut self, env: &mut Env<'_>, notice: EngineEvent) {
+        let Some(side) = self.daemons.as_mut().and_then(|life| life.based.as_mut()) else { return };
+        let events = super::apply_to_group(&mut side.group, env.now, notice);
         side.core
             .handle_input(env.clocks(), BasedInput::ActivePeers(side.group.peers().n_active()));
         for event in events {
@@ -596,9 +609,9 @@ impl Host {
                     self.based_input(env, BasedInput::Peer(&name, xml));
                 }
                 GroupEvent::Refused { why, .. } => {
-                    self.troubles.push(format!("{}: based rejected a message: {why}", self.name));
+                    self.errors.push(format!("{}: based rejected a message: {why}", self.name));
                 }
-                GroupEvent::Evicted => self.die(env, Party::Based),
+                GroupEvent::Evicted => self.die(env, Daemon::Based),
                 GroupEvent::Peer(_) | GroupEvent::Membership { .. } => {}
             }
         }
@@ -607,7 +620,7 @@ impl Host {
     // --- the scheduler ------------------------------------------------------------------------
 
     fn schedule(&mut self, env: &mut Env<'_>, request: &Element) {
-        let Some(life) = &mut self.life else { return };
+        let Some(life) = &mut self.daemons else { return };
         let Some(cib) = pacemaker::cluster::envelope::data(request) else { return };
         let now = i64::try_from(env.epoch()).unwrap_or(i64::MAX);
         let answer = life.scheduler.calculate(request, cib, now, 0);
@@ -616,26 +629,26 @@ impl Host {
             for state in cib.child("status").into_iter().flat_map(Element::children) {
                 let facts = ["uname", "in_ccm", "crmd", "join", "expected", "crm-debug-origin"];
                 let facts = facts.map(|name| state.get(name).unwrap_or("-")).join(" ");
-                self.say(env, format!("plan for {facts}"));
+                self.log(env, format!("plan for {facts}"));
             }
             if let Some(dir) = std::env::var_os("QUORATE_SIM_INPUTS") {
                 let path = Path::new(&dir).join(format!("{}-{}.xml", self.name, self.plans));
                 if let Err(error) = fs::write(&path, cib.to_pretty()) {
-                    self.say(env, format!("cannot save {}: {error}", path.display()));
+                    self.log(env, format!("cannot save {}: {error}", path.display()));
                 }
             }
         }
         for line in &answer.summary {
-            self.say(env, format!("plan {}: {line}", self.plans));
+            self.log(env, format!("plan {}: {line}", self.plans));
         }
         let mut reply = answer.reply;
         reply.set("crm-tgraph-in", "none");
-        self.put(env, Port::FromScheduler, Mail::Xml(reply));
+        self.put(env, Port::FromScheduler, Queued::Xml(reply));
     }
 
     /// This host's copy of the CIB.
     pub(super) fn document(&self) -> Option<&Element> {
-        Some(self.life.as_ref()?.based.as_ref()?.core.document())
+        Some(self.daemons.as_ref()?.based.as_ref()?.core.document())
     }
 }
 

@@ -393,7 +393,7 @@ impl Cluster {
         self.check_active_twice();
         for at in 0..self.hosts.len() {
             let host = &self.hosts[at];
-            if host.life.is_none()
+            if host.daemons.is_none()
                 || host.running.resources().is_empty()
                 || self.engine.is_quorate(at)
             {

@@ -42,8 +42,8 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use xml::Element;
 
-use engine::{Engine, Listener, Party, Told};
-use host::{Env, Host, Mail, Port};
+use engine::{Daemon, Engine, EngineEvent, Listener};
+use host::{Env, Host, Port, Queued};
 use invariants::{Invariants, Repartition};
 use power::PowerAction;
 use remotes::Remotes;
@@ -58,14 +58,14 @@ const POWER_ON_DELAY: Duration = Duration::from_secs(60);
 const BOOT_POLL: Duration = Duration::from_millis(100);
 
 /// Applies a corosync event to a daemon's group.
-fn taken_in(group: &mut Group, now: Time, notice: Told) -> Vec<GroupEvent> {
+fn apply_to_group(group: &mut Group, now: Time, notice: EngineEvent) -> Vec<GroupEvent> {
     match notice {
-        Told::Message { from, bytes } => group.deliver(from, &bytes),
-        Told::Group { members, left, down } => {
+        EngineEvent::Message { from, bytes } => group.deliver(from, &bytes),
+        EngineEvent::Group { members, left, down } => {
             group.nodes_down(&down);
             group.confchg(now, &members, &left)
         }
-        Told::Quorum { .. } => Vec::new(),
+        EngineEvent::Quorum { .. } => Vec::new(),
     }
 }
 
@@ -174,7 +174,7 @@ impl Cluster {
         }
     }
 
-    fn say(&self, text: impl std::fmt::Display) {
+    fn log(&self, text: impl std::fmt::Display) {
         if self.verbose {
             println!("{:>9.3} -- {text}", self.now.as_millis() as f64 / 1000.0);
         }
@@ -186,19 +186,19 @@ impl Cluster {
         let mut env = Env { now: self.now, random: &mut self.random, verbose: self.verbose };
         let result = call(&mut self.hosts[at], &mut env);
         for party in std::mem::take(&mut self.hosts[at].deaths) {
-            if party == Party::Controld {
+            if party == Daemon::Controld {
                 self.remotes.lose_host(self.now, at);
             }
             let notice = self.engine.died((at, party));
             self.deliver(notice);
         }
-        for (party, pid, post) in std::mem::take(&mut self.hosts[at].posts) {
+        for (party, pid, post) in std::mem::take(&mut self.hosts[at].cpg_requests) {
             self.engine.post((at, party), pid, post);
         }
         // A new quorum client receives the current state.
         if !tracked && self.tracks(at) {
             let notice = self.engine.quorum(at);
-            self.deliver(vec![((at, Party::Controld), notice)]);
+            self.deliver(vec![((at, Daemon::Controld), notice)]);
         }
         if self.hosts[at].panicked {
             self.crash(at);
@@ -231,20 +231,20 @@ impl Cluster {
     }
 
     fn tracks(&mut self, at: usize) -> bool {
-        self.hosts[at].controld().is_some_and(|side| side.tracks)
+        self.hosts[at].controld().is_some_and(|side| side.tracks_quorum)
     }
 
-    fn deliver(&mut self, notice: Vec<(Listener, Told)>) {
+    fn deliver(&mut self, notice: Vec<(Listener, EngineEvent)>) {
         for ((at, party), notice) in notice {
-            if self.hosts[at].life.is_none() {
+            if self.hosts[at].daemons.is_none() {
                 continue;
             }
             let port = match notice {
-                Told::Quorum { .. } => Port::Quorum,
+                EngineEvent::Quorum { .. } => Port::Quorum,
                 _ => Port::Group(party),
             };
             let mut env = Env { now: self.now, random: &mut self.random, verbose: self.verbose };
-            self.hosts[at].put(&mut env, port, Mail::Told(notice));
+            self.hosts[at].put(&mut env, port, Queued::Engine(notice));
         }
     }
 
@@ -283,10 +283,10 @@ impl Cluster {
     }
 
     fn boot(&mut self, at: usize) {
-        if self.hosts[at].life.is_some() || !self.supplies[at].contains(&true) {
+        if self.hosts[at].daemons.is_some() || !self.supplies[at].contains(&true) {
             return;
         }
-        self.say(format!("n{} boots", at + 1));
+        self.log(format!("n{} boots", at + 1));
         let mut partitions = self.partitions();
         partitions[at] = Some(match self.has_fencing {
             true => self.sides[at],
@@ -302,10 +302,10 @@ impl Cluster {
 
     /// Cuts a host's power. `fenced` is set if a device did so.
     fn power_off(&mut self, at: usize, fenced: Option<usize>) {
-        if self.hosts[at].life.is_none() {
+        if self.hosts[at].daemons.is_none() {
             return;
         }
-        self.say(format!("n{} {}", at + 1, if fenced.is_some() { "is off" } else { "crashes" }));
+        self.log(format!("n{} {}", at + 1, if fenced.is_some() { "is off" } else { "crashes" }));
         self.check_changes(Some(at));
         let leads = self.hosts[at].is_fencing();
         self.invariants.agent_results_lost(at, leads);
@@ -319,10 +319,10 @@ impl Cluster {
 
     /// Resets a host so quickly that the membership does not change.
     fn reset(&mut self, at: usize) {
-        if self.hosts[at].life.is_none() {
+        if self.hosts[at].daemons.is_none() {
             return;
         }
-        self.say(format!("n{} is reset and back at once", at + 1));
+        self.log(format!("n{} is reset and back at once", at + 1));
         self.check_changes(Some(at));
         let leads = self.hosts[at].is_fencing();
         self.invariants.agent_results_lost(at, leads);
@@ -357,7 +357,7 @@ impl Cluster {
     /// Applies a power action of an agent that started on host `by` at `begun`.
     fn switch(&mut self, by: usize, begun: Time, power_action: PowerAction) {
         if power_action.target >= self.hosts.len() {
-            self.say(format!(
+            self.log(format!(
                 "{REMOTE} is switched {}",
                 if power_action.on { "on" } else { "off" }
             ));
@@ -381,7 +381,7 @@ impl Cluster {
                 *supply |= power_action.supply.is_none_or(|supply| supply == at);
             }
             // One fencing switches both supplies, whatever they were before.
-            let is_alive = self.hosts[power_action.target].life.is_some();
+            let is_alive = self.hosts[power_action.target].daemons.is_some();
             if !has_power && (is_alive || *cut_supplies == [true; 2]) {
                 *cut_supplies = [false; 2];
                 let partitions = self.partitions();
@@ -400,7 +400,7 @@ impl Cluster {
     /// Freezes a host. With fencing, it drops out of the ring if `span` exceeds [`TOKEN`].
     fn freeze(&mut self, at: usize, span: Duration) {
         self.hosts[at].frozen_until = self.now + span;
-        if self.has_fencing && span > TOKEN && self.hosts[at].life.is_some() {
+        if self.has_fencing && span > TOKEN && self.hosts[at].daemons.is_some() {
             let mut partitions = self.partitions();
             partitions[at] = Some(self.hosts.len() + at);
             self.repartition(partitions);
@@ -417,7 +417,7 @@ impl Cluster {
             }
             HostEvent::Boots(at) if self.supplies[at].contains(&true) => self.boot(at),
             HostEvent::Thaws(at)
-                if self.hosts[at].life.is_some() && self.hosts[at].frozen_until <= self.now =>
+                if self.hosts[at].daemons.is_some() && self.hosts[at].frozen_until <= self.now =>
             {
                 let mut partitions = self.partitions();
                 partitions[at] = Some(self.sides[at]);
@@ -429,7 +429,7 @@ impl Cluster {
 
     /// Partitions the network; `side` has each host's partition.
     fn split_network(&mut self, side: &[usize]) {
-        self.say(format!("partitions: {side:?}"));
+        self.log(format!("partitions: {side:?}"));
         self.sides = side.to_vec();
         let partitions = self.partitions();
         // A frozen host stays isolated.
@@ -451,7 +451,7 @@ impl Cluster {
         if is_on == self.remotes.is_on(GUEST) {
             return;
         }
-        self.say(format!("{GUEST} is {}", if is_on { "on" } else { "off" }));
+        self.log(format!("{GUEST} is {}", if is_on { "on" } else { "off" }));
         match is_on {
             true => self.remotes.restore(GUEST),
             false => self.remotes.cut(self.now, GUEST),
@@ -478,7 +478,7 @@ impl Cluster {
         if self.engine.has_posts() {
             choices.push(Choice::Order);
         }
-        for (at, host) in self.hosts.iter().enumerate().filter(|(_, host)| host.life.is_some()) {
+        for (at, host) in self.hosts.iter().enumerate().filter(|(_, host)| host.daemons.is_some()) {
             choices.extend(host.ready(self.now).into_iter().map(|port| Choice::Mail(at, port)));
             if host.is_due(self.now) {
                 choices.push(Choice::Due(at));
@@ -488,7 +488,7 @@ impl Cluster {
             choices.push(Choice::Remote);
         }
         if choices.is_empty() {
-            let alive = self.hosts.iter().filter(|host| host.life.is_some());
+            let alive = self.hosts.iter().filter(|host| host.daemons.is_some());
             let planned = self.agenda.iter().map(|(at, _)| *at);
             let next = alive.filter_map(Host::next_event);
             let next = next.chain(planned).chain(self.remotes.next_event()).min();
@@ -530,7 +530,9 @@ impl Cluster {
             Choice::Remote => {
                 if let Some((at, node, link, heard)) = self.remotes.step(self.now, &mut self.random)
                 {
-                    self.with_host(at, |host, env| host.hears_remote(env, &node, link, &heard));
+                    self.with_host(at, |host, env| {
+                        host.on_remote_link_event(env, &node, link, &heard)
+                    });
                 }
                 4000
             }

@@ -19,7 +19,7 @@ use super::agents::Running;
 use super::clock::epoch_at;
 
 /// An event on a controller's link.
-pub(super) enum Heard {
+pub(super) enum LinkEvent {
     /// The attempt to connect has ended.
     Opened(Result<Report, Failure>),
     /// The answer to a command.
@@ -37,8 +37,8 @@ struct Link {
     number: u64,
 }
 
-enum Mail {
-    Heard(Link, Heard),
+enum Queued {
+    Link(Link, LinkEvent),
     Ended(JobId, Box<Call>),
 }
 
@@ -49,7 +49,7 @@ pub(super) struct Remote {
     links: BTreeMap<u64, Link>,
     n_links: u64,
     /// Sorted by time.
-    queue: Vec<(Time, Mail)>,
+    queue: Vec<(Time, Queued)>,
 }
 
 /// All remote hosts by name. They are created on demand.
@@ -65,7 +65,7 @@ fn clocks(now: Time) -> Now {
 }
 
 impl Remote {
-    fn put(&mut self, at: Time, mail: Mail) {
+    fn put(&mut self, at: Time, mail: Queued) {
         let at = self.queue.last().map_or(at, |(last, _)| at.max(*last));
         self.queue.push((at, mail));
     }
@@ -82,16 +82,16 @@ impl Remote {
             match output {
                 Output::Reply { client, reply, .. } => {
                     if let Some(link) = self.links.get(&client).copied().filter(|_| tag != 0) {
-                        self.put(soon, Mail::Heard(link, Heard::Reply(tag, reply)));
+                        self.put(soon, Queued::Link(link, LinkEvent::Reply(tag, reply)));
                     }
                 }
                 Output::Event { client, event } => {
                     if let Some(link) = self.links.get(&client).copied() {
-                        self.put(soon, Mail::Heard(link, Heard::Event(event)));
+                        self.put(soon, Queued::Link(link, LinkEvent::Event(event)));
                     }
                 }
                 Output::Start { job, call } => {
-                    self.put(soon, Mail::Ended(job, Box::new(call)));
+                    self.put(soon, Queued::Ended(job, Box::new(call)));
                 }
                 Output::Fence { .. }
                 | Output::Kill { .. }
@@ -120,7 +120,7 @@ impl Remote {
             .with("lrmd_is_ipc_provider", "true");
         self.ask(now, client, 0, &hello, random);
         self.links.insert(client, link);
-        self.put(soon, Mail::Heard(link, Heard::Opened(Ok(Report::default()))));
+        self.put(soon, Queued::Link(link, LinkEvent::Opened(Ok(Report::default()))));
     }
 
     fn close(&mut self, now: Time, host: usize) {
@@ -156,7 +156,7 @@ impl Remotes {
         match order {
             Order::Open(Attempt { link: number, .. }) if is_off => {
                 let unreachable = Err(Failure::Unreachable("no route to host".to_owned()));
-                let heard = Mail::Heard(Link { host, number }, Heard::Opened(unreachable));
+                let heard = Queued::Link(Link { host, number }, LinkEvent::Opened(unreachable));
                 remote.put(now + Duration::from_millis(3), heard);
             }
             Order::Open(Attempt { link: number, .. }) => {
@@ -209,7 +209,7 @@ impl Remotes {
         let Some(remote) = self.hosts.get_mut(node) else { return };
         for (client, link) in std::mem::take(&mut remote.links) {
             remote.left(now, client);
-            remote.put(now + Duration::from_millis(5), Mail::Heard(link, Heard::Lost));
+            remote.put(now + Duration::from_millis(5), Queued::Link(link, LinkEvent::Lost));
         }
     }
 
@@ -222,7 +222,7 @@ impl Remotes {
         let links: Vec<Link> = std::mem::take(&mut remote.links).into_values().collect();
         *remote = Remote { n_links: remote.n_links, ..Remote::default() };
         for link in links {
-            remote.put(now + Duration::from_millis(5), Mail::Heard(link, Heard::Lost));
+            remote.put(now + Duration::from_millis(5), Queued::Link(link, LinkEvent::Lost));
         }
     }
 
@@ -247,7 +247,7 @@ impl Remotes {
         &mut self,
         now: Time,
         random: &mut StdRng,
-    ) -> Option<(usize, String, u64, Heard)> {
+    ) -> Option<(usize, String, u64, LinkEvent)> {
         for (name, remote) in &mut self.hosts {
             let deadline = remote.executor.as_ref().and_then(Executor::next_deadline);
             if deadline.is_some_and(|at| at <= now) {
@@ -261,10 +261,10 @@ impl Remotes {
                 continue;
             }
             match remote.queue.remove(0).1 {
-                Mail::Heard(link, heard) => {
+                Queued::Link(link, heard) => {
                     return Some((link.host, name.clone(), link.number, heard));
                 }
-                Mail::Ended(job, call) => {
+                Queued::Ended(job, call) => {
                     let outcome = remote.running.act(&call);
                     let ended = Input::Ended { job, outcome, output: String::new() };
                     if let Some(executor) = &mut remote.executor {

@@ -11,8 +11,8 @@ use xml::Element;
 use super::agents::AgentFault;
 use super::check::check;
 use super::document::{FAR, Fencing, GUEST, MACHINE, REMOTE, WITHIN};
-use super::engine::Party;
-use super::host::{ADMIN, Mail, Port, WAITING};
+use super::engine::Daemon;
+use super::host::{ADMIN, Port, Queued, WAITING};
 use super::{BootMode, Cluster};
 
 /// The parameters of a run.
@@ -72,13 +72,13 @@ impl Cluster {
                 ..Request::default()
             };
             let (_, command) = calls.command(op, &request, request.options);
-            host.put(env, Port::ToCib(who), Mail::Xml(command));
+            host.put(env, Port::ToCib(who), Queued::Xml(command));
         });
     }
 
     /// Adds a constraint that changes nothing and waits for the answer.
     fn change(&mut self, at: usize, number: u64) {
-        self.say(format!("n{}: change {number}", at + 1));
+        self.log(format!("n{}: change {number}", at + 1));
         let data = Element::new("rsc_location")
             .with("id", format!("change-{}", WAITING + number))
             .with("rsc", "b")
@@ -97,7 +97,7 @@ impl Cluster {
         is_confirmed: bool,
     ) {
         let what = if is_confirmed { "confirms that it is off:" } else { action };
-        self.say(format!("n{}: stonith_admin {what} n{}", at + 1, target + 1));
+        self.log(format!("n{}: stonith_admin {what} n{}", at + 1, target + 1));
         self.invariants.on_external_event();
         let bits = if is_confirmed { options::MANUAL_ACK } else { options::ALLOW_SELF };
         let fence = Element::new("st_fence")
@@ -122,7 +122,7 @@ impl Cluster {
                 .with("st_timeout", "120")
                 .with("st_delay", "0")
                 .with_child(Element::new("st_calldata").with_child(fence));
-            host.put(env, Port::ToFencer(ADMIN), Mail::Xml(command));
+            host.put(env, Port::ToFencer(ADMIN), Queued::Xml(command));
             true
         });
         if is_asked && is_confirmed {
@@ -197,7 +197,7 @@ impl Cluster {
             self.random.random_range(30..90)
         );
         if let Ok(data) = xml::parse(&text) {
-            self.say(format!("n{}: the configuration is changed", at + 1));
+            self.log(format!("n{}: the configuration is changed", at + 1));
             self.administrate(at, Op::Modify, "crm_config", data);
         }
     }
@@ -222,26 +222,26 @@ impl Cluster {
             8 | 9 => self.split_network(&vec![0; count]),
             10 => {
                 let millis = self.random.random_range(100..8000);
-                self.say(format!("n{} freezes for {millis} ms", pick + 1));
+                self.log(format!("n{} freezes for {millis} ms", pick + 1));
                 self.freeze(pick, Duration::from_millis(millis));
             }
             11 => {
                 let parties = if self.has_fencing { 4 } else { 3 };
-                let party = Party::ALL[self.random.random_range(0..parties)];
-                let is_up = self.hosts[pick].life.as_ref().is_some_and(|life| match party {
-                    Party::Fenced => life.fenced.is_some(),
-                    Party::Based => life.based.is_some(),
-                    Party::Attrd => life.attrd.is_some(),
-                    Party::Controld => life.controld.is_some(),
+                let party = Daemon::ALL[self.random.random_range(0..parties)];
+                let is_up = self.hosts[pick].daemons.as_ref().is_some_and(|life| match party {
+                    Daemon::Fenced => life.fenced.is_some(),
+                    Daemon::Based => life.based.is_some(),
+                    Daemon::Attrd => life.attrd.is_some(),
+                    Daemon::Controld => life.controld.is_some(),
                 });
                 if is_up {
-                    self.say(format!("n{}: {party:?} is killed", pick + 1));
+                    self.log(format!("n{}: {party:?} is killed", pick + 1));
                     self.invariants.allow_fencing(pick);
-                    if party == Party::Based {
+                    if party == Daemon::Based {
                         let partitions = self.partitions();
                         self.invariants.status_lost(&partitions, pick);
                     }
-                    if party == Party::Fenced {
+                    if party == Daemon::Fenced {
                         let leads = self.hosts[pick].is_fencing();
                         self.invariants.agent_results_lost(pick, leads);
                         // Its agents keep running, while another peer repeats their actions.
@@ -256,18 +256,18 @@ impl Cluster {
             12 => {
                 let resource = MONITORED[self.random.random_range(0..MONITORED.len())];
                 if self.hosts[pick].running.kill(resource) {
-                    self.say(format!("n{}: {resource} dies", pick + 1));
+                    self.log(format!("n{}: {resource} dies", pick + 1));
                 }
             }
             13 => {
                 let value = self.random.random_range(0..1000).to_string();
-                self.say(format!("n{}: attribute x = {value}", pick + 1));
+                self.log(format!("n{}: attribute x = {value}", pick + 1));
                 self.set_attribute(pick, "x", &value);
             }
             14 => {
                 let node = self.random.random_range(0..count);
                 let on = self.random.random_bool(0.5);
-                self.say(format!("n{} asks for standby={on} of n{}", pick + 1, node + 1));
+                self.log(format!("n{} asks for standby={on} of n{}", pick + 1, node + 1));
                 self.standby(pick, node, on);
             }
             _ => self.set_delay(pick),
@@ -305,7 +305,7 @@ impl Cluster {
                 let switches = self.switches();
                 let switch = &switches[self.random.random_range(0..switches.len())];
                 let everywhere = self.random.random_bool(0.3);
-                self.say(format!(
+                self.log(format!(
                     "{switch} is out of reach{}",
                     if everywhere { String::new() } else { format!(" of n{}", pick + 1) }
                 ));
@@ -316,7 +316,7 @@ impl Cluster {
                 }
             }
             8 => {
-                self.say("all switches work again");
+                self.log("all switches work again");
                 self.hosts.iter_mut().for_each(|host| host.broken.clear());
             }
             9 | 10 => {
@@ -327,7 +327,7 @@ impl Cluster {
                     1 => AgentFault::Slow(Duration::from_secs(self.random.random_range(2..18))),
                     _ => AgentFault::Fails,
                 };
-                self.say(format!("n{}: {action} of {resource}: {fault:?}", pick + 1));
+                self.log(format!("n{}: {action} of {resource}: {fault:?}", pick + 1));
                 self.hosts[pick].running.set_fault(resource, action, Some(fault));
             }
             11 => {
@@ -346,20 +346,20 @@ impl Cluster {
     fn fault_of_remote(&mut self) {
         match self.random.random_range(0..4) {
             0 => {
-                self.say(format!("{REMOTE} crashes"));
+                self.log(format!("{REMOTE} crashes"));
                 self.remotes.cut(self.now, REMOTE);
             }
             1 => {
-                self.say(format!("{REMOTE} is switched on"));
+                self.log(format!("{REMOTE} is switched on"));
                 self.remotes.restore(REMOTE);
             }
             2 => {
-                self.say(format!("the links to {REMOTE} break"));
+                self.log(format!("the links to {REMOTE} break"));
                 self.remotes.break_links(self.now, REMOTE);
             }
             _ => {
                 if self.remotes.kill(REMOTE, FAR) {
-                    self.say(format!("{REMOTE}: {FAR} dies"));
+                    self.log(format!("{REMOTE}: {FAR} dies"));
                 }
             }
         }
@@ -370,16 +370,16 @@ impl Cluster {
         match self.random.random_range(0..3) {
             0 => {
                 if self.hosts.iter_mut().any(|host| host.running.kill(MACHINE)) {
-                    self.say(format!("{MACHINE} dies"));
+                    self.log(format!("{MACHINE} dies"));
                 }
             }
             1 => {
-                self.say(format!("the links to {GUEST} break"));
+                self.log(format!("the links to {GUEST} break"));
                 self.remotes.break_links(self.now, GUEST);
             }
             _ => {
                 if self.remotes.kill(GUEST, WITHIN) {
-                    self.say(format!("{GUEST}: {WITHIN} dies"));
+                    self.log(format!("{GUEST}: {WITHIN} dies"));
                 }
             }
         }
@@ -387,7 +387,7 @@ impl Cluster {
 
     /// An administrator confirms that a powered-off host is down.
     fn confirm(&mut self, by: usize) {
-        let off = (0..self.hosts.len()).find(|at| self.hosts[*at].life.is_none());
+        let off = (0..self.hosts.len()).find(|at| self.hosts[*at].daemons.is_none());
         if let Some(target) = off.filter(|target| *target != by) {
             self.supplies[target] = [false; 2];
             self.last_switched[target] = self.now;
@@ -408,7 +408,7 @@ impl Cluster {
 
     /// Clears all injected faults and powers all hosts on.
     fn clear_faults(&mut self) {
-        self.say("all faults are cleared");
+        self.log("all faults are cleared");
         self.split_network(&vec![0; self.hosts.len()]);
         self.remotes.restore(REMOTE);
         for at in 0..self.hosts.len() {
@@ -437,7 +437,7 @@ impl Cluster {
             }
             self.remotes.restore(REMOTE);
             for host in &mut self.hosts {
-                troubles.append(&mut host.troubles);
+                troubles.append(&mut host.errors);
             }
             let mut problems = check(self);
             problems.extend(
