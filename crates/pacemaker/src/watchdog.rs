@@ -98,7 +98,7 @@ pub fn effective_timeout_ms(
 
 /// Returns an error message if the configured timeout is unsafe. Unless the watchdog resets this
 /// node in time, other nodes would take over resources that are still running here.
-pub fn refusal(configured: &str, sbd: &SbdTimeout, sbd_runs: bool) -> Option<String> {
+pub fn timeout_error(configured: &str, sbd: &SbdTimeout, sbd_runs: bool) -> Option<String> {
     // An invalid value falls back to the default, which disables the timeout.
     let Timeout(configured_ms) = Timeout::read(configured).unwrap_or_default();
     match effective_timeout_ms(configured_ms, sbd, sbd_runs) {
@@ -170,7 +170,7 @@ mod tests {
             ("", false, None),
             ("soon", false, None),
         ] {
-            let why = refusal(configured, &SbdTimeout::Ms(5000), runs);
+            let why = timeout_error(configured, &SbdTimeout::Ms(5000), runs);
             assert_eq!(why.is_some(), refused.is_some(), "{configured}: {why:?}");
             assert!(refused.is_none_or(|part| why.is_some_and(|why| why.contains(part))));
         }

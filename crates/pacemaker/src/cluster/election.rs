@@ -109,7 +109,7 @@ impl Election {
         self.period = period;
     }
 
-    pub fn speak(&mut self, feature_set: FeatureSet) {
+    pub fn set_feature_set(&mut self, feature_set: FeatureSet) {
         self.feature_set = feature_set;
     }
 
@@ -260,7 +260,7 @@ impl Election {
     }
 
     /// Wins the election at the deadline, ignoring peers that did not respond.
-    pub fn timed_out(&mut self, now: Time) -> Outcome {
+    pub fn handle_timeout(&mut self, now: Time) -> Outcome {
         if self.deadline.is_none_or(|deadline| now < deadline) {
             return Outcome::default();
         }
@@ -433,8 +433,8 @@ mod tests {
         cluster.call(0, ms(0));
         let election = &mut cluster.nodes[0].1;
         assert_eq!(election.next_deadline(), Some(ms(120_000)));
-        assert!(!election.timed_out(ms(119_999)).won);
-        assert!(election.timed_out(ms(120_000)).won);
+        assert!(!election.handle_timeout(ms(119_999)).won);
+        assert!(election.handle_timeout(ms(120_000)).won);
     }
 
     #[test]
@@ -457,11 +457,11 @@ mod tests {
     #[test]
     fn a_vote_counts_as_it_was_sent() {
         let mut cluster = Cluster::new(&[0, 100]);
-        cluster.nodes[0].1.speak(FeatureSet::MIN);
-        cluster.nodes[1].1.speak(FeatureSet::MAX);
+        cluster.nodes[0].1.set_feature_set(FeatureSet::MIN);
+        cluster.nodes[1].1.set_feature_set(FeatureSet::MAX);
         cluster.call(0, ms(0));
         cluster.call(1, ms(0));
-        cluster.nodes[0].1.speak(FeatureSet::MAX);
+        cluster.nodes[0].1.set_feature_set(FeatureSet::MAX);
         cluster.run(ms(1));
         assert_eq!(cluster.winner, Some(0));
     }

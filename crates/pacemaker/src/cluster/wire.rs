@@ -98,7 +98,7 @@ const PASS_MAX: Duration = Duration::from_millis(20);
 const EVENTS_MAX: usize = 64;
 
 /// A CPG event that has not been applied to the [`Group`] yet.
-pub struct Arrival(cpg::Event);
+pub struct CpgEvent(cpg::Event);
 
 /// The CPG connection.
 pub struct Wire {
@@ -157,7 +157,7 @@ impl Wire {
             }
             qb::progress::step();
             match self.receive() {
-                Ok(Some(arrival)) => events.extend(self.take_in(arrival, group)),
+                Ok(Some(arrival)) => events.extend(self.apply(arrival, group)),
                 Ok(None) => return Ok(events),
                 Err(error) if events.is_empty() => return Err(error),
                 Err(_) => return Ok(events),
@@ -167,11 +167,11 @@ impl Wire {
 
     /// Receives one event without applying it, so that the caller can handle other input before
     /// [`apply`](Self::apply). An error means that the connection is lost.
-    pub fn receive(&mut self) -> Result<Option<Arrival>, CsError> {
+    pub fn receive(&mut self) -> Result<Option<CpgEvent>, CsError> {
         loop {
             match self.cpg.dispatch() {
                 Ok(Some(cpg::Event::TotemConfchg { .. })) => {}
-                Ok(Some(event)) => return Ok(Some(Arrival(event))),
+                Ok(Some(event)) => return Ok(Some(CpgEvent(event))),
                 Ok(None) => return Ok(None),
                 Err(error) if is_busy(error) => return Ok(None),
                 Err(error) => {
@@ -183,7 +183,7 @@ impl Wire {
     }
 
     /// Applies an event from [`receive`](Self::receive) to `group`.
-    pub fn take_in(&mut self, arrival: Arrival, group: &mut Group) -> Vec<Event> {
+    pub fn apply(&mut self, arrival: CpgEvent, group: &mut Group) -> Vec<Event> {
         match arrival.0 {
             cpg::Event::Deliver { node, message, .. } => {
                 self.learn_name(group, node);

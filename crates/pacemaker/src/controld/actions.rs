@@ -334,7 +334,7 @@ impl Controller {
             self.queue_input(input, Cause::Internal, "do_election_vote");
             return;
         }
-        self.election.speak(self.feature_set.current());
+        self.election.set_feature_set(self.feature_set.current());
         let outcome =
             self.election.vote(self.now.mono, self.epoch(), self.cpu_time, self.group.peers());
         self.apply_election_outcome(outcome);
@@ -342,7 +342,7 @@ impl Controller {
 
     fn count_vote(&mut self, message: &Element) {
         let can_win = self.fsm.state() != State::Starting;
-        self.election.speak(self.feature_set.current());
+        self.election.set_feature_set(self.feature_set.current());
         let outcome = self.election.count(
             self.now.mono,
             self.epoch(),

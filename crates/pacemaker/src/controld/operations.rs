@@ -15,8 +15,8 @@ use super::executor::request::{Request, Task};
 use super::executor::{self, CibRequestKind, Executor, NodeRef};
 use super::fsm::{Action, State};
 use super::members::status::StateFields;
-use super::output::{Order, Requester};
 use super::output::{Output, Service, cib_option};
+use super::output::{RemoteAction, Requester};
 use crate::alerts;
 use crate::cluster::envelope;
 
@@ -210,7 +210,10 @@ impl Controller {
         match output {
             executor::Output::Log(priority, text) => self.log(priority, text),
             executor::Output::Command(tag, command) if node_ref.is_remote() => {
-                self.output(Output::Remote(node_ref.name.clone(), Order::Command(tag, command)));
+                self.output(Output::Remote(
+                    node_ref.name.clone(),
+                    RemoteAction::Command(tag, command),
+                ));
             }
             executor::Output::Command(tag, command) => self.output(Output::Executor(tag, command)),
             executor::Output::Connection(op, lock) => {
@@ -226,7 +229,7 @@ impl Controller {
             executor::Output::RemoveConnection(node) => {
                 // This also aborts a connection attempt.
                 if self.executors.remove(&node).is_some() {
-                    self.output(Output::Remote(node, Order::Close));
+                    self.output(Output::Remote(node, RemoteAction::Close));
                 }
             }
             executor::Output::Cib(kind, mut request) => {
@@ -260,8 +263,8 @@ impl Controller {
         let order = |order| Output::Remote(node.to_owned(), order);
         match output {
             connection::Output::Log(priority, text) => self.log(priority, text),
-            connection::Output::Open(attempt) => self.output(order(Order::Open(attempt))),
-            connection::Output::Close => self.output(order(Order::Close)),
+            connection::Output::Open(attempt) => self.output(order(RemoteAction::Open(attempt))),
+            connection::Output::Close => self.output(order(RemoteAction::Close)),
             connection::Output::Poke => {
                 let poke = Element::new("lrmd_command")
                     .with("__name__", "lrmd_command")
@@ -273,7 +276,7 @@ impl Controller {
                     .with_child(Element::new("lrmd_calldata").with_child(
                         Element::new("lrmd_rsc").with("lrmd_origin", "lrmd_api_poke_connection"),
                     ));
-                self.output(order(Order::Command(0, poke)));
+                self.output(order(RemoteAction::Command(0, poke)));
             }
             connection::Output::Result(mut op) => {
                 if op.call_id == 0 {
@@ -415,7 +418,7 @@ impl Controller {
         }
         let held: Vec<String> = self.executors.held().map(str::to_owned).collect();
         for node in held {
-            self.output(Output::Remote(node, Order::Close));
+            self.output(Output::Remote(node, RemoteAction::Close));
         }
         self.connected.remove(&Service::Executor);
         self.output(Output::Disconnect(Service::Executor));

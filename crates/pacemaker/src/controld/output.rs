@@ -116,7 +116,7 @@ pub enum Output {
     /// Send a command to the executor and return `Input::ExecutorReply` with the same tag.
     Executor(u64, Element),
     /// Act on the link to the named remote node.
-    Remote(String, Order),
+    Remote(String, RemoteAction),
     /// Run an alert through the executor, without waiting for its result.
     Alert(alerts::Call),
     /// Send a request to the scheduler.
@@ -151,7 +151,7 @@ pub enum Output {
 
 /// An attempt to connect to a node that runs Pacemaker Remote.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Attempt {
+pub struct ConnectAttempt {
     /// Distinguishes this link from earlier ones. All inputs from the link carry this number.
     pub link: u64,
     /// Name or address.
@@ -163,15 +163,15 @@ pub struct Attempt {
 
 /// An action on the link to a remote node.
 #[derive(Clone, PartialEq, Debug)]
-pub enum Order {
+pub enum RemoteAction {
     /// Connect, register, and return `Input::RemoteOpened`.
-    Open(Attempt),
+    Open(ConnectAttempt),
     /// Close the link or abort the connection attempt.
     Close,
     /// Send a command to the node's executor. Return `Input::RemoteReply` unless the tag is 0.
     Command(u64, Element),
     /// Send a proxy message to the node or to a tool on it.
-    Tell(ToRemote),
+    Proxy(ToRemote),
 }
 
 /// The sender of a request, to which the result is addressed.

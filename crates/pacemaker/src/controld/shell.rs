@@ -273,7 +273,7 @@ impl Shell {
             Output::CheckWatchdog(timeout) => {
                 let sbd = watchdog::SbdTimeout::of_environment();
                 let runs = watchdog::sbd_pid().is_some();
-                if let Some(reason) = watchdog::refusal(&timeout, &sbd, runs) {
+                if let Some(reason) = watchdog::timeout_error(&timeout, &sbd, runs) {
                     base::log!(Priority::Emerg, "{reason}");
                     self.exit = Some(CrmExit::Fatal.code());
                 }

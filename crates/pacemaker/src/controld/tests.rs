@@ -16,7 +16,7 @@ use xml::Element;
 
 use super::core::{Controller, Input, Setup};
 use super::fsm::State;
-use super::output::{CibRequest, Order, Output, Service};
+use super::output::{CibRequest, Output, RemoteAction, Service};
 use crate::cluster::envelope;
 use crate::cluster::group::{Address, Event, Group};
 
@@ -28,7 +28,7 @@ struct Node {
     has_attributes: bool,
     exit: Option<i32>,
     executor: Vec<Element>,
-    orders: Vec<Order>,
+    orders: Vec<RemoteAction>,
     attrd: Vec<Element>,
     cib: Vec<CibRequest>,
     log: Vec<String>,

@@ -40,7 +40,7 @@ pub enum Input<'a> {
         uuid: String,
     },
     /// The last connection to a remote node closed, counting those of proxied tools.
-    Deserted,
+    LastClientDisconnected,
     Disconnected {
         client: u64,
     },
@@ -62,11 +62,11 @@ pub enum Input<'a> {
 #[derive(Debug, PartialEq)]
 pub enum Output {
     /// Respond to the request that is being handled.
-    Reply {
+    Respond {
         client: u64,
         reply: Element,
     },
-    Event {
+    Notify {
         client: u64,
         event: Element,
     },
@@ -94,7 +94,7 @@ pub enum Output {
         timeout: Duration,
     },
     /// This controller now proxies IPC between local tools and the cluster.
-    Provides {
+    ProviderRegistered {
         client: u64,
         /// The cluster serves schemas to remote nodes.
         has_schemas: bool,
@@ -146,7 +146,7 @@ impl Core {
                 // Lets the previous controller detect that another one has taken over.
                 self.broadcast(&wire::new_client());
             }
-            Input::Deserted => self.drop_recurring(now, None),
+            Input::LastClientDisconnected => self.drop_recurring(now, None),
             Input::Disconnected { client } => self.on_disconnect(now, client),
             Input::Request { client, request } => self.on_request(now, client, request),
             Input::Ended { job, outcome, output } => self.on_ended(now, job, outcome, output),
@@ -229,12 +229,12 @@ impl Core {
     }
 
     fn reply(&mut self, client: u64, reply: Element) {
-        self.outputs.push_back(Output::Reply { client, reply });
+        self.outputs.push_back(Output::Respond { client, reply });
     }
 
     fn broadcast(&mut self, event: &Element) {
         for client in self.clients.listeners() {
-            self.outputs.push_back(Output::Event { client, event: event.clone() });
+            self.outputs.push_back(Output::Notify { client, event: event.clone() });
         }
     }
 
@@ -248,7 +248,7 @@ impl Core {
         let event = cmd.notification(deleted);
         if cmd.options & wire::OPT_NOTIFY_ORIGINATOR != 0 {
             if self.clients.is_connected(cmd.client) {
-                self.outputs.push_back(Output::Event { client: cmd.client, event });
+                self.outputs.push_back(Output::Notify { client: cmd.client, event });
             }
         } else {
             self.broadcast(&event);
@@ -278,7 +278,7 @@ impl Core {
                 self.reply(client, reply);
                 if provides {
                     let has_schemas = wire::has_schemas(request);
-                    self.outputs.push_back(Output::Provides { client, has_schemas });
+                    self.outputs.push_back(Output::ProviderRegistered { client, has_schemas });
                 }
                 return;
             }

@@ -74,12 +74,12 @@ impl Harness {
     fn drain(&mut self) -> Vec<String> {
         std::iter::from_fn(|| self.core.poll_output())
             .map(|output| match output {
-                Output::Reply { client, reply } => format!("reply {client} {}", reply.to_text()),
-                Output::Event { client, event } => format!("event {client} {}", event.to_text()),
+                Output::Respond { client, reply } => format!("reply {client} {}", reply.to_text()),
+                Output::Notify { client, event } => format!("event {client} {}", event.to_text()),
                 Output::Start { job, call } => format!("start {} {}", job.0, call.action),
                 Output::Fence { job, call } => format!("fence {} {}", job.0, call.action),
                 Output::Kill { job, group } => format!("kill {} {group}", job.0),
-                Output::Provides { client, .. } => format!("provides {client}"),
+                Output::ProviderRegistered { client, .. } => format!("provides {client}"),
                 Output::Forward { client, message } => {
                     format!("forward {client} {}", message.to_text())
                 }
@@ -524,6 +524,6 @@ fn remote_monitors_run_until_the_last_client_disconnects() {
     harness.end(1020, 2, 0);
     harness.input(1030, Input::Disconnected { client: 3 });
     harness.input(1030, Input::Disconnected { client: 1 });
-    harness.input(1030, Input::Deserted);
+    harness.input(1030, Input::LastClientDisconnected);
     assert_eq!(harness.time(60_000), Vec::<String>::new());
 }

@@ -36,7 +36,7 @@ pub enum Next {
     /// A job has ended.
     Ended(JobId, Outcome),
     /// Send the job's next request.
-    Ask(Element),
+    Send(Element),
 }
 
 /// Outstanding requests to the fencer. Does no I/O, so the simulator can use it too.
@@ -100,13 +100,13 @@ impl Requests {
     }
 
     /// Handles a reply. Returns `None` if it matches no outstanding request.
-    pub fn answered(&mut self, reply: &Element) -> Option<Next> {
+    pub fn handle_reply(&mut self, reply: &Element) -> Option<Next> {
         match self.pending.remove(&wire::number(reply, "st_callid"))? {
             Pending::Last(job, action) => Some(Next::Ended(job, outcome_of(reply, &action))),
             Pending::Registration(job, call) => {
                 let outcome = outcome_of(reply, "start");
                 if outcome.rc == ocf::OK && outcome.status == ExecStatus::Done {
-                    Some(Next::Ask(self.monitor(job, call)))
+                    Some(Next::Send(self.monitor(job, call)))
                 } else {
                     Some(Next::Ended(job, outcome))
                 }
@@ -209,10 +209,10 @@ impl Fencer {
             else {
                 continue;
             };
-            match self.requests.answered(&reply) {
+            match self.requests.handle_reply(&reply) {
                 None => {}
                 Some(Next::Ended(job, outcome)) => ended.push((job, outcome)),
-                Some(Next::Ask(request)) => ended.extend(self.send(&request)),
+                Some(Next::Send(request)) => ended.extend(self.send(&request)),
             }
         }
         if !self.client.is_connected() {

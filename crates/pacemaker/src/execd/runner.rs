@@ -142,13 +142,13 @@ impl Runner {
     fn drain(&mut self) {
         while let Some(output) = self.core.poll_output() {
             match output {
-                CoreOutput::Reply { client, reply } => {
+                CoreOutput::Respond { client, reply } => {
                     self.outputs.push_back(Output::Respond { client, reply })
                 }
-                CoreOutput::Event { client, event } => {
+                CoreOutput::Notify { client, event } => {
                     self.outputs.push_back(Output::Notify { client, event })
                 }
-                CoreOutput::Provides { client, has_schemas } => {
+                CoreOutput::ProviderRegistered { client, has_schemas } => {
                     self.outputs.push_back(Output::ProviderRegistered { client, has_schemas });
                 }
                 CoreOutput::Forward { client, message } => {

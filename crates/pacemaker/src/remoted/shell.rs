@@ -327,7 +327,9 @@ impl Shell {
                     }
                 }
                 Output::StoreSchemas(files) => store_schemas(&files),
-                Output::LastClientDisconnected => self.runner.handle_input(ToExecutor::Deserted),
+                Output::LastClientDisconnected => {
+                    self.runner.handle_input(ToExecutor::LastClientDisconnected)
+                }
                 Output::StopListening => self.controllers.stop_listening(),
                 Output::Log(priority, text) => base::log!(priority, "{text}"),
                 Output::Exit => self.exit = true,

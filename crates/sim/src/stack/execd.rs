@@ -58,8 +58,8 @@ impl Host {
         while let Some(output) = self.daemons.as_mut().and_then(|life| life.executor.poll_output())
         {
             match output {
-                Output::Reply { reply, .. } => answer = Some(reply),
-                Output::Event { event, .. } => {
+                Output::Respond { reply, .. } => answer = Some(reply),
+                Output::Notify { event, .. } => {
                     self.put(env, Port::FromExecutor, Queued::Xml(event));
                 }
                 Output::Start { job, call } => self.run_agent(env, job, call),
@@ -68,7 +68,7 @@ impl Host {
                 Output::Alert { .. }
                 | Output::CheckWatchdog { .. }
                 // These only occur on remote nodes.
-                | Output::Provides { .. }
+                | Output::ProviderRegistered { .. }
                 | Output::Forward { .. } => {}
             }
         }
@@ -151,9 +151,9 @@ impl Host {
 
     pub(super) fn executor_on_fencer_reply(&mut self, env: &mut Env<'_>, reply: &Element) {
         let requests = self.daemons.as_mut().and_then(|life| life.fencer_requests.as_mut());
-        match requests.and_then(|requests| requests.answered(reply)) {
+        match requests.and_then(|requests| requests.handle_reply(reply)) {
             Some(Next::Ended(job, outcome)) => self.finish_job(env, job, outcome),
-            Some(Next::Ask(request)) => self.put(env, Port::ToFencer(EXECD), Queued::Xml(request)),
+            Some(Next::Send(request)) => self.put(env, Port::ToFencer(EXECD), Queued::Xml(request)),
             None => {}
         }
     }

@@ -14,7 +14,7 @@ use base::{Now, Time};
 use pacemaker::based::core::{Based, Input as BasedInput, NewClient, Output as BasedOutput};
 use pacemaker::cluster::group::{Address, Event as GroupEvent, Group};
 use pacemaker::controld::core::Input as ControldInput;
-use pacemaker::controld::output::{Order, Service};
+use pacemaker::controld::output::{RemoteAction, Service};
 use pacemaker::execd::command::JobId;
 use pacemaker::execd::core::Core as Executor;
 use pacemaker::execd::fencer::Requests;
@@ -170,7 +170,7 @@ pub(super) struct Host {
     pub(super) failed_stops: u64,
     pub(super) acknowledged: Vec<u64>,
     /// The controller's requests for remote node connections.
-    pub(super) orders: Vec<(String, Order)>,
+    pub(super) orders: Vec<(String, RemoteAction)>,
 }
 
 impl Host {

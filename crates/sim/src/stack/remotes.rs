@@ -7,7 +7,7 @@ use std::time::Duration;
 use agents::Call;
 use base::{Now, Time};
 use pacemaker::controld::executor::connection::Failure;
-use pacemaker::controld::output::{Attempt, Order};
+use pacemaker::controld::output::{ConnectAttempt, RemoteAction};
 use pacemaker::execd::command::JobId;
 use pacemaker::execd::core::{Core as Executor, Input, Output};
 use pacemaker_client::remote::executor::Report;
@@ -80,12 +80,12 @@ impl Remote {
         while let Some(output) = self.executor.as_mut().and_then(Executor::poll_output) {
             let soon = now + Duration::from_micros(random.random_range(100..3000));
             match output {
-                Output::Reply { client, reply, .. } => {
+                Output::Respond { client, reply, .. } => {
                     if let Some(link) = self.links.get(&client).copied().filter(|_| tag != 0) {
                         self.put(soon, Queued::Link(link, LinkEvent::Reply(tag, reply)));
                     }
                 }
-                Output::Event { client, event } => {
+                Output::Notify { client, event } => {
                     if let Some(link) = self.links.get(&client).copied() {
                         self.put(soon, Queued::Link(link, LinkEvent::Event(event)));
                     }
@@ -98,7 +98,7 @@ impl Remote {
                 | Output::Alert { .. }
                 | Output::CheckWatchdog { .. }
                 // No tools run there.
-                | Output::Provides { .. }
+                | Output::ProviderRegistered { .. }
                 | Output::Forward { .. } => {}
             }
         }
@@ -136,7 +136,7 @@ impl Remote {
         let Some(executor) = &mut self.executor else { return };
         executor.handle_input(clocks(now), Input::Disconnected { client });
         if self.links.is_empty() {
-            executor.handle_input(clocks(now), Input::Deserted);
+            executor.handle_input(clocks(now), Input::LastClientDisconnected);
         }
     }
 }
@@ -148,29 +148,29 @@ impl Remotes {
         now: Time,
         host: usize,
         node: &str,
-        order: Order,
+        order: RemoteAction,
         random: &mut StdRng,
     ) {
         let is_off = !self.is_on(node);
         let remote = self.hosts.entry(node.to_owned()).or_default();
         match order {
-            Order::Open(Attempt { link: number, .. }) if is_off => {
+            RemoteAction::Open(ConnectAttempt { link: number, .. }) if is_off => {
                 let unreachable = Err(Failure::Unreachable("no route to host".to_owned()));
                 let heard = Queued::Link(Link { host, number }, LinkEvent::Opened(unreachable));
                 remote.put(now + Duration::from_millis(3), heard);
             }
-            Order::Open(Attempt { link: number, .. }) => {
+            RemoteAction::Open(ConnectAttempt { link: number, .. }) => {
                 remote.close(now, host);
                 remote.open(now, Link { host, number }, random);
             }
-            Order::Close => remote.close(now, host),
-            Order::Command(tag, command) => {
+            RemoteAction::Close => remote.close(now, host),
+            RemoteAction::Command(tag, command) => {
                 let client = remote.links.iter().find(|(_, link)| link.host == host);
                 if let Some(client) = client.map(|(client, _)| *client) {
                     remote.ask(now, client, tag, &command, random);
                 }
             }
-            Order::Tell(_) => {}
+            RemoteAction::Proxy(_) => {}
         }
     }
 

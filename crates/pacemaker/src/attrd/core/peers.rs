@@ -335,7 +335,7 @@ impl Attrd {
             }
             if is_own && name == FEATURE_SET_ATTRIBUTE {
                 let set = wanted.and_then(|text| text.parse().ok());
-                self.election.speak(set.unwrap_or(FeatureSet::MIN).within_supported());
+                self.election.set_feature_set(set.unwrap_or(FeatureSet::MIN).within_supported());
             }
             if is_own && name == "shutdown" {
                 self.requesting_shutdown =
@@ -437,7 +437,7 @@ impl Attrd {
     }
 
     pub fn handle_timeout(&mut self, now: Now) {
-        if self.election.timed_out(now.mono).won {
+        if self.election.handle_timeout(now.mono).won {
             self.won(now);
         }
         for call in self.waiting.expired(now.mono) {

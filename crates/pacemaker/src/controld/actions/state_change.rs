@@ -176,7 +176,7 @@ impl Controller {
             self.sync_fence_history();
         }
         self.on_backoff_timeout();
-        let outcome = self.election.timed_out(now);
+        let outcome = self.election.handle_timeout(now);
         self.apply_election_outcome(outcome);
         self.expire_grace_periods();
         self.on_executor_timeout();

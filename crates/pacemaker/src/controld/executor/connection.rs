@@ -13,7 +13,7 @@ use base::log::Priority;
 use base::{Now, Time};
 use pacemaker_client::remote::executor::Report;
 
-use super::super::output::Attempt;
+use super::super::output::ConnectAttempt;
 use super::history::{OpRecord, status};
 
 /// The timeout of one connection attempt.
@@ -52,7 +52,7 @@ pub enum RemoteNodeEvent {
 pub enum Output {
     Log(Priority, String),
     /// Connect, and pass the result to [`Connection::handle_connect_result`].
-    Open(Attempt),
+    Open(ConnectAttempt),
     /// Close the link or abort the connection attempt.
     Close,
     /// Send a liveness check; its reply goes to [`Connection::handle_poke_reply`].
@@ -348,7 +348,7 @@ impl Connection {
         let timeout = current.deadline.since(self.now.mono).min(ATTEMPT_MAX);
         self.n_links += 1;
         self.link = Link::Opening(self.n_links);
-        self.output(Output::Open(Attempt { link: self.n_links, host, port, timeout }));
+        self.output(Output::Open(ConnectAttempt { link: self.n_links, host, port, timeout }));
     }
 
     pub fn handle_connect_result(&mut self, now: Now, link: u64, result: Result<Report, Failure>) {

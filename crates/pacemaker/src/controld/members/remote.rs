@@ -14,7 +14,7 @@ use xml::Element;
 use crate::alerts;
 use crate::controld::core::{CibCall, Controller};
 use crate::controld::executor::connection::RemoteNodeEvent;
-use crate::controld::output::Order;
+use crate::controld::output::RemoteAction;
 use crate::controld::output::{CibRequest, Output, cib_option};
 use crate::controld::transition::action::GraphAction;
 use crate::controld::transition::graph::{Completion, INFINITY};
@@ -201,7 +201,7 @@ impl Controller {
             self.log(Priority::Notice, text);
             ToRemote::ShutdownNack
         };
-        self.output(Output::Remote(node.to_owned(), Order::Tell(answer)));
+        self.output(Output::Remote(node.to_owned(), RemoteAction::Proxy(answer)));
     }
 
     pub(in crate::controld) fn on_remote_shutdown_request(&mut self, node: &str) {
@@ -228,7 +228,7 @@ impl Controller {
                 Element::new("lrmd_calldata")
                     .with_child(Element::new("lrmd_op").with("lrmd_watchdog", timeout)),
             );
-        self.output(Output::Remote(node.to_owned(), Order::Command(0, check)));
+        self.output(Output::Remote(node.to_owned(), RemoteAction::Command(0, check)));
     }
 
     /// Applies a `maintenance_nodes` action to the connections held here.

@@ -29,7 +29,7 @@ impl Shell {
             match self.wire.receive() {
                 Ok(Some(arrival)) => {
                     self.on_quorum();
-                    let events = self.wire.take_in(arrival, &mut self.core.group);
+                    let events = self.wire.apply(arrival, &mut self.core.group);
                     self.group_events(&events);
                 }
                 Ok(None) => return,

@@ -4,7 +4,7 @@ use pacemaker_client::remote::executor::{Event, Failure, PORT, RemoteExecutor};
 use pacemaker_client::remote::proxy::{ToCluster, ToRemote};
 
 use super::super::executor::connection;
-use super::super::output::{Attempt, Order};
+use super::super::output::{ConnectAttempt, RemoteAction};
 use super::super::proxy::{self, Sessions};
 use super::incoming::batch;
 use super::*;
@@ -84,9 +84,9 @@ impl RemoteChannels {
 }
 
 impl Shell {
-    pub(super) fn perform_remote(&mut self, node: String, order: Order) {
+    pub(super) fn perform_remote(&mut self, node: String, order: RemoteAction) {
         match order {
-            Order::Open(Attempt { link, host, port, timeout }) => {
+            RemoteAction::Open(ConnectAttempt { link, host, port, timeout }) => {
                 self.close_link(&node);
                 let port = port.or_else(port_of_environment).unwrap_or(PORT);
                 let deadline = qb::mainloop::now() + timeout;
@@ -105,15 +105,15 @@ impl Shell {
                     }
                 }
             }
-            Order::Close => self.close_link(&node),
-            Order::Command(tag, command) => {
+            RemoteAction::Close => self.close_link(&node),
+            RemoteAction::Command(tag, command) => {
                 let Some((_, link)) = self.remotes.link_to(&node) else { return };
                 let number = link.executor.send(command);
                 if tag != 0 {
                     link.commands.insert(number, tag);
                 }
             }
-            Order::Tell(message) => {
+            RemoteAction::Proxy(message) => {
                 if let Some((_, link)) = self.remotes.link_to(&node) {
                     link.executor.forward(&message);
                 }

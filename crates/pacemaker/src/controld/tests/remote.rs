@@ -4,7 +4,7 @@ use pacemaker_client::remote::executor::Report;
 use pacemaker_client::remote::proxy::ToRemote;
 
 use super::*;
-use crate::controld::output::Order;
+use crate::controld::output::RemoteAction;
 
 const REMOTE: &str = "<primitive id='rem1' class='ocf' provider='pacemaker' type='remote'/>";
 const DUMMY: &str = "<primitive id='D' class='ocf' provider='heartbeat' type='Dummy'/>";
@@ -39,7 +39,7 @@ impl Cluster {
     }
 
     /// Takes node 2's outputs for the remote link.
-    fn orders(&mut self) -> Vec<Order> {
+    fn orders(&mut self) -> Vec<RemoteAction> {
         std::mem::take(&mut self.nodes[1].orders)
     }
 
@@ -86,7 +86,9 @@ impl Cluster {
         cluster.wait(Duration::from_secs(1));
         cluster.execute(&action(1, "start", "rem1", ON_N2, ""));
         let orders = cluster.orders();
-        assert!(matches!(&orders[..], [Order::Open(to)] if to.link == 1 && to.host == "rem1"));
+        assert!(
+            matches!(&orders[..], [RemoteAction::Open(to)] if to.link == 1 && to.host == "rem1")
+        );
         cluster.opened(1);
         cluster
     }
@@ -162,13 +164,13 @@ fn remote_operations_are_recorded_in_the_remote_nodes_history() {
     let names: Vec<&str> = orders
         .iter()
         .filter_map(|order| match order {
-            Order::Command(_, command) => command.get("lrmd_op"),
+            RemoteAction::Command(_, command) => command.get("lrmd_op"),
             _ => None,
         })
         .collect();
     assert_eq!(names, ["lrmd_rsc_register", "lrmd_rsc_exec"]);
     assert!(cluster.nodes[1].executor.is_empty(), "the local executor has nothing to do with it");
-    let Some(Order::Command(tag, command)) = orders.last() else { panic!() };
+    let Some(RemoteAction::Command(tag, command)) = orders.last() else { panic!() };
     let exec = command.at(&["lrmd_calldata", "lrmd_rsc"]).unwrap();
     let key = exec.get("lrmd_rsc_userdata_str").unwrap().to_owned();
     let now = cluster.now();
@@ -204,7 +206,7 @@ fn pending_operations_fail_when_the_link_breaks() {
     let mut cluster = Cluster::connected();
     cluster.execute(&action(2, "start", "D", ON_REMOTE, ""));
     let orders = cluster.orders();
-    let Some(Order::Command(tag, _)) = orders.last() else { panic!() };
+    let Some(RemoteAction::Command(tag, _)) = orders.last() else { panic!() };
     let now = cluster.now();
     let reply = Element::new("lrmd_reply").with("lrmd_rc", "9");
     cluster.nodes[1]
@@ -215,7 +217,7 @@ fn pending_operations_fail_when_the_link_breaks() {
     assert_eq!(cluster.orders(), [], "that is another link");
     cluster.nodes[1].core.handle_input(now, Input::RemoteLost { node: "rem1", link: 1 });
     cluster.drain(1);
-    assert_eq!(cluster.orders(), [Order::Close]);
+    assert_eq!(cluster.orders(), [RemoteAction::Close]);
     let written = cluster.written();
     assert!(written.contains("rc-code=\"1\" op-status=\"8\""), "{written}");
     assert!(written.contains("Lost connection to remote executor"), "{written}");
@@ -246,7 +248,7 @@ fn a_migrated_connection_records_results_of_inherited_resources() {
         .handle_input(now, Input::RemoteEvent { node: "rem1", link: 1, event: &result.unwrap() });
     cluster.drain(1);
     let orders = cluster.orders();
-    let [Order::Command(tag, command)] = &orders[..] else { panic!("{orders:?}") };
+    let [RemoteAction::Command(tag, command)] = &orders[..] else { panic!("{orders:?}") };
     assert_eq!(command.get("lrmd_op"), Some("lrmd_rsc_info"));
     let info = "<r lrmd_rc='0' lrmd_class='ocf' lrmd_provider='heartbeat' lrmd_type='Dummy'/>";
     let info = xml::parse(info).unwrap();
@@ -270,7 +272,7 @@ fn a_fenced_remote_node_is_not_waited_for() {
         cluster.nodes[at].core.handle_input(now, Input::FencerNotification(&notification));
         cluster.drain(at);
     }
-    assert!(cluster.orders().contains(&Order::Close));
+    assert!(cluster.orders().contains(&RemoteAction::Close));
     assert!(cluster.written().contains("Remote node was fenced"), "{}", cluster.written());
 }
 
@@ -302,7 +304,7 @@ fn a_late_fencing_notification_does_not_disconnect_a_reconnected_node() {
             .core
             .handle_input(now, Input::FencerNotification(&xml::parse(&notification).unwrap()));
         cluster.drain(0);
-        let closes = cluster.nodes[0].orders.contains(&Order::Close);
+        let closes = cluster.nodes[0].orders.contains(&RemoteAction::Close);
         let mut data = cluster.nodes[0].cib.iter().filter_map(|request| request.data.as_ref());
         let is_marked = data.any(|data| data.to_text().contains("node_fenced"));
         assert_eq!((closes, is_marked), (is_lost, is_lost), "{client}");
@@ -316,7 +318,7 @@ fn a_remote_node_that_shuts_down_is_emptied_first() {
     let now = cluster.now();
     cluster.nodes[1].core.handle_input(now, Input::RemoteShutdownRequest("rem1"));
     cluster.drain(1);
-    assert_eq!(cluster.orders(), [Order::Tell(ToRemote::ShutdownAck)]);
+    assert_eq!(cluster.orders(), [RemoteAction::Proxy(ToRemote::ShutdownAck)]);
     let update = &cluster.nodes[1].attrd[0];
     let sent = ["attr_name", "attr_host", "attr_is_remote"].map(|name| update.get(name).unwrap());
     assert_eq!(sent, ["shutdown", "rem1", "1"]);
@@ -330,7 +332,7 @@ fn a_connection_that_is_stopped_as_planned_ends_no_transition() {
         let mut cluster = Cluster::connected();
         let stop = action(3, "stop", "rem1", ON_N2, "");
         cluster.execute(&stop.replace("</rsc_op>", &format!("{downed}</rsc_op>")));
-        assert_eq!(cluster.orders(), [Order::Close]);
+        assert_eq!(cluster.orders(), [RemoteAction::Close]);
         let log = cluster.nodes[0].log.join("\n");
         assert!(log.contains("Remote node rem1 state is now lost"), "{log}");
         assert_eq!(log.contains("aborted: Node failure"), aborted, "{log}");

@@ -44,7 +44,7 @@ impl Fixture {
         while let Some(output) = self.connection.poll_output() {
             outputs.push(match output {
                 Output::Log(..) => continue,
-                Output::Open(Attempt { link, host, port, timeout }) => {
+                Output::Open(ConnectAttempt { link, host, port, timeout }) => {
                     let port = port.map(|port| format!(":{port}")).unwrap_or_default();
                     format!("open {link} {host}{port} {}s", timeout.as_secs())
                 }
