@@ -11,8 +11,8 @@ use std::time::Duration;
 use base::paths;
 
 use crate::class::{AgentName, Class};
-use crate::find::Places;
-use crate::judge::{EXIT_REASON_PREFIX, Ended, ExecStatus, Outcome, Rules, judge, ocf};
+use crate::find::AgentDirs;
+use crate::judge::{EXIT_REASON_PREFIX, Ended, ExecStatus, Outcome, Rules, ocf, outcome_of};
 use crate::systemd;
 
 /// A request to run one action of an agent.
@@ -77,9 +77,9 @@ pub enum Plan {
 
 impl Plan {
     /// Derives the outcome from how the main process ended.
-    pub fn judge(&self, ended: &Ended, stderr: &str, timeout: Duration) -> Outcome {
+    pub fn outcome_of(&self, ended: &Ended, stderr: &str, timeout: Duration) -> Outcome {
         match self {
-            Plan::Steps(_, rules) => judge(*rules, ended, stderr, timeout),
+            Plan::Steps(_, rules) => outcome_of(*rules, ended, stderr, timeout),
             Plan::Done(outcome) => outcome.clone(),
         }
     }
@@ -87,7 +87,7 @@ impl Plan {
 
 impl Call {
     /// Plans the call, resolving the class `service` to LSB or systemd.
-    pub fn plan(&self, places: &Places) -> Plan {
+    pub fn plan(&self, places: &AgentDirs) -> Plan {
         match self.agent.class {
             Class::Ocf => self.plan_ocf(places),
             Class::Lsb => self.plan_lsb(places),
@@ -99,16 +99,16 @@ impl Call {
             // Only the fencer runs fence agents: it has the target and the secrets.
             Class::Stonith => Plan::Done(
                 Outcome::new(ocf::UNIMPLEMENTED, ExecStatus::Error)
-                    .because("Manual execution of the stonith standard is unsupported"),
+                    .with_reason("Manual execution of the stonith standard is unsupported"),
             ),
             Class::Upstart | Class::Nagios | Class::Heartbeat => Plan::Done(
                 Outcome::new(ocf::NOT_INSTALLED, ExecStatus::NotInstalled)
-                    .because(format!("agents of class {} cannot be run", self.agent.class)),
+                    .with_reason(format!("agents of class {} cannot be run", self.agent.class)),
             ),
         }
     }
 
-    fn plan_ocf(&self, places: &Places) -> Plan {
+    fn plan_ocf(&self, places: &AgentDirs) -> Plan {
         let provider = self.agent.provider.as_deref().unwrap_or_default();
         let mut command =
             Command::new(places.ocf_agent(provider, &self.agent.kind), &[&self.action]);
@@ -117,7 +117,7 @@ impl Call {
     }
 
     /// The variables an OCF agent gets on top of the daemon's environment.
-    pub fn ocf_environment(&self, places: &Places) -> Vec<(String, String)> {
+    pub fn ocf_environment(&self, places: &AgentDirs) -> Vec<(String, String)> {
         let mut env: Vec<(String, String)> = Vec::with_capacity(self.params.len() + 8);
         for (name, value) in &self.params {
             // Skip variables that execve cannot pass.
@@ -149,7 +149,7 @@ impl Call {
         env
     }
 
-    fn plan_lsb(&self, places: &Places) -> Plan {
+    fn plan_lsb(&self, places: &AgentDirs) -> Plan {
         let (action, rules) = match self.action.as_str() {
             "monitor" | "status" => ("status", Rules::LsbStatus),
             "meta-data" | "notify" | "validate-all" => {
@@ -212,7 +212,7 @@ mod tests {
 
     #[test]
     fn ocf_agents_get_their_parameters_in_the_environment() {
-        let places = Places::under(Path::new("/nowhere"));
+        let places = AgentDirs::under(Path::new("/nowhere"));
         let Plan::Steps(steps, Rules::Ocf) = call("ocf:pacemaker:Dummy", "start").plan(&places)
         else {
             panic!("a plan with steps");
@@ -233,7 +233,7 @@ mod tests {
 
     #[test]
     fn other_classes() {
-        let places = Places::under(Path::new("/nowhere"));
+        let places = AgentDirs::under(Path::new("/nowhere"));
         let run = |agent: &str, action: &str| match call(agent, action).plan(&places) {
             Plan::Steps(steps, rules) => match steps.into_iter().next_back() {
                 Some(Step::Run(command)) => Some((command.args.join(" "), rules)),

@@ -15,7 +15,7 @@ use crate::meta::{Metadata, MetadataError, without_doctype};
 
 /// What a fence agent can do, from its metadata.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Abilities {
+pub struct Capabilities {
     /// It can list its targets.
     pub list: bool,
     /// It can report the power state of a target.
@@ -36,10 +36,10 @@ pub struct Abilities {
     pub on_target: bool,
 }
 
-impl Abilities {
-    pub fn of(meta: &Metadata) -> Abilities {
+impl Capabilities {
+    pub fn of(meta: &Metadata) -> Capabilities {
         let on = meta.action("on");
-        Abilities {
+        Capabilities {
             list: meta.action("list").is_some(),
             status: meta.action("status").is_some(),
             reboot: meta.action("reboot").is_some(),
@@ -81,7 +81,7 @@ pub struct FenceCall {
     pub alias: Option<String>,
     /// The device's parameters.
     pub params: BTreeMap<String, String>,
-    pub abilities: Abilities,
+    pub capabilities: Capabilities,
 }
 
 impl FenceCall {
@@ -99,14 +99,14 @@ impl FenceCall {
         let mut host_argument = None;
         if let Some(target) = self.target.as_deref() {
             line("nodename", target);
-            if let (true, Some(nodeid)) = (self.abilities.nodeid, self.nodeid) {
+            if let (true, Some(nodeid)) = (self.capabilities.nodeid, self.nodeid) {
                 line("nodeid", &nodeid.to_string());
             }
             let chosen = self.params.get("pcmk_host_argument").map(String::as_str);
             let name = match chosen {
                 Some("none") => None,
                 Some(name) => Some(name),
-                None if self.abilities.plug && !self.abilities.port => Some("plug"),
+                None if self.capabilities.plug && !self.capabilities.port => Some("plug"),
                 None => Some("port"),
             };
             if let Some(name) = name {
@@ -221,15 +221,15 @@ pub fn host_map(text: &str) -> BTreeMap<String, String> {
 }
 
 /// Derives the outcome of a fence agent's run.
-pub fn judge(ended: &Ended, stderr: &str) -> Outcome {
+pub fn outcome_of(ended: &Ended, stderr: &str) -> Outcome {
     let printed = stderr.to_ascii_lowercase();
     match ended {
         Ended::Exited(0) => Outcome::new(0, ExecStatus::Done),
         Ended::TimedOut => {
-            Outcome::new(1, ExecStatus::Timeout).because("Fence agent did not complete in time")
+            Outcome::new(1, ExecStatus::Timeout).with_reason("Fence agent did not complete in time")
         }
         Ended::Exited(_) if printed.contains("timed out") || printed.contains("timeout") => {
-            Outcome::new(1, ExecStatus::Timeout).because("Fence agent reported a timeout")
+            Outcome::new(1, ExecStatus::Timeout).with_reason("Fence agent reported a timeout")
         }
         Ended::Exited(_)
             if printed.contains("unrecognised action")
@@ -237,21 +237,21 @@ pub fn judge(ended: &Ended, stderr: &str) -> Outcome {
                 || printed.contains("unsupported action") =>
         {
             Outcome::new(1, ExecStatus::NotSupported)
-                .because("Fence agent does not support the action")
+                .with_reason("Fence agent does not support the action")
         }
         Ended::Exited(code) => {
             // The exit code itself matters for `status` (2 = off).
             let outcome = Outcome::new(*code, ExecStatus::Error);
             match stderr.lines().rev().find(|line| !line.trim().is_empty()) {
-                Some(line) => outcome.because(line.trim()),
-                None => outcome.because("Fence agent did not complete successfully"),
+                Some(line) => outcome.with_reason(line.trim()),
+                None => outcome.with_reason("Fence agent did not complete successfully"),
             }
         }
         Ended::Signaled(_) => {
-            Outcome::new(1, ExecStatus::Error).because("Fence agent was killed by a signal")
+            Outcome::new(1, ExecStatus::Error).with_reason("Fence agent was killed by a signal")
         }
-        Ended::Unstartable { path, errno } => Outcome::new(5, ExecStatus::NotInstalled)
-            .because(format!("{path}: {}", crate::judge::error_text(*errno))),
+        Ended::StartFailed { path, errno } => Outcome::new(5, ExecStatus::NotInstalled)
+            .with_reason(format!("{path}: {}", crate::judge::error_text(*errno))),
         Ended::NoSecrets(why) => crate::judge::no_secrets(why),
     }
 }
@@ -276,7 +276,12 @@ mod tests {
             nodeid: Some(2),
             alias: None,
             params,
-            abilities: Abilities { plug: true, port: true, nodeid: true, ..Abilities::default() },
+            capabilities: Capabilities {
+                plug: true,
+                port: true,
+                nodeid: true,
+                ..Capabilities::default()
+            },
         };
         assert_eq!(
             call.input(),

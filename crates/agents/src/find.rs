@@ -13,7 +13,7 @@ use crate::class::{AgentName, Class};
 
 /// The directories to search for agents.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Places {
+pub struct AgentDirs {
     /// `OCF_ROOT`.
     pub ocf_root: PathBuf,
     /// Directories with a sub-directory for each OCF provider; the first hit wins.
@@ -30,13 +30,13 @@ pub struct Places {
     pub plugins: Vec<PathBuf>,
 }
 
-impl Places {
+impl AgentDirs {
     /// This host's directories. `OCF_ROOT` and `OCF_RA_PATH` override the defaults.
-    pub fn system() -> Places {
+    pub fn system() -> AgentDirs {
         let root = std::env::var("OCF_ROOT").ok().filter(|root| root.starts_with('/'));
-        let mut places = Places::under(paths::root());
+        let mut places = AgentDirs::under(paths::root());
         if paths::is_moved() {
-            places.share(Places::under(Path::new("/")));
+            places.share(AgentDirs::under(Path::new("/")));
         }
         places.has_systemd = is_booted_with_systemd();
         if let Some(root) = root {
@@ -55,7 +55,7 @@ impl Places {
 
     /// Makes the real machine's agents available to a simulated host with its own root directory.
     /// Init scripts and units are not shared.
-    fn share(&mut self, machine: Places) {
+    fn share(&mut self, machine: AgentDirs) {
         if !self.ocf_root.is_dir() {
             self.ocf_root = machine.ocf_root;
         }
@@ -65,9 +65,9 @@ impl Places {
     }
 
     /// The default directories below `root`.
-    pub fn under(root: &Path) -> Places {
+    pub fn under(root: &Path) -> AgentDirs {
         let at = |path: &str| root.join(path);
-        Places {
+        AgentDirs {
             ocf_root: at("usr/lib/ocf"),
             ocf: vec![at("usr/lib/ocf/resource.d")],
             init: at("etc/init.d"),
@@ -278,7 +278,7 @@ mod tests {
     #[test]
     fn agents_are_listed_and_resolved() {
         let root = std::env::temp_dir().join(format!("agents-find-{}", std::process::id()));
-        let places = Places::under(&root);
+        let places = AgentDirs::under(&root);
         for (path, mode) in [
             ("usr/lib/ocf/resource.d/a/X", 0o755),
             ("usr/lib/ocf/resource.d/b/X", 0o755),

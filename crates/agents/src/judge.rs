@@ -123,7 +123,7 @@ pub enum Ended {
     /// It was killed after its timeout.
     TimedOut,
     /// It could not be started.
-    Unstartable {
+    StartFailed {
         /// The program or file.
         path: String,
         errno: i32,
@@ -165,7 +165,7 @@ impl Outcome {
 
     /// Sets the exit reason.
     #[must_use]
-    pub fn because(mut self, reason: impl Into<String>) -> Outcome {
+    pub fn with_reason(mut self, reason: impl Into<String>) -> Outcome {
         self.reason = Some(reason.into());
         self
     }
@@ -189,7 +189,7 @@ pub fn exit_reason(stderr: &str) -> Option<String> {
 }
 
 /// Formats a duration as upstream does: `20s`, `1m30s`, `1h`, `0.500s`, `1d2h`.
-pub fn readable(span: Duration) -> String {
+pub fn format_duration(span: Duration) -> String {
     let ms = span.as_millis();
     let (days, hours, minutes) = (ms / 86_400_000, ms / 3_600_000 % 24, ms / 60_000 % 60);
     let (seconds, rest) = (ms / 1000 % 60, ms % 1000);
@@ -208,14 +208,15 @@ pub fn readable(span: Duration) -> String {
 }
 
 /// Derives the outcome of an action. `timeout` is used only in the exit reason.
-pub fn judge(rules: Rules, ended: &Ended, stderr: &str, timeout: Duration) -> Outcome {
+pub fn outcome_of(rules: Rules, ended: &Ended, stderr: &str, timeout: Duration) -> Outcome {
     match ended {
         Ended::Exited(code) => exited(rules, *code, stderr),
         Ended::Signaled(signal) => Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Error)
-            .because(format!("Resource agent interrupted by {} signal", signal_name(*signal))),
-        Ended::TimedOut => Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Timeout)
-            .because(format!("Resource agent did not complete within {}", readable(timeout))),
-        Ended::Unstartable { path, errno } => unstartable(path, *errno),
+            .with_reason(format!("Resource agent interrupted by {} signal", signal_name(*signal))),
+        Ended::TimedOut => Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Timeout).with_reason(
+            format!("Resource agent did not complete within {}", format_duration(timeout)),
+        ),
+        Ended::StartFailed { path, errno } => unstartable(path, *errno),
         Ended::NoSecrets(why) => no_secrets(why),
     }
 }
@@ -237,7 +238,7 @@ fn exited(rules: Rules, code: i32, stderr: &str) -> Outcome {
             151 => ocf::INSUFFICIENT_PRIV,
             _ => ocf::UNKNOWN_ERROR,
         },
-        Rules::Systemd => return crate::systemd::judge(code, exit_reason(stderr)),
+        Rules::Systemd => return crate::systemd::outcome_of(code, exit_reason(stderr)),
         Rules::Plain => {
             if code == 0 {
                 ocf::OK
@@ -255,7 +256,7 @@ fn exited(rules: Rules, code: i32, stderr: &str) -> Outcome {
 
 /// The outcome of an action that was not run because a secret is unavailable.
 pub(crate) fn no_secrets(why: &str) -> Outcome {
-    Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::NoSecrets).because(why)
+    Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::NoSecrets).with_reason(why)
 }
 
 fn unstartable(path: &str, errno: i32) -> Outcome {
@@ -269,7 +270,7 @@ fn unstartable(path: &str, errno: i32) -> Outcome {
     } else {
         Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Error)
     };
-    outcome.because(reason)
+    outcome.with_reason(reason)
 }
 
 /// The `strerror` text, without Rust's "(os error N)" suffix.
@@ -325,21 +326,21 @@ mod tests {
             (Rules::LsbStatus, 150, 5),
             (Rules::Plain, 3, 1),
         ] {
-            let outcome = judge(rules, &Ended::Exited(code), "", Duration::ZERO);
+            let outcome = outcome_of(rules, &Ended::Exited(code), "", Duration::ZERO);
             assert_eq!((outcome.rc, outcome.status), (want, ExecStatus::Done), "{rules:?} {code}");
         }
     }
 
     #[test]
     fn timeouts_signals_and_start_failures_have_reasons() {
-        let late = judge(Rules::Ocf, &Ended::TimedOut, "", Duration::from_secs(20));
+        let late = outcome_of(Rules::Ocf, &Ended::TimedOut, "", Duration::from_secs(20));
         assert_eq!(late.status, ExecStatus::Timeout);
         assert_eq!(late.reason.as_deref(), Some("Resource agent did not complete within 20s"));
-        let killed = judge(Rules::Ocf, &Ended::Signaled(9), "", Duration::ZERO);
+        let killed = outcome_of(Rules::Ocf, &Ended::Signaled(9), "", Duration::ZERO);
         assert_eq!((killed.rc, killed.status), (1, ExecStatus::Error));
         assert_eq!(killed.reason.as_deref(), Some("Resource agent interrupted by Killed signal"));
-        let gone = Ended::Unstartable { path: "/x".into(), errno: 2 };
-        let gone = judge(Rules::Ocf, &gone, "", Duration::ZERO);
+        let gone = Ended::StartFailed { path: "/x".into(), errno: 2 };
+        let gone = outcome_of(Rules::Ocf, &gone, "", Duration::ZERO);
         assert_eq!((gone.rc, gone.status), (5, ExecStatus::NotInstalled));
         assert_eq!(gone.reason.as_deref(), Some("/x: No such file or directory"));
     }
@@ -360,7 +361,7 @@ mod tests {
         for (ms, want) in
             [(0, "0s"), (20_000, "20s"), (90_000, "1m30s"), (3_600_000, "1h"), (500, "0.500s")]
         {
-            assert_eq!(readable(Duration::from_millis(ms)), want);
+            assert_eq!(format_duration(Duration::from_millis(ms)), want);
         }
     }
 }

@@ -27,6 +27,6 @@ pub mod unit;
 
 pub use call::{Call, Plan};
 pub use class::{AgentName, Class};
-pub use find::Places;
+pub use find::AgentDirs;
 pub use judge::{Ended, ExecStatus, Outcome};
 pub use meta::Metadata;

@@ -22,15 +22,15 @@ const HEADER: usize = 16;
 
 /// What to do with the object that a message describes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Deed {
+pub enum Operation {
     /// List all objects of this kind.
     List,
     /// Change or remove an existing object.
     Change,
     /// Create the object, which may already exist.
-    Make,
+    Create,
     /// Create the object, and fail if it exists.
-    MakeNew,
+    CreateNew,
 }
 
 /// A message under construction.
@@ -41,12 +41,12 @@ pub struct Message {
 
 impl Message {
     /// Starts a message of type `kind` (`RTM_…`) with its fixed header.
-    pub fn new(kind: u16, operation: Deed, fixed: &[u8]) -> Message {
+    pub fn new(kind: u16, operation: Operation, fixed: &[u8]) -> Message {
         let flags = match operation {
-            Deed::List => NLM_F_DUMP,
-            Deed::Change => NLM_F_ACK,
-            Deed::Make => NLM_F_ACK | NLM_F_CREATE,
-            Deed::MakeNew => NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL,
+            Operation::List => NLM_F_DUMP,
+            Operation::Change => NLM_F_ACK,
+            Operation::Create => NLM_F_ACK | NLM_F_CREATE,
+            Operation::CreateNew => NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL,
         };
         let mut bytes = vec![0; HEADER];
         bytes[4..6].copy_from_slice(&kind.to_ne_bytes());
@@ -193,7 +193,7 @@ mod tests {
 
     #[test]
     fn attributes_nest_and_are_aligned() {
-        let mut message = Message::new(16, Deed::MakeNew, &[1, 2, 3, 4]);
+        let mut message = Message::new(16, Operation::CreateNew, &[1, 2, 3, 4]);
         message.text(3, "ab");
         message.nest(18, |inner| {
             inner.attribute(1, &[9]);

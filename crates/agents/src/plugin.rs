@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use crate::call::Command;
 use crate::fence::{FenceCall, metadata_command};
-use crate::find::{Places, is_executable};
+use crate::find::{AgentDirs, is_executable};
 use crate::judge::Ended;
 
 /// How long the `stonith` command may take to list its plugins.
@@ -45,7 +45,7 @@ impl FenceProgram {
     }
 
     /// The command that prints the capabilities. All plugins have those of `fence_legacy`.
-    pub fn lesson(&self) -> Command {
+    pub fn metadata_command(&self) -> Command {
         match self {
             FenceProgram::Agent(program) | FenceProgram::Plugin { legacy: program, .. } => {
                 metadata_command(program)
@@ -54,7 +54,7 @@ impl FenceProgram {
     }
 }
 
-impl Places {
+impl AgentDirs {
     /// Finds the program for a fence agent; `None` if it is not installed.
     pub fn fence_program(&self, kind: &str) -> Option<FenceProgram> {
         if let Some(agent) = self.fence_agent(kind) {
@@ -196,7 +196,7 @@ Its hosts</longdesc>
 
     fn plugins_are_agents(libraries: &str) {
         let root = std::env::temp_dir().join(format!("agents-plugin-{}", std::process::id()));
-        let places = Places::under(&root);
+        let places = AgentDirs::under(&root);
         assert_eq!(places.fence_program("null"), None);
         let script = format!(
             "#!/bin/sh\ncase \"$*\" in *-L) echo external/ssh; echo null;; *'-t null -m') cat <<'X'\n{PRINTED}X\n;; *) exit 1;; esac\n"

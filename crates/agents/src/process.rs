@@ -45,7 +45,7 @@ pub struct Finished {
 impl Process {
     /// Starts a command. The error names the file that could not be run.
     pub fn start(command: &Command) -> Result<Process, Ended> {
-        let failed = |error: std::io::Error| Ended::Unstartable {
+        let failed = |error: std::io::Error| Ended::StartFailed {
             path: command.program.to_string_lossy().into_owned(),
             errno: error.raw_os_error().unwrap_or(Errno::INVAL.raw_os_error()),
         };

@@ -8,7 +8,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use crate::call::{Call, Command, Plan, Step};
 use crate::class::{AgentName, Class};
-use crate::find::Places;
+use crate::find::AgentDirs;
 use crate::judge::{Ended, ExecStatus, Outcome, error_text, ocf};
 use crate::meta::{Metadata, MetadataError};
 use crate::plugin::FenceProgram;
@@ -24,12 +24,12 @@ pub struct RunResult {
 }
 
 /// Runs a call until it completes or times out.
-pub fn call(call: &Call, places: &Places) -> RunResult {
+pub fn call(call: &Call, places: &AgentDirs) -> RunResult {
     call_with(call, places, &[])
 }
 
 /// Like [`call`], with additional variables in the agent's environment.
-pub fn call_with(call: &Call, places: &Places, env: &[(&str, &str)]) -> RunResult {
+pub fn call_with(call: &Call, places: &AgentDirs, env: &[(&str, &str)]) -> RunResult {
     let plan = call.plan(places);
     let steps = match &plan {
         Plan::Done(outcome) => {
@@ -61,7 +61,7 @@ pub fn call_with(call: &Call, places: &Places, env: &[(&str, &str)]) -> RunResul
             }
         }
     }
-    let outcome = plan.judge(&last.ended, &last.stderr, call.timeout);
+    let outcome = plan.outcome_of(&last.ended, &last.stderr, call.timeout);
     RunResult { outcome, stdout: last.stdout, stderr: last.stderr }
 }
 
@@ -89,7 +89,7 @@ pub fn file_step(step: &Step) -> Result<(), Outcome> {
     result.map_err(|error| {
         let text = error.raw_os_error().map_or_else(|| error.to_string(), error_text);
         Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Error)
-            .because(format!("{}: {text}", path.display()))
+            .with_reason(format!("{}: {text}", path.display()))
     })
 }
 
@@ -156,7 +156,7 @@ fn is_truncated(output: &str) -> bool {
 }
 
 /// The metadata text of an agent, as tools print it.
-pub fn metadata_text(agent: &AgentName, places: &Places) -> Result<String, FetchError> {
+pub fn metadata_text(agent: &AgentName, places: &AgentDirs) -> Result<String, FetchError> {
     let agent = places.resolve(agent);
     if !places.exists(&agent) {
         return Err(FetchError::NotFound(agent));
@@ -225,7 +225,7 @@ pub fn metadata_text(agent: &AgentName, places: &Places) -> Result<String, Fetch
 }
 
 /// Fetches and parses an agent's metadata.
-pub fn metadata(agent: &AgentName, places: &Places) -> Result<Metadata, FetchError> {
+pub fn metadata(agent: &AgentName, places: &AgentDirs) -> Result<Metadata, FetchError> {
     let text = metadata_text(agent, places)?;
     Metadata::parse(&text).map_err(|source| FetchError::Unreadable { agent: agent.clone(), source })
 }
@@ -246,7 +246,7 @@ mod tests {
         let killed = command(&shell("kill -9 $$"), Duration::from_secs(10));
         assert_eq!(killed.ended, Ended::Signaled(9));
         let missing = command(&Command::new("/no/such", &[]), Duration::from_secs(1));
-        assert_eq!(missing.ended, Ended::Unstartable { path: "/no/such".into(), errno: 2 });
+        assert_eq!(missing.ended, Ended::StartFailed { path: "/no/such".into(), errno: 2 });
     }
 
     #[test]

@@ -158,6 +158,6 @@ mod tests {
     fn a_missing_program_is_an_error() {
         let finished = run(&Command::new("/no/such", &[]), Duration::from_secs(20));
         let errno = Errno::ENOENT as i32;
-        assert_eq!(finished.ended, Ended::Unstartable { path: "/no/such".into(), errno });
+        assert_eq!(finished.ended, Ended::StartFailed { path: "/no/such".into(), errno });
     }
 }

@@ -49,7 +49,7 @@ pub fn helper() -> PathBuf {
 }
 
 /// Interprets an exit status of [`crate::unit`].
-pub fn judge(code: i32, reason: Option<String>) -> Outcome {
+pub fn outcome_of(code: i32, reason: Option<String>) -> Outcome {
     let (rc, status) = match code {
         ocf::OK | ocf::UNKNOWN_ERROR | ocf::UNIMPLEMENTED | ocf::NOT_RUNNING => {
             (code, ExecStatus::Done)
@@ -110,7 +110,7 @@ mod tests {
             (unit::NO_BUS, 1, ExecStatus::Error),
             (101, 1, ExecStatus::Error),
         ] {
-            let outcome = judge(code, Some("why".into()));
+            let outcome = outcome_of(code, Some("why".into()));
             assert_eq!((outcome.rc, outcome.status), (rc, status), "{code}");
             assert_eq!(outcome.reason.as_deref(), Some("why"));
         }

@@ -1,7 +1,7 @@
 //! Finds installed resource agents and formats their metadata.
 
 use agents::class::{AgentName, Class};
-use agents::find::Places;
+use agents::find::AgentDirs;
 use agents::meta::{Metadata, Parameter};
 use cib::settings::{CLUSTER, Daemon, FENCING, Setting};
 
@@ -11,17 +11,17 @@ use crate::grammar::World;
 /// The agents installed on this host.
 #[derive(Debug, Clone)]
 pub struct InstalledAgents {
-    places: Places,
+    places: AgentDirs,
 }
 
 impl InstalledAgents {
     /// Uses the system's default agent directories.
     pub fn system() -> InstalledAgents {
-        InstalledAgents { places: Places::system() }
+        InstalledAgents { places: AgentDirs::system() }
     }
 
     /// The directories that are searched.
-    pub fn places(&self) -> &Places {
+    pub fn places(&self) -> &AgentDirs {
         &self.places
     }
 

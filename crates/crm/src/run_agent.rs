@@ -7,7 +7,7 @@ use std::time::Duration;
 use admin::source::CibLocation;
 use agents::call::Call;
 use agents::class::{AgentName, Class};
-use agents::find::Places;
+use agents::find::AgentDirs;
 use status::{View, clock};
 use xml::Element;
 
@@ -48,7 +48,7 @@ pub(crate) fn primitive(
 }
 
 /// Runs an action locally, prints the agent's output and returns its exit status.
-pub(crate) fn run(primitive: &Primitive, action: &str, places: &Places) -> i32 {
+pub(crate) fn run(primitive: &Primitive, action: &str, places: &AgentDirs) -> i32 {
     let mut params = primitive.parameters.clone();
     params.insert("crm_feature_set".into(), admin::source::FEATURE_SET.into());
     params.insert("CRM_meta_timeout".into(), TIMEOUT.as_millis().to_string());

@@ -7,7 +7,7 @@ use std::io;
 use std::net::Ipv4Addr;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd};
 
-use agents::netlink::{self, Deed, Message};
+use agents::netlink::{self, Message, Operation};
 
 const RTM_NEWLINK: u16 = 16;
 const RTM_DELLINK: u16 = 17;
@@ -36,7 +36,7 @@ const IFF_UP: u32 = 1;
 pub struct Netlink(netlink::Netlink);
 
 /// A message about a link: `struct ifinfomsg`.
-fn link(kind: u16, action: Deed, index: u32, flags: u32, change: u32) -> Message {
+fn link(kind: u16, action: Operation, index: u32, flags: u32, change: u32) -> Message {
     let mut fixed = [0; 16];
     for (at, number) in [(4, index), (8, flags), (12, change)] {
         fixed[at..at + 4].copy_from_slice(&number.to_ne_bytes());
@@ -57,7 +57,7 @@ impl Netlink {
     /// Creates a bridge and brings it up. Disables forwarding delay, spanning tree and multicast
     /// snooping (which blocks multicast if there is no querier).
     pub fn add_bridge(&mut self, name: &str) -> io::Result<()> {
-        let mut message = link(RTM_NEWLINK, Deed::MakeNew, 0, IFF_UP, IFF_UP);
+        let mut message = link(RTM_NEWLINK, Operation::CreateNew, 0, IFF_UP, IFF_UP);
         message.text(IFLA_IFNAME, name);
         message.nest(IFLA_LINKINFO, |info| {
             info.text(IFLA_INFO_KIND, "bridge");
@@ -79,7 +79,7 @@ impl Netlink {
         mac: [u8; 6],
         there: BorrowedFd<'_>,
     ) -> io::Result<()> {
-        let mut message = link(RTM_NEWLINK, Deed::MakeNew, 0, IFF_UP, IFF_UP);
+        let mut message = link(RTM_NEWLINK, Operation::CreateNew, 0, IFF_UP, IFF_UP);
         message.text(IFLA_IFNAME, name);
         message.nest(IFLA_LINKINFO, |info| {
             info.text(IFLA_INFO_KIND, "veth");
@@ -97,26 +97,26 @@ impl Netlink {
 
     /// Plugs an interface into a bridge.
     pub fn set_master(&mut self, index: u32, bridge: u32) -> io::Result<()> {
-        let mut message = link(RTM_SETLINK, Deed::Change, index, 0, 0);
+        let mut message = link(RTM_SETLINK, Operation::Change, index, 0, 0);
         message.attribute(IFLA_MASTER, &bridge.to_ne_bytes());
         self.send(message)
     }
 
     /// Deletes an interface and its veth peer.
     pub fn remove(&mut self, index: u32) -> io::Result<()> {
-        self.send(link(RTM_DELLINK, Deed::Change, index, 0, 0))
+        self.send(link(RTM_DELLINK, Operation::Change, index, 0, 0))
     }
 
     /// Takes an interface up or down.
     pub fn set_up(&mut self, index: u32, up: bool) -> io::Result<()> {
-        self.send(link(RTM_NEWLINK, Deed::Change, index, u32::from(up), IFF_UP))
+        self.send(link(RTM_NEWLINK, Operation::Change, index, u32::from(up), IFF_UP))
     }
 
     pub fn add_address(&mut self, index: u32, address: Ipv4Addr, prefix: u8) -> io::Result<()> {
         // struct ifaddrmsg: family, prefix length, flags, scope, interface
         let [a, b, c, d] = index.to_ne_bytes();
         let fixed = [2, prefix, 0, 0, a, b, c, d];
-        let mut message = Message::new(RTM_NEWADDR, Deed::MakeNew, &fixed);
+        let mut message = Message::new(RTM_NEWADDR, Operation::CreateNew, &fixed);
         let mask = u32::MAX.checked_shl(32 - u32::from(prefix)).unwrap_or(0);
         let broadcast = Ipv4Addr::from(u32::from(address) | !mask);
         message.attribute(IFA_LOCAL, &address.octets());
@@ -128,7 +128,7 @@ impl Netlink {
     pub fn add_default_route(&mut self, gateway: Ipv4Addr) -> io::Result<()> {
         // struct rtmsg: family, lengths, tos, table main, protocol static, scope universe, unicast
         let fixed = [2, 0, 0, 0, 254, 4, 0, 1, 0, 0, 0, 0];
-        let mut message = Message::new(RTM_NEWROUTE, Deed::Make, &fixed);
+        let mut message = Message::new(RTM_NEWROUTE, Operation::Create, &fixed);
         message.attribute(RTA_GATEWAY, &gateway.octets());
         self.send(message)
     }

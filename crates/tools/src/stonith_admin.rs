@@ -7,7 +7,7 @@ mod register;
 
 use agents::class::{AgentName, Class};
 use agents::fence::FenceCall;
-use agents::find::Places;
+use agents::find::AgentDirs;
 use agents::judge::Ended;
 use agents::plugin::FenceProgram;
 use base::CrmExit;
@@ -261,7 +261,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     let timeout = u32::try_from(seconds(parsed, "timeout", 120)?).unwrap_or(120);
     match command.name {
         "list-installed" => {
-            let names = Places::system().agents(Class::Stonith, None);
+            let names = AgentDirs::system().agents(Class::Stonith, None);
             return Ok(list(out, &names, Kind::Installed));
         }
         "metadata" => return metadata(parsed, out),
@@ -316,7 +316,7 @@ fn validate(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
         return Err(usage_error("Please specify an agent to query using -a,--agent [value]"));
     };
     let params = register::parameters(parsed)?;
-    let (code, stderr) = match Places::system().fence_program(agent) {
+    let (code, stderr) = match AgentDirs::system().fence_program(agent) {
         Some(FenceProgram::Plugin { .. }) => {
             out.err("Cannot validate Linux-HA fence agents: Operation not supported (95)");
             (-95, String::new())
@@ -389,7 +389,7 @@ fn metadata(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
         return Err(usage_error("Please specify an agent to query using -a,--agent [value]"));
     };
     let name = AgentName::new(Class::Stonith, None, agent);
-    match agents::run::metadata_text(&name, &Places::system()) {
+    match agents::run::metadata_text(&name, &AgentDirs::system()) {
         Ok(text) => {
             out.line(text.trim_end_matches('\n'));
             out.xml(|| {
@@ -397,7 +397,7 @@ fn metadata(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
             });
             Ok(CrmExit::Ok)
         }
-        Err(error) if Places::system().fence_program(agent).is_some() => {
+        Err(error) if AgentDirs::system().fence_program(agent).is_some() => {
             out.err(&format!("Can't get fence agent meta-data: {error}"));
             Err(Fail::silent(CrmExit::Error))
         }

@@ -5,7 +5,7 @@
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use crate::netlink::{Deed, Message, Netlink, attributes, u32_at};
+use crate::netlink::{Message, Netlink, Operation, attributes, u32_at};
 
 const RTM_NEWADDR: u16 = 20;
 const RTM_DELADDR: u16 = 21;
@@ -64,21 +64,21 @@ impl Rtnetlink {
     }
 
     pub(super) fn interfaces(&mut self) -> io::Result<Vec<Interface>> {
-        let answers = self.0.request(Message::new(RTM_GETLINK, Deed::List, &[0; 16]))?;
+        let answers = self.0.request(Message::new(RTM_GETLINK, Operation::List, &[0; 16]))?;
         Ok(answers.iter().filter_map(|(kind, body)| link(*kind, body)).collect())
     }
 
     pub(super) fn addresses(&mut self) -> io::Result<Vec<Address>> {
-        let answers = self.0.request(Message::new(RTM_GETADDR, Deed::List, &[0; 8]))?;
+        let answers = self.0.request(Message::new(RTM_GETADDR, Operation::List, &[0; 8]))?;
         Ok(answers.iter().filter_map(|(kind, body)| address(*kind, body)).collect())
     }
 
     pub(super) fn add(&mut self, address: &Address, label: Option<&str>) -> io::Result<()> {
-        self.0.request(address_message(RTM_NEWADDR, Deed::MakeNew, address, label)).map(drop)
+        self.0.request(address_message(RTM_NEWADDR, Operation::CreateNew, address, label)).map(drop)
     }
 
     pub(super) fn remove(&mut self, address: &Address) -> io::Result<()> {
-        self.0.request(address_message(RTM_DELADDR, Deed::Change, address, None)).map(drop)
+        self.0.request(address_message(RTM_DELADDR, Operation::Change, address, None)).map(drop)
     }
 }
 
@@ -121,7 +121,12 @@ fn address(kind: u16, body: &[u8]) -> Option<Address> {
     Some(Address { interface: u32_at(body, 4)?, address, prefix: *body.get(1)? })
 }
 
-fn address_message(kind: u16, operation: Deed, address: &Address, label: Option<&str>) -> Message {
+fn address_message(
+    kind: u16,
+    operation: Operation,
+    address: &Address,
+    label: Option<&str>,
+) -> Message {
     let (family, bytes) = match address.address {
         IpAddr::V4(v4) => (AF_INET, v4.octets().to_vec()),
         IpAddr::V6(v6) => (AF_INET6, v6.octets().to_vec()),

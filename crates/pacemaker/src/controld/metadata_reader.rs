@@ -3,7 +3,7 @@
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::sync::mpsc::{Receiver, Sender, channel};
 
-use agents::{AgentName, Places};
+use agents::{AgentDirs, AgentName};
 
 struct Job {
     key: String,
@@ -25,7 +25,7 @@ impl MetadataReader {
         let (jobs, todo) = channel::<Job>();
         let (finished, done) = channel();
         std::thread::Builder::new().name("metadata".to_owned()).spawn(move || {
-            let places = Places::system();
+            let places = AgentDirs::system();
             while let Ok(job) = todo.recv() {
                 let text = agents::run::metadata_text(&job.agent, &places)
                     .inspect_err(|error| base::debug!("Meta-data of {}: {error}", job.key))

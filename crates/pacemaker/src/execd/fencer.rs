@@ -242,7 +242,7 @@ fn encode(id: i32, flags: u32, message: &Element) -> io::Result<Vec<u8>> {
 /// The outcome of an action when the fencer cannot be reached.
 pub fn not_connected(error: &io::Error) -> Outcome {
     Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::NotConnected)
-        .because(format!("Could not reach the fencer: {error}"))
+        .with_reason(format!("Could not reach the fencer: {error}"))
 }
 
 /// Converts a fencer reply into the outcome of an action.

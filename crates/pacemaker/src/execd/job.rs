@@ -8,7 +8,7 @@ use agents::call::Step;
 use agents::judge::{Ended, ExecStatus, Outcome};
 use agents::process::{Finished, Process};
 use agents::run::file_step;
-use agents::{Call, Places, Plan};
+use agents::{AgentDirs, Call, Plan};
 
 /// How a job ended.
 #[derive(Debug)]
@@ -34,7 +34,7 @@ pub struct Job {
 
 impl Job {
     /// Plans a call. Nothing runs before the first [`advance`](Self::advance).
-    pub fn new(call: &Call, places: &Places) -> Job {
+    pub fn new(call: &Call, places: &AgentDirs) -> Job {
         Job::of_plan(call.plan(places), call.timeout)
     }
 
@@ -97,11 +97,11 @@ impl Job {
         let finished = self.main_result.take();
         let outcome = match (self.failed.take(), &finished) {
             (Some(outcome), _) => outcome,
-            (None, _) if self.killed => self.plan.judge(&Ended::TimedOut, "", self.timeout),
+            (None, _) if self.killed => self.plan.outcome_of(&Ended::TimedOut, "", self.timeout),
             (None, Some(finished)) => {
-                self.plan.judge(&finished.ended, &finished.stderr, self.timeout)
+                self.plan.outcome_of(&finished.ended, &finished.stderr, self.timeout)
             }
-            (None, None) => Outcome::new(1, ExecStatus::Error).because("nothing was run"),
+            (None, None) => Outcome::new(1, ExecStatus::Error).with_reason("nothing was run"),
         };
         let (stdout, stderr) =
             finished.map(|finished| (finished.stdout, finished.stderr)).unwrap_or_default();

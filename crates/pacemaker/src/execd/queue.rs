@@ -109,7 +109,7 @@ impl Core {
         }
         let outcome = match outcome.status {
             ExecStatus::Pending => Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Timeout)
-                .because("Resource did not reach a stable state in time"),
+                .with_reason("Resource did not reach a stable state in time"),
             _ => outcome,
         };
         let cancelled = cmd.cancelled;
@@ -226,7 +226,7 @@ fn probe_outcome(device: DeviceState) -> Outcome {
         DeviceState::Inactive => Outcome::new(ocf::NOT_RUNNING, ExecStatus::Done),
         DeviceState::Active => Outcome::new(ocf::OK, ExecStatus::Done),
         DeviceState::Unknown => Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::NotConnected)
-            .because("Lost connection to fencer"),
+            .with_reason("Lost connection to fencer"),
     }
 }
 

@@ -10,7 +10,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use agents::call::{Command, Step};
 use agents::judge::{ExecStatus, Rules, ocf};
-use agents::{Call, Outcome, Places, Plan};
+use agents::{AgentDirs, Call, Outcome, Plan};
 use base::Now;
 use base::log::Priority;
 use base::{CrmExit, Time};
@@ -58,7 +58,7 @@ pub enum Output {
 pub struct Runner {
     lp: Loop,
     core: Core,
-    places: Places,
+    places: AgentDirs,
     jobs: BTreeMap<u64, Job>,
     /// Labels of jobs for the log: resource, action.
     labels: BTreeMap<u64, String>,
@@ -92,7 +92,7 @@ impl Runner {
         Ok(Runner {
             lp: Loop::new()?,
             core,
-            places: Places::system(),
+            places: AgentDirs::system(),
             jobs: BTreeMap::new(),
             labels: BTreeMap::new(),
             alert_deadlines: BTreeMap::new(),
@@ -181,7 +181,7 @@ impl Runner {
             if call.action != "stop" {
                 base::error!("{label}: {error}");
                 let outcome = Outcome::new(ocf::INVALID_PARAM, ExecStatus::Done)
-                    .because("Unable to load CIB secrets");
+                    .with_reason("Unable to load CIB secrets");
                 self.core.handle_input(now(), Input::Ended { job, outcome, output: String::new() });
                 return;
             }

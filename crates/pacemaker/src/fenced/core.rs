@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use agents::Outcome;
-use agents::fence::{Abilities, FenceCall};
+use agents::fence::{Capabilities, FenceCall};
 use agents::judge::Ended;
 use base::log::Priority;
 use base::{Now, Time};
@@ -64,7 +64,7 @@ pub enum Input<'a> {
     /// An agent's metadata was read, or could not be.
     MetadataRead {
         agent: String,
-        abilities: Option<Abilities>,
+        abilities: Option<Capabilities>,
     },
     /// The fencing configuration changed.
     Configured(Config),
@@ -140,7 +140,7 @@ pub struct Core {
     pub(super) pid: u32,
     pub(super) clients: BTreeMap<u64, Client>,
     pub(super) devices: BTreeMap<String, Device>,
-    pub(super) abilities: BTreeMap<String, Abilities>,
+    pub(super) abilities: BTreeMap<String, Capabilities>,
     pub(super) reading_metadata: BTreeSet<String>,
     /// Per agent: when to retry a failed metadata read, and the next retry delay.
     pub(super) metadata_retries: BTreeMap<String, (Time, Duration)>,

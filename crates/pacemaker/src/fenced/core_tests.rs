@@ -6,7 +6,7 @@ mod random;
 
 use std::collections::BTreeMap;
 
-use agents::fence::Abilities;
+use agents::fence::Capabilities;
 use agents::judge::Ended;
 use base::{Now, Time};
 use xml::Element;
@@ -17,7 +17,7 @@ fn at(seconds: u64) -> Now {
     Now { mono: Time::from_millis(seconds * 1000), epoch: 1_700_000_000 + seconds as i64 }
 }
 
-const ALL: Abilities = Abilities {
+const ALL: Capabilities = Capabilities {
     list: true,
     status: true,
     reboot: true,

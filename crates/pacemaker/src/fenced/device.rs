@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use agents::fence::{Abilities, host_map, targets};
+use agents::fence::{Capabilities, host_map, targets};
 use base::Time;
 use xml::Element;
 
@@ -48,7 +48,7 @@ pub struct Device {
     /// It is needed before a node may join (unfencing).
     pub provides_unfencing: bool,
     /// What the agent can do; `None` until its metadata was read.
-    pub abilities: Option<Abilities>,
+    pub abilities: Option<Capabilities>,
     /// Registered by a client.
     pub by_api: bool,
     /// Registered from the CIB.
@@ -200,16 +200,21 @@ impl Device {
 mod tests {
     use super::*;
 
-    fn device(params: &[(&str, &str)], abilities: Abilities) -> Device {
+    fn device(params: &[(&str, &str)], abilities: Capabilities) -> Device {
         let params = params.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
         Device { abilities: Some(abilities), ..Device::new("d", "fence_x", params) }
     }
 
     #[test]
     fn devices_know_their_targets() {
-        let all =
-            Abilities { list: true, status: true, reboot: true, on: true, ..Abilities::default() };
-        let none = Abilities::default();
+        let all = Capabilities {
+            list: true,
+            status: true,
+            reboot: true,
+            on: true,
+            ..Capabilities::default()
+        };
+        let none = Capabilities::default();
         let now = Time::from_millis(1000);
         for (params, abilities, target, action, want) in [
             (&[("pcmk_host_list", "a b")][..], all, "A", "off", Capability::Yes),
@@ -246,13 +251,15 @@ mod tests {
 
     #[test]
     fn limits_are_read() {
-        let of = |value: &str| device(&[("pcmk_action_limit", value)], Abilities::default());
+        let of = |value: &str| device(&[("pcmk_action_limit", value)], Capabilities::default());
         assert_eq!(of("3").action_limit(), Some(3));
         assert_eq!(of("0").action_limit(), Some(1));
         assert_eq!(of("-1").action_limit(), None);
         assert_eq!(of("x").action_limit(), Some(1));
-        let slow =
-            device(&[("pcmk_off_timeout", "90s"), ("pcmk_off_retries", "4")], Abilities::default());
+        let slow = device(
+            &[("pcmk_off_timeout", "90s"), ("pcmk_off_retries", "4")],
+            Capabilities::default(),
+        );
         assert_eq!(
             (slow.custom_timeout_s("off"), slow.tries("off"), slow.tries("on")),
             (Some(90), 4, 2)

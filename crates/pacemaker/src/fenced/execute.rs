@@ -231,7 +231,7 @@ impl Core {
             }
             if job.until <= now.mono {
                 let outcome = Outcome::new(1, ExecStatus::Error)
-                    .because("Timed out while the device was busy with other actions");
+                    .with_reason("Timed out while the device was busy with other actions");
                 if let Some(job) = self.jobs.remove(&number) {
                     self.job_done(now, job, &outcome, "");
                 }
@@ -252,7 +252,7 @@ impl Core {
                 nodeid,
                 alias,
                 params: device.params.clone(),
-                abilities: device.abilities.unwrap_or_default(),
+                capabilities: device.abilities.unwrap_or_default(),
             };
             let left = job.timeout.saturating_sub(now.mono.since(begun));
             let left = left.min(job.until.since(now.mono));
@@ -275,7 +275,7 @@ impl Core {
         stderr: &str,
     ) {
         let Some(mut job) = self.jobs.remove(&number) else { return };
-        let outcome = fence::judge(ended, stderr);
+        let outcome = fence::outcome_of(ended, stderr);
         let good = is_good(&outcome);
         for line in stderr.lines().filter(|line| !line.trim().is_empty()) {
             self.log(Priority::Warning, format!("{}[{number}] stderr: [ {line} ]", job.device));

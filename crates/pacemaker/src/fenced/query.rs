@@ -8,7 +8,7 @@
 
 use std::time::Duration;
 
-use agents::fence::{Abilities, host_map};
+use agents::fence::{Capabilities, host_map};
 use xml::Element;
 
 use super::device::Device;
@@ -56,7 +56,7 @@ pub enum TargetRelation {
 }
 
 /// Whether this node may execute `action` with the device.
-pub fn is_allowed(abilities: Abilities, action: &str, relation: TargetRelation) -> bool {
+pub fn is_allowed(abilities: Capabilities, action: &str, relation: TargetRelation) -> bool {
     if action == "on" && abilities.on_target {
         return relation != TargetRelation::Other;
     }
@@ -64,7 +64,7 @@ pub fn is_allowed(abilities: Abilities, action: &str, relation: TargetRelation) 
 }
 
 /// Whether this node may execute `action` or one of its phases.
-pub fn is_any_allowed(abilities: Abilities, action: &str, relation: TargetRelation) -> bool {
+pub fn is_any_allowed(abilities: Capabilities, action: &str, relation: TargetRelation) -> bool {
     match action {
         "reboot" => {
             ["reboot", "off", "on"].iter().any(|part| is_allowed(abilities, part, relation))
@@ -205,7 +205,7 @@ fn is_true(element: &Element, name: &str) -> bool {
 mod tests {
     use super::*;
 
-    const PLAIN: Abilities = Abilities {
+    const PLAIN: Capabilities = Capabilities {
         list: false,
         status: false,
         reboot: true,
@@ -217,7 +217,7 @@ mod tests {
         on_target: false,
     };
 
-    fn device(abilities: Abilities, params: &[(&str, &str)]) -> Device {
+    fn device(abilities: Capabilities, params: &[(&str, &str)]) -> Device {
         let params = params.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
         let mut device = Device::new("d", "fence_x", params);
         device.abilities = Some(abilities);
@@ -226,7 +226,7 @@ mod tests {
 
     #[test]
     fn permission_depends_on_action_and_target() {
-        let reserving = Abilities { on_target: true, automatic: true, ..PLAIN };
+        let reserving = Capabilities { on_target: true, automatic: true, ..PLAIN };
         for (abilities, action, other, allowed, forbidden) in [
             (PLAIN, "on", true, true, false),
             (PLAIN, "off", true, true, false),
@@ -251,7 +251,7 @@ mod tests {
 
     #[test]
     fn query_results_survive_a_round_trip() {
-        let reserving = Abilities { on_target: true, automatic: true, ..PLAIN };
+        let reserving = Capabilities { on_target: true, automatic: true, ..PLAIN };
         let params = [("pcmk_off_timeout", "300"), ("pcmk_delay_max", "7s")];
         let there = device(reserving, &params);
         let candidate = QueryResult::read(&describe(

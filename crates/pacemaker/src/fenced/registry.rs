@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use agents::Outcome;
-use agents::fence::Abilities;
+use agents::fence::Capabilities;
 use base::log::Priority;
 use xml::Element;
 
@@ -82,7 +82,7 @@ impl Core {
         &mut self,
         now: base::Now,
         agent: &str,
-        abilities: Option<Abilities>,
+        abilities: Option<Capabilities>,
     ) {
         self.reading_metadata.remove(agent);
         match abilities {

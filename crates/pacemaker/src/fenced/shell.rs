@@ -9,10 +9,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use agents::call::Command;
-use agents::fence::{Abilities, FenceCall};
+use agents::fence::{Capabilities, FenceCall};
 use agents::judge::Ended;
 use agents::process::Process;
-use agents::{Metadata, Places};
+use agents::{AgentDirs, Metadata};
 use base::log::Priority;
 use base::{CrmExit, Time};
 use pacemaker_client::cib::{self, Live};
@@ -58,7 +58,7 @@ struct Shell {
     wire: Wire,
     group: Group,
     core: Core,
-    places: Places,
+    places: AgentDirs,
     runs: BTreeMap<u64, Run>,
     last_metadata_run: u64,
     tickets: BTreeMap<u64, (u64, i32, u32)>,
@@ -117,7 +117,7 @@ fn run() -> io::Result<CrmExit> {
         wire,
         group,
         core: Core::new(&own, seed).with_pid(std::process::id()).with_incarnation(uuid()),
-        places: Places::system(),
+        places: AgentDirs::system(),
         runs: BTreeMap::new(),
         last_metadata_run: METADATA_RUNS,
         tickets: BTreeMap::new(),
@@ -327,7 +327,7 @@ impl Shell {
             (Ok(()), Some(program)) => self.run(job, &program.command(&call), timeout, None),
             (Ok(()), None) => {
                 let path = format!("/usr/sbin/{agent}");
-                let ended = Ended::Unstartable { path, errno: libc::ENOENT };
+                let ended = Ended::StartFailed { path, errno: libc::ENOENT };
                 self.ended(job, None, ended, String::new(), String::new());
             }
         }
@@ -338,7 +338,12 @@ impl Shell {
             return self.core.handle_input(now(), Input::MetadataRead { agent, abilities: None });
         };
         self.last_metadata_run += 1;
-        self.run(self.last_metadata_run, &program.lesson(), METADATA_TIMEOUT, Some(agent));
+        self.run(
+            self.last_metadata_run,
+            &program.metadata_command(),
+            METADATA_TIMEOUT,
+            Some(agent),
+        );
     }
 
     fn run(
@@ -389,7 +394,7 @@ impl Shell {
             Some(agent) => {
                 let good = ended == Ended::Exited(0);
                 let meta = if good { Metadata::parse(&stdout).ok() } else { None };
-                Input::MetadataRead { agent, abilities: meta.as_ref().map(Abilities::of) }
+                Input::MetadataRead { agent, abilities: meta.as_ref().map(Capabilities::of) }
             }
             None => Input::Ended { job: number, ended, stdout, stderr },
         };

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use agents::Outcome;
-use agents::fence::{Abilities, host_map, targets};
+use agents::fence::{Capabilities, host_map, targets};
 use agents::judge::ExecStatus;
 use base::Now;
 use base::log::Priority;
@@ -30,7 +30,7 @@ pub const DEVICE: &str = "watchdog";
 pub const AGENT: &str = "fence_watchdog";
 
 /// What the fencer's own device can do.
-const ABILITIES: Abilities = Abilities {
+const ABILITIES: Capabilities = Capabilities {
     list: true,
     status: false,
     reboot: true,

@@ -113,18 +113,18 @@ pub const fn done() -> Outcome {
 
 /// The result for an invalid request.
 pub fn invalid(rc: i32, reason: impl Into<String>) -> Outcome {
-    Outcome::new(rc, ExecStatus::Invalid).because(reason)
+    Outcome::new(rc, ExecStatus::Invalid).with_reason(reason)
 }
 
 /// The result for an operation whose originator was lost.
 pub fn lost_originator() -> Outcome {
     Outcome::new(1, ExecStatus::Error)
-        .because("Fencing was interrupted by the loss of its originator")
+        .with_reason("Fencing was interrupted by the loss of its originator")
 }
 
 /// The result when no device is capable.
 pub fn no_device(reason: impl Into<String>) -> Outcome {
-    Outcome::new(1, ExecStatus::NoFenceDevice).because(reason)
+    Outcome::new(1, ExecStatus::NoFenceDevice).with_reason(reason)
 }
 
 /// Builds a reply, copying the request's identifying attributes.
@@ -168,7 +168,7 @@ mod tests {
             done(),
             no_device("No such device"),
             invalid(76, "x"),
-            Outcome::new(1, ExecStatus::Timeout).because("late"),
+            Outcome::new(1, ExecStatus::Timeout).with_reason("late"),
         ] {
             let mut message = Element::new("x");
             put_outcome(&mut message, &outcome, Some("out"));

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use agents::fence::{Abilities, FenceCall, host_map};
+use agents::fence::{Capabilities, FenceCall, host_map};
 use agents::meta::Metadata;
 use base::value::parse_bool;
 use xml::Element;
@@ -106,11 +106,11 @@ impl Device {
     /// The agent calls that test the device without fencing: `monitor`, then `status` for each node
     /// if the agent supports it.
     pub fn test_calls(&self, meta: &Metadata) -> Vec<FenceCall> {
-        let abilities = Abilities::of(meta);
+        let abilities = Capabilities::of(meta);
         let call = |action: &str| FenceCall {
             action: action.into(),
             params: self.params.clone(),
-            abilities,
+            capabilities: abilities,
             ..FenceCall::default()
         };
         let mut test_calls = vec![call("monitor")];

@@ -8,8 +8,8 @@ use std::time::Duration;
 use admin::change;
 use admin::source::{CibLocation, OpenMode, Source};
 use agents::class::{AgentName, Class};
-use agents::fence::judge;
-use agents::find::Places;
+use agents::fence::outcome_of;
+use agents::find::AgentDirs;
 use agents::judge::Ended;
 use agents::run;
 use xml::Element;
@@ -84,7 +84,7 @@ pub fn add(
     progress: &dyn Fn(&str),
 ) -> Result<Added, String> {
     let mut device = Device::read(agent, words, nodes, name).map_err(|error| error.to_string())?;
-    let places = Places::system();
+    let places = AgentDirs::system();
     let program = places.fence_agent(agent).ok_or_else(|| {
         format!("fence agent {agent} is not installed; see `stonith_admin --list-installed`")
     })?;
@@ -112,7 +112,7 @@ pub fn add(
             ),
         };
         if !passed {
-            let reason = judge(&ran.ended, &ran.stderr).reason.unwrap_or_default();
+            let reason = outcome_of(&ran.ended, &ran.stderr).reason.unwrap_or_default();
             return Err(format!("{failure}: {reason}; nothing was changed"));
         }
         progress(&success);

@@ -13,7 +13,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use agents::fence::Abilities;
+use agents::fence::Capabilities;
 use agents::judge::Ended;
 use rand::RngExt;
 use rand::rngs::StdRng;
@@ -37,7 +37,7 @@ pub(super) struct AgentRun {
 }
 
 /// What all agents can do.
-pub(super) const ABILITIES: Abilities = Abilities {
+pub(super) const ABILITIES: Capabilities = Capabilities {
     list: true,
     status: true,
     reboot: true,

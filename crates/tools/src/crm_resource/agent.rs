@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use agents::call::Call;
 use agents::class::{AgentName, Class};
-use agents::find::Places;
+use agents::find::AgentDirs;
 use base::CrmExit;
 use base::options::Parsed;
 use cib::ResultCode;
@@ -32,13 +32,14 @@ fn list(out: &mut Out, tag: &str, item: &str, names: &[String]) -> CrmExit {
 
 /// `--list-standards`
 pub(super) fn standards(out: &mut Out) -> Result<CrmExit, Fail> {
-    let names: Vec<String> = Places::system().classes().iter().map(ToString::to_string).collect();
+    let names: Vec<String> =
+        AgentDirs::system().classes().iter().map(ToString::to_string).collect();
     Ok(list(out, "standards", "item", &names))
 }
 
 /// `--list-ocf-providers`
 pub(super) fn providers(out: &mut Out) -> Result<CrmExit, Fail> {
-    let names = Places::system().providers();
+    let names = AgentDirs::system().providers();
     for name in &names {
         out.line(name);
     }
@@ -52,7 +53,7 @@ pub(super) fn providers(out: &mut Out) -> Result<CrmExit, Fail> {
 
 /// `--list-ocf-alternatives`
 pub(super) fn alternatives(out: &mut Out, agent: &str) -> Result<CrmExit, Fail> {
-    let names = Places::system().providers_of(agent);
+    let names = AgentDirs::system().providers_of(agent);
     if names.is_empty() {
         return Err(failure_with_reason(
             CrmExit::Nosuch,
@@ -79,7 +80,7 @@ pub(super) fn agents(out: &mut Out, spec: &str) -> Result<CrmExit, Fail> {
         None => (spec, None),
     };
     let names = Class::parse(standard)
-        .map(|class| Places::system().agents(class, provider))
+        .map(|class| AgentDirs::system().agents(class, provider))
         .unwrap_or_default();
     if names.is_empty() {
         let of = provider.map(|provider| format!(" and provider '{provider}'")).unwrap_or_default();
@@ -128,7 +129,7 @@ pub(super) fn metadata(out: &mut Out, spec: &str) -> Result<CrmExit, Fail> {
             &format!("'{spec}' is not a valid agent specification"),
         ));
     };
-    match agents::run::metadata_text(&agent, &Places::system()) {
+    match agents::run::metadata_text(&agent, &AgentDirs::system()) {
         Ok(text) => {
             out.line(text.trim_end_matches('\n'));
             out.xml(|| {
@@ -143,7 +144,7 @@ pub(super) fn metadata(out: &mut Out, spec: &str) -> Result<CrmExit, Fail> {
             });
             Ok(CrmExit::Ok)
         }
-        Err(_) if !Places::system().exists(&agent) => Err(failure_with_reason(
+        Err(_) if !AgentDirs::system().exists(&agent) => Err(failure_with_reason(
             CrmExit::Nosuch,
             &format!("Metadata query for {spec} failed: {}", ResultCode::ENXIO),
         )),
@@ -195,7 +196,7 @@ pub(super) fn by_spec(
         return Err(Fail::usage("If --class is 'ocf', --provider is required"));
     }
     let agent = AgentName::new(parsed_class, provider, kind);
-    if !Places::system().exists(&agent) {
+    if !AgentDirs::system().exists(&agent) {
         return Err(Fail::usage(format!(
             "Invalid resource agent: {class}:{}:{kind}",
             provider.unwrap_or("")
@@ -246,7 +247,7 @@ pub(super) fn by_resource(
 }
 
 fn run_agent(parsed: &Parsed, out: &mut Out, run: &Run<'_>) -> Result<CrmExit, Fail> {
-    let places = Places::system();
+    let places = AgentDirs::system();
     let action = match (run.action, run.agent.class) {
         ("validate", _) => "validate-all",
         ("force-check", _) => "monitor",

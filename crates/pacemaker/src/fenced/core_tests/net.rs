@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use agents::fence::Abilities;
+use agents::fence::Capabilities;
 use agents::judge::Ended;
 use base::{Now, Time};
 use xml::Element;
@@ -394,9 +394,9 @@ impl Net {
     }
 }
 
-fn abilities(agent: &str) -> Abilities {
+fn abilities(agent: &str) -> Capabilities {
     let reserves = agent == "fence_reserve";
-    Abilities {
+    Capabilities {
         list: false,
         status: false,
         reboot: true,

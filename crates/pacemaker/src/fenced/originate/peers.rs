@@ -134,7 +134,7 @@ impl Core {
                 Loss::Candidates => self.advance(now, &id),
                 Loss::Executor => {
                     let outcome = Outcome::new(1, ExecStatus::NotConnected)
-                        .because("Peer was lost while it was fencing");
+                        .with_reason("Peer was lost while it was fencing");
                     self.step_ended(now, &id, outcome, true);
                 }
                 Loss::Originator => self.restart_duplicates(now, &id),

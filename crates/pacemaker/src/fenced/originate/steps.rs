@@ -59,12 +59,12 @@ impl Core {
             }
             let outcome = if !was_tried && !all_answered {
                 Outcome::new(1, ExecStatus::Timeout)
-                    .because("All nodes failed, or are unable, to fence target")
+                    .with_reason("All nodes failed, or are unable, to fence target")
             } else if !was_tried {
                 Outcome::new(1, ExecStatus::NoFenceDevice)
             } else if is_good(&last) {
                 // Some devices of a level succeeded, but another is unavailable.
-                Outcome::new(1, ExecStatus::Error).because("All topology levels failed")
+                Outcome::new(1, ExecStatus::Error).with_reason("All topology levels failed")
             } else {
                 last
             };
@@ -203,7 +203,7 @@ impl Core {
         let Some(plan) = op.plan() else {
             // The relayed request got no result.
             let outcome = Outcome::new(1, ExecStatus::Timeout)
-                .because("No peer reported a result for this node's fencing");
+                .with_reason("No peer reported a result for this node's fencing");
             return self.finish(now, id, &outcome, None);
         };
         match plan.step_state.clone() {
@@ -217,7 +217,7 @@ impl Core {
             }
             StepState::Executing { until, .. } if until <= now.mono => {
                 let outcome = Outcome::new(1, ExecStatus::Timeout)
-                    .because("Peer did not return fence result within timeout");
+                    .with_reason("Peer did not return fence result within timeout");
                 self.step_ended(now, id, outcome, true);
             }
             _ if plan.total_until.is_some_and(|until| until <= now.mono) => {
@@ -226,7 +226,7 @@ impl Core {
                     wire::done()
                 } else {
                     Outcome::new(1, ExecStatus::Timeout)
-                        .because("Fencing did not complete within a total timeout")
+                        .with_reason("Fencing did not complete within a total timeout")
                 };
                 self.announce(id, outcome);
             }
