@@ -60,7 +60,7 @@ pub fn main(args: &[String]) -> i32 {
 pub(crate) fn is_known(unit: &str) -> bool {
     let ask = || -> Result<bool, CallError> {
         let mut bus = Bus::system()?;
-        bus.set_patience(Duration::from_secs(5))?;
+        bus.set_timeout(Duration::from_secs(5))?;
         let mut systemd = Systemd { bus, connect: &mut Bus::system, peer: String::new() };
         let path = systemd.load(unit)?;
         let state = systemd.property(&path, "LoadState")?;
@@ -236,7 +236,7 @@ impl Systemd<'_> {
         if result == "timeout" {
             return Ok((TIMED_OUT, format!("the systemd job for {unit} timed out")));
         }
-        self.bus.set_patience(REPLY_TIMEOUT)?;
+        self.bus.set_timeout(REPLY_TIMEOUT)?;
         let (code, state) = self.state(path)?;
         Ok(match (is_stop, code) {
             (true, ocf::NOT_RUNNING) | (false, ocf::OK) => done(),
@@ -250,7 +250,7 @@ impl Systemd<'_> {
     /// Waits for a job's result; `None` after `POLL_INTERVAL` or if the bus disconnects.
     fn wait_for_job(&mut self, job: &str) -> Option<String> {
         let until = Instant::now() + POLL_INTERVAL;
-        self.bus.set_patience(POLL_INTERVAL).ok()?;
+        self.bus.set_timeout(POLL_INTERVAL).ok()?;
         while Instant::now() < until {
             let signal = self.bus.signal().ok()?;
             // JobRemoved(id, job, unit, result)

@@ -453,7 +453,7 @@ impl Bus {
         for address in addresses.split(';') {
             match open(address) {
                 Ok(mut stream) => {
-                    say_who(&mut stream, rustix::process::geteuid().as_raw())?;
+                    authenticate(&mut stream, rustix::process::geteuid().as_raw())?;
                     let mut bus =
                         Bus { stream, serial: 0, signals: Vec::new(), answered_by: String::new() };
                     bus.call("org.freedesktop.DBus", "/org/freedesktop/DBus", None, "Hello", &[])?;
@@ -515,7 +515,7 @@ impl Bus {
     ///
     /// # Errors
     /// The timeout is zero.
-    pub fn set_patience(&mut self, timeout: Duration) -> io::Result<()> {
+    pub fn set_timeout(&mut self, timeout: Duration) -> io::Result<()> {
         self.stream.set_read_timeout(Some(timeout))?;
         self.stream.set_write_timeout(Some(timeout))
     }
@@ -524,7 +524,7 @@ impl Bus {
     ///
     /// # Errors
     /// The bus disconnected.
-    pub fn tell(
+    pub fn emit_signal(
         &mut self,
         path: &str,
         interface: &str,
@@ -575,7 +575,7 @@ impl Bus {
 ///
 /// # Errors
 /// An I/O error, a rejection, or an invalid reply.
-pub fn say_who(bus: &mut (impl Read + Write), uid: u32) -> io::Result<()> {
+pub fn authenticate(bus: &mut (impl Read + Write), uid: u32) -> io::Result<()> {
     let hex: String = uid.to_string().bytes().map(|byte| format!("{byte:02x}")).collect();
     bus.write_all(format!("\0AUTH EXTERNAL {hex}\r\n").as_bytes())?;
     let mut answer = Vec::new();
@@ -686,7 +686,7 @@ mod tests {
     fn authentication_requires_an_ok_reply() {
         let greet = |reply| {
             let mut daemon = Daemon { reply, received: Vec::new() };
-            let answer = say_who(&mut daemon, 10).map_err(|error| error.to_string());
+            let answer = authenticate(&mut daemon, 10).map_err(|error| error.to_string());
             (answer, daemon.received, daemon.reply.len())
         };
         let (answer, received, left) = greet(b"OK 1234deadbeef\r\nl\x02");

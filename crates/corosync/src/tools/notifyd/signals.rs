@@ -14,14 +14,14 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// Connects to the system bus.
 pub(super) fn connect() -> Result<Bus, CallError> {
     let mut bus = Bus::system()?;
-    bus.set_patience(TIMEOUT)?;
+    bus.set_timeout(TIMEOUT)?;
     Ok(bus)
 }
 
 /// Sends the signal of an event.
 pub(super) fn send(bus: &mut Bus, event: &Event, host: &str, me: u32) -> io::Result<()> {
     let (member, args) = signal(event, host, me);
-    bus.tell("/org/corosync", "org.corosync", member, args)
+    bus.emit_signal("/org/corosync", "org.corosync", member, args)
 }
 
 /// The name and arguments of an event's signal.
