@@ -205,7 +205,7 @@ impl World {
     /// removes the delay.
     pub fn slow_down(&mut self, index: usize, interval: Duration) {
         if let Some(srp) = &mut self.nodes[index].srp {
-            srp.set_brake(interval);
+            srp.set_token_delay(interval);
         }
     }
 

@@ -53,7 +53,7 @@ impl Daemon {
         }
         self.ipc.flush_wakeups();
         self.flush_ring();
-        self.srp.set_brake(self.ipc.token_delay(now));
+        self.srp.set_token_delay(self.ipc.token_delay(now));
         // Under load the memory would be needed again immediately; see `totem::Output::Idle`.
         if self.ipc.take_spare_memory() && self.srp.is_idle() {
             process::release_memory();

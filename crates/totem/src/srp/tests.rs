@@ -407,15 +407,15 @@ fn a_token_delay_slows_the_ring_until_cleared() {
         tokens(bench) - before
     };
     let free = spin(&mut bench, 200);
-    bench.nodes[2].set_brake(Duration::from_millis(20));
+    bench.nodes[2].set_token_delay(Duration::from_millis(20));
     let slow = spin(&mut bench, 200);
     assert!(free > 100 && (5..=12).contains(&slow), "{free} {slow}");
     // The delay is capped, so the token is not considered lost.
-    bench.nodes[2].set_brake(Duration::from_secs(9));
+    bench.nodes[2].set_token_delay(Duration::from_secs(9));
     let ring = bench.nodes[0].ring_id();
     assert!(spin(&mut bench, 2000) >= 10);
     assert_eq!(bench.nodes[0].ring_id(), ring);
-    bench.nodes[2].set_brake(Duration::ZERO);
+    bench.nodes[2].set_token_delay(Duration::ZERO);
     assert!(spin(&mut bench, 200) > 100);
 }
 

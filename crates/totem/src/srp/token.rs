@@ -222,7 +222,7 @@ impl Srp {
 
     /// Sets the minimum interval at which this node forwards the token; 0 disables it. The value is
     /// capped so that the token is not considered lost even if all members delay it.
-    pub fn set_brake(&mut self, token_delay: Duration) {
+    pub fn set_token_delay(&mut self, token_delay: Duration) {
         let members = u32::try_from(self.memb.len()).unwrap_or(u32::MAX).max(1);
         let token_delay = token_delay.min(self.config.token / 2 / members);
         if self.hold.set_token_delay(token_delay) {
