@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::{MetadataExt, fchown};
 use std::path::{Path, PathBuf};
 
-use crate::scratch::Scratch;
+use crate::scratch::TempFile;
 
 pub use base::paths::COROSYNC_CONF as PATH;
 
@@ -34,7 +34,7 @@ fn replace_at(
         found => found.map_err(describe)?,
     };
     let dir = target.parent().unwrap_or(Path::new("/"));
-    let file = Scratch::new(dir, ".corosync.conf", text).map_err(describe)?;
+    let file = TempFile::new(dir, ".corosync.conf", text).map_err(describe)?;
     check(file.path()).map_err(|why| {
         format!("invalid configuration; {} was not changed: {why}", path.display())
     })?;
@@ -42,7 +42,7 @@ fn replace_at(
 }
 
 /// Copies the owner and mode of `target`, then renames the new file over it.
-fn rename_into_place(file: &Scratch, target: &Path, dir: &Path) -> io::Result<()> {
+fn rename_into_place(file: &TempFile, target: &Path, dir: &Path) -> io::Result<()> {
     let handle = File::open(file.path())?;
     match std::fs::metadata(target) {
         Ok(old) => {

@@ -252,7 +252,7 @@ const TEXTS: &[(&str, &[&str])] = &[
 ];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum KeyStatus {
     /// Used by the engine, or by a program that reads it from cmap.
     Known,
     /// Used by older Corosync versions; accepted and ignored.
@@ -294,13 +294,13 @@ fn lists(table: &[(&str, &[&str])], section: &str, key: &str) -> bool {
     })
 }
 
-pub fn standing(section: &str, key: &str) -> Standing {
+pub fn key_status(section: &str, key: &str) -> KeyStatus {
     if lists(LEGACY, section, key) {
-        Standing::Legacy
+        KeyStatus::Legacy
     } else if number_kind(section, key).is_some() || lists(TEXTS, section, key) {
-        Standing::Known
+        KeyStatus::Known
     } else {
-        Standing::Unknown
+        KeyStatus::Unknown
     }
 }
 
@@ -361,18 +361,18 @@ mod tests {
     #[test]
     fn keys_of_all_versions_are_classified() {
         for (section, key, wanted) in [
-            ("totem", "token", Standing::Known),
-            ("totem", "vsftype", Standing::Legacy),
-            ("totem", "thread", Standing::Unknown),
-            ("service", "ver", Standing::Legacy),
-            ("amf", "mode", Standing::Legacy),
-            ("logging.logger_subsys", "tags", Standing::Known),
-            ("quorum.device.net", "host", Standing::Known),
-            ("nodelist.node", "ring7_addr", Standing::Known),
-            ("totem.interface", "mcastport", Standing::Known),
-            ("", "compatibility", Standing::Legacy),
+            ("totem", "token", KeyStatus::Known),
+            ("totem", "vsftype", KeyStatus::Legacy),
+            ("totem", "thread", KeyStatus::Unknown),
+            ("service", "ver", KeyStatus::Legacy),
+            ("amf", "mode", KeyStatus::Legacy),
+            ("logging.logger_subsys", "tags", KeyStatus::Known),
+            ("quorum.device.net", "host", KeyStatus::Known),
+            ("nodelist.node", "ring7_addr", KeyStatus::Known),
+            ("totem.interface", "mcastport", KeyStatus::Known),
+            ("", "compatibility", KeyStatus::Legacy),
         ] {
-            assert_eq!(standing(section, key), wanted, "{section}.{key}");
+            assert_eq!(key_status(section, key), wanted, "{section}.{key}");
         }
     }
 
@@ -387,7 +387,7 @@ mod tests {
         for (section, keys) in numbers.chain(texts) {
             for key in keys.iter().filter(|key| **key != "*") {
                 let is_documented =
-                    PAGES.contains(key) || standing(section, key) == Standing::Legacy;
+                    PAGES.contains(key) || key_status(section, key) == KeyStatus::Legacy;
                 assert!(is_documented, "no manual page documents {section}.{key}");
             }
         }

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use base::limits::NODES_MAX;
 
 use super::dscp;
-use super::keys::{self, Standing};
+use super::keys::{self, KeyStatus};
 use super::lexer::{self, LINE_MAX, Line, LineError};
 use crate::cmap::{self, Value};
 
@@ -314,23 +314,23 @@ impl<'a> Parser<'a> {
 
     fn warn_about_key(&mut self, path: &str, key: &str, full: &str) {
         let suggestion = keys::suggestion(path, key).map(|name| format!(": is `{name}` meant?"));
-        match keys::standing(path, key) {
+        match keys::key_status(path, key) {
             // Other programs may add keys to this section, so only warn about likely typos.
-            Standing::Known => {
+            KeyStatus::Known => {
                 if let Some(suggestion) = suggestion {
                     self.warn(full.to_owned(), format!("key `{full}` is not known{suggestion}"));
                 }
             }
-            Standing::Legacy if path == "service" => {}
+            KeyStatus::Legacy if path == "service" => {}
             // Whether it has an effect depends on the rings; `totem::read` reports that.
-            Standing::Legacy if full == "totem.rrp_mode" => {
+            KeyStatus::Legacy if full == "totem.rrp_mode" => {
                 self.warn(full.to_owned(), format!("key `{full}` belongs to an older corosync"));
             }
-            Standing::Legacy => self.warn(
+            KeyStatus::Legacy => self.warn(
                 full.to_owned(),
                 format!("key `{full}` belongs to an older corosync and has no effect"),
             ),
-            Standing::Unknown => {
+            KeyStatus::Unknown => {
                 let suggestion = suggestion.unwrap_or_default();
                 let text = format!("key `{full}` is not known and has no effect{suggestion}");
                 self.warn(full.to_owned(), text);

@@ -9,23 +9,23 @@ use std::sync::atomic::{AtomicU32, Ordering};
 /// A newly created file that is deleted on drop. Only its owner can read it, because configurations
 /// contain passwords.
 #[derive(Debug)]
-pub struct Scratch {
+pub struct TempFile {
     path: PathBuf,
 }
 
-impl Scratch {
+impl TempFile {
     /// A file in `dir` whose name begins with `name`.
     ///
     /// # Errors
     /// On error, no file is left behind.
-    pub fn new(dir: &Path, name: &str, bytes: &[u8]) -> io::Result<Scratch> {
+    pub fn new(dir: &Path, name: &str, bytes: &[u8]) -> io::Result<TempFile> {
         static COUNT: AtomicU32 = AtomicU32::new(0);
         let count = COUNT.fetch_add(1, Ordering::Relaxed);
         let path = dir.join(format!("{name}-{}-{count}.txt", std::process::id()));
         // A killed process with the same pid may have left this file.
         let _ = std::fs::remove_file(&path);
         let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path)?;
-        let scratch = Scratch { path };
+        let scratch = TempFile { path };
         file.write_all(bytes)?;
         file.sync_all()?;
         Ok(scratch)
@@ -54,7 +54,7 @@ pub fn remove_leftovers(dir: &Path, name: &str) {
     }
 }
 
-impl Drop for Scratch {
+impl Drop for TempFile {
     fn drop(&mut self) {
         // It may have been renamed, which is how it becomes permanent.
         let _ = std::fs::remove_file(&self.path);
@@ -75,7 +75,7 @@ mod tests {
         for name in names {
             std::fs::write(dir.join(name), "").unwrap();
         }
-        let ours = Scratch::new(&dir, "key", b"1").unwrap();
+        let ours = TempFile::new(&dir, "key", b"1").unwrap();
         remove_leftovers(&dir, "key");
         assert_eq!(std::fs::read(ours.path()).unwrap(), b"1");
         let left = names.map(|name| dir.join(name).exists());

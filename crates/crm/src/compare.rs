@@ -7,7 +7,7 @@ use admin::source::CibLocation;
 use crate::console;
 use crate::nodes::{self, Nodes};
 use crate::programs;
-use corosync_conf::scratch::Scratch;
+use corosync_conf::scratch::TempFile;
 
 /// `FILE [--checksum] [NODE...]`, on all nodes by default. As in crmsh, differences are not a
 /// failure.
@@ -70,7 +70,7 @@ fn difference(a: &(&str, Vec<u8>), b: &(&str, Vec<u8>)) -> std::io::Result<Strin
     if a.1 == b.1 {
         return Ok(String::new());
     }
-    let file = Scratch::new(&std::env::temp_dir(), "crm-diff", &a.1)?;
+    let file = TempFile::new(&std::env::temp_dir(), "crm-diff", &a.1)?;
     let mut command = Command::new("diff");
     command.args(["-a", "-U0", "--label", a.0, "--label", b.0]).arg(file.path()).arg("-");
     let output = programs::capture(command, Some(&b.1))?;

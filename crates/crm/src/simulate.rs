@@ -1,7 +1,7 @@
 //! Runs `crm_simulate` for `ptest`, `cibstatus` and `history`.
 
 use admin::source::CibLocation;
-use corosync_conf::scratch::Scratch;
+use corosync_conf::scratch::TempFile;
 use xml::Element;
 
 use crate::programs;
@@ -24,7 +24,7 @@ pub(crate) fn document(
     words: &[String],
 ) -> Result<bool, String> {
     let text = cib.to_pretty();
-    let file = Scratch::new(&std::env::temp_dir(), "crm-simulate", text.as_bytes())
+    let file = TempFile::new(&std::env::temp_dir(), "crm-simulate", text.as_bytes())
         .map_err(|error| format!("cannot write a temporary file for the scheduler: {error}"))?;
     input(location, &file.path().to_string_lossy(), depth, words)
 }

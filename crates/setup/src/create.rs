@@ -4,7 +4,7 @@ use std::net::{IpAddr, TcpListener};
 
 use base::paths::REMOTE_KEY;
 use corosync_conf::key;
-use corosync_conf::scratch::Scratch;
+use corosync_conf::scratch::TempFile;
 use doctor::finding::{Finding, Level};
 use ring::rand::{SecureRandom, SystemRandom};
 
@@ -56,7 +56,7 @@ pub fn draft(request: &Wish) -> Result<Draft, LayoutError> {
 /// The temporary folder is not writable.
 pub fn troubles(conf: &str) -> Result<Vec<Finding>, String> {
     let mut found = host_findings();
-    let file = Scratch::new(&std::env::temp_dir(), "corosync.conf", conf.as_bytes())
+    let file = TempFile::new(&std::env::temp_dir(), "corosync.conf", conf.as_bytes())
         .map_err(|error| format!("{}: {error}", std::env::temp_dir().display()))?;
     found.extend(doctor::machine(file.path()));
     Ok(found)

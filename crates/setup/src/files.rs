@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 
-use corosync_conf::scratch::Scratch;
+use corosync_conf::scratch::TempFile;
 
 #[derive(Debug)]
 pub struct NewFile<'a> {
@@ -18,7 +18,7 @@ pub struct NewFile<'a> {
 #[derive(Debug)]
 struct Item {
     target: PathBuf,
-    new: Option<Scratch>,
+    new: Option<TempFile>,
     /// A hard link to the previous file, for rollback.
     old: Option<PathBuf>,
     is_applied: bool,
@@ -91,7 +91,7 @@ fn stage(file: &NewFile<'_>) -> io::Result<Item> {
     let dir = target.parent().unwrap_or(Path::new("/"));
     fs::create_dir_all(dir)?;
     remove_leftovers(dir);
-    let new = Scratch::new(dir, STAGED_PREFIX, file.bytes)?;
+    let new = TempFile::new(dir, STAGED_PREFIX, file.bytes)?;
     let handle = File::open(new.path())?;
     match fs::metadata(&target) {
         Ok(old) => {

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use admin::source::CibLocation;
-use corosync_conf::scratch::Scratch;
+use corosync_conf::scratch::TempFile;
 
 use super::fill::{self, FilledScript, PlannedAction};
 use super::model::ActionKind;
@@ -66,7 +66,7 @@ fn run_action(
     match &action.kind {
         ActionKind::Cib(text) => {
             let file =
-                Scratch::new(&std::env::temp_dir(), "crm-script", continued(text).as_bytes())
+                TempFile::new(&std::env::temp_dir(), "crm-script", continued(text).as_bytes())
                     .map_err(|error| format!("cannot write a temporary file: {error}"))?;
             let path = file.path().to_string_lossy();
             let line = ["configure", "load", "update", &path].map(str::to_owned);

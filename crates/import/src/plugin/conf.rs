@@ -2,7 +2,7 @@
 
 use std::net::Ipv4Addr;
 
-use corosync_conf::keys::{Standing, standing};
+use corosync_conf::keys::{KeyStatus, key_status};
 
 use super::Configuration;
 use crate::draft::Draft;
@@ -354,11 +354,11 @@ fn settings(draft: &mut Draft, input: &Input, totem: &Section) -> Result<(), Imp
                     "consensus must be 1.2 × token at least, and is that by default",
                 );
             }
-            name if standing("totem", name) == Standing::Known => {
+            name if key_status("totem", name) == KeyStatus::Known => {
                 cluster.totem.push(pair(name, &key.value));
                 ledger.carried(id, format!("{name}: {}", key.value));
             }
-            name if standing("totem", name) == Standing::Legacy || name.starts_with("rrp_") => {
+            name if key_status("totem", name) == KeyStatus::Legacy || name.starts_with("rrp_") => {
                 ledger.not_needed(id, "no version after 1 has it");
             }
             _ => ledger.no_effect(id, "no version of Corosync has such a key: misspelt, perhaps"),
@@ -417,7 +417,7 @@ fn logging(draft: &mut Draft, file: &Section) {
     let Draft { cluster, ledger, .. } = draft;
     for logging in file.all("logging") {
         for key in &logging.keys {
-            if standing("logging", &key.name) == Standing::Known {
+            if key_status("logging", &key.name) == KeyStatus::Known {
                 cluster.logging.push(pair(&key.name, &key.value));
                 ledger.carried(key.directive, "the same key");
             } else {
@@ -459,7 +459,7 @@ fn quorum(draft: &mut Draft, file: &Section) {
         for key in &quorum.keys {
             match key.name.as_str() {
                 "provider" => ledger.carried(key.directive, "provider: corosync_votequorum"),
-                name if standing("quorum", name) == Standing::Known => {
+                name if key_status("quorum", name) == KeyStatus::Known => {
                     cluster.quorum.push(pair(name, &key.value));
                     ledger.carried(key.directive, "the same key");
                 }
