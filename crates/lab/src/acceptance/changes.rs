@@ -6,7 +6,7 @@
 use std::io;
 use std::process::{Child, Stdio};
 
-use super::Walk;
+use super::Runner;
 
 /// Number of changes per worker.
 const CHANGES: usize = 8;
@@ -30,8 +30,8 @@ const WORKERS: &[(&str, usize, &str)] = &[
     ("attribute", 1, "crm_attribute -n attribute-$i -v yes"),
 ];
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
-    runner.everything_on()?;
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
+    runner.start_all()?;
     let line = "crm configure property stonith-enabled=false && \
                 crm configure primitive a ocf:pacemaker:Dummy";
     runner.step("a resource to make constraints on", 1, line).check();
@@ -43,7 +43,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-fn concurrent_changes(runner: &mut Walk) -> io::Result<()> {
+fn concurrent_changes(runner: &mut Runner) -> io::Result<()> {
     let workers: io::Result<Vec<Child>> = WORKERS
         .iter()
         .map(|(name, host, change)| {
@@ -87,7 +87,7 @@ pub(super) fn slow_shell(pending: &str, meanwhile: &str) -> String {
     )
 }
 
-fn conflicts(runner: &mut Walk) {
+fn conflicts(runner: &mut Runner) {
     let line = slow_shell("property cluster-delay=70s", "crm_attribute -n cluster-delay -v 80s");
     runner
         .step("two values for one option are refused", 2, &line)
@@ -116,7 +116,7 @@ fn conflicts(runner: &mut Walk) {
 }
 
 /// Loading the output of `crm configure show` leaves the CIB unchanged.
-fn show_load_round_trip(runner: &mut Walk) {
+fn show_load_round_trip(runner: &mut Runner) {
     let line = "printf '# the first\\nprimitive lines ocf:pacemaker:Dummy\\n' >/tmp/c.crm && \
                 crm configure load update /tmp/c.crm && \
                 crm_resource -r lines -p fake -v \"$(printf 'one\\ntwo \"three\"')\" && \
@@ -127,7 +127,7 @@ fn show_load_round_trip(runner: &mut Walk) {
 }
 
 /// A configuration change must not stop a running service as a side effect.
-fn running(runner: &mut Walk) -> io::Result<()> {
+fn running(runner: &mut Runner) -> io::Result<()> {
     let line = "crm configure primitive vip ocf:quorate:IPaddr params ip=192.168.100.77 \
                 cidr_netmask=24 op monitor interval=10s && crm_resource --wait";
     runner.step("an address", 1, line).within(20).check();
@@ -169,7 +169,7 @@ fn running(runner: &mut Walk) -> io::Result<()> {
 }
 
 /// `undo` reverts the intended change.
-fn undo(runner: &mut Walk) {
+fn undo(runner: &mut Runner) {
     let line = "crm configure property batch-limit=23 && crm resource ban a PT1H && \
                 number=$(quorate changes -n 9 | awk '/^[0-9]/ { last = $1 } /batch-limit=23/ { print last; exit }') && \
                 quorate undo $number && crm configure show && crm resource clear a";

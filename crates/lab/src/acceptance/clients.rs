@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use super::Walk;
+use super::Runner;
 use crate::lab::wait_until;
 
 const CONF: &str = include_str!("../../conf/clients.conf");
@@ -55,7 +55,7 @@ const PROGRAM: &str = "/run/lab/clients";
 /// Memory that a stalled client may cost the engine, in kB.
 const STALLED_KB: u64 = 160_000;
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     let compiled = compile(&runner.lab.shared());
     let is_compiled = compiled.is_ok();
     runner.verdict("the C program compiles", compiled);
@@ -123,7 +123,7 @@ fn compile(dir: &Path) -> Result<(), String> {
 }
 
 /// Two hosts with this configuration, their engines up and quorate.
-fn start_two_nodes(runner: &mut Walk, conf: &str, tree: &Path, hide: bool) -> io::Result<()> {
+fn start_two_nodes(runner: &mut Runner, conf: &str, tree: &Path, hide: bool) -> io::Result<()> {
     for n in 1..=2 {
         runner.lab.reset(n, conf)?;
         runner.lab.set_tree(n, tree, hide);
@@ -144,7 +144,11 @@ fn start_two_nodes(runner: &mut Walk, conf: &str, tree: &Path, hide: bool) -> io
 }
 
 /// Runs all parts and returns their output.
-fn run_all_parts(runner: &mut Walk, tree: &Path, hide: bool) -> io::Result<Vec<(String, String)>> {
+fn run_all_parts(
+    runner: &mut Runner,
+    tree: &Path,
+    hide: bool,
+) -> io::Result<Vec<(String, String)>> {
     let mut all = Vec::new();
     start_two_nodes(runner, CONF, tree, hide)?;
     runner.lab.start(2, &[PROGRAM, "echo"], "/var/log/echo.out")?;
@@ -216,7 +220,7 @@ fn compare(part: &str, output: &str) -> Result<(), String> {
 
 /// One client never reads while another floods the group. The sender must not be blocked, and the
 /// engine's queue for the stalled client must stay bounded.
-fn stalled(runner: &mut Walk) -> io::Result<()> {
+fn stalled(runner: &mut Runner) -> io::Result<()> {
     let tree = runner.lab.tree(1).to_owned();
     start_two_nodes(runner, CONF, &tree, true)?;
     let stall = format!("WATCH_SECONDS=30 exec {PROGRAM} stalled");

@@ -2,17 +2,17 @@
 
 use std::io;
 
-use super::{HANDBOOK_CONF, MODERN_CONF, Walk};
+use super::{HANDBOOK_CONF, MODERN_CONF, Runner};
 
 const ASK: &str = "quorate doctor --peers --verbose";
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     before_the_start(runner)?;
     different_nodes(runner)?;
     beside_the_engine(runner)
 }
 
-fn answer_on(runner: &Walk, hosts: &[usize]) -> io::Result<()> {
+fn answer_on(runner: &Runner, hosts: &[usize]) -> io::Result<()> {
     for n in hosts {
         runner.lab.start(*n, &["quorate", "doctor", "--answer"], "/var/log/doctor.log")?;
     }
@@ -20,7 +20,7 @@ fn answer_on(runner: &Walk, hosts: &[usize]) -> io::Result<()> {
 }
 
 /// The handbook's configuration has no node list, so peers are discovered by multicast.
-fn before_the_start(runner: &mut Walk) -> io::Result<()> {
+fn before_the_start(runner: &mut Runner) -> io::Result<()> {
     (1..=3).try_for_each(|n| runner.lab.power_on(n))?;
     answer_on(runner, &[2, 3])?;
     runner
@@ -33,7 +33,7 @@ fn before_the_start(runner: &mut Walk) -> io::Result<()> {
 }
 
 /// A node list, with mismatched configurations and a path MTU that is too small.
-fn different_nodes(runner: &mut Walk) -> io::Result<()> {
+fn different_nodes(runner: &mut Runner) -> io::Result<()> {
     let conf = MODERN_CONF.to_owned();
     for n in 1..=3 {
         runner.lab.power_off(n)?;
@@ -73,12 +73,12 @@ fn different_nodes(runner: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-fn beside_the_engine(runner: &mut Walk) -> io::Result<()> {
+fn beside_the_engine(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         runner.lab.power_off(n)?;
         runner.lab.reset(n, HANDBOOK_CONF)?;
     }
-    runner.everything_on()?;
+    runner.start_all()?;
     runner
         .step("a running cluster without fencing devices", 1, "quorate doctor --verbose")
         .fails()

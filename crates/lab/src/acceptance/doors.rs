@@ -3,7 +3,7 @@
 
 use std::io;
 
-use super::Walk;
+use super::Runner;
 
 /// Accounts of the host: name, user, primary group.
 const ACCOUNTS: &str = "add() { mkdir -p /tmp/$1; chown $2:$3 /tmp/$1; \
@@ -40,8 +40,8 @@ const EXPECTED_STATUSES: &[(&str, [u8; 5])] = &[
     ("stonith_admin -D no-such-device", [0, 0, 4, 4, 102]),
 ];
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
-    runner.everything_on()?;
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
+    runner.start_all()?;
     runner.step("accounts of every kind", 1, ACCOUNTS).check();
     for (command, wanted) in EXPECTED_STATUSES {
         let line = format!(
@@ -61,7 +61,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
 }
 
 /// A rejected user gets an error message with advice.
-fn refusals(runner: &mut Walk) {
+fn refusals(runner: &mut Runner) {
     for command in ["crm_mon -1", "cibadmin -Q", "crmadmin -D", "stonith_admin -B pacemaker02"] {
         runner
             .step(
@@ -107,7 +107,7 @@ const ROLE: &str = "<configuration><acls><acl_role id=\"operator\">\
     <acl_permission id=\"operator-writes\" kind=\"write\" xpath=\"//nvpair[@id=&apos;doors&apos;]\"/>\
     </acl_role><acl_target id=\"helper\"><role id=\"operator\"/></acl_target></acls></configuration>";
 
-fn roles(runner: &mut Walk) {
+fn roles(runner: &mut Runner) {
     let line = format!(
         "cibadmin -M -c -X '{ROLE}' && crm_attribute -n doors -i doors -v open && \
          crm_attribute -n enable-acl -v true"
@@ -144,7 +144,7 @@ fn roles(runner: &mut Walk) {
     runner.step("access control is off again", 1, "crm_attribute -n enable-acl -D").check();
 }
 
-fn files(runner: &mut Walk) {
+fn files(runner: &mut Runner) {
     let dc = runner.dc(1).unwrap_or(1);
     runner
         .step(
@@ -172,7 +172,7 @@ fn files(runner: &mut Walk) {
         .check();
 }
 
-fn signals(runner: &mut Walk) {
+fn signals(runner: &mut Runner) {
     let daemons = "d=$(pgrep -f '^(pacemakerd|/usr/lib/pacemaker/)' | sort | tr '\\n' ' ')";
     runner.step(
         "no daemon dies of a signal for the flight recorder",
@@ -196,7 +196,7 @@ fn signals(runner: &mut Walk) {
 }
 
 /// Newlines and terminal control characters are escaped in the log.
-fn lines(runner: &mut Walk) {
+fn lines(runner: &mut Runner) {
     runner
         .step(
             "control characters are escaped in the log",

@@ -2,9 +2,9 @@
 
 use std::io;
 
-use super::{HANDBOOK_CONF, MODERN_CONF, Walk};
+use super::{HANDBOOK_CONF, MODERN_CONF, Runner};
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     for (name, conf) in [
         ("the handbook's (2.x)", HANDBOOK_CONF),
         ("the details' (2.x, secauth)", include_str!("../../conf/details.conf")),

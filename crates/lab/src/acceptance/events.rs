@@ -3,12 +3,12 @@
 use std::io;
 use std::time::{Duration, Instant};
 
-use super::{FAILING_NETWORK, Walk};
+use super::{FAILING_NETWORK, Runner};
 use crate::lab::name;
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     query_without_dc(runner)?;
-    runner.everything_on()?;
+    runner.start_all()?;
     runner.step("no fencing here", 1, "crm configure property stonith-enabled=false").check();
     alerts(runner)?;
     units(runner)?;
@@ -19,7 +19,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
 }
 
 /// Without a DC, `crmadmin -D` waits for its timeout and then reports an error.
-fn query_without_dc(runner: &mut Walk) -> io::Result<()> {
+fn query_without_dc(runner: &mut Runner) -> io::Result<()> {
     runner.lab.power_on(1)?;
     runner.lab.start_cluster(1)?;
     let ready = "until crmadmin -t 1 -S pacemaker01 >/dev/null 2>&1; do sleep 0.05; done";
@@ -65,7 +65,7 @@ const ALERTS: &str = "<alerts>\
     <nvpair id=\"slow-t\" name=\"timeout\" value=\"1s\"/></meta_attributes>\
     <select><select_nodes/></select></alert></alerts>";
 
-fn alerts(runner: &mut Walk) -> io::Result<()> {
+fn alerts(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         let dir = runner.lab.host(n).disk().join("alerts");
         std::fs::create_dir_all(&dir)?;
@@ -109,7 +109,7 @@ fn alerts(runner: &mut Walk) -> io::Result<()> {
         .step("attributes", 1, "attrd_updater -n tell -U 7 && attrd_updater -n mute -U 7")
         .check();
     let everywhere = "cat /run/lab/told";
-    let collect = |runner: &mut Walk| {
+    let collect = |runner: &mut Runner| {
         for n in 1..=3 {
             // The file is missing on hosts that had no alerts.
             let _ = runner.lab.sh(n, "cat /var/lib/alerts/told >>/run/lab/told 2>/dev/null");
@@ -146,11 +146,11 @@ fn alerts(runner: &mut Walk) -> io::Result<()> {
         .fails()
         .check();
     runner.step("alerts are gone", 1, "cibadmin -D -X '<alerts/>'").any_status().check();
-    runner.everything_on()
+    runner.start_all()
 }
 
 /// A systemd unit as a resource, managed by a mock systemd.
-fn units(runner: &mut Walk) -> io::Result<()> {
+fn units(runner: &mut Runner) -> io::Result<()> {
     let unit = "mkdir -p /etc/systemd/system && printf '[Unit]\\nDescription=lab\\n[Service]\\n\
                 ExecStart=sleep 7654321\\n' >/etc/systemd/system/lab-unit.service";
     for n in 1..=3 {
@@ -213,7 +213,7 @@ fn units(runner: &mut Walk) -> io::Result<()> {
 
 /// With fencing disabled, `no-quorum-policy=suicide` acts as `stop`. With fencing enabled but no
 /// device, a node without quorum is unclean and keeps its resources.
-fn suicide(runner: &mut Walk) -> io::Result<()> {
+fn suicide(runner: &mut Runner) -> io::Result<()> {
     for line in [
         "crm configure primitive d ocf:pacemaker:Dummy op monitor interval=5s timeout=20s",
         // The shell does not commit what crm_verify calls an error.

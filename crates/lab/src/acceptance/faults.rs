@@ -4,11 +4,11 @@ use std::io;
 use std::time::Duration;
 
 use super::handbook::same_cib;
-use super::{FAILING_NETWORK, Walk};
+use super::{FAILING_NETWORK, Runner};
 use crate::lab::{address, name, wait_until};
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
-    runner.everything_on()?;
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
+    runner.start_all()?;
     if runner.can("faults: a lost connection", FAILING_NETWORK) {
         unacknowledged_data(runner)?;
     }
@@ -34,7 +34,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
 
 /// The kernel keeps a dead host's network namespace for minutes if a TCP connection has
 /// unacknowledged data. This must not delay the next power-on.
-fn unacknowledged_data(runner: &mut Walk) -> io::Result<()> {
+fn unacknowledged_data(runner: &mut Runner) -> io::Result<()> {
     let listen = "import socket,time; s=socket.create_server((\"\",7)); s.accept(); time.sleep(60)";
     runner.lab.start(1, &["python3", "-c", listen], "/var/log/listen.out")?;
     let sender = format!(
@@ -54,13 +54,13 @@ fn unacknowledged_data(runner: &mut Walk) -> io::Result<()> {
     let back = runner.power_on(2).and_then(|()| runner.lab.start_cluster(2));
     runner.lab.plug_link(1, 0, true)?;
     runner.verdict("  does not hold up the next power-on", back.map_err(|error| error.to_string()));
-    runner.everything_on()
+    runner.start_all()
 }
 
 /// The state file of a Dummy resource. Removing it makes the monitor report "not running".
 const STATE: &str = "$(find /run /var/run /tmp -name 'Dummy-d.state' 2>/dev/null | head -1)";
 
-fn failures(runner: &mut Walk) -> io::Result<()> {
+fn failures(runner: &mut Runner) -> io::Result<()> {
     let first = runner.host_of(1, "d").unwrap_or(1);
     for count in 1..=2 {
         runner
@@ -106,7 +106,7 @@ fn failures(runner: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-fn partition(runner: &mut Walk) -> io::Result<()> {
+fn partition(runner: &mut Runner) -> io::Result<()> {
     let isolated = runner.host_of(1, "d").unwrap_or(1);
     let other = if isolated == 1 { 2 } else { 1 };
     runner.lab.partition(&[isolated])?;
@@ -154,7 +154,7 @@ fn partition(runner: &mut Walk) -> io::Result<()> {
 
 /// Kills the engine, which the lab does not respawn. The daemons that depend on it exit, and
 /// pacemakerd restarts them once the engine is back.
-fn engine(runner: &mut Walk, host: usize) -> io::Result<()> {
+fn engine(runner: &mut Runner, host: usize) -> io::Result<()> {
     let other = if host == 1 { 2 } else { 1 };
     runner.step("kill -9 corosync", host, "kill -9 $(pgrep -o -x corosync)").check();
     runner
@@ -179,7 +179,7 @@ fn engine(runner: &mut Walk, host: usize) -> io::Result<()> {
 }
 
 /// Kills each daemon in turn on the node that runs `d`. It must respawn without interrupting `d`.
-fn daemons(runner: &mut Walk) -> io::Result<()> {
+fn daemons(runner: &mut Runner) -> io::Result<()> {
     let host = runner.host_of(1, "d").unwrap_or(1);
     let stamp = format!("stat -c %Y.%Z.%i {STATE}");
     let before = runner.lab.sh(host, &stamp)?.text;

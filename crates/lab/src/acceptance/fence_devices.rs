@@ -9,7 +9,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use super::Walk;
+use super::Runner;
 use super::report::{PATH, ssh};
 use crate::lab::{name, wait_until};
 
@@ -39,7 +39,7 @@ fencing_topology pacemaker03: plugged
 
 const SECRET: &str = "hush-of-the-switch";
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     if !has_cluster_glue() {
         println!("     cluster-glue is not installed here: a stand-in for its command is used");
     }
@@ -48,7 +48,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
         agents(runner, n)?;
     }
     runner.lab.share("switch", include_str!("../../agents/switch"))?;
-    runner.everything_on()?;
+    runner.start_all()?;
     ssh(runner)?;
     fs::write(runner.lab.shared().join("devices.crm"), CONFIGURATION)?;
     runner
@@ -70,13 +70,13 @@ fn has_cluster_glue() -> bool {
     Path::new("/usr/sbin/stonith").exists()
 }
 
-fn agents(runner: &Walk, n: usize) -> io::Result<()> {
+fn agents(runner: &Runner, n: usize) -> io::Result<()> {
     let stand_in = if has_cluster_glue() { &[] } else { STAND_IN };
     AGENTS.iter().chain(stand_in).try_for_each(|(path, text)| runner.lab.add_to_usr(n, path, text))
 }
 
 /// Every node registers the devices it may use, wherever they are started.
-fn registered_devices(runner: &mut Walk) {
+fn registered_devices(runner: &mut Runner) {
     for (n, has, lacks) in [
         (1, &["templated", "sealed", "plugged"][..], &["grouped"][..]),
         (2, &["templated", "sealed", "plugged", "grouped"], &[]),
@@ -91,7 +91,7 @@ fn registered_devices(runner: &mut Walk) {
     }
 }
 
-fn plugins(runner: &mut Walk) {
+fn plugins(runner: &mut Runner) {
     for (what, line, has) in [
         ("is listed", "crm_resource --list-agents stonith", "external/switch"),
         ("  also here", "stonith_admin -I", "external/switch"),
@@ -107,7 +107,7 @@ fn plugins(runner: &mut Walk) {
 }
 
 /// The agent gets the secret, on each node and for each action.
-fn secrets(runner: &mut Walk) {
+fn secrets(runner: &mut Runner) {
     let line = format!(
         "{PATH} cibsecret delete sealed passwd; {PATH} cibsecret set sealed passwd {SECRET} && \
          crm_resource --wait && cibadmin -Q -o resources"
@@ -139,7 +139,7 @@ fn secrets(runner: &mut Walk) {
 }
 
 /// Requests fencing of `target` on `asker`, and carries out the agent's power request.
-fn fence(runner: &mut Walk, requester: usize, target: usize, action: &str) -> Result<(), String> {
+fn fence(runner: &mut Runner, requester: usize, target: usize, action: &str) -> Result<(), String> {
     let output = |error: io::Error| error.to_string();
     let shared = runner.lab.shared();
     let (order, end) = (shared.join("orders").join(name(target)), shared.join("end"));
@@ -179,7 +179,7 @@ fn fence(runner: &mut Walk, requester: usize, target: usize, action: &str) -> Re
 
 /// Runs Debian's Pacemaker on one node. Both implementations must request, execute and report
 /// fencing alike.
-fn mixed(runner: &mut Walk) -> io::Result<()> {
+fn mixed(runner: &mut Runner) -> io::Result<()> {
     if !["corosync", "pacemakerd"].iter().all(|name| Path::new("/usr/sbin").join(name).exists()) {
         println!("SKIPPED: Debian's corosync and pacemaker are not installed here, so NO fencing");
         println!("         between theirs and ours is tested (apt-get install pacemaker)");
@@ -193,7 +193,7 @@ fn mixed(runner: &mut Walk) -> io::Result<()> {
     result
 }
 
-fn beside_debian(runner: &mut Walk, debian: &Path) -> io::Result<()> {
+fn beside_debian(runner: &mut Runner, debian: &Path) -> io::Result<()> {
     for n in 1..=3 {
         runner.lab.power_off(n)?;
     }
@@ -201,7 +201,7 @@ fn beside_debian(runner: &mut Walk, debian: &Path) -> io::Result<()> {
     runner.lab.reset(2, super::MODERN_CONF)?;
     runner.lab.set_tree(2, debian, false);
     agents(runner, 2)?;
-    runner.everything_on()?;
+    runner.start_all()?;
     runner
         .step("Debian's Pacemaker is on host 2", 2, "pacemakerd --version")
         .has(&["Pacemaker 2.*"])
@@ -232,7 +232,7 @@ fn beside_debian(runner: &mut Walk, debian: &Path) -> io::Result<()> {
 }
 
 /// A host's history of completed fencing operations.
-fn history(runner: &Walk, n: usize) -> Vec<String> {
+fn history(runner: &Runner, n: usize) -> Vec<String> {
     let output = runner.lab.sh(n, "stonith_admin --history '*' --verbose");
     let text = output.map(|output| output.text).unwrap_or_default();
     let mut lines: Vec<String> =
@@ -242,7 +242,7 @@ fn history(runner: &Walk, n: usize) -> Vec<String> {
 }
 
 /// Both implementations have the same history once the DC has synchronized it.
-fn same_history(runner: &mut Walk) {
+fn same_history(runner: &mut Runner) {
     let (mut one, mut two) = (Vec::new(), Vec::new());
     let same = wait_until(Duration::from_secs(60), || {
         (one, two) = (history(runner, 1), history(runner, 2));

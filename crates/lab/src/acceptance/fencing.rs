@@ -5,16 +5,16 @@
 use std::io;
 use std::time::Duration;
 
-use super::Walk;
+use super::Runner;
 use crate::lab::{name, wait_until};
 
 const AGENT: &str = include_str!("../../agents/fence_lab_switch");
 const SWITCH: &str = include_str!("../../agents/switch");
 const NODES: &str = "pcmk_host_list=\"pacemaker01 pacemaker02 pacemaker03\"";
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     agents_everywhere(runner)?;
-    runner.everything_on()?;
+    runner.start_all()?;
     for line in [
         format!(
             "crm configure primitive broken stonith:fence_lab_switch params tag=broken fail=1 {NODES}"
@@ -41,7 +41,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
 }
 
 /// Puts the agents where the fencers look for them. The hosts are off.
-pub(super) fn agents_everywhere(runner: &Walk) -> io::Result<()> {
+pub(super) fn agents_everywhere(runner: &Runner) -> io::Result<()> {
     runner.lab.share("switch", SWITCH)?;
     for n in 1..=3 {
         for name in ["fence_lab_switch", "fence_lab_disk"] {
@@ -53,7 +53,7 @@ pub(super) fn agents_everywhere(runner: &Walk) -> io::Result<()> {
 
 /// The DC requests its own fencing from a device that cuts the power at once but replies late. The
 /// new DC requests fencing of the same node; one operation must serve both requests.
-fn coordinator(runner: &mut Walk) -> io::Result<usize> {
+fn coordinator(runner: &mut Runner) -> io::Result<usize> {
     let dc = runner.dc(1).ok_or_else(|| io::Error::other("there is no DC"))?;
     let other = if dc == 1 { 2 } else { 1 };
     let line = format!("stonith_admin --reboot {} >/dev/null 2>&1 &", name(dc));
@@ -88,14 +88,14 @@ fn coordinator(runner: &mut Walk) -> io::Result<usize> {
 }
 
 /// Simulates a disk reservation device: each node unfences itself.
-fn unfencing(runner: &mut Walk, back: usize) -> io::Result<()> {
+fn unfencing(runner: &mut Runner, back: usize) -> io::Result<()> {
     let line = format!(
         "crm configure primitive disk stonith:fence_lab_disk params tag=disk {NODES} \
          meta provides=unfencing"
     );
     let other = if back == 1 { 2 } else { 1 };
     runner.step(&line, other, &line).check();
-    runner.everything_on()?;
+    runner.start_all()?;
     let every: Vec<String> =
         (1..=3).map(|n| format!("{}: on {} by disk", name(n), name(n))).collect();
     let every: Vec<&str> = every.iter().map(String::as_str).collect();

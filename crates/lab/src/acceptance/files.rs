@@ -3,7 +3,7 @@
 use std::io;
 use std::path::Path;
 
-use super::Walk;
+use super::Runner;
 
 /// What programs do with a temporary document: hold it open, have a tool change it, read it back.
 const HELD_OPEN: &str = "cd /tmp; cibadmin --empty > f.xml; chmod 640 f.xml; chown hacluster f.xml; \
@@ -26,7 +26,7 @@ const KILLED: &str = "cd /tmp; cibadmin --empty > k.xml; export CIB_file=/tmp/k.
     cibadmin -Q > all.xml && xmllint --noout k.xml && echo whole $whole; \
     crm_attribute -n last -v 1; echo copies $(ls -A /tmp | grep -c 'k.xml.new')";
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     // Keep pcs visible if it is installed; all other upstream commands stay hidden.
     let with_pcs = Path::new("/usr/sbin/pcs").exists();
     if with_pcs {
@@ -53,7 +53,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-fn encodings(runner: &mut Walk) {
+fn encodings(runner: &mut Runner) {
     let text = "<?xml version=\"1.0\" encoding=\"NAME\"?>\\n<cib description=\"caf\u{e9}\"><configuration>\
                 <crm_config/><nodes/><resources/><constraints/></configuration></cib>";
     for encoding in ["ISO-8859-1", "windows-1252", "UTF-16", "UTF-16LE", "UTF-8"] {
@@ -81,7 +81,7 @@ fn encodings(runner: &mut Walk) {
 }
 
 /// The commands with which pcs changes a file through our tools.
-fn pcs(runner: &mut Walk) {
+fn pcs(runner: &mut Runner) {
     runner
         .step(
             "a document for pcs",

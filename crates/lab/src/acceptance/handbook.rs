@@ -4,7 +4,7 @@
 use std::io;
 use std::time::{Duration, Instant};
 
-use super::{KNET_CONF, Walk};
+use super::{KNET_CONF, Runner};
 use crate::client::{self, Client};
 use crate::lab::{floating_address, name, wait_until};
 
@@ -12,7 +12,7 @@ use crate::lab::{floating_address, name, wait_until};
 const DETECTION: Duration = Duration::from_millis(3000 + 3600);
 
 /// Runs the scenario on two encrypted knet links instead of multicast.
-pub(super) fn run_on_knet(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run_on_knet(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         runner.lab.reset(n, KNET_CONF)?;
     }
@@ -20,7 +20,7 @@ pub(super) fn run_on_knet(runner: &mut Walk) -> io::Result<()> {
     run(runner)
 }
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     form(runner)?;
     configure(runner);
     check_web_site(runner);
@@ -32,8 +32,8 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
 }
 
 /// Powers the hosts on and checks the unconfigured cluster.
-fn form(runner: &mut Walk) -> io::Result<()> {
-    runner.everything_on()?;
+fn form(runner: &mut Runner) -> io::Result<()> {
+    runner.start_all()?;
     for n in 1..=3 {
         let line = format!(
             "mkdir -p /var/www/html && printf '<html>\\n<body>My Test Site - {}</body>\\n</html>\\n' > /var/www/html/index.html",
@@ -74,7 +74,7 @@ fn form(runner: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-fn configure(runner: &mut Walk) {
+fn configure(runner: &mut Runner) {
     runner
         .step("property stonith-enabled=false", 1, "crm configure property stonith-enabled=false")
         .check();
@@ -165,7 +165,7 @@ fn configure(runner: &mut Walk) {
         .check();
 }
 
-fn check_web_site(runner: &mut Walk) {
+fn check_web_site(runner: &mut Runner) {
     runner
         .step("both run, together", 1, "crm_mon -1")
         .has(&[
@@ -185,7 +185,7 @@ fn check_web_site(runner: &mut Walk) {
     expect_page(runner, "the page answers from outside", &expected);
 }
 
-fn expect_page(runner: &mut Walk, step: &str, expected: &str) {
+fn expect_page(runner: &mut Runner, step: &str, expected: &str) {
     let mut last = String::new();
     let answered = wait_until(Duration::from_secs(20), || {
         last = client::get(floating_address(), 80).unwrap_or_else(|error| error.to_string());
@@ -197,7 +197,7 @@ fn expect_page(runner: &mut Walk, step: &str, expected: &str) {
     );
 }
 
-fn move_resource(runner: &mut Walk) {
+fn move_resource(runner: &mut Runner) {
     let target = if runner.host_of(1, "WebSite") == Some(2) { 3 } else { 2 };
     let host = name(target);
     runner.step("resource move", 1, &format!("crm resource move WebSite {host}")).check();
@@ -227,7 +227,7 @@ fn cpu_pressure() -> Duration {
 }
 
 /// Cuts a host's power, measures the downtime of the page, and powers the host on again.
-fn power_cut(runner: &mut Walk, what: &str, victim: usize) -> io::Result<()> {
+fn power_cut(runner: &mut Runner, what: &str, victim: usize) -> io::Result<()> {
     let other = if victim == 1 { 2 } else { 1 };
     let gone = name(victim);
     let served = runner.host_of(other, "WebSite") == Some(victim);
@@ -293,8 +293,8 @@ fn power_cut(runner: &mut Walk, what: &str, victim: usize) -> io::Result<()> {
 }
 
 /// The document is equal on all hosts.
-pub(super) fn same_cib(runner: &mut Walk) {
-    let digests = |runner: &Walk| -> Vec<String> {
+pub(super) fn same_cib(runner: &mut Runner) {
+    let digests = |runner: &Runner| -> Vec<String> {
         (1..=3)
             .map(|n| {
                 let output = runner.lab.sh(

@@ -4,7 +4,7 @@
 use std::io;
 
 use super::report::{PATH, ssh};
-use super::{MODERN_CONF, Walk};
+use super::{MODERN_CONF, Runner};
 use crate::lab::name;
 
 /// Moves all times in the logs back by two minutes: a failure within a minute of the last incident counts
@@ -24,13 +24,13 @@ fn crm(words: &str) -> String {
     format!("crm {words}")
 }
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     let log = "logging {\n    to_logfile: yes\n    logfile: /var/log/corosync.log";
     let conf = MODERN_CONF.replace("logging {", log);
     for n in 1..=3 {
         runner.lab.reset(n, &conf)?;
     }
-    runner.everything_on()?;
+    runner.start_all()?;
     ssh(runner)?;
     let line = "crm configure property stonith-enabled=false && \
                 crm configure rsc_defaults resource-stickiness=100 && \
@@ -95,7 +95,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-fn pages(runner: &mut Walk, n: usize, victim: usize) {
+fn pages(runner: &mut Runner, n: usize, victim: usize) {
     let lost = name(victim);
     runner
         .step("crm history info", n, &crm("history info"))
@@ -122,7 +122,7 @@ fn pages(runner: &mut Walk, n: usize, victim: usize) {
     runner.step("crm history show", n, &crm("history show 0 status")).has(&["web*Dummy"]).check();
 }
 
-fn report(runner: &mut Walk, n: usize, place: usize) {
+fn report(runner: &mut Runner, n: usize, place: usize) {
     let line = format!("cd /var/tmp && {PATH} crm report -f -1H all && tar tjf all.tar.bz2");
     runner
         .step("crm report", n, &line)

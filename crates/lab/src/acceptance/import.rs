@@ -6,7 +6,7 @@ use std::fs;
 use std::io;
 use std::os::unix::fs::PermissionsExt as _;
 
-use super::Walk;
+use super::Runner;
 use super::knet::KEY;
 
 /// An old cluster of pacemaker01 and pacemaker02, whose service prefers the first.
@@ -20,7 +20,7 @@ struct OldCluster {
     /// Whether the service fails back when its preferred node returns.
     fails_back: bool,
     /// Additional checks to run while both nodes are up.
-    extra_checks: fn(&mut Walk),
+    extra_checks: fn(&mut Runner),
 }
 
 const HOSTS: (&str, &str) = ("hosts", "192.168.100.10 pacemaker01\n192.168.100.11 pacemaker02\n");
@@ -129,11 +129,11 @@ const OLD: &[OldCluster] = &[
     },
 ];
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     OLD.iter().try_for_each(|old| migrate(runner, old))
 }
 
-fn migrate(runner: &mut Walk, old: &OldCluster) -> io::Result<()> {
+fn migrate(runner: &mut Runner, old: &OldCluster) -> io::Result<()> {
     let name = old.name;
     runner.lab.reset(1, super::MODERN_CONF)?;
     runner.lab.power_on(1)?;
@@ -185,7 +185,7 @@ fn migrate(runner: &mut Walk, old: &OldCluster) -> io::Result<()> {
 }
 
 /// Powers a host on, with the authkey and the init script installed.
-fn on(runner: &mut Walk, n: usize) -> io::Result<()> {
+fn on(runner: &mut Runner, n: usize) -> io::Result<()> {
     runner.lab.power_on(n)?;
     let etc = runner.lab.host(n).disk().join("etc");
     fs::write(etc.join("corosync/authkey"), KEY)?;
@@ -197,7 +197,7 @@ fn on(runner: &mut Walk, n: usize) -> io::Result<()> {
 }
 
 /// Checks that all resources run on a host and that its interface has the address.
-fn serves(runner: &mut Walk, asked: usize, host: usize, what: &str, old: &OldCluster) {
+fn serves(runner: &mut Runner, asked: usize, host: usize, what: &str, old: &OldCluster) {
     let other = 3 - host;
     let elsewhere = format!("Started {}", crate::lab::name(other));
     let here = format!("IPaddr2):*Started {}", crate::lab::name(host));
@@ -207,7 +207,7 @@ fn serves(runner: &mut Walk, asked: usize, host: usize, what: &str, old: &OldClu
 }
 
 /// The address moves away while a tracked check fails, and returns when it recovers.
-fn keepalived_checks(runner: &mut Walk) {
+fn keepalived_checks(runner: &mut Runner) {
     const ADDRESS: &str = "ip -4 -br address show eth0";
     const OWN: &str = "192.168.100.93";
     runner.step("  notify_master was called", 1, "test -e /run/is-master").within(10).check();

@@ -4,7 +4,7 @@ use std::io;
 use std::net::{Ipv4Addr, UdpSocket};
 use std::time::{Duration, Instant};
 
-use super::{HANDBOOK_CONF, MODERN_CONF, Walk};
+use super::{HANDBOOK_CONF, MODERN_CONF, Runner};
 use crate::lab::{address, client_address, wait_until};
 
 /// Every service of every daemon.
@@ -17,15 +17,15 @@ const DAEMONS: &str = "pgrep -f '^(corosync|pacemakerd|/[^ ]*/lib/pacemaker/)'";
 /// How long the noise lasts; `QUORATE_NOISE_SECONDS` sets another (the full ten minutes: 600).
 const NOISE: Duration = Duration::from_secs(20);
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     broken_configurations(runner)?;
     runner.lab.reset(1, HANDBOOK_CONF)?;
-    runner.everything_on()?;
+    runner.start_all()?;
     broken_updates(runner);
     noise(runner)
 }
 
-fn broken_configurations(runner: &mut Walk) -> io::Result<()> {
+fn broken_configurations(runner: &mut Runner) -> io::Result<()> {
     runner.lab.power_on(1)?;
     for (what, conf, patterns) in [
         (
@@ -65,7 +65,7 @@ fn broken_configurations(runner: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-fn broken_updates(runner: &mut Walk) {
+fn broken_updates(runner: &mut Runner) {
     runner
         .step(
             "fencing is off for this one",
@@ -113,12 +113,12 @@ fn broken_updates(runner: &mut Walk) {
 }
 
 /// Random bytes at the totem port of every host and at the IPC sockets of one.
-fn noise(runner: &mut Walk) -> io::Result<()> {
+fn noise(runner: &mut Runner) -> io::Result<()> {
     let span = std::env::var("QUORATE_NOISE_SECONDS")
         .ok()
         .and_then(|text| text.parse().ok())
         .map_or(NOISE, Duration::from_secs);
-    let pids = |runner: &Walk| {
+    let pids = |runner: &Runner| {
         let output = runner.lab.sh(1, &format!("{DAEMONS} | sort"));
         output.map(|output| output.text).unwrap_or_default()
     };
@@ -152,7 +152,7 @@ fn noise(runner: &mut Walk) -> io::Result<()> {
 }
 
 /// Private dirty memory of each daemon on the first host, in KiB.
-fn memory(runner: &Walk) -> Vec<(String, u64)> {
+fn memory(runner: &Runner) -> Vec<(String, u64)> {
     let line = format!(
         "for d in $({DAEMONS}); do k=$(awk '/^Private_Dirty:/ {{print $2}}' /proc/$d/smaps_rollup); \
          echo \"$k $(tr '\\0' ' ' </proc/$d/cmdline)\"; done"

@@ -7,20 +7,20 @@ use std::process::Stdio;
 use std::thread::sleep;
 use std::time::Duration;
 
-use super::{KNET_CONF, Walk};
+use super::{KNET_CONF, Runner};
 use crate::lab::wait_until;
 
 /// The key of all hosts.
 pub(super) const KEY: [u8; 256] = [7; 256];
 
 /// Powers a host on with both networks and a key.
-pub(super) fn power_on(runner: &mut Walk, n: usize, key: &[u8]) -> io::Result<()> {
+pub(super) fn power_on(runner: &mut Runner, n: usize, key: &[u8]) -> io::Result<()> {
     runner.lab.power_on(n)?;
     runner.lab.second_cable(n)?;
     fs::write(runner.lab.host(n).disk().join("etc/corosync/authkey"), key)
 }
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         runner.lab.reset(n, KNET_CONF)?;
         power_on(runner, n, &KEY)?;
@@ -71,7 +71,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-fn members(runner: &mut Walk, name: &str, host: usize, count: usize) {
+fn members(runner: &mut Runner, name: &str, host: usize, count: usize) {
     runner
         .step(name, host, "corosync-quorumtool -s")
         .has(&["Quorate:*Yes", &format!("Nodes:*{count}")])
@@ -80,7 +80,7 @@ fn members(runner: &mut Walk, name: &str, host: usize, count: usize) {
         .check();
 }
 
-fn both_links(runner: &mut Walk) {
+fn both_links(runner: &mut Runner) {
     runner
         .step("both links connect all nodes", 1, "corosync-cfgtool -s -b")
         .has(&["LINK ID 0 udp", "LINK ID 1 udp", "status*= n33"])
@@ -89,27 +89,27 @@ fn both_links(runner: &mut Walk) {
         .check();
 }
 
-fn ring(runner: &Walk, host: usize) -> String {
+fn ring(runner: &Runner, host: usize) -> String {
     let output = runner.lab.sh(host, "corosync-quorumtool -s | grep 'Ring ID'");
     output.map_or_else(|error| error.to_string(), |output| output.text)
 }
 
 /// Sends load from all hosts, runs a callback meanwhile, and checks message content and order.
 fn load(
-    runner: &mut Walk,
+    runner: &mut Runner,
     name: &str,
     size: &str,
-    meanwhile: impl FnOnce(&mut Walk) -> io::Result<()>,
+    meanwhile: impl FnOnce(&mut Runner) -> io::Result<()>,
 ) -> io::Result<()> {
     load_with(runner, name, &["-w", "100", "-d", "5", "-s", size], meanwhile)
 }
 
 /// Like [`load`], with custom arguments for `cpg-load`.
 fn load_with(
-    runner: &mut Walk,
+    runner: &mut Runner,
     name: &str,
     how: &[&str],
-    meanwhile: impl FnOnce(&mut Walk) -> io::Result<()>,
+    meanwhile: impl FnOnce(&mut Runner) -> io::Result<()>,
 ) -> io::Result<()> {
     let words = ["timeout", "60", "quorate", "cpg-load", "-v", "-n", "3"];
     let output = on_all(runner, &[&words, how].concat(), 1, meanwhile)?;
@@ -123,10 +123,10 @@ fn load_with(
 
 /// Runs several copies of a command on all hosts concurrently and returns their outputs.
 fn on_all(
-    runner: &mut Walk,
+    runner: &mut Runner,
     words: &[&str],
     times: usize,
-    meanwhile: impl FnOnce(&mut Walk) -> io::Result<()>,
+    meanwhile: impl FnOnce(&mut Runner) -> io::Result<()>,
 ) -> io::Result<Vec<String>> {
     let mut running = Vec::new();
     for n in (1..=3).cycle().take(3 * times) {
@@ -149,7 +149,7 @@ fn on_all(
 /// full speed. They use real-time priority if permitted, which bypasses the kernel's fair
 /// scheduling. Unless the ring waits for lagging clients, some get only 1% of the others'
 /// throughput.
-fn fairness(runner: &mut Walk) -> io::Result<()> {
+fn fairness(runner: &mut Runner) -> io::Result<()> {
     let line = "chrt -r 1 true 2>/dev/null && exec chrt -r 1 \"$@\"; exec \"$@\"";
     let load = ["quorate", "cpg-load", "-n", "6", "-w", "1000", "-d", "3"];
     let words = [&["timeout", "60", "/bin/sh", "-c", line, "sh"][..], &load].concat();
@@ -173,7 +173,7 @@ fn fairness(runner: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-fn lose_a_link(runner: &mut Walk) -> io::Result<()> {
+fn lose_a_link(runner: &mut Runner) -> io::Result<()> {
     let before = ring(runner, 1);
     load(runner, "a network is lost under load", "500", |runner| {
         runner.lab.plug_link(2, 0, false)
@@ -195,7 +195,7 @@ fn lose_a_link(runner: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-fn change_the_key(runner: &mut Walk) -> io::Result<()> {
+fn change_the_key(runner: &mut Runner) -> io::Result<()> {
     let before = ring(runner, 1);
     let mut output = None;
     load(runner, "key and cipher change under load", "500", |runner| {
@@ -223,12 +223,12 @@ fn change_the_key(runner: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-fn failures(runner: &Walk, host: usize) -> u64 {
+fn failures(runner: &Runner, host: usize) -> u64 {
     let line = "corosync-cmapctl -m stats -q -g stats.knet.handle.rx_crypt_failures";
     runner.lab.sh(host, line).ok().and_then(|output| output.text.trim().parse().ok()).unwrap_or(0)
 }
 
-fn wrong_key(runner: &mut Walk) -> io::Result<()> {
+fn wrong_key(runner: &mut Runner) -> io::Result<()> {
     runner.lab.power_off(3)?;
     members(runner, "two go on", 1, 2);
     let conf = KNET_CONF.replace("sha256", "sha512").replace("aes256", "aes128");

@@ -4,16 +4,16 @@
 
 use std::io;
 
-use super::Walk;
+use super::Runner;
 use crate::lab::name;
 
 /// Default number of rounds.
 const ROUNDS: usize = 6;
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     let rounds =
         std::env::var("QUORATE_MERGES").ok().and_then(|n| n.parse().ok()).unwrap_or(ROUNDS);
-    runner.everything_on()?;
+    runner.start_all()?;
     for line in [
         "crm_attribute -n stonith-enabled -v false",
         "crm configure primitive d ocf:pacemaker:Dummy op monitor interval=5s timeout=20s",
@@ -33,7 +33,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
 }
 
 /// Isolates a host until both partitions have a DC, then reconnects it.
-fn merge(runner: &mut Walk, isolated: usize) -> io::Result<()> {
+fn merge(runner: &mut Runner, isolated: usize) -> io::Result<()> {
     let others: Vec<usize> = (1..=3).filter(|n| *n != isolated).collect();
     runner.lab.partition(&[isolated])?;
     runner

@@ -44,7 +44,7 @@ use crate::lab::{CommandOutput, Lab};
 use score::Score;
 
 /// A scenario's name, description and entry point.
-type Scenario = (&'static str, &'static str, fn(&mut Walk) -> io::Result<()>);
+type Scenario = (&'static str, &'static str, fn(&mut Runner) -> io::Result<()>);
 
 const SCENARIOS: &[Scenario] = &[
     ("start", "startup errors on a misconfigured host", start::run),
@@ -143,7 +143,7 @@ pub fn run(tree: &Path, names: &[String]) -> io::Result<bool> {
             known.join(", ")
         )));
     }
-    let mut runner = Walk {
+    let mut runner = Runner {
         lab: Lab::new(3, tree, HANDBOOK_CONF)?,
         tree: tree.to_owned(),
         log_folder: String::new(),
@@ -184,7 +184,7 @@ pub(crate) const MODERN_CONF: &str = include_str!("../../conf/modern.conf");
 pub(crate) const KNET_CONF: &str = include_str!("../../conf/knet.conf");
 
 /// Runs steps in a lab and counts their results.
-pub(crate) struct Walk {
+pub(crate) struct Runner {
     pub lab: Lab,
     /// Whether the hosts use knet: two networks, a key, and node IDs 1, 2, 3.
     pub uses_knet: bool,
@@ -197,7 +197,7 @@ pub(crate) struct Walk {
 
 /// One step under construction: a command on a host and what its output must look like.
 pub(crate) struct Step<'a> {
-    runner: &'a mut Walk,
+    runner: &'a mut Runner,
     name: String,
     host: usize,
     line: String,
@@ -214,7 +214,7 @@ enum Status {
     Any,
 }
 
-impl Walk {
+impl Runner {
     /// A step: the shell line `line` on host `n`.
     pub(crate) fn step(&mut self, name: &str, host: usize, line: &str) -> Step<'_> {
         Step {
@@ -306,7 +306,7 @@ impl Walk {
     }
 
     /// Powers on every host that is off and starts all its daemons.
-    pub(crate) fn everything_on(&mut self) -> io::Result<()> {
+    pub(crate) fn start_all(&mut self) -> io::Result<()> {
         for n in 1..=3 {
             if self.lab.host(n).pid().is_none() {
                 self.power_on(n)?;

@@ -3,7 +3,7 @@
 
 use std::io;
 
-use super::Walk;
+use super::Runner;
 
 /// A typical hand-written init script.
 const INIT_SCRIPT: &str = r#"#!/bin/sh
@@ -26,7 +26,7 @@ status) test -f $state && exit 0; exit 3 ;;
 esac
 "#;
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         let dir = runner.lab.host(n).disk().join("etc/init.d");
         std::fs::create_dir_all(&dir)?;
@@ -34,7 +34,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
         use std::os::unix::fs::PermissionsExt;
         std::fs::set_permissions(dir.join("labweb"), std::fs::Permissions::from_mode(0o755))?;
     }
-    runner.everything_on()?;
+    runner.start_all()?;
     for line in [
         "crm configure property stonith-enabled=false",
         "crm configure property no-quorum-policy=ignore",

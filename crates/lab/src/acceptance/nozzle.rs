@@ -6,11 +6,11 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use super::{KNET_CONF, Walk, knet, mixed};
+use super::{KNET_CONF, Runner, knet, mixed};
 
 const SECTION: &str = "\nnozzle {\n    name: noz0\n    ipaddr: 192.168.50.0\n    ipprefix: 24\n}\n";
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     if fs::OpenOptions::new().read(true).write(true).open("/dev/net/tun").is_err() {
         println!("SKIPPED: /dev/net/tun cannot be opened here, so NO nozzle device is tested");
         return Ok(());
@@ -41,7 +41,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
 }
 
 /// Starts a host and its engine, with up/down scripts that log their calls.
-fn start(runner: &mut Walk, n: usize, conf: &str) -> io::Result<()> {
+fn start(runner: &mut Runner, n: usize, conf: &str) -> io::Result<()> {
     runner.lab.reset(n, conf)?;
     knet::power_on(runner, n, &knet::KEY)?;
     let scripts = runner.lab.host(n).disk().join("etc/corosync/updown.d");
@@ -61,7 +61,7 @@ fn script(dir: &Path, moment: &str) -> io::Result<()> {
 }
 
 /// Transfers a few megabytes between two hosts over the nozzle device.
-fn transfer(runner: &mut Walk, name: &str, from: usize, to: usize) {
+fn transfer(runner: &mut Runner, name: &str, from: usize, to: usize) {
     let line = format!(
         "head -c 5000000 /dev/urandom > /tmp/sent && md5sum < /tmp/sent > /tmp/sum && \
          timeout 20 quorate lab-ssh 192.168.50.{to} 'hostname; md5sum' < /tmp/sent > /tmp/said && \
@@ -70,14 +70,14 @@ fn transfer(runner: &mut Walk, name: &str, from: usize, to: usize) {
     runner.step(name, from, &line).has(&[&crate::lab::name(to)]).within(30).check();
 }
 
-fn reload(runner: &mut Walk, name: &str, conf: &str, look: &str, has: &[&str]) -> io::Result<()> {
+fn reload(runner: &mut Runner, name: &str, conf: &str, look: &str, has: &[&str]) -> io::Result<()> {
     fs::write(runner.lab.host(1).disk().join("etc/corosync/corosync.conf"), conf)?;
     runner.step("a reload", 1, "corosync-cfgtool -R").has(&["Done"]).check();
     runner.step(name, 1, look).has(has).any_status().within(10).check();
     Ok(())
 }
 
-fn reloads(runner: &mut Walk, conf: &str) -> io::Result<()> {
+fn reloads(runner: &mut Runner, conf: &str) -> io::Result<()> {
     let (device, log) = ("ip address show noz0 2>&1", "tail -n 25 /var/log/corosync.out");
     let moved = conf.replace("192.168.50.0", "192.168.60.0");
     reload(runner, "gives it another address", &moved, device, &["inet 192.168.60.1/24"])?;
@@ -96,7 +96,7 @@ fn reloads(runner: &mut Walk, conf: &str) -> io::Result<()> {
     Ok(())
 }
 
-fn beside_debian(runner: &mut Walk, conf: &str) -> io::Result<()> {
+fn beside_debian(runner: &mut Runner, conf: &str) -> io::Result<()> {
     let Some(debian) = mixed::debian_tree(runner)? else { return Ok(()) };
     let ours = runner.lab.tree(3).to_owned();
     runner.lab.power_off(3)?;

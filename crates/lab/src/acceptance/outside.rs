@@ -6,7 +6,7 @@
 
 use std::io;
 
-use super::Walk;
+use super::Runner;
 use crate::lab::{address, name};
 
 const PASSWORD: &str = "right-or-nothing";
@@ -28,7 +28,7 @@ fn outside(port: u16, user: &str, password: &str, line: &str) -> String {
     )
 }
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     for n in [SERVER, CERTIFIED] {
         runner.power_on(n)?;
         accounts(runner, n);
@@ -37,7 +37,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     for n in [SERVER, CERTIFIED] {
         runner.lab.start_cluster(n)?;
     }
-    runner.everything_on()?;
+    runner.start_all()?;
     runner.step("no fencing here", 1, "crm configure property stonith-enabled=false").check();
     for (what, port) in [("TLS", 4001), ("clear text", 4000)] {
         access(runner, what, port);
@@ -49,7 +49,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
 }
 
 /// `ann` may administer the cluster, `bob` may not. PAM checks passwords against a list.
-fn accounts(runner: &mut Walk, n: usize) {
+fn accounts(runner: &mut Runner, n: usize) {
     let list = format!("hacluster:{PASSWORD}\\nann:{ANN_PASSWORD}\\nbob:{ANN_PASSWORD}\\n");
     let checker = "#!/bin/sh\\npassword=$(tr -d \"\\\\000\")\\n\
                  exec grep -qx \"$PAM_USER:$password\" /etc/lab-passwords\\n";
@@ -65,7 +65,7 @@ fn accounts(runner: &mut Walk, n: usize) {
 }
 
 /// Creates a CA, two certificates signed by it, and a self-signed certificate.
-fn certificates(runner: &mut Walk) {
+fn certificates(runner: &mut Runner) {
     let key = "openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes";
     let line = format!(
         "mkdir -p /run/lab/tls && cd /run/lab/tls && exec 2>openssl.log && \
@@ -82,7 +82,7 @@ fn certificates(runner: &mut Walk) {
 }
 
 /// Both client and server must present a certificate signed by the CA.
-fn certified(runner: &mut Walk) {
+fn certified(runner: &mut Runner) {
     let call = |ca: &str, who: &str| {
         let files = format!(
             "cd /run/lab/tls; export CIB_ca_file=$PWD/{ca}.pem CIB_cert_file=$PWD/{who}.pem \
@@ -117,7 +117,7 @@ fn certified(runner: &mut Walk) {
         .check();
 }
 
-fn access(runner: &mut Walk, what: &str, port: u16) {
+fn access(runner: &mut Runner, what: &str, port: u16) {
     let attribute = if port == 4000 { "remote-clear-port" } else { "remote-tls-port" };
     let line = outside(port, "hacluster", PASSWORD, "cibadmin -Q -o nodes");
     runner
@@ -177,7 +177,7 @@ fn access(runner: &mut Walk, what: &str, port: u16) {
 }
 
 /// ACLs apply to remote clients.
-fn acls(runner: &mut Walk) {
+fn acls(runner: &mut Runner) {
     let line = "crm configure property enable-acl=true && cibadmin -C -o configuration -X \
                 '<acls><acl_role id=\"look\"><acl_permission id=\"look-all\" kind=\"read\" xpath=\"/cib\"/>\
                 </acl_role><acl_target id=\"ann\"><role id=\"look\"/></acl_target></acls>'";
@@ -197,7 +197,7 @@ fn acls(runner: &mut Walk) {
 }
 
 /// Unauthenticated connections time out and do not block valid clients.
-fn unauthenticated_clients(runner: &mut Walk) {
+fn unauthenticated_clients(runner: &mut Runner) {
     let server = address(SERVER);
     let hold = format!(
         "for n in $(seq 40); do bash -c 'exec 3<>/dev/tcp/{server}/4001; timeout 60 cat <&3; \

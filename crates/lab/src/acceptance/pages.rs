@@ -3,7 +3,7 @@
 use std::io;
 
 use super::changes::slow_shell;
-use super::{MODERN_CONF, Walk};
+use super::{MODERN_CONF, Runner};
 use crate::shown::{Example, difference, examples};
 
 macro_rules! page {
@@ -38,7 +38,7 @@ const QUESTIONS: &[(&str, &str)] = &[
 /// Where an example is tried.
 enum Tried {
     /// Here. The function prepares the cluster and gives the line to type.
-    Here(fn(&mut Walk, &Example) -> io::Result<String>),
+    Here(fn(&mut Runner, &Example) -> io::Result<String>),
     /// By the test in this file.
     By(&'static str),
 }
@@ -65,9 +65,9 @@ fn tried(page: &str, command: &str) -> Option<&'static Tried> {
     row.map(|(.., tried)| tried)
 }
 
-pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
+pub(super) fn run(walk: &mut Runner) -> io::Result<()> {
     (1..=3).try_for_each(|n| walk.lab.reset(n, MODERN_CONF))?;
-    walk.everything_on()?;
+    walk.start_all()?;
     let line = "crm configure property stonith-enabled=false && \
                 crm configure primitive web ocf:pacemaker:Dummy && \
                 crm configure location at-home web 10: pacemaker01 && crm_resource --wait";
@@ -99,7 +99,7 @@ pub(super) fn run(walk: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-fn questions(walk: &mut Walk) {
+fn questions(walk: &mut Runner) {
     let line = "crm configure primitive web ocf:pacemaker:Dummy && crm_resource --wait";
     walk.step("something to ask about", 1, line).check();
     for (page, text) in QUESTIONS {
@@ -128,7 +128,7 @@ fn asked(page: &str) -> Vec<String> {
 }
 
 /// They are tried on a copy: devices that are not there would end the cluster.
-fn recipes(walk: &mut Walk) {
+fn recipes(walk: &mut Runner) {
     let copy = "export CIB_file=/tmp/copy.xml";
     let line = format!(
         "cibadmin --query >/tmp/copy.xml && {copy} && \
@@ -167,12 +167,12 @@ fn recipe(page: &str) -> Vec<String> {
     lines
 }
 
-fn as_it_stands(_: &mut Walk, example: &Example) -> io::Result<String> {
+fn as_it_stands(_: &mut Runner, example: &Example) -> io::Result<String> {
     Ok(example.command.clone())
 }
 
 /// Somebody else is faster, with another value.
-fn conflict(walk: &mut Walk, example: &Example) -> io::Result<String> {
+fn conflict(walk: &mut Runner, example: &Example) -> io::Result<String> {
     walk.lab.sh(1, "crm_attribute -n cluster-delay -v 60s")?;
     let [change, _commit] = example.typed.as_slice() else {
         return Err(io::Error::other("expected two lines at the prompt: a change, and commit"));
@@ -180,7 +180,7 @@ fn conflict(walk: &mut Walk, example: &Example) -> io::Result<String> {
     Ok(slow_shell(change, "crm_attribute -n cluster-delay -v 80s"))
 }
 
-fn two_changes(walk: &mut Walk, example: &Example) -> io::Result<String> {
+fn two_changes(walk: &mut Runner, example: &Example) -> io::Result<String> {
     walk.lab.sh(1, "crm configure delete --force web; crm_attribute -n batch-limit -v 20")?;
     walk.lab.sh(2, "crm configure primitive web ocf:pacemaker:Dummy")?;
     walk.lab.sh(1, "crm_resource --wait; crm_attribute -n batch-limit -v 10")?;
@@ -188,7 +188,7 @@ fn two_changes(walk: &mut Walk, example: &Example) -> io::Result<String> {
 }
 
 /// The number that it has on the page is another one here.
-fn last_but_one(walk: &mut Walk, _: &Example) -> io::Result<String> {
+fn last_but_one(walk: &mut Runner, _: &Example) -> io::Result<String> {
     let said = walk.lab.sh(1, "quorate changes -n 2")?;
     let numbers = said.text.lines().filter(|line| line.starts_with(|c: char| c.is_ascii_digit()));
     let number = numbers.filter_map(|line| line.split_whitespace().next()).nth(1);
@@ -197,13 +197,13 @@ fn last_but_one(walk: &mut Walk, _: &Example) -> io::Result<String> {
         .ok_or_else(|| io::Error::other(format!("expected two changes, found:\n{}", said.text)))
 }
 
-fn without_devices(_: &mut Walk, example: &Example) -> io::Result<String> {
+fn without_devices(_: &mut Runner, example: &Example) -> io::Result<String> {
     let option = "crm_attribute -n stonith-enabled -v";
     Ok(format!("{option} true; {}; {option} false", example.command))
 }
 
 /// A document that no compression makes small enough.
-fn much(walk: &mut Walk, example: &Example) -> io::Result<String> {
+fn much(walk: &mut Runner, example: &Example) -> io::Result<String> {
     let line = "cd /tmp && cibadmin --query >small.xml && \
                 { sed '/<\\/crm_config>/,$d' small.xml; \
                   echo '<cluster_property_set id=\"much\"><nvpair id=\"much-1\" name=\"much\" value=\"'; \

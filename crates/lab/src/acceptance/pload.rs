@@ -3,11 +3,11 @@
 
 use std::io;
 
-use super::{KNET_CONF, Walk, knet, mixed};
+use super::{KNET_CONF, Runner, knet, mixed};
 
 const PHRASE: &str = "i_totally_understand_pload_will_crash_my_cluster_and_kill_corosync_on_exit";
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     let ours = runner.lab.tree(3).to_owned();
     let debian = mixed::debian_tree(runner)?;
     for n in 1..=3 {

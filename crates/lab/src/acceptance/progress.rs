@@ -3,10 +3,10 @@
 use std::io;
 use std::time::Duration;
 
-use super::Walk;
+use super::Runner;
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
-    runner.everything_on()?;
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
+    runner.start_all()?;
     let line =
         "crm_attribute -n stonith-enabled -v false && crm_attribute -n shutdown-lock -v true";
     runner.step(line, 1, line).check();
@@ -15,7 +15,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
 }
 
 /// The DC must not wait for a result that it already has, or for a monitor with a long start delay.
-fn nothing_to_wait_for(runner: &mut Walk) {
+fn nothing_to_wait_for(runner: &mut Runner) {
     let line = "crm configure primitive a ocf:pacemaker:Dummy op monitor interval=10s";
     runner.step("a resource under shutdown-lock", 1, line).check();
     runner
@@ -43,7 +43,7 @@ fn nothing_to_wait_for(runner: &mut Walk) {
 /// Prints the number of transitions so far.
 const TRANSITIONS: &str = "cat /var/log/pacemaker/pacemaker.log | grep -c 'Processing graph'";
 
-fn repeated_failure(runner: &mut Walk) -> io::Result<()> {
+fn repeated_failure(runner: &mut Runner) -> io::Result<()> {
     let dc = runner.dc(1).unwrap_or(1);
     for line in [
         "crm configure property start-failure-is-fatal=false",
@@ -63,7 +63,7 @@ fn repeated_failure(runner: &mut Walk) -> io::Result<()> {
         .has(&[&format!("<error>{WARNING}")])
         .within(20)
         .check();
-    let count = |runner: &Walk| -> io::Result<u32> {
+    let count = |runner: &Runner| -> io::Result<u32> {
         Ok(runner.lab.sh(dc, TRANSITIONS)?.text.trim().parse().unwrap_or(0))
     };
     let before = count(runner)?;

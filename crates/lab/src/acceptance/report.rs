@@ -3,7 +3,7 @@
 
 use std::io;
 
-use super::Walk;
+use super::Runner;
 use crate::lab::name;
 
 /// Selects the lab's substitutes for ssh and scp.
@@ -14,8 +14,8 @@ const IN_CIB: &str = "hush-in-the-cib";
 const IN_FILE: &str = "hush-in-a-file";
 const OLD: &str = "hush-of-yesterday";
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
-    runner.everything_on()?;
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
+    runner.start_all()?;
     ssh(runner)?;
     runner.step("no fencing here", 1, "crm configure property stonith-enabled=false").check();
     secrets(runner);
@@ -25,7 +25,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
 }
 
 /// Every host can reach the others.
-pub(super) fn ssh(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn ssh(runner: &mut Runner) -> io::Result<()> {
     let line = "mkdir -p /run/lab/bin && cd /run/lab/bin && for name in ssh scp; do \
                 printf '#!/bin/sh\\nexec quorate lab-%s \"$@\"\\n' $name >$name; chmod 755 $name; done";
     for n in 1..=3 {
@@ -42,7 +42,7 @@ pub(super) fn ssh(runner: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-fn secrets(runner: &mut Walk) {
+fn secrets(runner: &mut Runner) {
     // The agent records its parameters.
     let line = "crm configure primitive keen ocf:pacemaker:Dummy params passwd=plain-to-see \
                 envfile=/run/lab/keen meta target-role=Stopped && crm_resource --wait";
@@ -96,7 +96,7 @@ fn secrets(runner: &mut Walk) {
 }
 
 /// Creates old and current logs that contain secrets.
-fn logs(runner: &mut Walk) {
+fn logs(runner: &mut Runner) {
     let line = format!(
         "crm configure primitive plain ocf:pacemaker:Dummy params passwd={OLD} && \
          crm_resource -r plain -p passwd -v {IN_CIB} && crm_resource --wait"
@@ -113,7 +113,7 @@ fn logs(runner: &mut Walk) {
     }
 }
 
-fn report(runner: &mut Walk) {
+fn report(runner: &mut Runner) {
     let from = "-f \"$(date -d '-1 hour' '+%F %T')\"";
     let line = format!("cd /var/tmp && {PATH} crm_report {from} all && tar xjf all.tar.bz2");
     runner

@@ -3,7 +3,7 @@
 use std::io;
 
 use super::report::{PATH, ssh};
-use super::{MODERN_CONF, Walk};
+use super::{MODERN_CONF, Runner};
 
 /// A mock `systemctl` that starts and stops the cluster's daemons, since lab hosts have no systemd.
 const SYSTEMCTL: &str = r#"#!/bin/sh
@@ -28,11 +28,11 @@ for unit; do case $unit in --*) continue;; esac
 done
 "#;
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         runner.lab.reset(n, MODERN_CONF)?;
     }
-    runner.everything_on()?;
+    runner.start_all()?;
     for n in 1..=3 {
         let line = format!(
             "mkdir -p /run/lab/bin && cat >/run/lab/bin/systemctl <<'END'\n{SYSTEMCTL}END\n\
@@ -52,7 +52,7 @@ fn crm(words: &str) -> String {
     format!("{PATH} crm {words}")
 }
 
-fn services(runner: &mut Walk) {
+fn services(runner: &mut Runner) {
     runner
         .step("crm cluster status", 1, &crm("cluster status"))
         .has(&["Name: modern", "corosync *disabled/active", "nodeid: *3:*connected"])
@@ -112,7 +112,7 @@ fn services(runner: &mut Walk) {
         .check();
 }
 
-fn files(runner: &mut Walk) {
+fn files(runner: &mut Runner) {
     runner
         .step("crm cluster run", 1, &crm("cluster run 'uname -n; id -u'"))
         .has(&["INFO: [pacemaker02]", "pacemaker03"])
@@ -145,7 +145,7 @@ fn files(runner: &mut Walk) {
     runner.step("  it was done everywhere", 3, "grep -x 'we say hello' /etc/motd").check();
 }
 
-fn configuration(runner: &mut Walk) {
+fn configuration(runner: &mut Runner) {
     let conf = "/etc/corosync/corosync.conf";
     runner
         .step("what the engine would refuse is refused", 1, &crm("corosync set totem.token soon"))

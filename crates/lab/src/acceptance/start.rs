@@ -2,13 +2,13 @@
 
 use std::io;
 
-use super::{MODERN_CONF, Walk};
+use super::{MODERN_CONF, Runner};
 
 /// Holds the ring's port of the first host.
 const LISTEN: &str = "import socket, time; s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); \
                       s.bind(('192.168.100.10', 5405)); time.sleep(3600)";
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.lab.reset(1, MODERN_CONF)?;
     runner.lab.power_on(1)?;
     launcher_alone(runner);
@@ -50,7 +50,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-fn launcher_alone(runner: &mut Walk) {
+fn launcher_alone(runner: &mut Runner) {
     for signal in ["INT", "TERM"] {
         // 124: it ended by that signal; 137: it had to be killed.
         let line = format!("timeout -s {signal} -k 5 2 pacemakerd; test $? = 124");

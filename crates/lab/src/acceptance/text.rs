@@ -3,7 +3,7 @@
 
 use std::io;
 
-use super::Walk;
+use super::Runner;
 
 /// Fails its start with a coloured message, as agents do that pass on what a program printed.
 const AGENT: &str = r#"#!/bin/sh
@@ -32,14 +32,14 @@ const VERBOSE_AGENT: &str = "#!/bin/sh\nhead -c 60000000 /dev/zero | tr '\\0' x\
 /// Exits with 0 if there is a byte that no XML may have.
 const HAS_CONTROLS: &str = "LC_ALL=C grep -q '[[:cntrl:]]'";
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         for (name, script) in [("coloured", AGENT), ("talker", VERBOSE_AGENT)] {
             runner.lab.add_to_usr(n, &format!("lib/ocf/resource.d/lab/{name}"), script)?;
         }
     }
     old_document(runner)?;
-    runner.everything_on()?;
+    runner.start_all()?;
     runner
         .step("fencing is off for this one", 1, "crm configure property stonith-enabled=false")
         .check();
@@ -50,7 +50,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
 }
 
 /// A document as older versions wrote it, with a control character in it.
-fn old_document(runner: &mut Walk) -> io::Result<()> {
+fn old_document(runner: &mut Runner) -> io::Result<()> {
     runner.power_on(1)?;
     runner
         .step(
@@ -83,7 +83,7 @@ fn old_document(runner: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-fn values(runner: &mut Walk) {
+fn values(runner: &mut Runner) {
     for (what, set, get) in [
         (
             "an option",
@@ -124,7 +124,7 @@ fn values(runner: &mut Walk) {
         .check();
 }
 
-fn agents(runner: &mut Walk) {
+fn agents(runner: &mut Runner) {
     runner.step("a service that fails in colours", 1, "cibadmin -C -o resources -X '<primitive id=\"tbad\" class=\"ocf\" provider=\"lab\" type=\"coloured\"/>'")
         .check();
     runner
@@ -146,7 +146,7 @@ fn agents(runner: &mut Walk) {
         .check();
 }
 
-fn full_disk(runner: &mut Walk) {
+fn full_disk(runner: &mut Runner) {
     runner.step(
         "a full disk is reported, and the file is unchanged",
         1,
@@ -162,7 +162,7 @@ fn full_disk(runner: &mut Walk) {
 }
 
 /// Error messages include the underlying cause.
-fn reasons(runner: &mut Walk) {
+fn reasons(runner: &mut Runner) {
     if runner.can("text: a full disk", "mounts") {
         full_disk(runner);
     }

@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use self::record::{Event, Record};
-use super::Walk;
+use super::Runner;
 use super::knet::KEY;
 use crate::lab::wait_until;
 
@@ -69,7 +69,7 @@ impl Settings {
     }
 }
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     let Some(debian) = debian_tree(runner)? else { return Ok(()) };
     let ours = runner.lab.tree(1).to_owned();
     let settings = Settings::read();
@@ -84,7 +84,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
 
 /// Builds a tree with only the lab's own commands, for hosts that run Debian's engine. Prints a
 /// notice and returns `None` if that engine is not installed.
-pub(super) fn debian_tree(runner: &Walk) -> io::Result<Option<PathBuf>> {
+pub(super) fn debian_tree(runner: &Runner) -> io::Result<Option<PathBuf>> {
     if !Path::new("/usr/sbin/corosync").exists() {
         println!("SKIPPED: Debian's corosync is not installed here, so NO mixed ring is tested");
         println!("         (apt-get install corosync, with a policy-rc.d that forbids starts)");
@@ -96,7 +96,7 @@ pub(super) fn debian_tree(runner: &Walk) -> io::Result<Option<PathBuf>> {
     Ok(Some(debian))
 }
 
-fn rings(runner: &mut Walk, settings: &Settings, ours: &Path, debian: &Path) -> io::Result<()> {
+fn rings(runner: &mut Runner, settings: &Settings, ours: &Path, debian: &Path) -> io::Result<()> {
     type Case = fn(&mut Ring<'_>, &Settings) -> Result<(), String>;
     let mut cases: Vec<(String, &Transport, &[usize], Case)> = Vec::new();
     for transport in &TRANSPORTS {
@@ -130,7 +130,7 @@ fn rings(runner: &mut Walk, settings: &Settings, ours: &Path, debian: &Path) -> 
 
 /// Three hosts, each with an engine and a test client.
 pub(super) struct Ring<'a> {
-    pub runner: &'a mut Walk,
+    pub runner: &'a mut Runner,
     transport: &'a Transport,
     ours: &'a Path,
     /// Where the clients write their records.
@@ -149,7 +149,7 @@ struct Status {
 impl<'a> Ring<'a> {
     /// Three hosts, those of `nodes` with our engine, all off.
     fn new(
-        runner: &'a mut Walk,
+        runner: &'a mut Runner,
         transport: &'a Transport,
         nodes: &[usize],
         ours: &'a Path,

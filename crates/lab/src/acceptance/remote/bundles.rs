@@ -7,7 +7,7 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use super::super::{Walk, mixed};
+use super::super::{Runner, mixed};
 use super::{debian, install_key, two_nodes};
 
 const AGENT: &str = "/usr/lib/ocf/resource.d/heartbeat/podman";
@@ -27,7 +27,7 @@ struct Snapshot {
     history: Vec<String>,
 }
 
-pub(in super::super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(in super::super) fn run(runner: &mut Runner) -> io::Result<()> {
     let Some(podman) = std::env::var_os("QUORATE_PODMAN").filter(|path| Path::new(path).exists())
     else {
         println!("SKIPPED: QUORATE_PODMAN names no stand-in for podman, so NO bundle is tried");
@@ -88,7 +88,7 @@ fn difference(mine: &Snapshot, other: &Snapshot) -> String {
 /// Starts a bundle, kills a container and waits for recovery. `remoted` replaces our daemon in the
 /// containers.
 fn lifecycle(
-    runner: &mut Walk,
+    runner: &mut Runner,
     remoted: Option<&Path>,
 ) -> io::Result<Vec<(&'static str, Snapshot)>> {
     for n in 1..=2 {
@@ -144,7 +144,7 @@ fn lifecycle(
     Ok(snapshots)
 }
 
-fn snapshot(runner: &Walk) -> io::Result<Snapshot> {
+fn snapshot(runner: &Runner) -> io::Result<Snapshot> {
     runner.lab.sh(1, "crm_resource --wait --timeout=60")?;
     let shown = runner.lab.sh(1, "crm_mon -1r")?.text;
     let shown = shown.lines().map(str::trim).filter(|line| {

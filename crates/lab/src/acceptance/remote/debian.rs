@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use super::super::{Walk, mixed};
+use super::super::{Runner, mixed};
 use super::{DAEMON, REMOTE_HOST, hosts_with_a_key, start_remoted, two_nodes};
 
 /// How long to watch a cluster that should stay idle.
@@ -12,7 +12,7 @@ const WATCHED: Duration = Duration::from_secs(3);
 
 /// Host 1 runs Debian's cluster, host 2 is ours and joins; host 3 is a remote node, first of theirs,
 /// then of ours.
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     if !Path::new("/usr/sbin/pacemakerd").exists() {
         println!(
             "SKIPPED: Debian's pacemaker is not installed here, so NO remote node is tested with it"
@@ -40,7 +40,7 @@ pub(super) fn remoted() -> String {
     std::env::var("QUORATE_REMOTED").unwrap_or_else(|_| "/usr/sbin/pacemaker-remoted".to_owned())
 }
 
-fn together(runner: &mut Walk, trees: [&Path; 3], daemon: &str) -> io::Result<()> {
+fn together(runner: &mut Runner, trees: [&Path; 3], daemon: &str) -> io::Result<()> {
     let ours = trees[1];
     for (n, tree) in (1..).zip(trees) {
         runner.lab.reset(n, &two_nodes())?;
@@ -54,7 +54,7 @@ fn together(runner: &mut Walk, trees: [&Path; 3], daemon: &str) -> io::Result<()
     result
 }
 
-fn remote_stays(runner: &mut Walk, daemon: &str) -> io::Result<()> {
+fn remote_stays(runner: &mut Runner, daemon: &str) -> io::Result<()> {
     hosts_with_a_key(runner)?;
     start_remoted(runner, daemon)?;
     runner.lab.start_cluster(1)?;
@@ -119,14 +119,14 @@ fn remote_stays(runner: &mut Walk, daemon: &str) -> io::Result<()> {
 }
 
 /// Transitions that the three schedulers have computed since their start.
-fn transitions(runner: &Walk) -> usize {
+fn transitions(runner: &Runner) -> usize {
     let count = "ls /var/lib/pacemaker/pengine | grep -c pe-input";
     let on = |n| runner.lab.sh(n, count).ok()?.text.trim().parse::<usize>().ok();
     (1..=3).filter_map(on).sum()
 }
 
 /// Checks that the cluster stays idle.
-fn is_quiet(runner: &mut Walk, name: &str) {
+fn is_quiet(runner: &mut Runner, name: &str) {
     let _ = runner.lab.sh(1, "crm_resource --wait --timeout=30");
     let before = transitions(runner);
     std::thread::sleep(WATCHED);

@@ -5,13 +5,13 @@
 
 use std::io;
 
-use super::super::{Walk, fencing};
+use super::super::{Runner, fencing};
 use super::{DAEMON, REMOTE_HOST, hosts_with_a_key, start_remoted, two_nodes};
 use crate::lab::name;
 
 const HEALTHY: [&str; 2] = ["RemoteOnline: [ far ]", "svc*Started far"];
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         runner.lab.reset(n, &two_nodes())?;
     }
@@ -53,7 +53,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
 /// Prints and clears the fence agents' log.
 const UNFENCED: &str = "cat /run/lab/fence.log; rm /run/lab/fence.log";
 
-fn lost(runner: &mut Walk) -> io::Result<()> {
+fn lost(runner: &mut Runner) -> io::Result<()> {
     runner.lab.power_off(REMOTE_HOST)?;
     runner
         .step("the remote node is lost: its power is cut", 1, "cat /run/lab/fence.log")
@@ -74,7 +74,7 @@ fn lost(runner: &mut Walk) -> io::Result<()> {
 }
 
 /// `shutdown-lock` keeps resources on a stopped node, but remote connections are exempt.
-fn locked(runner: &mut Walk) -> io::Result<()> {
+fn locked(runner: &mut Runner) -> io::Result<()> {
     let Some(holder) = runner.host_of(1, "far") else {
         runner.verdict("a node hosts the connection", Err("no node does".to_owned()));
         return Ok(());

@@ -11,14 +11,14 @@ mod ours;
 
 use std::io;
 
-use super::{MODERN_CONF, Walk};
+use super::{MODERN_CONF, Runner};
 
 /// The host outside of the cluster.
 const REMOTE_HOST: usize = 3;
 
 const DAEMON: &str = "/usr/sbin/pacemaker-remoted";
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     ours::run(runner)?;
     fenced::run(runner)?;
     debian::run(runner)
@@ -34,7 +34,7 @@ fn two_nodes() -> String {
 }
 
 /// Powers the hosts on with a shared key, without starting daemons.
-fn hosts_with_a_key(runner: &mut Walk) -> io::Result<()> {
+fn hosts_with_a_key(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         runner.lab.power_on(n)?;
         install_key(runner, n, "a key for tests, of no secrecy at all")?;
@@ -42,13 +42,13 @@ fn hosts_with_a_key(runner: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-fn install_key(runner: &Walk, n: usize, key: &str) -> io::Result<()> {
+fn install_key(runner: &Runner, n: usize, key: &str) -> io::Result<()> {
     let folder = runner.lab.host(n).disk().join("etc/pacemaker");
     std::fs::create_dir_all(&folder)?;
     std::fs::write(folder.join("authkey"), key)
 }
 
 /// Starts the remote node's daemon.
-fn start_remoted(runner: &Walk, program: &str) -> io::Result<()> {
+fn start_remoted(runner: &Runner, program: &str) -> io::Result<()> {
     runner.lab.start(REMOTE_HOST, &[program], "/var/log/pacemaker-remoted.out")
 }

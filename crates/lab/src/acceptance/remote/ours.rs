@@ -2,14 +2,14 @@
 
 use std::io;
 
-use super::super::Walk;
+use super::super::Runner;
 use super::{DAEMON, REMOTE_HOST, hosts_with_a_key, install_key, start_remoted, two_nodes};
 
 const ONLINE: &str = "RemoteOnline: [ far ]";
 const OFFLINE: &str = "RemoteOFFLINE: [ far ]";
 const RUNS: &str = "svc*Started far";
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         runner.lab.reset(n, &two_nodes())?;
     }
@@ -32,7 +32,7 @@ pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
 }
 
 /// Tests the daemon before any controller has connected.
-fn tools_alone(runner: &mut Walk) -> io::Result<()> {
+fn tools_alone(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("an invalid port is rejected", REMOTE_HOST, &format!("{DAEMON} -p 99999"))
         .fails()
@@ -58,7 +58,7 @@ fn tools_alone(runner: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-fn joins(runner: &mut Walk) {
+fn joins(runner: &mut Runner) {
     let line = "crm configure property stonith-enabled=false; \
                 crm configure primitive far ocf:pacemaker:remote params server=192.168.100.12 \
                 op monitor interval=3s meta allow-migrate=true; \
@@ -75,7 +75,7 @@ fn joins(runner: &mut Walk) {
 }
 
 /// Tests the tools that users and agents run on a remote node.
-fn tools(runner: &mut Walk) {
+fn tools(runner: &mut Runner) {
     for (name, line, has) in [
         ("its name", "crm_node -n", "far"),
         ("the whole state", "crm_mon -1", RUNS),
@@ -111,12 +111,12 @@ fn tools(runner: &mut Walk) {
 }
 
 /// Checks that the service was never stopped on the remote node.
-fn never_stopped(runner: &mut Walk, name: &str) {
+fn never_stopped(runner: &mut Runner, name: &str) {
     let line = "! grep 'rsc:svc action:stop' /var/log/pacemaker/pacemaker.log";
     runner.step(name, REMOTE_HOST, line).check();
 }
 
-fn failures(runner: &mut Walk) -> io::Result<()> {
+fn failures(runner: &mut Runner) -> io::Result<()> {
     let Some(holder) = runner.host_of(1, "far") else {
         runner.verdict("a node hosts the connection", Err("no node does".to_owned()));
         return Ok(());
@@ -166,7 +166,7 @@ fn failures(runner: &mut Walk) -> io::Result<()> {
 }
 
 /// The remote node shuts down cleanly and rejoins.
-fn leaves(runner: &mut Walk) -> io::Result<()> {
+fn leaves(runner: &mut Runner) -> io::Result<()> {
     let line = "kill $(pidof pacemaker-remoted); while pidof pacemaker-remoted; do sleep 0.1; done; \
                 ! ls /run/Dummy-svc.state";
     runner.step("the daemon ends once its service is stopped", REMOTE_HOST, line).within(1).check();
@@ -188,7 +188,7 @@ fn leaves(runner: &mut Walk) -> io::Result<()> {
     Ok(())
 }
 
-fn wrong_key(runner: &mut Walk) -> io::Result<()> {
+fn wrong_key(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("the connection is stopped", 1, "crm resource stop far; crm_resource --wait")
         .check();
@@ -207,7 +207,7 @@ fn wrong_key(runner: &mut Walk) -> io::Result<()> {
 }
 
 /// The third host stands for a virtual machine.
-fn guest(runner: &mut Walk) -> io::Result<()> {
+fn guest(runner: &mut Runner) -> io::Result<()> {
     let line = "crm resource stop svc far; crm_resource --wait; crm configure delete there svc far; \
                 crm configure primitive vm ocf:pacemaker:Dummy op monitor interval=5s \
                 meta remote-node=inside remote-addr=192.168.100.12; \

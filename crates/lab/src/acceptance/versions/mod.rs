@@ -22,7 +22,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use self::systems::{Found, Kind, System};
-use super::Walk;
+use super::Runner;
 use crate::lab::{name, wait_until};
 use crate::system;
 
@@ -48,7 +48,7 @@ pub(super) fn selected_parts() -> Vec<String> {
         .collect()
 }
 
-pub(super) fn run(runner: &mut Walk) -> io::Result<()> {
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     let ours = runner.lab.tree(1).to_owned();
     let folder = std::env::var_os("QUORATE_SYSTEMS")
         .map_or_else(|| ours.parent().unwrap_or(Path::new("/")).join("systems"), PathBuf::from);
@@ -113,7 +113,7 @@ enum Role {
 
 /// Three hosts and the release to test against.
 struct Cluster<'a> {
-    runner: &'a mut Walk,
+    runner: &'a mut Runner,
     ours: &'a Path,
     bare: &'a Path,
     system: &'a System,
