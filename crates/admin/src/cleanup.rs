@@ -69,7 +69,8 @@ fn request_cleanup(
             // If the node runs an instance of this resource, name that instance.
             let shared = sched.rscs[leaf].xml.id();
             let is_match = |rsc: &RscIx| {
-                sched.rscs[*rsc].xml.id() == shared && sched.uber(*rsc) == sched.uber(leaf)
+                sched.rscs[*rsc].xml.id() == shared
+                    && sched.top_below_bundle(*rsc) == sched.top_below_bundle(leaf)
             };
             let here = sched.nodes[*node].running.iter().copied().find(is_match);
             clear_resource(
@@ -315,7 +316,8 @@ impl Requests {
 fn names(cluster: &Cluster, rsc: RscIx) -> (String, String) {
     let sched = &cluster.view.sched;
     let own = sched.rscs[rsc].id.to_string();
-    let anonymous = sched.rscs[rsc].parent.is_some() && sched.is_anonymous_clone(sched.uber(rsc));
+    let anonymous =
+        sched.rscs[rsc].parent.is_some() && sched.is_anonymous_clone(sched.top_below_bundle(rsc));
     let known =
         if anonymous { sched.rscs[rsc].xml.id().unwrap_or(&own).to_owned() } else { own.clone() };
     (known, own)
@@ -329,7 +331,7 @@ fn resolve_resource(cluster: &Cluster, name: &str, force: bool) -> Result<RscIx,
         return Ok(rsc);
     }
     let sched = &cluster.view.sched;
-    let whole = sched.uber(rsc);
+    let whole = sched.top_below_bundle(rsc);
     let group = sched.rscs[whole].parent.filter(|p| sched.rscs[*p].variant == Variant::Group);
     Ok(group.unwrap_or(whole))
 }
@@ -340,8 +342,8 @@ fn targets(cluster: &Cluster, rsc: RscIx) -> Vec<RscIx> {
     let mut chosen: Vec<RscIx> = Vec::new();
     for leaf in cluster.view.parts_of(rsc) {
         let shared = sched.rscs[leaf].xml.id();
-        let anonymous =
-            sched.rscs[leaf].parent.is_some() && sched.is_anonymous_clone(sched.uber(leaf));
+        let anonymous = sched.rscs[leaf].parent.is_some()
+            && sched.is_anonymous_clone(sched.top_below_bundle(leaf));
         if anonymous && chosen.iter().any(|other| sched.rscs[*other].xml.id() == shared) {
             continue;
         }

@@ -118,7 +118,7 @@ impl Cluster {
         let rsc = self.resource(name)?;
         let sched = &self.view.sched;
         // The id of an anonymous clone's child refers to all its instances.
-        let uber = sched.uber(rsc);
+        let uber = sched.top_below_bundle(rsc);
         let instance = self.is_instance_name(rsc, name);
         let is_whole = !instance && (sched.is_anonymous_clone(uber) || sched.rscs[uber].promotable);
         let what = if is_whole { uber } else { rsc };

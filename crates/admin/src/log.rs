@@ -79,7 +79,7 @@ pub fn scheduler_message(message: &scheduler::model::Message) {
     use scheduler::model::Severity;
     let (priority, word) = match message.severity {
         Severity::ConfigError | Severity::Error => (Priority::Error, "error"),
-        Severity::ConfigWarning | Severity::Warning | Severity::Caution => {
+        Severity::ConfigWarning | Severity::Warning | Severity::LogWarning => {
             (Priority::Warning, "warning")
         }
         Severity::Notice => (Priority::Notice, "notice"),

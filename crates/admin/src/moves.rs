@@ -83,8 +83,10 @@ pub fn relocate(
     if request.promoted && !promotable {
         on_progress(Progress::NotPromotable { resource: name.to_owned() });
     }
-    let is_single =
-        matches!(sched.rscs[sched.uber(rsc)].variant, Variant::Primitive | Variant::Group);
+    let is_single = matches!(
+        sched.rscs[sched.top_below_bundle(rsc)].variant,
+        Variant::Primitive | Variant::Group
+    );
     let is_in_several = |part: RscIx| sched.rscs[part].active.len() > 1;
     if is_single && cluster.view.parts_of(rsc).into_iter().any(is_in_several) {
         return Err(AdminError::MultipleActive(name.to_owned()));

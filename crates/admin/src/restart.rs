@@ -12,7 +12,7 @@ use scheduler::PlanOptions;
 use scheduler::ids::RscIx;
 use scheduler::model::Variant;
 use scheduler::summary::Item;
-use scheduler::whatif::{self, Placement, Play};
+use scheduler::whatif::{self, Placement, SettleOptions};
 use status::{View, clock};
 
 use crate::cluster::Cluster;
@@ -169,7 +169,10 @@ impl InstanceCounts {
 /// The placement after all scheduled actions have completed.
 fn outcome(cluster: &Cluster) -> InstanceCounts {
     let input = scheduler_input(&cluster.view);
-    let settled = whatif::settle(&cluster.view.cib, Play { input, brief: true, ..Play::default() });
+    let settled = whatif::settle(
+        &cluster.view.cib,
+        SettleOptions { input, stop_when_placed: true, ..SettleOptions::default() },
+    );
     InstanceCounts::of(&settled.placement())
 }
 

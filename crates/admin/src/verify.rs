@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use cib::schema::Problem;
-use scheduler::model::{Matter, Message, Severity};
+use scheduler::model::{Message, MessageKind, Severity};
 use scheduler::{Input, PlanOptions};
 use status::{Wording, clock, messages};
 use xml::Element;
@@ -44,7 +44,7 @@ pub fn verify(mut cib: Element, words: Wording) -> Findings {
     let input = Input { now, local_offset: clock::local_offset(now), ..Input::default() };
     let options = PlanOptions { input, compat_2_1: true, ..PlanOptions::default() };
     let broken = cib::acl::invalid_permissions(&cib).into_iter().map(|permission| Message {
-        matter: Matter::Other,
+        kind: MessageKind::Other,
         severity: Severity::ConfigError,
         source: "acl",
         text: permission.to_string(),

@@ -3,7 +3,7 @@
 use admin::change::{self, CibStore, CommitError};
 use admin::source::{self, CibLocation, OpenMode, Source};
 use admin::verify::Findings;
-use scheduler::model::{Matter, Severity};
+use scheduler::model::{MessageKind, Severity};
 use status::Wording;
 use xml::Element;
 
@@ -58,7 +58,7 @@ pub fn verify_for_commit(cib: &Element) -> bool {
     let resources = cib.at(&["configuration", "resources"]);
     if resources.is_none_or(|all| all.children().next().is_none()) {
         found.messages.retain(|message| {
-            message.matter != Matter::NoFencing && message.severity == Severity::ConfigError
+            message.kind != MessageKind::NoFencing && message.severity == Severity::ConfigError
         });
     }
     found.is_clean() || print_findings(&found, words)
@@ -103,7 +103,7 @@ fn print_findings(found: &Findings, words: Wording) -> bool {
         };
         match severity {
             Severity::ConfigError | Severity::Error => console::error(&named("error")),
-            Severity::ConfigWarning | Severity::Warning | Severity::Caution => {
+            Severity::ConfigWarning | Severity::Warning | Severity::LogWarning => {
                 console::warning(&named("warning"));
             }
             Severity::Notice => {}

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
-use scheduler::survive::{Quorum, Study};
+use scheduler::survive::{Baseline, Quorum};
 use scheduler::{Input, PlanOptions};
 
 fn generate(nodes: usize, resources: usize) -> String {
@@ -45,7 +45,7 @@ fn main() {
         println!("{what:<28} {:>9.3} s", start.elapsed().as_secs_f64());
     }
     let start = Instant::now();
-    let study = Study::new(&cib, input, Quorum::Count);
+    let study = Baseline::new(&cib, input, Quorum::Count);
     println!("{:<28} {:>9.3} s", "rest", start.elapsed().as_secs_f64());
     for failures in [1, 2] {
         let sets = study.sets(failures);
@@ -54,7 +54,7 @@ fn main() {
         std::thread::scope(|scope| {
             for _ in 0..threads {
                 scope.spawn(|| {
-                    let trial = study.trial();
+                    let trial = study.simulator();
                     while let Some(set) = sets.get(next.fetch_add(1, Ordering::Relaxed)) {
                         lost.fetch_add(trial.try_set(set).lost.len(), Ordering::Relaxed);
                     }

@@ -147,7 +147,7 @@ impl ClusterState {
     }
 
     /// The outermost ancestor that is not a bundle, or the resource itself.
-    pub fn uber(&self, rsc: RscIx) -> RscIx {
+    pub fn top_below_bundle(&self, rsc: RscIx) -> RscIx {
         self.top_of(rsc, false)
     }
 
@@ -396,7 +396,7 @@ impl ClusterState {
         match role {
             Role::Unknown => None,
             Role::Unpromoted | Role::Promoted => {
-                let promotable = self.rscs[self.uber(rsc)].promotable;
+                let promotable = self.rscs[self.top_below_bundle(rsc)].promotable;
                 (promotable && role == Role::Unpromoted).then_some(role)
             }
             _ => Some(role),
@@ -407,7 +407,7 @@ impl ClusterState {
     pub fn is_disabled(&self, rsc: RscIx) -> bool {
         self.target_role(rsc).is_some_and(|role| {
             role == Role::Stopped
-                || (role == Role::Unpromoted && self.rscs[self.uber(rsc)].promotable)
+                || (role == Role::Unpromoted && self.rscs[self.top_below_bundle(rsc)].promotable)
         })
     }
 
@@ -416,7 +416,7 @@ impl ClusterState {
         if let Some(rsc) = self.find_resource(id) {
             return Some(rsc);
         }
-        Some(self.uber(self.find_by_history_id(id)?))
+        Some(self.top_below_bundle(self.find_by_history_id(id)?))
     }
 
     /// All primitives, in the order of the configuration.

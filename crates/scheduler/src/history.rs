@@ -164,7 +164,7 @@ impl Scheduler {
         let r = &self.state.rscs[rsc];
         !r.removed
             && history.id() == Some(r.id.as_str())
-            && !self.state.is_anonymous_clone(self.state.uber(rsc))
+            && !self.state.is_anonymous_clone(self.state.top_below_bundle(rsc))
             && self.has_agent(rsc, history)
     }
 
@@ -266,7 +266,7 @@ impl Scheduler {
         if self.state.rscs[found].variant != Variant::Primitive {
             return None;
         }
-        let outer = self.state.uber(found);
+        let outer = self.state.top_below_bundle(found);
         let mut rsc = found;
         if self.state.is_anonymous_clone(outer) {
             rsc = if self.state.is_bundled(found) {

@@ -67,7 +67,7 @@ use xml::Element;
 use crate::action::{Action, Ordering};
 use crate::constraints::{Colocation, Location};
 use crate::ids::{ActIx, Arena, ColIx, LocIx, NodeIx, RscIx};
-use crate::model::{Matter, Message, Severity};
+use crate::model::{Message, MessageKind, Severity};
 use crate::trace::Origin;
 
 pub use cluster_state::ClusterState;
@@ -241,7 +241,7 @@ impl Scheduler {
     /// Records a message.
     fn add_message(&mut self, severity: Severity, source: &'static str, text: impl Into<String>) {
         self.state.messages.push(Message {
-            matter: Matter::Other,
+            kind: MessageKind::Other,
             severity,
             source,
             text: text.into(),

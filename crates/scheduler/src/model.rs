@@ -311,13 +311,13 @@ pub enum Severity {
     /// The cluster is degraded, for example by an unclean node.
     Warning,
     /// Logged as a warning, but does not mark the transition as having warnings.
-    Caution,
+    LogWarning,
     Notice,
 }
 
 /// Identifies messages whose wording differs between Pacemaker versions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Matter {
+pub enum MessageKind {
     #[default]
     Other,
     /// Fencing is enabled without a fence device. Older versions report this in three messages.
@@ -327,7 +327,7 @@ pub enum Matter {
 /// A diagnostic for the log or for `crm_verify`.
 #[derive(Clone, Debug)]
 pub struct Message {
-    pub matter: Matter,
+    pub kind: MessageKind,
     pub severity: Severity,
     /// The function name that `crm_verify` 2.1 prints before the text.
     pub source: &'static str,

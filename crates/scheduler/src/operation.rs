@@ -209,7 +209,7 @@ impl Scheduler {
 
     /// Banning an anonymous instance bans the whole clone.
     fn ban_target(&self, rsc: RscIx) -> RscIx {
-        if self.state.rscs[rsc].unique { rsc } else { self.state.uber(rsc) }
+        if self.state.rscs[rsc].unique { rsc } else { self.state.top_below_bundle(rsc) }
     }
 
     // --- expiry -------------------------------------------------------------------------------
@@ -409,7 +409,7 @@ impl Scheduler {
     // --- effects ------------------------------------------------------------------------------
 
     fn active_role(&self, rsc: RscIx) -> Role {
-        if self.state.rscs[self.state.uber(rsc)].promotable {
+        if self.state.rscs[self.state.top_below_bundle(rsc)].promotable {
             Role::Unpromoted
         } else {
             Role::Started
@@ -591,7 +591,7 @@ impl Scheduler {
             self.state.rscs[rsc].next_role = fail_role;
         }
         if fail_role == Role::Stopped {
-            let outer = self.state.uber(rsc);
+            let outer = self.state.top_below_bundle(rsc);
             let banned = if self.state.is_anonymous_clone(outer) { outer } else { rsc };
             self.state.rscs[banned].allowed = Default::default();
             for node in self.state.node_order.clone() {

@@ -139,7 +139,7 @@ impl Scheduler {
         }
         if !options.startup_fencing {
             let text = "Blind faith: not fencing unseen nodes";
-            self.add_message(Severity::Caution, "unpack_config", text);
+            self.add_message(Severity::LogWarning, "unpack_config", text);
         }
         if options.have_watchdog {
             self.state.have_fencing = true;

@@ -126,7 +126,7 @@ impl Scheduler {
             return;
         }
         let task = action.task.clone();
-        let outer = self.state.uber(own);
+        let outer = self.state.top_below_bundle(own);
         let rsc = self.state.rscs[outer].parent.unwrap_or(outer);
         for child in &self.state.rscs[rsc].children {
             match self.newest_action(*child, None, Some(&task), None) {

@@ -103,7 +103,7 @@ impl Scheduler {
         if count <= 0 || count < threshold {
             return None;
         }
-        Some(if self.state.rscs[rsc].unique { rsc } else { self.state.uber(rsc) })
+        Some(if self.state.rscs[rsc].unique { rsc } else { self.state.top_below_bundle(rsc) })
     }
 
     fn check_threshold(&mut self, rsc: RscIx, node: NodeIx) {
@@ -128,7 +128,7 @@ impl Scheduler {
     }
 
     fn apply_exclusive_probes(&mut self, rsc: RscIx, node: NodeIx) {
-        let top = self.state.uber(rsc);
+        let top = self.state.top_below_bundle(rsc);
         if !self.state.rscs[rsc].exclusive_probes && !self.state.rscs[top].exclusive_probes {
             return;
         }

@@ -194,7 +194,7 @@ impl Scheduler {
         let health = self.state.options.health;
         let score = |name: &str| get(name).and_then(|s| score::parse(s, health));
         let maintenance_mode = self.state.options.maintenance;
-        let outer = self.state.uber(ix);
+        let outer = self.state.top_below_bundle(ix);
         let top_is_clone = self.state.rscs[outer].variant == Variant::Clone;
         let params = if is_connection_xml(&self.state.rscs[ix].xml) {
             Some(self.state.params(ix, None))
@@ -325,7 +325,7 @@ impl Scheduler {
     }
 
     fn unpack_primitive(&mut self, ix: RscIx) -> bool {
-        let outer = self.state.uber(ix);
+        let outer = self.state.top_below_bundle(ix);
         let class: EcoString = self.state.rscs[ix].xml.get("class").unwrap_or("").into();
         let can = capabilities(&class);
         if self.state.rscs[ix].promotable && !can.promotable {

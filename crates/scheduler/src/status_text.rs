@@ -23,12 +23,12 @@ pub struct Line {
     /// The text, without bullet.
     pub text: String,
     /// Used to colour or filter lines.
-    pub about: About,
+    pub subject: LineSubject,
 }
 
 /// The object that a line describes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum About {
+pub enum LineSubject {
     #[default]
     Nothing,
     Node(String, Condition),
@@ -51,30 +51,30 @@ pub enum Condition {
     FailureIgnored,
     Unmanaged,
     /// A resource that is active on more than one node.
-    TooActive,
+    MultiplyActive,
 }
 
 impl Line {
     /// A line that describes no particular object.
     pub fn plain(level: usize, text: impl Into<String>) -> Line {
-        Line { level, text: text.into(), about: About::Nothing }
+        Line { level, text: text.into(), subject: LineSubject::Nothing }
     }
 
     /// `TITLE: [ NAME NAME ]`
     pub fn names(level: usize, title: &str, names: Vec<String>) -> Line {
         let text = format!("{title}: [ {} ]", names.join(" "));
-        Line { level, text, about: About::Names(title.to_owned(), names) }
+        Line { level, text, subject: LineSubject::Names(title.to_owned(), names) }
     }
 
     /// Keeps only the names that pass the filter, and returns `None` if none does. Lines without
     /// names are returned unchanged.
     pub fn only(self, is_wanted: impl Fn(&str) -> bool) -> Option<Line> {
-        match self.about {
-            About::Names(title, mut names) => {
+        match self.subject {
+            LineSubject::Names(title, mut names) => {
                 names.retain(|name| is_wanted(name));
                 (!names.is_empty()).then(|| Line::names(self.level, &title, names))
             }
-            About::Node(ref name, _) if !is_wanted(name) => None,
+            LineSubject::Node(ref name, _) if !is_wanted(name) => None,
             _ => Some(self),
         }
     }
@@ -216,14 +216,14 @@ impl ClusterState {
         } else if r.active.is_empty() {
             Condition::Down
         } else if r.active.len() > 1 {
-            Condition::TooActive
+            Condition::MultiplyActive
         } else {
             Condition::Running
         }
     }
 
     pub fn resource_line(&self, rsc: RscIx, level: usize, text: String) -> Line {
-        Line { level, text, about: About::Resource(self.resource_condition(rsc)) }
+        Line { level, text, subject: LineSubject::Resource(self.resource_condition(rsc)) }
     }
 
     /// `Node`, `RemoteNode` or `GuestNode`.
@@ -258,8 +258,8 @@ impl ClusterState {
                     0 => text.push_str(" (health is YELLOW)"),
                     _ => {}
                 }
-                let about = About::Node(n.name.to_string(), self.node_condition(node));
-                lines.push(Line { level, text, about });
+                let about = LineSubject::Node(n.name.to_string(), self.node_condition(node));
+                lines.push(Line { level, text, subject: about });
                 continue;
             }
             let remote = n.kind == NodeKind::Remote;
@@ -373,7 +373,7 @@ impl ClusterState {
         if r.removed {
             out.push_str(" ORPHANED");
         }
-        let promotable = self.rscs[self.uber(rsc)].promotable;
+        let promotable = self.rscs[self.top_below_bundle(rsc)].promotable;
         let role =
             if r.orig_role == Role::Started && promotable { Role::Unpromoted } else { r.orig_role };
         let pending = self.pending_text(rsc).filter(|_| style.pending && !r.failed);
@@ -417,14 +417,14 @@ impl ClusterState {
 
     /// The exit status of a masked probe failure of that resource.
     fn masked_failure(&self, rsc: RscIx, node: Option<NodeIx>) -> Option<i32> {
-        let outer = self.uber(rsc);
+        let outer = self.top_below_bundle(rsc);
         self.failed_ops
             .iter()
             .find(|failed| {
                 let same = failed.rsc == self.rscs[rsc].id
                     || (self.rscs[outer].variant == Variant::Clone
                         && self.find_resource(&failed.rsc).is_some_and(|f| {
-                            self.uber(f) == outer
+                            self.top_below_bundle(f) == outer
                                 && self.rscs[f].xml.id() == self.rscs[rsc].xml.id()
                         }));
                 same && matches!(failed.rc, 2 | 5)
@@ -452,7 +452,7 @@ impl ClusterState {
         }
         match self.target_role(rsc) {
             Some(Role::Stopped) => flags.push("disabled".into()),
-            Some(Role::Unpromoted) if self.rscs[self.uber(rsc)].promotable => {
+            Some(Role::Unpromoted) if self.rscs[self.top_below_bundle(rsc)].promotable => {
                 let value = r.meta.get("target-role").map_or("Unpromoted", |v| v.as_str());
                 flags.push(format!("target-role:{value}"));
             }

@@ -17,7 +17,7 @@ use crate::explain::{blocked_start, explain_resource, list, why_unassigned, why_
 use crate::ids::{NodeIx, RscIx};
 use crate::model::{NodeKind, Role};
 use crate::options::NoQuorum;
-use crate::whatif::{Events, Placement, Play, Settled, apply, settle};
+use crate::whatif::{Events, Placement, SettleOptions, Settled, apply, settle};
 use crate::{ClusterState, Input, Plan, PlanOptions, schedule, status};
 
 /// Why a resource need not run after a failure.
@@ -65,7 +65,7 @@ pub enum Quorum {
 }
 
 /// The stable state against which failures are simulated.
-pub struct Study {
+pub struct Baseline {
     input: Input,
     quorum: Quorum,
     pub cib: Arc<Element>,
@@ -89,7 +89,7 @@ pub struct Study {
 
 /// Simulates failures against a [`Baseline`]. Each thread needs its own.
 pub struct FailureSimulator<'a> {
-    baseline: &'a Study,
+    baseline: &'a Baseline,
     state: ClusterState,
 }
 
@@ -127,14 +127,15 @@ pub struct Verdict {
     pub lost: Vec<Loss>,
 }
 
-impl Study {
+impl Baseline {
     /// Simulates the cluster until it is stable.
-    pub fn new(cib: &Arc<Element>, input: Input, quorum: Quorum) -> Study {
-        let Settled { cib, state, stable, .. } = settle(cib, Play { input, ..Play::default() });
+    pub fn new(cib: &Arc<Element>, input: Input, quorum: Quorum) -> Baseline {
+        let Settled { cib, state, stable, .. } =
+            settle(cib, SettleOptions { input, ..SettleOptions::default() });
         let is_member = |node: &NodeIx| state.nodes[*node].kind == NodeKind::Cluster;
         let is_up = |node: &NodeIx| state.nodes[*node].online && !state.nodes[*node].unclean;
         let members: Vec<NodeIx> = state.node_order.iter().copied().filter(is_member).collect();
-        let mut baseline = Study {
+        let mut baseline = Baseline {
             input,
             quorum,
             notes: state.cluster_notes(),
@@ -176,7 +177,7 @@ impl Study {
         self.idle = reasons(&self.cib, self.input, &idle);
     }
 
-    pub fn trial(&self) -> FailureSimulator<'_> {
+    pub fn simulator(&self) -> FailureSimulator<'_> {
         FailureSimulator { baseline: self, state: status(&self.cib, self.input) }
     }
 
@@ -264,7 +265,14 @@ impl FailureSimulator<'_> {
         let applied = apply(&mut cib, &events, &self.state, baseline.input.now);
         debug_assert!(applied.is_ok(), "the node names come from the same state");
         self.elect(&mut cib, failed);
-        let end = settle(&cib, Play { input: baseline.input, brief: true, ..Play::default() });
+        let end = settle(
+            &cib,
+            SettleOptions {
+                input: baseline.input,
+                stop_when_placed: true,
+                ..SettleOptions::default()
+            },
+        );
         let mut verdict = Verdict {
             failed: names,
             quorate,

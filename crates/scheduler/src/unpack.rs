@@ -7,7 +7,7 @@ use ecow::EcoString;
 use xml::Element;
 
 use crate::ids::{Allowed, NodeIx, ProbeMode, RscIx};
-use crate::model::{Matter, Message, Node, NodeKind, Severity};
+use crate::model::{Message, MessageKind, Node, NodeKind, Severity};
 use crate::rules::unpack_blocks;
 use crate::score::{self, INFINITY};
 use crate::trace::Source;
@@ -41,7 +41,7 @@ impl Scheduler {
                 "NOTE: Clusters with shared data need STONITH to ensure data integrity",
             ] {
                 self.state.messages.push(Message {
-                    matter: Matter::NoFencing,
+                    kind: MessageKind::NoFencing,
                     severity: Severity::ConfigError,
                     source: "unpack_resources",
                     text: line.to_owned(),

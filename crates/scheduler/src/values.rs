@@ -93,7 +93,7 @@ impl Scheduler {
                 let text = format!("Ignoring 'target-role' for {id} because '{value}' {why}");
                 Some((Severity::ConfigError, "get_target_role", text))
             };
-            let is_promotable = self.state.rscs[self.state.uber(rsc)].promotable;
+            let is_promotable = self.state.rscs[self.state.top_below_bundle(rsc)].promotable;
             return match Role::parse(value) {
                 _ if value.eq_ignore_ascii_case("default") => None,
                 None | Some(Role::Unknown) => error("is not valid"),
@@ -180,6 +180,6 @@ fn check_operation(
     let invalid = invalid.filter(|(_, value)| !is_duration(value));
     invalid.map(move |(time, value)| {
         let what = format!("'{time}' of the operation {name} of {rsc}");
-        (Severity::Caution, "unpack_operation", invalid_duration_message(&what, value))
+        (Severity::LogWarning, "unpack_operation", invalid_duration_message(&what, value))
     })
 }

@@ -56,12 +56,12 @@ pub enum EventError {
 }
 
 /// The nodes on which a resource runs, with its role on each.
-pub type Places = Vec<(EcoString, Role)>;
+pub type Locations = Vec<(EcoString, Role)>;
 
 /// The locations of all primitives. Clone instances are combined under the id without an instance
 /// number.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Placement(pub BTreeMap<EcoString, Places>);
+pub struct Placement(pub BTreeMap<EcoString, Locations>);
 
 /// A difference between two placements.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,8 +69,8 @@ pub struct Change {
     pub resource: EcoString,
     /// `starts`, `stops`, `moves`, `promotes`, `demotes` or `changes` (a clone's nodes).
     pub what: &'static str,
-    pub from: Places,
-    pub to: Places,
+    pub from: Locations,
+    pub to: Locations,
 }
 
 /// An executed operation other than a monitor or notification.
@@ -94,7 +94,7 @@ pub struct Settled {
     /// The number of operations executed.
     pub operations: usize,
     /// The operations that changed a resource's state, in order.
-    pub deeds: Vec<ExecutedAction>,
+    pub executed: Vec<ExecutedAction>,
     /// Resources that were restarted where they are: stopped and started on the same node.
     pub restarted: Vec<EcoString>,
     /// False if a transition could not be completed or the cluster never settled.
@@ -103,16 +103,16 @@ pub struct Settled {
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Play<'a> {
+pub struct SettleOptions<'a> {
     pub input: Input,
     /// Operations that fail when they are executed.
     pub op_fail: &'a [OpSpec],
     /// Stop once the placement matches the plan, without planning again to confirm it.
-    pub brief: bool,
+    pub stop_when_placed: bool,
 }
 
 /// Plans and simulates transitions until nothing is left to do.
-pub fn settle(cib: &Arc<Element>, settings: Play<'_>) -> Settled {
+pub fn settle(cib: &Arc<Element>, settings: SettleOptions<'_>) -> Settled {
     let mut cib = cib.clone();
     let mut settled = Settled {
         cib: cib.clone(),
@@ -120,7 +120,7 @@ pub fn settle(cib: &Arc<Element>, settings: Play<'_>) -> Settled {
         transitions: Vec::new(),
         fenced: Vec::new(),
         operations: 0,
-        deeds: Vec::new(),
+        executed: Vec::new(),
         restarted: Vec::new(),
         stable: false,
         input: settings.input,
@@ -144,7 +144,7 @@ pub fn settle(cib: &Arc<Element>, settings: Play<'_>) -> Settled {
         }
         let after = status(&cib, settings.input);
         let placement = after.placement();
-        let fulfilled = settings.brief && plan.state.is_fulfilled_by(&after);
+        let fulfilled = settings.stop_when_placed && plan.state.is_fulfilled_by(&after);
         // Actions whose results the simulation does not record would be repeated indefinitely.
         let only_checks = !visible && before.as_ref().is_some_and(|(was, _)| *was == placement);
         before = Some((placement, after));
@@ -168,7 +168,7 @@ impl Settled {
                 Step::Resource { rsc, task, node, .. } => {
                     self.operations += 1;
                     if !matches!(task.as_str(), "monitor" | "notify" | "delete" | "meta-data") {
-                        self.deeds.push(ExecutedAction {
+                        self.executed.push(ExecutedAction {
                             node: node.clone(),
                             task: task.clone(),
                             resource: rsc.clone(),
@@ -232,7 +232,7 @@ impl ClusterState {
 
     /// Whether a resource in a [`Placement`] should run: it is configured, managed and not
     /// disabled.
-    pub fn is_wanted(&self, unit: &str) -> bool {
+    pub fn should_run(&self, unit: &str) -> bool {
         self.primitives().any(|rsc| self.unit(rsc) == unit && exemption(self, rsc).is_none())
     }
 

@@ -1,6 +1,6 @@
 //! Renders the status as HTML. Source: `spec/cli-pacemaker.md` §2.2.
 
-use scheduler::status_text::{About, Condition};
+use scheduler::status_text::{Condition, LineSubject};
 use xml::{escape_attr, escape_text};
 
 use super::text::Block;
@@ -25,8 +25,10 @@ const STYLE: &str = "<style>.bold { font-weight: bold }\n.online { color: green 
 .rsc-multiple { color: orange }\n.rsc-ok { color: green }\n.warning { color: red; font-weight: bold }</style>\n";
 
 /// The CSS class of a line.
-fn class(about: &About) -> Option<&'static str> {
-    let (About::Node(_, condition) | About::Resource(condition)) = about else { return None };
+fn class(about: &LineSubject) -> Option<&'static str> {
+    let (LineSubject::Node(_, condition) | LineSubject::Resource(condition)) = about else {
+        return None;
+    };
     Some(match condition {
         Condition::Online => "online",
         Condition::Offline => "offline",
@@ -36,7 +38,7 @@ fn class(about: &About) -> Option<&'static str> {
         Condition::Down => "rsc-failed",
         Condition::FailureIgnored => "rsc-failure-ignored",
         Condition::Unmanaged => "rsc-managed",
-        Condition::TooActive => "rsc-multiple",
+        Condition::MultiplyActive => "rsc-multiple",
     })
 }
 
@@ -98,7 +100,7 @@ fn list(items: &[scheduler::status_text::Line], out: &mut String) {
             depth += 1;
             continue;
         }
-        match (class(&line.about), line.text.split_once(": ")) {
+        match (class(&line.subject), line.text.split_once(": ")) {
             (Some(class), _) => {
                 out.push_str(&format!("<span class=\"{class}\">"));
                 escape_text(&line.text, out);

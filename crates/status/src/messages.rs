@@ -1,6 +1,6 @@
 //! Converts scheduler messages to the wording of newer Pacemaker releases.
 
-use scheduler::model::{Matter, Message};
+use scheduler::model::{Message, MessageKind};
 
 const NO_FENCING: &str = "Resource start-up disabled since no fencing resources have been defined. Either configure \
      some or disable fencing with the fencing-enabled option. NOTE: Clusters with shared data need fencing to ensure \
@@ -12,7 +12,7 @@ pub fn in_newest_wording(messages: &[Message]) -> Vec<Message> {
     let mut is_emitted = false;
     for message in messages {
         let mut message = message.clone();
-        if message.matter == Matter::NoFencing {
+        if message.kind == MessageKind::NoFencing {
             if std::mem::replace(&mut is_emitted, true) {
                 continue;
             }

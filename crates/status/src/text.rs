@@ -1,7 +1,7 @@
 //! Renders the status as text. Source: `spec/cli-pacemaker.md` §6.3–6.6.
 
 use base::text::shown_lines;
-use scheduler::status_text::{About, Line};
+use scheduler::status_text::{Line, LineSubject};
 
 use super::facts::Failure;
 use super::{FenceEvent, FenceState, Sections, Show, View, Wording};
@@ -250,9 +250,9 @@ impl View {
                 text.push_str(&format!(", feature set {set}"));
             }
             let name = self.sched.nodes[node].name.to_string();
-            let about = About::Node(name, self.sched.node_condition(node));
+            let about = LineSubject::Node(name, self.sched.node_condition(node));
             if !show.by_node {
-                lines.push(Line { level: 1, text, about });
+                lines.push(Line { level: 1, text, subject: about });
                 continue;
             }
             let below = self.running_items(node, show, 3);
@@ -263,7 +263,7 @@ impl View {
             if show.brief && below.is_empty() {
                 continue;
             }
-            lines.push(Line { level: 1, text: format!("{text}:"), about });
+            lines.push(Line { level: 1, text: format!("{text}:"), subject: about });
             lines.push(item(2, "Resources:"));
             lines.extend(below);
         }

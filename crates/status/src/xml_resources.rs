@@ -149,7 +149,7 @@ impl View {
     /// When the primitive is listed under a node (`on`), its own node list is omitted.
     pub fn primitive_xml(&self, rsc: RscIx, on: Option<NodeIx>, show: &Show) -> Element {
         let r = &self.sched.rscs[rsc];
-        let promotable = self.sched.rscs[self.sched.uber(rsc)].promotable;
+        let promotable = self.sched.rscs[self.sched.top_below_bundle(rsc)].promotable;
         let role =
             if r.orig_role == Role::Started && promotable { Role::Unpromoted } else { r.orig_role };
         let mut element = Element::new("resource")

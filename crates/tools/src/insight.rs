@@ -97,7 +97,7 @@ fn read_document(path: &str) -> Result<Element, Fail> {
 }
 
 fn placement_json(placement: &scheduler::whatif::Placement) -> base::Json {
-    let resource = |(rsc, places): (&ecow::EcoString, &scheduler::whatif::Places)| {
+    let resource = |(rsc, places): (&ecow::EcoString, &scheduler::whatif::Locations)| {
         base::Json::Object(vec![
             ("resource", rsc.as_str().into()),
             ("on", whatif::places_json(places)),

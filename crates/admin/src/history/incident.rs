@@ -16,7 +16,7 @@ use scheduler::explain::Subject;
 use scheduler::model::{Role, Variant};
 use scheduler::summary::Item;
 use scheduler::text::{base_id, scan_int};
-use scheduler::whatif::{Placement, Places};
+use scheduler::whatif::{Locations, Placement};
 use scheduler::{Input, PlanOptions};
 use status::{Show, View, clock};
 use xml::Element;
@@ -300,7 +300,7 @@ fn build_incident(
     incident.ended = changes.last().map_or(ended, |change| ended.max(change.at));
     // A service first started during the incident may also have failed. Earlier events do not count
     // toward its downtime.
-    let mut was: BTreeMap<EcoString, (Places, i64)> = BTreeMap::new();
+    let mut was: BTreeMap<EcoString, (Locations, i64)> = BTreeMap::new();
     let mut since = i64::MIN;
     let mut note = |placement: Placement, since: i64| {
         for (unit, places) in placement.0.into_iter().filter(|(_, places)| !places.is_empty()) {
@@ -338,7 +338,7 @@ fn build_incident(
 /// The services that were running and were then stopped or lost. `was` holds each service's nodes
 /// and the time from which it is known to have run there.
 fn services(
-    was: &BTreeMap<EcoString, (Places, i64)>,
+    was: &BTreeMap<EcoString, (Locations, i64)>,
     is: Option<&Placement>,
     changes: &[Change],
 ) -> Vec<Service> {
@@ -468,7 +468,7 @@ fn unresolved(snapshot: Snapshot) -> Vec<String> {
     let units: Vec<EcoString> = placement
         .0
         .iter()
-        .filter(|(unit, places)| places.is_empty() && sched.is_wanted(unit))
+        .filter(|(unit, places)| places.is_empty() && sched.should_run(unit))
         .map(|(unit, _)| unit.clone())
         .collect();
     let input = Input {
@@ -489,7 +489,7 @@ fn missing_instances(snapshot: &Snapshot) -> Vec<String> {
     for problem in &snapshot.problems {
         let Problem::Failed { resource, task, node, outcome, .. } = problem else { continue };
         let Some(rsc) = sched.find_resource(base_id(resource)) else { continue };
-        let clone = sched.uber(rsc);
+        let clone = sched.top_below_bundle(rsc);
         let Some(place) = sched.node_by_name(node) else { continue };
         let at = &sched.nodes[place];
         let can_run = at.online && !at.standby && !at.maintenance;
@@ -497,7 +497,8 @@ fn missing_instances(snapshot: &Snapshot) -> Vec<String> {
         let runs = parts.iter().any(|part| sched.rscs[*part].active.contains(&place));
         let id = sched.rscs[clone].id.clone();
         let is_clone = sched.rscs[clone].variant == Variant::Clone;
-        if is_clone && can_run && !runs && sched.is_wanted(&id) && seen.insert((id.clone(), node)) {
+        if is_clone && can_run && !runs && sched.should_run(&id) && seen.insert((id.clone(), node))
+        {
             missing.push(format!("{id} does not run on {node}: {task}: {outcome}"));
         }
     }

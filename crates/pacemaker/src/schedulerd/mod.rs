@@ -166,7 +166,7 @@ impl Core {
             transition: self.next_transition.saturating_sub(1),
             summary: Vec::new(),
             messages: vec![Message {
-                matter: scheduler::model::Matter::Other,
+                kind: scheduler::model::MessageKind::Other,
                 severity: Severity::ConfigError,
                 source: "cli_config_update",
                 text: why,

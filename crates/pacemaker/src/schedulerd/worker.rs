@@ -153,7 +153,7 @@ impl Planner {
 fn log(message: &Message) {
     match message.severity {
         Severity::ConfigError | Severity::Error => base::error!("{}", message.text),
-        Severity::ConfigWarning | Severity::Warning | Severity::Caution => {
+        Severity::ConfigWarning | Severity::Warning | Severity::LogWarning => {
             base::warning!("{}", message.text)
         }
         Severity::Notice => base::notice!("{}", message.text),

@@ -59,7 +59,7 @@ impl Scheduler {
 
     fn check_history(&mut self, history: &Element, rsc: RscIx, node: NodeIx) {
         if self.state.rscs[rsc].removed {
-            let outer = self.state.uber(rsc);
+            let outer = self.state.top_below_bundle(rsc);
             if !self.state.is_anonymous_clone(outer) {
                 self.schedule_cleanup(rsc, node);
             }

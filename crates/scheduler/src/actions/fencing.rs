@@ -217,7 +217,7 @@ impl Scheduler {
         let id = self.state.rscs[rsc].id.clone();
         let implicit = self.state.rscs[rsc].needs_fencing || self.state.is_guest(node);
         let bundled = self.state.is_bundled(rsc);
-        let outer = self.state.uber(rsc);
+        let outer = self.state.top_below_bundle(rsc);
         let parent_stop = self.newest_action(outer, None, Some("stop"), None);
         for stop in self.find_actions(rsc, &op_key(&id, "stop", 0), Some(node)) {
             self.actions[stop].flags |= flag::PSEUDO | flag::RUNNABLE;

@@ -110,7 +110,7 @@ impl Scheduler {
     /// Notifies the remaining instances when fencing has stopped one of them. Source: §12.4.
     pub(crate) fn notify_after_fencing(&mut self, rsc: RscIx, fence: ActIx) {
         let set = self.notify_set(rsc, "stop", None, Some(fence));
-        let outer = self.state.uber(rsc);
+        let outer = self.state.top_below_bundle(rsc);
         // Only the stops are listed here. The clone's own notifications carry the other lists.
         let notify_lists = self.notify_lists(outer);
         let nothing_stops = notify_lists.stop.is_empty();

@@ -151,7 +151,7 @@ impl Scheduler {
     }
 
     fn create_probe(&mut self, rsc: RscIx, node: NodeIx) -> bool {
-        let outer = self.state.uber(rsc);
+        let outer = self.state.top_below_bundle(rsc);
         let top = if self.state.rscs[outer].variant == Variant::Clone { outer } else { rsc };
         let r = &self.state.rscs[rsc];
         if self.state.is_remote_kind(node) {

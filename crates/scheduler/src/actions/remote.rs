@@ -77,7 +77,7 @@ impl Scheduler {
             for rsc in primitives.iter().copied() {
                 let r = &self.state.rscs[rsc];
                 let may_be_there = r.allowed.get(node).is_some_and(|entry| entry.score >= 0)
-                    && self.state.rscs[self.state.uber(rsc)].variant < Variant::Clone;
+                    && self.state.rscs[self.state.top_below_bundle(rsc)].variant < Variant::Clone;
                 let is_elsewhere = r.assigned.is_some_and(|placed| placed.node != node);
                 if may_be_there && is_elsewhere && r.active.is_empty() && !r.is_connection {
                     self.order_tasks(connection, "start", rsc, "start", rel::ORDERED);

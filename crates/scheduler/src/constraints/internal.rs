@@ -45,7 +45,7 @@ impl Scheduler {
             "start",
             rel::ORDERED | rel::FIRST_IMPLIES_THEN | rel::INTERMEDIATE_STOP,
         );
-        let top = self.state.uber(rsc);
+        let top = self.state.top_below_bundle(rsc);
         if self.state.rscs[top].promotable || self.state.rscs[rsc].orig_role > Role::Unpromoted {
             self.order_own_tasks(rsc, "demote", "stop", rel::PROMOTED_THEN_IMPLIES_FIRST);
             self.order_own_tasks(rsc, "start", "promote", rel::FIRST_BLOCKS_THEN);
@@ -203,7 +203,7 @@ impl Scheduler {
         self.order_own_tasks(group, "start", "running", rel::FIRST_BLOCKS_THEN);
         let (ordered, colocated) =
             (self.state.rscs[group].ordered, self.state.rscs[group].colocated);
-        let promotable = self.state.rscs[self.state.uber(group)].promotable;
+        let promotable = self.state.rscs[self.state.top_below_bundle(group)].promotable;
         let mut previous: Option<RscIx> = None;
         let mut last_active: Option<RscIx> = None;
         for member in self.state.rscs[group].children.clone() {

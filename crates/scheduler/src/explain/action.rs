@@ -427,7 +427,7 @@ fn reasons_to_wait(plan: &Plan, first: ActIx, then: ActIx) -> Vec<WaitReason> {
         Origin::Probe
     } else if let Some(rsc) = b.rsc.or(a.rsc) {
         let notify = a.key.contains("notify") || b.key.contains("notify");
-        let outer = plan.state.uber(rsc);
+        let outer = plan.state.top_below_bundle(rsc);
         match plan.state.rscs[outer].variant {
             _ if notify => Origin::Notify(outer),
             Variant::Group => Origin::Group(outer),

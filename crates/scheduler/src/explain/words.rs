@@ -161,12 +161,12 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
         }
         Source::Instance => {
             term.source = "instance-limit";
-            let clone = plan.state.uber(c.rsc);
+            let clone = plan.state.top_below_bundle(c.rsc);
             term.text = format!("{} cannot run another instance there", plan.state.rscs[clone].id);
         }
         Source::InstanceMax => {
             term.source = "clone-max";
-            let clone = plan.state.uber(c.rsc);
+            let clone = plan.state.top_below_bundle(c.rsc);
             term.text =
                 format!("{} has reached its instance limit (clone-max)", plan.state.rscs[clone].id);
         }

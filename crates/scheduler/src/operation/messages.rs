@@ -12,7 +12,7 @@ impl Scheduler {
     pub(super) fn log_unexpected_result(&mut self, entry: &Entry) {
         let (result, of, facts) = self.failure_parts(entry);
         let text = format!("Unexpected result ({result}) was recorded for {of} | {facts}");
-        self.add_message(Severity::Caution, "unpack_rsc_op_failure", text);
+        self.add_message(Severity::LogWarning, "unpack_rsc_op_failure", text);
     }
 
     pub(super) fn log_ignored_failure(&mut self, entry: &Entry) {
@@ -20,7 +20,7 @@ impl Scheduler {
         // This message has the result after the task name.
         let of = of.replacen(" of ", &format!(" ({result}) of "), 1);
         let text = format!("Pretending failed {of} succeeded | {facts}");
-        self.add_message(Severity::Caution, "unpack_rsc_op", text);
+        self.add_message(Severity::LogWarning, "unpack_rsc_op", text);
     }
 
     /// Returns the message parts: the result, `TASK of RESOURCE on NODE at TIME`, and `rc=… id=…`.

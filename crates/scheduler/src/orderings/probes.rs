@@ -70,7 +70,7 @@ impl Scheduler {
         for then in following {
             let Some(rsc) = self.actions[then].rsc else { continue };
             if !self.state.rscs[rsc].active.is_empty()
-                || self.state.uber(rsc) != clone
+                || self.state.top_below_bundle(rsc) != clone
                 || self.actions[then].task != "start"
             {
                 continue;

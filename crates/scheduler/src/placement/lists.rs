@@ -135,7 +135,7 @@ impl Scheduler {
         if orig == bundle || data.replicas.iter().any(|r| r.container == orig) {
             return true;
         }
-        let outer = self.state.uber(orig);
+        let outer = self.state.top_below_bundle(orig);
         if data.inner != Some(outer) || !self.state.rscs[outer].promotable {
             return false;
         }

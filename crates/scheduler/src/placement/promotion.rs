@@ -86,7 +86,7 @@ impl Scheduler {
             if !r.unique {
                 let instances: Vec<RscIx> = self
                     .state
-                    .leaves(self.state.uber(rsc))
+                    .leaves(self.state.top_below_bundle(rsc))
                     .into_iter()
                     .filter(|t| self.state.rscs[*t].xml.id() == r.xml.id())
                     .collect();

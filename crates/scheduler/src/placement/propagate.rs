@@ -31,7 +31,7 @@ impl Scheduler {
         rsc: RscIx,
     ) -> Option<&EcoString> {
         // For colocations, a bundled resource is located on the host of its container.
-        let outer = self.state.uber(rsc);
+        let outer = self.state.top_below_bundle(rsc);
         let inner = self.state.rscs[outer]
             .parent
             .is_some_and(|bundle| self.state.rscs[bundle].bundle.inner == Some(outer));

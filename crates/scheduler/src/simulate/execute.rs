@@ -196,7 +196,7 @@ impl Engine<'_> {
         if let Some(spec) = spec {
             rc = spec.rc;
             let id = number(action, "id");
-            self.steps.push(Step::Pretended { id, rc });
+            self.steps.push(Step::InjectedFailure { id, rc });
         }
         let failed = rc != target_rc;
         let id = if action.has("router_node") {

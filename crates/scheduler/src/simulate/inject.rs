@@ -124,7 +124,7 @@ pub fn inject(
         for node in list {
             steps.push(Step::Node { node: node.clone(), action });
             if !set_node(cib, cluster, node, (member, online)) {
-                steps.push(Step::Wrong(format!("Node {node} is not in the configuration")));
+                steps.push(Step::Invalid(format!("Node {node} is not in the configuration")));
             }
         }
     }
@@ -143,7 +143,7 @@ pub fn inject(
         steps.push(Step::Spec(text.clone()));
         match OpSpec::parse(text) {
             Ok(spec) => steps.extend(inject_op(cib, &spec, cluster, now)),
-            Err(message) => steps.push(Step::Wrong(message)),
+            Err(message) => steps.push(Step::Invalid(message)),
         }
     }
     steps
@@ -255,10 +255,10 @@ fn set_ticket(cib: &mut Arc<Element>, ticket: &str, name: &str, value: &str) {
 fn inject_op(cib: &mut Arc<Element>, spec: &OpSpec, cluster: &ClusterState, now: i64) -> Vec<Step> {
     let Some(rsc) = cluster.find_resource(&spec.rsc).or_else(|| cluster.constraint_rsc(&spec.rsc))
     else {
-        return vec![Step::Wrong(format!("Invalid resource name: {}", spec.rsc))];
+        return vec![Step::Invalid(format!("Invalid resource name: {}", spec.rsc))];
     };
     let Some(id) = node_id(cib, cluster, &spec.node) else {
-        return vec![Step::Wrong(format!("Node {} is not in the configuration", spec.node))];
+        return vec![Step::Invalid(format!("Node {} is not in the configuration", spec.node))];
     };
     let (class, provider, kind) = cluster.agent(rsc);
     let state = node_state(cib, &spec.node, Some(&id));

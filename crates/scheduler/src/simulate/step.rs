@@ -28,7 +28,7 @@ pub enum Step {
         node: EcoString,
     },
     /// An invalid request, with the error message.
-    Wrong(String),
+    Invalid(String),
     Pseudo {
         task: EcoString,
         node: Option<EcoString>,
@@ -51,7 +51,7 @@ pub enum Step {
         op: EcoString,
     },
     /// An action was made to fail on request.
-    Pretended {
+    InjectedFailure {
         id: i64,
         rc: i32,
     },
@@ -74,7 +74,7 @@ impl Step {
             Step::Attribute { name, value, path, node } => {
                 format!("Injecting attribute {name}={value} into {path} '{node}'")
             }
-            Step::Wrong(what) => what.clone(),
+            Step::Invalid(what) => what.clone(),
             Step::Pseudo { task, node: None } => format!("Pseudo action:   {task}"),
             Step::Pseudo { task, node: Some(node) } => {
                 format!("Pseudo action:   {task} on {node}")
@@ -92,7 +92,9 @@ impl Step {
                 format!("Cluster action:  {task} for {rsc} on {node}")
             }
             Step::Fence { node, op } => format!("Fencing {node} ({op})"),
-            Step::Pretended { id, rc } => format!("Pretending action {id} failed with rc={rc}"),
+            Step::InjectedFailure { id, rc } => {
+                format!("Pretending action {id} failed with rc={rc}")
+            }
         }
     }
 }

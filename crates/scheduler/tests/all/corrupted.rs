@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use scheduler::simulate::{Injections, execute, inject};
-use scheduler::survive::{Quorum, Study};
+use scheduler::survive::{Baseline, Quorum};
 use scheduler::{Input, PlanOptions, explain};
 use xml::{Element, Node};
 
@@ -147,8 +147,8 @@ fn damaged_clusters_are_explained_without_panic() {
             drop(explain::text::action(&explain::explain_action(&plan, action)));
         }
         if seed % 8 == 0 {
-            let study = Study::new(&cib, Input { trace: false, ..input }, Quorum::Count);
-            let trial = study.trial();
+            let study = Baseline::new(&cib, Input { trace: false, ..input }, Quorum::Count);
+            let trial = study.simulator();
             for set in study.sets(1) {
                 drop(trial.try_set(&set));
             }

@@ -97,7 +97,7 @@ fn invalid_specs_get_pacemakers_messages() {
     ] {
         let (_, steps) =
             injected(&Injections { op_inject: vec![spec.into()], ..Injections::default() });
-        assert_eq!(steps.last(), Some(&Step::Wrong(message.to_owned())), "{spec}");
+        assert_eq!(steps.last(), Some(&Step::Invalid(message.to_owned())), "{spec}");
     }
 }
 

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use crate::common::inputs;
 use scheduler::Input;
-use scheduler::survive::{Quorum, Study};
-use scheduler::whatif::{Play, settle};
+use scheduler::survive::{Baseline, Quorum};
+use scheduler::whatif::{SettleOptions, settle};
 
 #[test]
 fn single_node_failures_are_explained() {
@@ -18,11 +18,11 @@ fn single_node_failures_are_explained() {
         let name = path.file_stem().unwrap().to_string_lossy().into_owned();
         let Ok(cib) = xml::parse(&std::fs::read_to_string(&path).unwrap()) else { continue };
         let input = Input { now: 1_500_000_000, ..Input::default() };
-        let study = Study::new(&Arc::new(cib), input, Quorum::Count);
+        let study = Baseline::new(&Arc::new(cib), input, Quorum::Count);
         let sets = study.sets(1);
         let most = if study.nodes.len() > 1 { study.nodes.len() } else { 0 };
         assert_eq!(sets.len(), most, "{name}");
-        let trial = study.trial();
+        let trial = study.simulator();
         for set in sets.iter().take(2) {
             let verdict = trial.try_set(set);
             tried += 1;
@@ -44,7 +44,7 @@ fn settled_cluster_stays_stable() {
         let name = path.file_stem().unwrap().to_string_lossy().into_owned();
         let Ok(cib) = xml::parse(&std::fs::read_to_string(&path).unwrap()) else { continue };
         let input = Input { now: 1_500_000_000, ..Input::default() };
-        let play = Play { input, ..Play::default() };
+        let play = SettleOptions { input, ..SettleOptions::default() };
         let once = settle(&Arc::new(cib), play);
         if !once.stable {
             continue;

@@ -8,7 +8,7 @@ use cib::request::{Request, perform};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use scheduler::Input;
-use scheduler::whatif::{Events, Play, apply, settle};
+use scheduler::whatif::{Events, SettleOptions, apply, settle};
 use sim::stack::{Device, Fencing, Scenario};
 use xml::Element;
 
@@ -70,8 +70,8 @@ fn planned(now: &Element, changed: Element, epoch: i64) -> Actions {
     let before = scheduler::status(&cib, input);
     let events = Events { configuration: Some(Arc::new(changed)), ..Events::default() };
     apply(&mut cib, &events, &before, epoch).unwrap_or_else(|error| panic!("{error}"));
-    let end = settle(&cib, Play { input, ..Play::default() });
-    let actions = end.deeds.into_iter().map(|action| {
+    let end = settle(&cib, SettleOptions { input, ..SettleOptions::default() });
+    let actions = end.executed.into_iter().map(|action| {
         // An agent does not know the number of its instance.
         let resource = action.resource.split(':').next().unwrap_or_default().to_owned();
         (action.node.to_string(), action.task.to_string(), resource)

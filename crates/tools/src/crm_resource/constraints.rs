@@ -30,7 +30,8 @@ fn constraints(job: &Job<'_>, tag: &str) -> Vec<Element> {
 
 pub(super) fn show(job: &mut Job<'_>, recursive: bool) -> Result<CrmExit, Fail> {
     let rsc = job.resource()?;
-    let rsc = if job.parsed.has("force") { rsc } else { job.cluster.view.sched.uber(rsc) };
+    let rsc =
+        if job.parsed.has("force") { rsc } else { job.cluster.view.sched.top_below_bundle(rsc) };
     let rsc = top_group(job, rsc);
     let id = job.cluster.view.sched.rscs[rsc].xml.id().unwrap_or("").to_owned();
     let mut walk =

@@ -20,7 +20,7 @@ struct Reasons {
 
 fn reasons(job: &Job<'_>, rsc: RscIx, node: Option<NodeIx>) -> Reasons {
     let sched = &job.cluster.view.sched;
-    let parent = sched.uber(rsc);
+    let parent = sched.top_below_bundle(rsc);
     let target = sched.target_role(rsc).or_else(|| sched.target_role(parent));
     let mut found = Reasons::default();
     match target {
@@ -46,7 +46,8 @@ fn reasons(job: &Job<'_>, rsc: RscIx, node: Option<NodeIx>) -> Reasons {
 fn print_reasons(job: &mut Job<'_>, rsc: RscIx, node: Option<NodeIx>) -> Element {
     let found = reasons(job, rsc, node);
     // A member of a group or clone is reported under its top-level parent.
-    let id = job.cluster.view.sched.rscs[job.cluster.view.sched.uber(rsc)].id.to_string();
+    let id =
+        job.cluster.view.sched.rscs[job.cluster.view.sched.top_below_bundle(rsc)].id.to_string();
     let mut check = Element::new("check").with("id", id.as_str());
     if found.remain_stopped {
         job.out.line(&format!("Configuration specifies '{id}' should remain stopped"));

@@ -228,8 +228,8 @@ impl Run {
         self.list(out, title, &[]);
         for step in steps {
             match step {
-                Step::Wrong(message) => out.err(message),
-                Step::Pretended { .. } => self.print(out, &format!("{}\n", step.text())),
+                Step::Invalid(message) => out.err(message),
+                Step::InjectedFailure { .. } => self.print(out, &format!("{}\n", step.text())),
                 _ => self.print(out, &render(&[Line::plain(1, step.text())])),
             }
         }

@@ -85,7 +85,7 @@ fn step_element(step: &Step) -> Option<Element> {
         Step::Fence { node, op } => {
             new("fencing_action").with("target", node.clone()).with("op", op.clone())
         }
-        Step::Quorum(_) | Step::Watchdog(_) | Step::Wrong(_) | Step::Pretended { .. } => {
+        Step::Quorum(_) | Step::Watchdog(_) | Step::Invalid(_) | Step::InjectedFailure { .. } => {
             return None;
         }
     })

@@ -11,7 +11,7 @@ use base::{CrmExit, Json};
 use ecow::EcoString;
 use scheduler::explain::{json, list};
 use scheduler::ids::NodeIx;
-use scheduler::survive::{Quorum, Study, Verdict};
+use scheduler::survive::{Baseline, Quorum, Verdict};
 
 use super::{FILE, JSON, State, placement_json};
 use crate::output::{self, Fail, Out};
@@ -76,7 +76,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         .unwrap_or(1);
     let state = State::read(location, "survive", parsed)?;
     let quorum = if parsed.has("keep-quorum") { Quorum::Always } else { Quorum::Count };
-    let study = Study::new(&state.cib, state.input(), quorum);
+    let study = Baseline::new(&state.cib, state.input(), quorum);
     let sets = study.sets(failures);
     let verdicts = try_all(&study, &sets, threads, out.quiet);
     if parsed.has("json") {
@@ -89,14 +89,14 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
 }
 
 /// Simulates the failure of each set of nodes in parallel. Results are in the order of `sets`.
-fn try_all(study: &Study, sets: &[Vec<NodeIx>], threads: usize, quiet: bool) -> Vec<Verdict> {
+fn try_all(study: &Baseline, sets: &[Vec<NodeIx>], threads: usize, quiet: bool) -> Vec<Verdict> {
     let next = AtomicUsize::new(0);
     let verdicts: Mutex<Vec<(usize, Verdict)>> = Mutex::new(Vec::new());
     let progress = Progress::new(sets.len(), quiet);
     std::thread::scope(|scope| {
         for _ in 0..threads.min(sets.len()) {
             scope.spawn(|| {
-                let trial = study.trial();
+                let trial = study.simulator();
                 loop {
                     let at = next.fetch_add(1, Ordering::Relaxed);
                     let Some(set) = sets.get(at) else { return };
@@ -150,7 +150,7 @@ fn words(names: &[EcoString]) -> Vec<String> {
     names.iter().map(ToString::to_string).collect()
 }
 
-fn as_text(study: &Study, verdicts: &[Verdict], detail: bool) -> String {
+fn as_text(study: &Baseline, verdicts: &[Verdict], detail: bool) -> String {
     let mut lines: Vec<String> = study.notes.clone();
     let running = study.placement.0.values().filter(|places| !places.is_empty()).count();
     lines.push(format!(
@@ -207,7 +207,7 @@ const WORST_SHOWN: usize = 10;
 /// How many lost resources are named per reason, unless details are requested.
 const LOSSES_SHOWN: usize = 5;
 
-fn verdict_lines(study: &Study, verdict: &Verdict, detail: bool, lines: &mut Vec<String>) {
+fn verdict_lines(study: &Baseline, verdict: &Verdict, detail: bool, lines: &mut Vec<String>) {
     let failed = list(&words(&verdict.failed));
     let mut facts = Vec::new();
     if !verdict.quorate && study.quorate {
@@ -264,7 +264,7 @@ fn verdict_lines(study: &Study, verdict: &Verdict, detail: bool, lines: &mut Vec
     }
 }
 
-fn as_json(study: &Study, failures: usize, verdicts: &[Verdict]) -> Json {
+fn as_json(study: &Baseline, failures: usize, verdicts: &[Verdict]) -> Json {
     let texts = |names: &[EcoString]| Json::from(words(names));
     let exempt = study.exempt.iter().map(|(rsc, why)| {
         Json::Object(vec![

@@ -8,7 +8,9 @@ use ecow::EcoString;
 use scheduler::explain::{json, list};
 use scheduler::model::Role;
 use scheduler::simulate::OpSpec;
-use scheduler::whatif::{Change, EventError, Events, Placement, Play, Settled, apply, settle};
+use scheduler::whatif::{
+    Change, EventError, Events, Placement, SettleOptions, Settled, apply, settle,
+};
 use xml::Element;
 
 use super::{FILE, JSON, State, read_document};
@@ -148,7 +150,7 @@ fn is_missing(
         .0
         .iter()
         .filter(|(unit, places)| !places.is_empty() && is.of(unit).is_empty())
-        .filter(|(unit, _)| end.state.is_wanted(unit) && before.is_wanted(unit))
+        .filter(|(unit, _)| end.state.should_run(unit) && before.should_run(unit))
         .map(|(unit, _)| unit.clone())
         .collect();
     end.reasons(&missing).into_iter().collect()
@@ -188,7 +190,10 @@ impl Report {
         state: &State,
         op_fail: &[OpSpec],
     ) -> Report {
-        let end = settle(&state.cib, Play { input: state.input(), op_fail, brief: false });
+        let end = settle(
+            &state.cib,
+            SettleOptions { input: state.input(), op_fail, stop_when_placed: false },
+        );
         let (was, is) = (before.placement(), end.placement());
         Report {
             events,
