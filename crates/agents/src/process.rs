@@ -158,7 +158,7 @@ fn prepare(pid: Pid, started: &Started) -> std::io::Result<OwnedFd> {
     for pipe in [Some(&started.stdout), Some(&started.stderr), started.stdin.as_ref()] {
         pipe.map_or(Ok(()), |pipe| rustix::io::ioctl_fionbio(pipe, true))?;
     }
-    qb::mainloop::end_of(pid)
+    qb::mainloop::exit_fd(pid)
 }
 
 /// Reads what is there. At the end of the stream the pipe is closed; output beyond the limit is

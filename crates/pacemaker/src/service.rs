@@ -18,7 +18,7 @@ use std::time::Duration;
 use base::Time;
 use pacemaker_client::account;
 use pacemaker_client::frame::{self, Frame, FrameError, Inbox, Layout, Letter, flags};
-use qb::access::{ClusterIds, Door, Person};
+use qb::access::{CallerRole, ClusterIds, IpcService};
 use qb::ipc::{ConnId, Credentials, FileOwner, Server, ServerConfig, ServerEvent, Transport};
 use xml::Element;
 
@@ -150,7 +150,7 @@ pub fn uuid() -> String {
 }
 
 impl Service {
-    pub fn bind(door: Door) -> io::Result<Service> {
+    pub fn bind(door: IpcService) -> io::Result<Service> {
         Service::listen(door.service())
     }
 
@@ -217,7 +217,7 @@ impl Service {
             let now = qb::mainloop::now();
             if self.slice_start.is_some_and(|began| now.since(began) >= TIME_SLICE) {
                 self.slice_start = None;
-                self.server.break_off();
+                self.server.end_pass();
                 return None;
             }
             let Some(event) = self.server.next(&mut self.buffer) else {
@@ -261,23 +261,23 @@ impl Service {
             if errno == libc::EREMOTEIO {
                 // Not an error: this is how tools detect a remote node.
                 base::debug!("Process {} cannot reach {} now", credentials.pid, self.server.name());
-                self.server.turn_away(conn, errno);
+                self.server.reject_silently(conn, errno);
             } else {
                 self.server.reject(conn, errno);
             }
             return false;
         }
         let Credentials { uid, gid, pid } = credentials;
-        let role = Person::of(self.cluster, uid, gid, &self.server.groups(conn));
+        let role = CallerRole::of(self.cluster, uid, gid, &self.server.groups(conn));
         let user = account::user_name(uid);
-        if !role.is_welcome() {
+        if !role.may_connect() {
             base::warning!(
                 "Refused process {pid} of user {} at {}: not a member of group {}",
                 user.unwrap_or_else(|| uid.to_string()),
                 self.server.name(),
                 account::DAEMON_GROUP
             );
-            self.server.turn_away(conn, libc::EACCES);
+            self.server.reject_silently(conn, libc::EACCES);
             return false;
         }
         let client = Client {
@@ -296,11 +296,11 @@ impl Service {
             // Add a quarter for growth, plus space for the enclosing message.
             let capacity =
                 self.document / if compressed { 6 } else { 1 } * 5 / 4 + DOCUMENT_BUFFER / 8;
-            self.server.widen(conn, DOCUMENT_BUFFER, capacity);
+            self.server.raise_msg_size(conn, DOCUMENT_BUFFER, capacity);
         }
         let owner = match role {
-            Person::Root => FileOwner::client(credentials),
-            Person::ClusterUser | Person::Member | Person::Stranger => FileOwner {
+            CallerRole::Root => FileOwner::client(credentials),
+            CallerRole::ClusterUser | CallerRole::Member | CallerRole::Unauthorized => FileOwner {
                 uid: rustix::process::geteuid().as_raw(),
                 gid: self.cluster.gid,
                 mode: 0o660,

@@ -11,7 +11,7 @@ use std::sync::OnceLock;
 
 /// An IPC service of a local daemon.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Door {
+pub enum IpcService {
     /// Corosync's configuration map.
     Cmap,
     /// Corosync administration.
@@ -67,7 +67,7 @@ pub enum Requests {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Rule {
     /// The service.
-    pub ipc_service: Door,
+    pub ipc_service: IpcService,
     /// The name of its socket.
     pub service: &'static str,
     /// The users that may connect.
@@ -77,7 +77,7 @@ pub struct Rule {
 }
 
 const fn rule(
-    ipc_service: Door,
+    ipc_service: IpcService,
     service: &'static str,
     callers: AllowedCallers,
     requests: Requests,
@@ -97,24 +97,24 @@ pub const RULES: [Rule; 14] = {
     use AllowedCallers::{ClusterGroup, UidGid};
     use Requests::{All, AllBut, Only};
     [
-        rule(Door::Cmap,       "cmap",       UidGid,       All),
-        rule(Door::Cfg,        "cfg",        UidGid,       All),
-        rule(Door::Cpg,        "cpg",        UidGid,       All),
-        rule(Door::Quorum,     "quorum",     UidGid,       All),
-        rule(Door::Votequorum, "votequorum", UidGid,       All),
-        rule(Door::CibRo,      "cib_ro",     ClusterGroup, All),
-        rule(Door::CibRw,      "cib_rw",     ClusterGroup, All),
-        rule(Door::CibShm,     "cib_shm",    ClusterGroup, All),
-        rule(Door::Fencer,     "stonith-ng", ClusterGroup, AllBut(FENCER_RESERVED)),
-        rule(Door::Executor,   "lrmd",       ClusterGroup, Only(EXECUTOR_OPEN)),
-        rule(Door::Attributes, "attrd",      ClusterGroup, All),
-        rule(Door::Scheduler,  "pengine",    ClusterGroup, All),
-        rule(Door::Controller, "crmd",       ClusterGroup, AllBut(&["lrm_fail"])),
-        rule(Door::Launcher,   "pacemakerd", ClusterGroup, AllBut(&["quit"])),
+        rule(IpcService::Cmap,       "cmap",       UidGid,       All),
+        rule(IpcService::Cfg,        "cfg",        UidGid,       All),
+        rule(IpcService::Cpg,        "cpg",        UidGid,       All),
+        rule(IpcService::Quorum,     "quorum",     UidGid,       All),
+        rule(IpcService::Votequorum, "votequorum", UidGid,       All),
+        rule(IpcService::CibRo,      "cib_ro",     ClusterGroup, All),
+        rule(IpcService::CibRw,      "cib_rw",     ClusterGroup, All),
+        rule(IpcService::CibShm,     "cib_shm",    ClusterGroup, All),
+        rule(IpcService::Fencer,     "stonith-ng", ClusterGroup, AllBut(FENCER_RESERVED)),
+        rule(IpcService::Executor,   "lrmd",       ClusterGroup, Only(EXECUTOR_OPEN)),
+        rule(IpcService::Attributes, "attrd",      ClusterGroup, All),
+        rule(IpcService::Scheduler,  "pengine",    ClusterGroup, All),
+        rule(IpcService::Controller, "crmd",       ClusterGroup, AllBut(&["lrm_fail"])),
+        rule(IpcService::Launcher,   "pacemakerd", ClusterGroup, AllBut(&["quit"])),
     ]
 };
 
-impl Door {
+impl IpcService {
     /// The rules of this service.
     pub fn rule(self) -> &'static Rule {
         // The table is in enum order; a test checks that.
@@ -147,7 +147,7 @@ pub struct ClusterIds {
 
 /// How Pacemaker's services classify a caller.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Person {
+pub enum CallerRole {
     /// User 0.
     Root,
     /// The user that the daemons themselves run as.
@@ -155,37 +155,37 @@ pub enum Person {
     /// A member of the cluster's group. CIB ACLs apply, if enabled.
     Member,
     /// Any other user.
-    Stranger,
+    Unauthorized,
 }
 
-impl Person {
+impl CallerRole {
     /// Classifies a process by its credentials. `groups` are its supplementary groups.
-    pub fn of(cluster: ClusterIds, uid: u32, gid: u32, groups: &[u32]) -> Person {
+    pub fn of(cluster: ClusterIds, uid: u32, gid: u32, groups: &[u32]) -> CallerRole {
         if uid == 0 {
-            Person::Root
+            CallerRole::Root
         } else if uid == cluster.uid {
-            Person::ClusterUser
+            CallerRole::ClusterUser
         } else if gid == cluster.gid || groups.contains(&cluster.gid) {
-            Person::Member
+            CallerRole::Member
         } else {
-            Person::Stranger
+            CallerRole::Unauthorized
         }
     }
 
     /// Whether the caller may connect to Pacemaker's services.
-    pub fn is_welcome(self) -> bool {
-        self != Person::Stranger
+    pub fn may_connect(self) -> bool {
+        self != CallerRole::Unauthorized
     }
 
     /// Whether the caller may send reserved requests and is exempt from ACLs.
     pub fn is_privileged(self) -> bool {
-        matches!(self, Person::Root | Person::ClusterUser)
+        matches!(self, CallerRole::Root | CallerRole::ClusterUser)
     }
 }
 
 /// An entry of `uidgid`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Listed {
+pub enum UidGidEntry {
     /// A user id.
     User(u32),
     /// A group id.
@@ -193,8 +193,8 @@ pub enum Listed {
 }
 
 /// Whether a caller may connect to corosync's services. Only the primary group counts.
-pub fn is_listed(uid: u32, gid: u32, has: impl Fn(Listed) -> bool) -> bool {
-    uid == 0 || gid == 0 || has(Listed::User(uid)) || has(Listed::Group(gid))
+pub fn is_listed(uid: u32, gid: u32, has: impl Fn(UidGidEntry) -> bool) -> bool {
+    uid == 0 || gid == 0 || has(UidGidEntry::User(uid)) || has(UidGidEntry::Group(gid))
 }
 
 /// The policy of the first service that rejected this process.
@@ -231,39 +231,39 @@ mod tests {
 
     /// Description, uid, gid, supplementary groups, expected role, and whether corosync accepts the
     /// caller if `uidgid` lists only the cluster's group. Observed with Debian's daemons.
-    const CALLERS: &[(&str, u32, u32, &[u32], Person, bool)] = &[
-        ("root", 0, 0, &[], Person::Root, true),
-        ("root in another group", 0, 2001, &[], Person::Root, true),
-        ("the cluster's user", 102, 105, &[], Person::ClusterUser, true),
-        ("a member by primary group", 1001, 105, &[], Person::Member, true),
-        ("a member by another group", 1002, 2001, &[27, 105], Person::Member, false),
-        ("another user", 1005, 2001, &[], Person::Stranger, false),
-        ("another user in many groups", 1005, 2001, &[4, 27, 100], Person::Stranger, false),
-        ("another user in root's group", 1005, 0, &[], Person::Stranger, true),
-        ("root's group as a supplementary one", 1005, 2001, &[0], Person::Stranger, false),
+    const CALLERS: &[(&str, u32, u32, &[u32], CallerRole, bool)] = &[
+        ("root", 0, 0, &[], CallerRole::Root, true),
+        ("root in another group", 0, 2001, &[], CallerRole::Root, true),
+        ("the cluster's user", 102, 105, &[], CallerRole::ClusterUser, true),
+        ("a member by primary group", 1001, 105, &[], CallerRole::Member, true),
+        ("a member by another group", 1002, 2001, &[27, 105], CallerRole::Member, false),
+        ("another user", 1005, 2001, &[], CallerRole::Unauthorized, false),
+        ("another user in many groups", 1005, 2001, &[4, 27, 100], CallerRole::Unauthorized, false),
+        ("another user in root's group", 1005, 0, &[], CallerRole::Unauthorized, true),
+        ("root's group as a supplementary one", 1005, 2001, &[0], CallerRole::Unauthorized, false),
     ];
 
     #[test]
     fn access_matches_debian_for_every_caller_and_service() {
         for (name, uid, gid, groups, role, engine) in CALLERS {
-            let found = Person::of(CLUSTER, *uid, *gid, groups);
+            let found = CallerRole::of(CLUSTER, *uid, *gid, groups);
             assert_eq!(found, *role, "{name}");
             for rule in &RULES {
                 let is_allowed = match rule.callers {
                     AllowedCallers::UidGid => {
-                        is_listed(*uid, *gid, |entry| entry == Listed::Group(105))
+                        is_listed(*uid, *gid, |entry| entry == UidGidEntry::Group(105))
                     }
-                    AllowedCallers::ClusterGroup => found.is_welcome(),
+                    AllowedCallers::ClusterGroup => found.may_connect(),
                 };
                 let wanted = match rule.callers {
                     AllowedCallers::UidGid => *engine,
-                    AllowedCallers::ClusterGroup => *role != Person::Stranger,
+                    AllowedCallers::ClusterGroup => *role != CallerRole::Unauthorized,
                 };
                 assert_eq!(is_allowed, wanted, "{name} at {}", rule.service);
             }
         }
-        assert!(is_listed(7, 8, |entry| entry == Listed::User(7)));
-        assert!(!is_listed(7, 8, |entry| entry == Listed::User(8)));
+        assert!(is_listed(7, 8, |entry| entry == UidGidEntry::User(7)));
+        assert!(!is_listed(7, 8, |entry| entry == UidGidEntry::User(8)));
     }
 
     #[test]
@@ -276,25 +276,25 @@ mod tests {
 
     #[test]
     fn reserved_requests_are_for_the_privileged() {
-        let cases: &[(Door, &str, bool)] = &[
-            (Door::Fencer, "st_device_register", false),
-            (Door::Fencer, "st_device_remove", false),
-            (Door::Fencer, "st_level_add", false),
-            (Door::Fencer, "st_level_remove", false),
-            (Door::Fencer, "st_fence", true),
-            (Door::Fencer, "st_query", true),
-            (Door::Executor, "register", true),
-            (Door::Executor, "lrmd_rsc_poke", true),
-            (Door::Executor, "lrmd_rsc_exec", false),
-            (Door::Executor, "lrmd_rsc_info", false),
-            (Door::Executor, "", false),
-            (Door::Launcher, "ping", true),
-            (Door::Launcher, "quit", false),
-            (Door::Controller, "lrm_fail", false),
-            (Door::Controller, "lrm_delete", true),
-            (Door::Attributes, "update", true),
-            (Door::Scheduler, "pe_calc", true),
-            (Door::CibRw, "cib_replace", true),
+        let cases: &[(IpcService, &str, bool)] = &[
+            (IpcService::Fencer, "st_device_register", false),
+            (IpcService::Fencer, "st_device_remove", false),
+            (IpcService::Fencer, "st_level_add", false),
+            (IpcService::Fencer, "st_level_remove", false),
+            (IpcService::Fencer, "st_fence", true),
+            (IpcService::Fencer, "st_query", true),
+            (IpcService::Executor, "register", true),
+            (IpcService::Executor, "lrmd_rsc_poke", true),
+            (IpcService::Executor, "lrmd_rsc_exec", false),
+            (IpcService::Executor, "lrmd_rsc_info", false),
+            (IpcService::Executor, "", false),
+            (IpcService::Launcher, "ping", true),
+            (IpcService::Launcher, "quit", false),
+            (IpcService::Controller, "lrm_fail", false),
+            (IpcService::Controller, "lrm_delete", true),
+            (IpcService::Attributes, "update", true),
+            (IpcService::Scheduler, "pe_calc", true),
+            (IpcService::CibRw, "cib_replace", true),
         ];
         for (ipc_service, request, member) in cases {
             assert_eq!(ipc_service.allows(false, request), *member, "{ipc_service:?} {request}");

@@ -43,7 +43,7 @@ impl Daemon {
                         && self.srp.has_full_batch()
                         && let Some(endpoint) = self.ipc.endpoints.get_mut(index)
                     {
-                        endpoint.server.break_off();
+                        endpoint.server.end_pass();
                         break;
                     }
                 }
@@ -61,7 +61,7 @@ impl Daemon {
         let mut request = std::mem::take(&mut self.request);
         for _ in 0..FAST_PATH_MAX {
             let Some(endpoint) = self.ipc.endpoints.get_mut(index) else { break };
-            let Some(conn) = endpoint.server.next_at_once(&mut request) else { break };
+            let Some(conn) = endpoint.server.try_next_recent(&mut request) else { break };
             self.request(ServiceId::Cpg, Ipc::conn(index, conn), &request);
         }
         self.request = request;

@@ -179,7 +179,7 @@ impl Ipc {
         let Some(stats) = endpoint.server.stats(own) else { return };
         let is_over = is_exempt && !is_busy && stats.queued == 0;
         if is_over {
-            endpoint.server.allow_more(own, 0);
+            endpoint.server.extend_queue_limit(own, 0);
         }
         let is_muted = stats.queued_bytes > LAGGING;
         if is_muted && !is_busy {
@@ -226,7 +226,7 @@ impl Ipc {
         if let Some((endpoint, own)) = self.split(conn) {
             let unread = endpoint.server.queued_bytes(own);
             if unread > 0 {
-                endpoint.server.allow_more(own, unread);
+                endpoint.server.extend_queue_limit(own, unread);
                 self.exempt_bytes.insert(conn, unread);
             }
         }
@@ -286,7 +286,7 @@ impl Ipc {
     /// Defers waking clients until [`flush_wakeups`](Self::flush_wakeups).
     pub(super) fn defer_wakeups(&mut self) {
         for endpoint in &mut self.endpoints {
-            endpoint.server.put_off_wakeups();
+            endpoint.server.defer_wakeups();
         }
     }
 
@@ -294,7 +294,7 @@ impl Ipc {
     pub(super) fn flush_wakeups(&mut self) {
         self.unblock_caught_up();
         for endpoint in &mut self.endpoints {
-            endpoint.server.pay_wakeups();
+            endpoint.server.flush_wakeups();
         }
     }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use base::Time;
 use base::log::Priority;
 use corosync_client::request::{cfg, cpg};
-use qb::access::Listed;
+use qb::access::UidGidEntry;
 
 use super::table::services_prefix;
 use super::{ConnId, Ctx, Engine, Environment, Output, SERVICES, ServiceId, ctx, legacy_keys};
@@ -55,8 +55,8 @@ impl Engine {
     pub fn is_permitted(&self, uid: u32, gid: u32) -> bool {
         qb::access::is_listed(uid, gid, |who| {
             let entry = match who {
-                Listed::User(uid) => format!("uid.{uid}"),
-                Listed::Group(gid) => format!("gid.{gid}"),
+                UidGidEntry::User(uid) => format!("uid.{uid}"),
+                UidGidEntry::Group(gid) => format!("gid.{gid}"),
             };
             let is_set = |part: &str| self.map.get_u8(&format!("{part}.{entry}")) == Some(1);
             is_set("uidgid") || is_set("uidgid.config")

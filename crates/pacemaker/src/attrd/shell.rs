@@ -14,7 +14,7 @@ use base::log::Priority;
 use pacemaker_client::cib::{self, Live, Op};
 use pacemaker_client::client::ClientError;
 use pacemaker_client::execd::Execd;
-use qb::access::Door;
+use qb::access::IpcService;
 use qb::mainloop::{Interest, Loop, Signals, Token};
 use xml::Element;
 
@@ -155,7 +155,7 @@ fn run() -> io::Result<CrmExit> {
     wire.join().map_err(|error| {
         io::Error::other(format!("cannot join the corosync process group: {error}"))
     })?;
-    let service = Service::bind(Door::Attributes)?;
+    let service = Service::bind(IpcService::Attributes)?;
     let lp = Loop::new()?;
     lp.add(service.fd(), IPC, Interest::READ)?;
     lp.add(wire.fd(), CLUSTER, Interest::READ)?;

@@ -12,7 +12,7 @@ use cib::store::{DIRECTORY, Source, Store};
 use cib::{CibVersion, ResultCode};
 use pacemaker_client::account;
 use pacemaker_client::cib::kept::Question;
-use qb::access::Door;
+use qb::access::IpcService;
 use qb::mainloop::{Interest, Loop, Signals, Token};
 
 use super::core::{Based, Input, NewClient, Output};
@@ -27,7 +27,7 @@ use crate::daemon;
 use crate::service::{Event, Service};
 use cib::settings::Daemon;
 
-const SERVICES: [Door; 3] = [Door::CibRo, Door::CibRw, Door::CibShm];
+const SERVICES: [IpcService; 3] = [IpcService::CibRo, IpcService::CibRw, IpcService::CibShm];
 /// The IPC endpoints plus TCP. A client's number is `connection * N_ENDPOINTS + endpoint`.
 const N_ENDPOINTS: u64 = SERVICES.len() as u64 + 1;
 const REMOTE: u64 = SERVICES.len() as u64;

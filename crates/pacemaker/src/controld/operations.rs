@@ -44,7 +44,7 @@ impl Controller {
         let user = message.get("crm_user").unwrap_or("").to_owned();
         let is_privileged = matches!(user.as_str(), "" | "root" | "hacluster");
         let is_allowed = match task {
-            "lrm_fail" => qb::access::Door::Controller.allows(is_privileged, task),
+            "lrm_fail" => qb::access::IpcService::Controller.allows(is_privileged, task),
             _ => is_privileged,
         };
         let node = data.get("on_node").filter(|node| !node.is_empty()).map(str::to_owned);

@@ -12,7 +12,7 @@ use agents::class::{AgentName, Class};
 use agents::{Call, Outcome};
 use base::{Now, Time};
 use pacemaker_client::remote::proxy::FORWARD;
-use qb::access::Door;
+use qb::access::IpcService;
 use xml::Element;
 
 use super::clients::{Clients, NodeKind, Transport};
@@ -265,7 +265,7 @@ impl Core {
         if !self.clients.is_connected(client) {
             return;
         }
-        if !Door::Executor.allows(self.clients.is_privileged(client), op) {
+        if !IpcService::Executor.allows(self.clients.is_privileged(client), op) {
             return self.reply(client, wire::reply("process_lrmd_message", EACCES, call_id));
         }
         let rsc = wire::data(request, "lrmd_rsc");

@@ -3,7 +3,7 @@
 use std::io;
 
 use base::CrmExit;
-use qb::access::Door;
+use qb::access::IpcService;
 use qb::mainloop::{Interest, Loop, Signals, Token};
 
 use super::core::Input;
@@ -41,7 +41,7 @@ pub fn main(args: &[String]) -> i32 {
 fn run() -> io::Result<()> {
     let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
     let mut shell =
-        Shell { service: Service::bind(Door::Executor)?, runner: Runner::of_cluster_node()? };
+        Shell { service: Service::bind(IpcService::Executor)?, runner: Runner::of_cluster_node()? };
     let lp = Loop::new()?;
     lp.add(shell.service.fd(), IPC, Interest::READ)?;
     lp.add(&signals, SIGNALS, Interest::READ)?;

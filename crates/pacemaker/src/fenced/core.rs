@@ -419,7 +419,7 @@ impl Core {
             "st_level_remove" => "delete level",
             _ => "",
         };
-        if !qb::access::Door::Fencer.allows(privileged, op) {
+        if !qb::access::IpcService::Fencer.allows(privileged, op) {
             let reason = format!("Unprivileged users must {refused} via CIB");
             return self.answer(to, request, &wire::invalid(4, reason), None);
         }

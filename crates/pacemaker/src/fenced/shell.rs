@@ -16,7 +16,7 @@ use agents::{AgentDirs, Metadata};
 use base::log::Priority;
 use base::{CrmExit, Time};
 use pacemaker_client::cib::{self, Live};
-use qb::access::Door;
+use qb::access::IpcService;
 use qb::mainloop::{Interest, Loop, Signals, Token};
 use xml::Element;
 
@@ -104,7 +104,7 @@ fn run() -> io::Result<CrmExit> {
     wire.join().map_err(|error| {
         io::Error::other(format!("cannot join the corosync process group: {error}"))
     })?;
-    let service = Service::bind(Door::Fencer)?;
+    let service = Service::bind(IpcService::Fencer)?;
     let lp = Loop::new()?;
     lp.add(service.fd(), IPC, Interest::READ)?;
     lp.add(&signals, SIGNALS, Interest::READ)?;

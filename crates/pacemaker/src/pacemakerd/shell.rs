@@ -13,7 +13,7 @@ use corosync_client::cfg::{Cfg, Shutdown};
 use corosync_client::cmap::Cmap;
 use pacemaker_client::account;
 use pacemaker_client::pacemakerd::Pacemakerd;
-use qb::access::Door;
+use qb::access::IpcService;
 use qb::mainloop::{ChildExit, ChildWatch, Interest, Loop, Signals, Token};
 use rustix::process::Signal;
 use xml::Element;
@@ -248,7 +248,7 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<CrmExit, Failure> {
     allow_cluster_group(&mut cmap, user);
     drop(cmap);
     let service =
-        Service::bind(Door::Launcher).map_err(fail(CrmExit::Oserr, "Cannot serve IPC"))?;
+        Service::bind(IpcService::Launcher).map_err(fail(CrmExit::Oserr, "Cannot serve IPC"))?;
     let prober = Prober::new().map_err(fail(CrmExit::Oserr, "Cannot start a thread"))?;
     let lp = Loop::new().map_err(fail(CrmExit::Oserr, "Cannot create an event loop"))?;
     let watch = || {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use base::Time;
 use base::log::Priority;
 use pacemaker_client::remote::proxy::{ToCluster, ToRemote};
-use qb::access::Door;
+use qb::access::IpcService;
 use xml::Element;
 
 use super::schemas::{File, SchemaFetch, Step};
@@ -19,7 +19,7 @@ const SHUTDOWN_REPLY_TIMEOUT: Duration = Duration::from_secs(20);
 /// A tool's connection.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Tool {
-    pub endpoint: Door,
+    pub endpoint: IpcService,
     /// The client id within that service.
     pub client: u64,
 }
@@ -341,7 +341,7 @@ impl ProxySessions {
 mod tests {
     use super::*;
 
-    const TOOL: Tool = Tool { endpoint: Door::CibRw, client: 7 };
+    const TOOL: Tool = Tool { endpoint: IpcService::CibRw, client: 7 };
 
     fn at(ms: u64) -> Time {
         Time::from_millis(ms)
@@ -435,7 +435,7 @@ mod tests {
         feed(&mut proxy, 0, tool_connected(TOOL, "a"));
         feed(&mut proxy, 0, Input::Connected(2));
         feed(&mut proxy, 0, Input::ProviderRegistered { client: 2, schemas: None });
-        let later = Tool { endpoint: Door::Controller, client: 7 };
+        let later = Tool { endpoint: IpcService::Controller, client: 7 };
         let out = feed(&mut proxy, 0, tool_connected(later, "b"));
         assert!(matches!(out[..], [Output::Send { provider: 2, .. }]), "{out:?}");
         assert_eq!(feed(&mut proxy, 0, Input::Disconnected(1)), [Output::Disconnect(TOOL)]);

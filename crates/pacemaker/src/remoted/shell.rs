@@ -8,7 +8,7 @@ use base::paths::PACEMAKER_STATE;
 use base::{CrmExit, Time};
 use pacemaker_client::remote::gnutls::{self, Side};
 use pacemaker_client::remote::proxy::ToRemote;
-use qb::access::Door;
+use qb::access::IpcService;
 use qb::mainloop::{Interest, Loop, Signals, Token, now};
 use xml::Element;
 
@@ -31,8 +31,14 @@ const EXECUTOR: Token = Token(4);
 const FIRST_PROXIED: u64 = 10;
 
 /// The IPC services that are proxied to the cluster.
-const PROXIED_SERVICES: [Door; 6] =
-    [Door::CibRo, Door::CibRw, Door::CibShm, Door::Attributes, Door::Fencer, Door::Controller];
+const PROXIED_SERVICES: [IpcService; 6] = [
+    IpcService::CibRo,
+    IpcService::CibRw,
+    IpcService::CibShm,
+    IpcService::Attributes,
+    IpcService::Fencer,
+    IpcService::Controller,
+];
 
 /// The initial size of message that client buffers must hold.
 const DOCUMENT_SIZE: usize = 1 << 20;
@@ -44,7 +50,7 @@ struct Shell {
     runner: Runner,
     executor: Service,
     controllers: ControllerConnections,
-    proxied: BTreeMap<Door, Service>,
+    proxied: BTreeMap<IpcService, Service>,
     /// pacemakerd's endpoint. It rejects every connection, so tools can detect a remote node.
     launcher: Service,
     proxy: ProxySessions,
@@ -89,7 +95,7 @@ pub fn main(args: &[String]) -> i32 {
     }
 }
 
-fn bind(endpoint: Door) -> io::Result<Service> {
+fn bind(endpoint: IpcService) -> io::Result<Service> {
     Service::bind(endpoint).map_err(|error| {
         let hint = match error.kind() {
             io::ErrorKind::AddrInUse => " (is Pacemaker already running on this host?)",
@@ -114,12 +120,12 @@ fn run(options: Options) -> io::Result<()> {
     let mut shell = Shell {
         runner: Runner::of_remote_node(start_state)?,
         controllers: ControllerConnections::open(options)?,
-        executor: bind(Door::Executor)?,
+        executor: bind(IpcService::Executor)?,
         proxied: PROXIED_SERVICES
             .iter()
             .map(|endpoint| Ok((*endpoint, bind(*endpoint)?)))
             .collect::<io::Result<_>>()?,
-        launcher: bind(Door::Launcher)?,
+        launcher: bind(IpcService::Launcher)?,
         proxy: ProxySessions::default(),
         longest: DOCUMENT_SIZE,
         exit: false,
@@ -277,7 +283,7 @@ impl Shell {
 
     // --- tools ----------------------------------------------------------------------------------
 
-    fn on_tool_event(&mut self, endpoint: Door, event: Event) {
+    fn on_tool_event(&mut self, endpoint: IpcService, event: Event) {
         let tool = |client| Tool { endpoint, client };
         match event {
             Event::Connected(client) => {

@@ -4,7 +4,7 @@ use std::io;
 
 use base::CrmExit;
 use pacemaker_client::envelope::data;
-use qb::access::Door;
+use qb::access::IpcService;
 use qb::mainloop::{Interest, Loop, Signals, Token};
 
 use super::queue::Queue;
@@ -44,7 +44,7 @@ pub fn main(args: &[String]) -> i32 {
 
 fn run() -> io::Result<()> {
     let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
-    let service = Service::bind(Door::Scheduler)?;
+    let service = Service::bind(IpcService::Scheduler)?;
     let lp = Loop::new()?;
     lp.add(service.fd(), IPC, Interest::READ)?;
     lp.add(&signals, SIGNALS, Interest::READ)?;

@@ -167,7 +167,7 @@ pub fn file_name(dir: &Path) -> PathBuf {
 }
 
 /// Points the symbolic link `dir/fdata` at a dump.
-pub fn point_to(dir: &Path, dump: &Path) -> io::Result<()> {
+pub fn link_latest(dir: &Path, dump: &Path) -> io::Result<()> {
     let link = dir.join("fdata");
     let fresh = dir.join(format!(".fdata-{}", std::process::id()));
     // A crash may have left this behind.

@@ -21,7 +21,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 ///
 /// # Errors
 /// The process does not exist, or a descriptor or thread cannot be created.
-pub fn end_of(pid: Pid) -> io::Result<OwnedFd> {
+pub fn exit_fd(pid: Pid) -> io::Result<OwnedFd> {
     match pidfd_open(pid, PidfdFlags::empty()) {
         // An old kernel, or a container that filters system calls.
         Err(Errno::NOSYS | Errno::PERM) => watched_by_a_thread(pid),
@@ -73,7 +73,7 @@ impl ChildWatch {
         let invalid = || io::Error::from(io::ErrorKind::InvalidInput);
         let raw = i32::try_from(pid).map_err(|_| invalid())?;
         let target = Pid::from_raw(raw).ok_or_else(invalid)?;
-        Ok(ChildWatch { pid, target, fd: end_of(target)? })
+        Ok(ChildWatch { pid, target, fd: exit_fd(target)? })
     }
 
     /// The child's process id.

@@ -7,7 +7,7 @@
 mod child;
 mod signals;
 
-pub use child::{ChildExit, ChildWatch, end_of};
+pub use child::{ChildExit, ChildWatch, exit_fd};
 pub use signals::{Signals, without_signals};
 
 use base::Time;

@@ -123,7 +123,7 @@ impl Shell {
     }
 
     pub(super) fn open_ipc(&mut self) {
-        match Endpoint::bind(qb::access::Door::Controller) {
+        match Endpoint::bind(qb::access::IpcService::Controller) {
             Ok(endpoint) => {
                 self.watch(endpoint.fd(), IPC);
                 self.endpoint = Some(endpoint);

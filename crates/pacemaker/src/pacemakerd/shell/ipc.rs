@@ -35,7 +35,7 @@ impl Shell {
                 let is_allowed = self
                     .service
                     .client(client)
-                    .is_some_and(|client| Door::Launcher.allows(client.privileged, task));
+                    .is_some_and(|client| IpcService::Launcher.allows(client.privileged, task));
                 let status = if is_allowed { "0" } else { "4" };
                 let data = Element::new("shutdown").with("op-status", status);
                 let reply = envelope::reply("pcmk_handle_shutdown_request", message, Some(data));

@@ -198,7 +198,7 @@ impl Server {
     /// Reads a request from a recently active client, if one is pending. This only checks shared
     /// memory and makes no system call, so it is cheap to call in a loop. The wakeup bytes are left
     /// for the next pass.
-    pub fn next_at_once(&mut self, request: &mut Vec<u8>) -> Option<ConnId> {
+    pub fn try_next_recent(&mut self, request: &mut Vec<u8>) -> Option<ConnId> {
         for at in 0..self.recent.len() {
             let id = self.recent[at];
             let Some(conn) = self.conns.get_mut(&id) else { continue };
@@ -217,7 +217,7 @@ impl Server {
     }
 
     /// Ends the pass early. Remaining work makes [`fd`](Self::fd) readable again.
-    pub fn break_off(&mut self) {
+    pub fn end_pass(&mut self) {
         self.in_pass = false;
         self.rearm_if_pending();
     }
@@ -280,7 +280,7 @@ impl Server {
 
     /// Raises a client's message size limit to `max_msg_size` if it requested at least `from`,
     /// which suggests that it expects large messages. Call this before accepting it.
-    pub fn widen(&mut self, conn: ConnId, from: usize, max_msg_size: usize) {
+    pub fn raise_msg_size(&mut self, conn: ConnId, from: usize, max_msg_size: usize) {
         if let Some(State::AwaitingAccept(wanted)) =
             self.conns.get_mut(&conn.0).map(|conn| &mut conn.state)
             && *wanted as usize >= from
@@ -308,11 +308,11 @@ impl Server {
                 Errno::from_raw_os_error(errno)
             ),
         }
-        self.turn_away(conn, errno);
+        self.reject_silently(conn, errno);
     }
 
     /// Like [`reject`](Self::reject), but leaves logging to the caller.
-    pub fn turn_away(&mut self, conn: ConnId, errno: i32) {
+    pub fn reject_silently(&mut self, conn: ConnId, errno: i32) {
         let Some(client) = self.conns.get(&conn.0) else { return };
         if !matches!(client.state, State::AwaitingAccept(_)) {
             return;
@@ -343,13 +343,13 @@ impl Server {
 
     /// Defers waking clients until [`flush_wakeups`](Self::flush_wakeups). This saves system calls
     /// when sending many events in a row.
-    pub fn put_off_wakeups(&mut self) {
+    pub fn defer_wakeups(&mut self) {
         self.defers_wakeups = true;
     }
 
     /// Sends the wakeups held back since [`defer_wakeups`](Self::defer_wakeups), and stops
     /// deferring.
-    pub fn pay_wakeups(&mut self) {
+    pub fn flush_wakeups(&mut self) {
         self.defers_wakeups = false;
         for id in std::mem::take(&mut self.to_wake) {
             let Some(client) = self.conns.get_mut(&id) else { continue };
@@ -394,7 +394,7 @@ impl Server {
 
     /// Lets this client's queue exceed [`ServerConfig::queued_bytes_max`] by `bytes`. Use it while
     /// the client cannot read events because it must finish other work first.
-    pub fn allow_more(&mut self, conn: ConnId, bytes: usize) {
+    pub fn extend_queue_limit(&mut self, conn: ConnId, bytes: usize) {
         let max = self.config.queued_bytes_max.saturating_add(bytes);
         let Some(client) = self.conns.get_mut(&conn.0) else { return };
         if let State::Open(open) = &mut client.state {

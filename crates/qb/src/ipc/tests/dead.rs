@@ -125,10 +125,10 @@ fn a_failed_wakeup_reports_the_disconnect_immediately() {
     };
     let client = client.join().unwrap();
     while server.next(&mut vec![]).is_some() {}
-    server.put_off_wakeups();
+    server.defer_wakeups();
     assert!(server.event(conn, &wire::response(9, 1, 24)));
     drop(client);
-    server.pay_wakeups();
+    server.flush_wakeups();
     let soon = crate::mainloop::now() + Duration::from_secs(5);
     lp.wait(Some(soon), &mut events).unwrap();
     assert!(!events.is_empty(), "the disconnect did not wake the loop");

@@ -66,7 +66,7 @@ fn a_client_that_reads_no_events_is_disconnected_when_its_queue_is_full() {
         });
         let conn = connected.unwrap();
         let stalled = join.join().unwrap();
-        server.allow_more(conn, more);
+        server.extend_queue_limit(conn, more);
         let mut event = wire::response(9, 1, 24);
         event.resize(1000, 0);
         wire::set_size(&mut event);
@@ -146,7 +146,7 @@ fn take(server: &mut Server, lp: &Loop, enough: usize) -> usize {
                 ServerEvent::Disconnect { .. } => {}
             }
             if taken == enough {
-                server.break_off();
+                server.end_pass();
                 return taken;
             }
         }
@@ -211,7 +211,7 @@ fn recent_clients_can_be_read_without_polling() {
     send(&mut server, 5);
     let mut request = Vec::new();
     let mut numbers = Vec::new();
-    while server.next_at_once(&mut request).is_some() {
+    while server.try_next_recent(&mut request).is_some() {
         numbers.push(request[16]);
         if numbers.len() == 3 {
             break;
