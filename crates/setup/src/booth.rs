@@ -110,7 +110,7 @@ pub fn conf(sites: &[Site], arbitrator: Option<IpAddr>, tickets: &[String]) -> S
 }
 
 /// Returns a warning if losing one member would leave no majority.
-pub fn weakness(sites: &[Site], arbitrator: Option<IpAddr>) -> Option<String> {
+pub fn majority_warning(sites: &[Site], arbitrator: Option<IpAddr>) -> Option<String> {
     let members = sites.len() + usize::from(arbitrator.is_some());
     (members < MEMBERS_MIN).then(|| {
         format!(
@@ -130,7 +130,7 @@ pub struct Members {
 
 impl Members {
     /// Parses `booth.conf`. It must list at least one site.
-    pub fn of(conf: &[u8]) -> Result<Members, String> {
+    pub fn parse(conf: &[u8]) -> Result<Members, String> {
         let text = std::str::from_utf8(conf)
             .map_err(|_| "its booth.conf is not valid UTF-8".to_owned())?;
         let mut members = Members::default();
@@ -250,20 +250,20 @@ mod tests {
              site=\"10.2.0.9\"\nauthfile=\"/etc/booth/authkey\"\nticket=\"T1\"\nexpire=\"600\"\n\
              ticket=\"T2\"\nexpire=\"600\"\n"
         );
-        let members = Members::of(text.as_bytes()).unwrap();
+        let members = Members::parse(text.as_bytes()).unwrap();
         assert_eq!(members.check_site(&sites[1]), Ok(()));
         assert_eq!(members.check_key(true), Ok(()));
         let own: IpAddr = "10.3.0.9".parse().unwrap();
         assert_eq!(members.check_arbitrator(&[own]), Ok(()));
-        assert_eq!(weakness(&sites, arbitrator), None);
-        assert!(weakness(&sites, None).unwrap().starts_with("2 members have no majority"));
+        assert_eq!(majority_warning(&sites, arbitrator), None);
+        assert!(majority_warning(&sites, None).unwrap().starts_with("2 members have no majority"));
     }
 
     #[test]
     fn files_from_other_sites_are_validated() {
         let conf =
             b" site = \"::ffff:10.1.0.9\"\n# site=\"10.9.9.9\"\nsite=10.2.0.9\nauthfile=/k\n";
-        let members = Members::of(conf).unwrap();
+        let members = Members::parse(conf).unwrap();
         let site = |ip: &str| Site { name: "x".into(), address: ip.parse().unwrap() };
         assert_eq!(members.check_site(&site("10.1.0.9")), Ok(()));
         let reason = members.check_site(&site("10.9.9.9")).unwrap_err();
@@ -273,6 +273,6 @@ mod tests {
         );
         assert!(members.check_key(true).unwrap_err().contains("uses the key file /k"));
         assert!(members.check_arbitrator(&[]).unwrap_err().contains("lists no arbitrator"));
-        assert!(Members::of(b"\xff").is_err() && Members::of(b"ticket=a\n").is_err());
+        assert!(Members::parse(b"\xff").is_err() && Members::parse(b"ticket=a\n").is_err());
     }
 }

@@ -190,7 +190,7 @@ fn perform(args: &Args) -> Result<(), String> {
         }
         "leave" => leave(args),
         "remove" => {
-            let name = remove::take_out(first, args.force)?;
+            let name = remove::remove_node(first, args.force)?;
             println!("{name} is no node of this cluster any more");
             Ok(())
         }
@@ -217,7 +217,7 @@ fn review_findings(findings: &[Finding], yes: bool) -> Result<(), String> {
         print!("{}", finding::text(findings, false));
     }
     match worst {
-        Some(Level::Problem) => Err(create::refusal(findings)),
+        Some(Level::Problem) => Err(create::preflight_error(findings)),
         Some(Level::Warning) if !yes => confirm("Continue despite the warnings"),
         _ => Ok(()),
     }
@@ -260,10 +260,10 @@ fn ask(prompt: &str) -> String {
 }
 
 fn draft(cluster: &str, args: &Args) -> Result<create::Draft, String> {
-    let request = create::Wish {
+    let request = create::CreateOptions {
         cluster: cluster.to_owned(),
         links: args.links.clone(),
-        ..create::Wish::default()
+        ..create::CreateOptions::default()
     };
     create::draft(&request).map_err(|error| error.to_string())
 }
@@ -281,7 +281,7 @@ fn clear_unfinished() -> Result<(), String> {
 fn create_cluster(name: &str, args: &Args) -> Result<(), String> {
     clear_unfinished()?;
     let draft = draft(name, args)?;
-    review_findings(&create::troubles(&draft.conf)?, args.yes)?;
+    review_findings(&create::preflight(&draft.conf)?, args.yes)?;
     for (link, (ip, interface)) in draft.links.iter().enumerate() {
         println!("link {link}: {ip} ({interface})");
     }
@@ -295,9 +295,13 @@ fn create_cluster(name: &str, args: &Args) -> Result<(), String> {
 fn create_imported(name: &str, folder: &str, args: &Args) -> Result<(), String> {
     clear_unfinished()?;
     let links = args.links.clone();
-    let request = create::Wish { cluster: name.to_owned(), links, ..create::Wish::default() };
+    let request = create::CreateOptions {
+        cluster: name.to_owned(),
+        links,
+        ..create::CreateOptions::default()
+    };
     let imported = imported::imported(std::path::Path::new(folder), &request)?;
-    let mut findings = create::troubles(&imported.draft.conf)?;
+    let mut findings = create::preflight(&imported.draft.conf)?;
     findings.extend(conflicting_services());
     review_findings(&findings, args.yes)?;
     for (link, (ip, interface)) in imported.draft.links.iter().enumerate() {
@@ -343,7 +347,7 @@ fn join_cluster(host: &str, code: &[String], args: &Args) -> Result<(), String> 
     clear_unfinished()?;
     // The checks of this host do not depend on the cluster, so a placeholder name is enough.
     let draft = draft("any", args)?;
-    review_findings(&create::troubles(&draft.conf)?, args.yes)?;
+    review_findings(&create::preflight(&draft.conf)?, args.yes)?;
     let (role, what, option) = match args.remote {
         true => (Role::Remote, "a remote node", "--remote "),
         false => (Role::Node, "a node", ""),

@@ -17,7 +17,7 @@ use crate::units;
 const REMOTE_KEY_SIZE: usize = 4096;
 
 #[derive(Clone, Debug, Default)]
-pub struct Wish {
+pub struct CreateOptions {
     /// The cluster's name.
     pub cluster: String,
     /// A local address or interface for each link. If empty, each network becomes a link.
@@ -39,7 +39,7 @@ pub struct Draft {
 }
 
 /// Builds the configuration. Fails on an invalid name or address.
-pub fn draft(request: &Wish) -> Result<Draft, LayoutError> {
+pub fn draft(request: &CreateOptions) -> Result<Draft, LayoutError> {
     let mut links = machine::links(&request.links, request.v6)?;
     if request.transport != Transport::Knet && request.links.is_empty() {
         links.truncate(1);
@@ -54,7 +54,7 @@ pub fn draft(request: &Wish) -> Result<Draft, LayoutError> {
 ///
 /// # Errors
 /// The temporary folder is not writable.
-pub fn troubles(conf: &str) -> Result<Vec<Finding>, String> {
+pub fn preflight(conf: &str) -> Result<Vec<Finding>, String> {
     let mut found = host_findings();
     let file = TempFile::new(&std::env::temp_dir(), "corosync.conf", conf.as_bytes())
         .map_err(|error| format!("{}: {error}", std::env::temp_dir().display()))?;
@@ -63,7 +63,7 @@ pub fn troubles(conf: &str) -> Result<Vec<Finding>, String> {
 }
 
 /// Repeats the problems in one line, for users who only see the final error.
-pub fn refusal(findings: &[Finding]) -> String {
+pub fn preflight_error(findings: &[Finding]) -> String {
     let problems = findings.iter().filter(|finding| finding.level == Level::Problem);
     let problems: Vec<&str> = problems.map(|problem| problem.what.as_str()).collect();
     format!("nothing was changed: {}", problems.join("; "))

@@ -8,7 +8,7 @@ use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use crate::create::{Draft, Wish};
+use crate::create::{CreateOptions, Draft};
 use crate::{layout, machine};
 
 #[derive(Clone, Debug)]
@@ -36,7 +36,7 @@ fn read(path: &Path) -> Result<Vec<u8>, String> {
 ///
 /// # Errors
 /// A file is missing, or this host is not in the nodelist.
-pub fn imported(folder: &Path, request: &Wish) -> Result<Imported, String> {
+pub fn imported(folder: &Path, request: &CreateOptions) -> Result<Imported, String> {
     let path = folder.join("corosync.conf");
     let conf = read(&path)?;
     let definitions = read(&folder.join("cluster.crm"))?;

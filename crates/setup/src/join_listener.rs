@@ -224,7 +224,7 @@ impl JoinListener {
                     self.feed(Input::RemoteConnected(remote::connect(&name, address)));
                 }
                 Output::RemoveNode(name, conn) => {
-                    let text = match remove::take_out(&name, false) {
+                    let text = match remove::remove_node(&name, false) {
                         Ok(_) => format!("{name} was removed again; the cluster is unchanged"),
                         Err(reason) => format!("{name} is still in corosync.conf: {reason}"),
                     };

@@ -36,7 +36,7 @@ pub(crate) fn change_and_reload(
 ///
 /// # Errors
 /// The cluster is unchanged unless the message says otherwise.
-pub fn take_out(word: &str, force: bool) -> Result<String, String> {
+pub fn remove_node(word: &str, force: bool) -> Result<String, String> {
     let old = file::read()?;
     let new = layout::without_node(&old, word).map_err(|error| error.to_string())?;
     let after = crate::nodes::from_conf(&new, None)?;

@@ -20,7 +20,7 @@ const DEVICES_MAX: usize = 3;
 const WATCHDOG_TIMEOUT: u32 = 15;
 
 #[derive(Clone, Debug, Default)]
-pub struct Wish {
+pub struct SbdOptions {
     /// Shared disks; empty for watchdog-only fencing.
     pub devices: Vec<String>,
     /// A device path or a kernel module name.
@@ -40,7 +40,7 @@ pub(crate) fn is_installed() -> bool {
 
 /// Returns the new contents of the settings file without writing it. Initializes disks that have no
 /// sbd header; this destroys their data, so `confirm` is called for each first.
-pub fn prepare(request: &Wish, confirm: &dyn Fn(&str) -> bool) -> Result<Vec<u8>, String> {
+pub fn prepare(request: &SbdOptions, confirm: &dyn Fn(&str) -> bool) -> Result<Vec<u8>, String> {
     if !is_installed() {
         return Err("sbd is not installed: install the package sbd on all nodes".into());
     }

@@ -59,14 +59,14 @@ fn init_site(
 ) -> Result<(), String> {
     let (mut shell, _) = check_prerequisites(location, sites)?;
     confirm_overwrite(args, shell.edited())?;
-    if let Some(weakness) = booth::weakness(sites, arbitrator) {
+    if let Some(weakness) = booth::majority_warning(sites, arbitrator) {
         console::warning(&weakness);
     }
     console::info("Create authentication key for booth");
     let conf = booth::conf(sites, arbitrator, tickets).into_bytes();
     let files = Files { conf, key: Some(here::new_key()?) };
     console::info("Configure booth");
-    here::with(&files, || configure(&mut shell, sites))?;
+    here::with_files(&files, || configure(&mut shell, sites))?;
     sync_files(location, &files);
     let own = setup::create::own_address();
     let all = args.clusters.as_deref().unwrap_or_default();
@@ -103,7 +103,7 @@ fn join_site(
     confirm_overwrite(args, shell.edited())?;
     let (files, members) = fetch(host)?;
     members.check_site(own).map_err(|why| format!("{host}: {why}"))?;
-    here::with(&files, || configure(&mut shell, sites))?;
+    here::with_files(&files, || configure(&mut shell, sites))?;
     sync_files(location, &files);
     console::info("Done");
     print_start_hint();
@@ -119,7 +119,7 @@ pub(super) fn init_arbitrator(args: &Args) -> Result<Result<(), String>, String>
         let checked = members.check_arbitrator(&here::addresses());
         checked.map_err(|why| format!("{host}: {why}"))?;
         console::info("Enabling and starting the booth arbitrator service");
-        here::with(&files, here::serve)
+        here::with_files(&files, here::start_arbitrator)
     }))
 }
 
@@ -185,7 +185,7 @@ fn own_site<'a>(sites: &'a [Site], name: Option<&str>) -> Result<&'a Site, Strin
 
 /// Asks for confirmation before existing files or resources are replaced.
 fn confirm_overwrite(args: &Args, cib: Option<&Element>) -> Result<(), String> {
-    let mut existing = here::present();
+    let mut existing = here::existing_files();
     let resources = cib.and_then(|cib| cib.at(&["configuration", "resources"]));
     if resources.is_some_and(|all| all.find_id(GROUP).is_some()) {
         existing.push(GROUP);
@@ -222,7 +222,7 @@ fn parse_files(bytes: &[u8]) -> Result<(Files, Members), String> {
     let (Some(conf), Some(key)) = (parts.next(), parts.next()) else {
         return Err("the file transfer was incomplete; try again".into());
     };
-    let members = Members::of(conf)?;
+    let members = Members::parse(conf)?;
     members.check_key(!key.is_empty())?;
     let key = Some(key.to_vec()).filter(|key| !key.is_empty());
     Ok((Files { conf: conf.to_vec(), key }, members))

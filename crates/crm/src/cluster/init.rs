@@ -86,13 +86,13 @@ fn require_stopped(stage: &str) -> Result<(), String> {
 /// Runs the pre-flight checks and prints the findings. Warnings need confirmation unless `yes` is
 /// set.
 pub(super) fn check_host(conf: &str, yes: bool) -> Result<(), String> {
-    let findings = create::troubles(conf)?;
+    let findings = create::preflight(conf)?;
     let worst = findings.iter().map(|finding| finding.level).max();
     if worst > Some(Level::Good) {
         console::out(&finding::text(&findings, false));
     }
     match worst {
-        Some(Level::Problem) => Err(create::refusal(&findings)),
+        Some(Level::Problem) => Err(create::preflight_error(&findings)),
         Some(Level::Warning)
             if !yes && !console::confirm("Do you want to continue anyway", false) =>
         {
@@ -103,7 +103,7 @@ pub(super) fn check_host(conf: &str, yes: bool) -> Result<(), String> {
 }
 
 fn draft(args: &Args) -> Result<Draft, String> {
-    let mut wanted = create::Wish {
+    let mut wanted = create::CreateOptions {
         cluster: args.name.clone().unwrap_or_else(|| DEFAULT_NAME.to_owned()),
         links: args.interfaces.clone(),
         transport: args.transport,
@@ -156,7 +156,8 @@ fn with_sbd(draft: Draft, args: &Args) -> Result<Draft, String> {
     if !wants_sbd(args) {
         return Ok(draft);
     }
-    let wanted = sbd::Wish { devices: args.sbd_devices.clone(), watchdog: args.watchdog.clone() };
+    let wanted =
+        sbd::SbdOptions { devices: args.sbd_devices.clone(), watchdog: args.watchdog.clone() };
     let confirm = |device: &str| {
         console::warning(&format!("All data on {device} will be destroyed!"));
         args.yes || console::confirm("Are you sure you wish to use this device", false)

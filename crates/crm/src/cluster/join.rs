@@ -61,10 +61,10 @@ fn ssh(host: &str, line: &str) -> Output {
 }
 
 fn join(host: &str, args: &Args) -> Result<(), String> {
-    let wanted = create::Wish {
+    let wanted = create::CreateOptions {
         cluster: "any".into(),
         links: args.interfaces.clone(),
-        ..create::Wish::default()
+        ..create::CreateOptions::default()
     };
     let draft = create::draft(&wanted).map_err(|error| error.to_string())?;
     init::check_host(&draft.conf, args.yes)?;
@@ -118,7 +118,7 @@ fn remove_one(node: &str, here: &str, args: &Args) -> Result<(), String> {
     if node == here {
         return setup::remove::leave(false);
     }
-    setup::remove::take_out(node, args.force).map(drop)
+    setup::remove::remove_node(node, args.force).map(drop)
 }
 
 pub(super) fn rename(location: &CibLocation, name: &str) -> Result<(), String> {

@@ -31,7 +31,7 @@ pub fn check_installed() -> Result<(), String> {
     Err("booth is not installed: install the package booth".into())
 }
 
-pub fn present() -> Vec<&'static str> {
+pub fn existing_files() -> Vec<&'static str> {
     [&*CONF, &*KEY].into_iter().filter(|path| Path::new(path).exists()).collect()
 }
 
@@ -51,7 +51,10 @@ pub fn new_key() -> Result<Vec<u8>, String> {
 }
 
 /// Writes the files and runs `action`. If either fails, the previous files are restored.
-pub fn with(files: &Files, action: impl FnOnce() -> Result<(), String>) -> Result<(), String> {
+pub fn with_files(
+    files: &Files,
+    action: impl FnOnce() -> Result<(), String>,
+) -> Result<(), String> {
     // An existing file keeps its mode, and booth rejects a key that other users can read.
     match fs::set_permissions(&KEY, Permissions::from_mode(0o600)) {
         Err(error) if error.kind() != ErrorKind::NotFound => {
@@ -69,7 +72,7 @@ pub fn with(files: &Files, action: impl FnOnce() -> Result<(), String>) -> Resul
 }
 
 /// Starts booth as an arbitrator and enables it at boot.
-pub fn serve() -> Result<(), String> {
+pub fn start_arbitrator() -> Result<(), String> {
     // Debian's unit has an alias that keeps systemd from enabling it.
     if units::systemctl(&["enable", "--quiet", UNIT]).is_err() {
         units::systemctl(&["add-wants", "--quiet", "multi-user.target", UNIT])?;
