@@ -9,7 +9,7 @@ use crate::prefix::Prefix;
 
 /// Functions that the executable supplies from crates that this one cannot depend on.
 #[derive(Clone, Copy, Debug)]
-pub struct Carried {
+pub struct Hooks {
     /// The commands, each of which is installed as a symbolic link.
     pub applets: fn() -> Vec<Applet>,
     /// Generated files (schemas, manual pages, completions), as paths under `/usr/share` with their
@@ -46,7 +46,7 @@ const SHARE: &[(&str, &[u8], bool)] = include!(concat!(env!("OUT_DIR"), "/share.
 const PREFIX_DEPENDENT: [&str; 2] = ["usr/lib/systemd/", "etc/logrotate.d/"];
 
 /// Lists all files in installation order: the executable comes before the links to it.
-pub fn contents(prefix: &Prefix, hooks: &Carried) -> Vec<Entry> {
+pub fn contents(prefix: &Prefix, hooks: &Hooks) -> Vec<Entry> {
     let mut all = vec![Entry { path: prefix.program(), content: Content::Program }];
     for applet in (hooks.applets)().iter().filter(|applet| !applet.dir.is_empty()) {
         let path = prefix.path(&format!("{}/{}", applet.dir, applet.name));
@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     fn sample_entries(prefix: &str) -> Vec<Entry> {
-        let hooks = Carried {
+        let hooks = Hooks {
             applets: || {
                 [("corosync", "sbin"), ("IPaddr", "lib/ocf/resource.d/quorate"), ("demo", "")]
                     .map(|(name, dir)| Applet { name, dir, run: |_| 0 })

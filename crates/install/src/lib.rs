@@ -19,7 +19,7 @@ use std::sync::OnceLock;
 
 use base::Applet;
 
-pub use contents::{Carried, Content, Entry, contents};
+pub use contents::{Content, Entry, Hooks, contents};
 pub use prefix::Prefix;
 
 /// The commands of this crate.
@@ -30,10 +30,10 @@ pub fn applets() -> Vec<Applet> {
     ]
 }
 
-static HOOKS: OnceLock<Carried> = OnceLock::new();
+static HOOKS: OnceLock<Hooks> = OnceLock::new();
 
 /// The executable calls this once at start-up.
-pub fn know(hooks: Carried) {
+pub fn register(hooks: Hooks) {
     // Repeated calls pass the same hooks.
     let _ = HOOKS.set(hooks);
 }

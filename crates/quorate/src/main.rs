@@ -59,7 +59,7 @@ fn main() {
         eprintln!("quorate: {why}");
         exit(CrmExit::Usage.code());
     }
-    install::know(install::Carried {
+    install::register(install::Hooks {
         applets,
         share: pages::installed,
         can_join: doctor::can_join,
