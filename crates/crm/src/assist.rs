@@ -67,7 +67,7 @@ fn weak_bond(
         ids.join(" ")
     );
     let definitions = text::definitions(&lines, agents)?;
-    session.take(Scope::Update, definitions).map_err(|error| error.to_string())?;
+    session.load(Scope::Update, definitions).map_err(|error| error.to_string())?;
     Ok(format!("Created: {constraint} keeps {} where {dummy} runs", ids.join(", ")))
 }
 

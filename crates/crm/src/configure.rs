@@ -514,7 +514,7 @@ fn load(shell: &mut Shell, args: &[String]) -> Outcome {
         }
         let definitions = text::definitions(&content, agents)?;
         let scope = if method == "update" { Scope::Update } else { Scope::All };
-        session.take(scope, definitions).map_err(|error| error.to_string())
+        session.load(scope, definitions).map_err(|error| error.to_string())
     })
 }
 
@@ -575,7 +575,7 @@ fn modgroup(shell: &mut Shell, args: &[String]) -> Outcome {
             }
         }
         session
-            .take(Scope::Objects(&[group.to_owned()]), definitions)
+            .load(Scope::Objects(&[group.to_owned()]), definitions)
             .map_err(|error| error.to_string())
     })
 }

@@ -66,7 +66,7 @@ pub(crate) fn change(
         } else {
             text::definitions(&text, agents).and_then(|definitions| {
                 let scope = if ids.is_empty() { Scope::All } else { Scope::Objects(ids) };
-                session.take(scope, definitions).map_err(|error| error.to_string())
+                session.load(scope, definitions).map_err(|error| error.to_string())
             })
         };
         live::print_notes(session);
@@ -95,7 +95,7 @@ pub(crate) fn take_xml(
     };
     if update {
         let definitions = objects_of(configuration);
-        return session.take(Scope::Update, definitions).map_err(|error| error.to_string());
+        return session.load(Scope::Update, definitions).map_err(|error| error.to_string());
     }
     session.set_configuration(configuration.clone()).map_err(|error| error.to_string())
 }

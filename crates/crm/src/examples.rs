@@ -227,13 +227,13 @@ pub fn of(level: &str, command: &str) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::grammar::{self, World};
+    use crate::grammar::{self, AgentResolver};
     use crate::levels::{ALL, COMMON};
     use crate::words;
 
     struct Anything;
 
-    impl World for Anything {
+    impl AgentResolver for Anything {
         fn resolve_agent(&self, agent: &str) -> Option<(String, Option<String>, String)> {
             let kind = agent.rsplit(':').next()?;
             Some(("ocf".into(), Some("heartbeat".into()), kind.to_owned()))

@@ -6,7 +6,7 @@ use agents::meta::{Metadata, Parameter};
 use cib::settings::{CLUSTER, Daemon, FENCING, Setting};
 
 use crate::console;
-use crate::grammar::World;
+use crate::grammar::AgentResolver;
 
 /// The agents installed on this host.
 #[derive(Debug, Clone)]
@@ -79,7 +79,7 @@ impl InstalledAgents {
     }
 }
 
-impl World for InstalledAgents {
+impl AgentResolver for InstalledAgents {
     fn resolve_agent(&self, agent: &str) -> Option<(String, Option<String>, String)> {
         let name = self.name(agent)?;
         Some((name.class.to_string(), name.provider, name.kind))

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use xml::{Element, Node};
 
 use crate::equivalence::{is_empty_set, is_equivalent, placeholder, with_placeholders};
-use crate::grammar::{DefaultsKind, Definition, World};
+use crate::grammar::{AgentResolver, DefaultsKind, Definition};
 use crate::ids;
 use crate::text;
 use crate::words::quote;
@@ -23,7 +23,7 @@ pub const BREAK: &str = " \\\n\t";
 
 /// Renders one object, preceded by its comments. Ids of child elements are shown only if they are
 /// referenced.
-pub fn object(element: &Element, referenced: &BTreeSet<&str>, world: &dyn World) -> String {
+pub fn object(element: &Element, referenced: &BTreeSet<&str>, world: &dyn AgentResolver) -> String {
     let typed = |definition| match definition {
         Definition::Object { mut element, members } => {
             members.iter().for_each(|member| element.push(placeholder(member)));
@@ -66,7 +66,7 @@ fn without_ids(element: &Element, referenced: &BTreeSet<&str>) -> Element {
 fn as_text(
     text: Option<String>,
     element: &Element,
-    world: &dyn World,
+    world: &dyn AgentResolver,
     typed: impl Fn(Definition) -> Option<Element>,
 ) -> Option<String> {
     let comments = text::comments_in(element);
@@ -151,7 +151,7 @@ pub fn defaults(
     set: &Element,
     kind: DefaultsKind,
     referenced: &BTreeSet<&str>,
-    world: &dyn World,
+    world: &dyn AgentResolver,
 ) -> String {
     let typed = |definition| match definition {
         Definition::Defaults { kind: typed, set } if typed == kind => Some(set),

@@ -104,7 +104,7 @@ pub(crate) fn run(
             };
             let done = named(rest).and_then(|name| form::filled(&read(&name)?)).and_then(|text| {
                 let definitions = text::definitions(&text, agents)?;
-                session.take(scope, definitions).map_err(|error| error.to_string())
+                session.load(scope, definitions).map_err(|error| error.to_string())
             });
             live::print_notes(session);
             done

@@ -3,11 +3,14 @@
 
 use xml::{Element, Node};
 
-use crate::grammar::{self, Definition, World};
+use crate::grammar::{self, AgentResolver, Definition};
 use crate::words;
 
 /// Parses all definitions. The error lists every syntax error, each prefixed with its line number.
-pub(crate) fn definitions(text: &str, world: &dyn World) -> Result<Vec<Definition>, String> {
+pub(crate) fn definitions(
+    text: &str,
+    world: &dyn AgentResolver,
+) -> Result<Vec<Definition>, String> {
     let mut definitions = Vec::new();
     let mut errors: Vec<String> = Vec::new();
     let mut comments: Vec<String> = Vec::new();
@@ -63,7 +66,7 @@ pub(crate) fn ends_a_script(line: &str) -> bool {
 }
 
 /// Parses one logical line. Raw XML is not split, which would remove its quotes.
-fn line_of(line: &str, world: &dyn World) -> Result<Definition, String> {
+fn line_of(line: &str, world: &dyn AgentResolver) -> Result<Definition, String> {
     let words = match line.split_once(char::is_whitespace) {
         Some((head, rest)) if head.eq_ignore_ascii_case("xml") => {
             vec![head.to_owned(), rest.to_owned()]

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use corosync_conf::host::{Host, LocalAddress};
 use corosync_conf::parse::{Accounts, Parsed, parse};
-use crm::grammar::{self, Definition, World};
+use crm::grammar::{self, AgentResolver, Definition};
 use crm::session::{Scope, Session};
 use import::input::decode;
 use import::{Imported, Input, import};
@@ -17,7 +17,7 @@ use xml::Element;
 /// Resolves unqualified agents to `ocf:heartbeat`.
 struct Heartbeat;
 
-impl World for Heartbeat {
+impl AgentResolver for Heartbeat {
     fn resolve_agent(&self, _: &str) -> Option<(String, Option<String>, String)> {
         None
     }
@@ -53,7 +53,7 @@ fn document(text: &str) -> Element {
         })
         .collect();
     let mut session = Session::new(cib::empty(0));
-    session.take(Scope::Update, definitions).unwrap_or_else(|error| panic!("{error}"));
+    session.load(Scope::Update, definitions).unwrap_or_else(|error| panic!("{error}"));
     let document = session.cib().clone();
     if let Err(problems) = cib::schema::validate(&document) {
         panic!("{}\n{text}", problems[0]);

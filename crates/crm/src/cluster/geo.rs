@@ -237,7 +237,7 @@ fn configure(shell: &mut Shell, sites: &[Site]) -> Result<(), String> {
         return Err("the configuration cannot be read".into());
     };
     let definitions = text::definitions(&text, agents)?;
-    let taken = session.take(Scope::Update, definitions);
+    let taken = session.load(Scope::Update, definitions);
     live::print_notes(session);
     taken.map_err(|error| error.to_string())?;
     // Identical resources may already exist.

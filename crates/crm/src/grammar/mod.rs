@@ -121,7 +121,7 @@ impl DefaultsKind {
 }
 
 /// Lets the parsers look up installed agents.
-pub trait World {
+pub trait AgentResolver {
     /// Finds class and provider for an agent typed without them (`IPaddr2`, `ocf:IPaddr2`).
     fn resolve_agent(&self, agent: &str) -> Option<(String, Option<String>, String)>;
 }
@@ -181,7 +181,7 @@ impl Keyword {
 }
 
 /// Parses one definition. Its keyword is case-insensitive.
-pub fn parse(words: &[String], world: &dyn World) -> Result<Definition, SyntaxError> {
+pub fn parse(words: &[String], world: &dyn AgentResolver) -> Result<Definition, SyntaxError> {
     match words.first().and_then(|word| Keyword::parse(word)) {
         Some(keyword) => parse_as(keyword, words, world),
         None => Err(Cursor::new(words).fail("Unknown command")),
@@ -192,7 +192,7 @@ pub fn parse(words: &[String], world: &dyn World) -> Result<Definition, SyntaxEr
 pub(crate) fn parse_as(
     keyword: Keyword,
     words: &[String],
-    world: &dyn World,
+    world: &dyn AgentResolver,
 ) -> Result<Definition, SyntaxError> {
     let mut cursor = Cursor::new(words);
     match keyword {

@@ -4,7 +4,7 @@ use cib::settings::{CLONE, GROUP, PRIMITIVE};
 use xml::Element;
 
 use super::attrs::{attr_list, description, nvpair, starts_implicit_list};
-use super::{Cursor, Definition, SyntaxError, World, object};
+use super::{AgentResolver, Cursor, Definition, SyntaxError, object};
 
 /// XML attributes of `<op>`. Any other pair after `op NAME` is a parameter of the operation.
 const OP_ATTRIBUTES: &[&str] = &[
@@ -22,7 +22,7 @@ const OP_ATTRIBUTES: &[&str] = &[
 
 pub(super) fn primitive(
     cursor: &mut Cursor<'_>,
-    world: &dyn World,
+    world: &dyn AgentResolver,
 ) -> Result<Definition, SyntaxError> {
     cursor.require_args(2)?;
     let is_template = cursor.keyword().eq_ignore_ascii_case("rsc_template");
@@ -80,7 +80,7 @@ pub(super) fn primitive(
 }
 
 /// `class:provider:type`, `class:type`, `type`. Only OCF has providers.
-fn split_agent(agent: &str, world: &dyn World) -> Option<(String, Option<String>, String)> {
+fn split_agent(agent: &str, world: &dyn AgentResolver) -> Option<(String, Option<String>, String)> {
     let parts: Vec<&str> = agent.split(':').collect();
     if parts.iter().any(|part| part.is_empty()) {
         return None;

@@ -3,14 +3,14 @@
 
 use xml::Element;
 
-use super::{World, parse};
+use super::{AgentResolver, parse};
 use crate::session::{Scope, Session};
 use crate::show::render;
 use crate::words::split;
 
 struct Heartbeat;
 
-impl World for Heartbeat {
+impl AgentResolver for Heartbeat {
     fn resolve_agent(&self, agent: &str) -> Option<(String, Option<String>, String)> {
         let kind = agent.rsplit(':').next()?;
         Some(("ocf".into(), Some("heartbeat".into()), kind.into()))
@@ -267,12 +267,12 @@ fn editing_replaces_in_place() {
     let mut session = session(BASE);
     let edited = "primitive WebSite ocf:heartbeat:apache params port=80 op monitor interval=1min";
     let definition = parse(&split(edited).unwrap(), &Heartbeat).unwrap();
-    session.take(Scope::Objects(&["WebSite".into()]), vec![definition]).unwrap();
+    session.load(Scope::Objects(&["WebSite".into()]), vec![definition]).unwrap();
     let pair = session.object("WebSite").unwrap().at(&["instance_attributes", "nvpair"]).unwrap();
     assert_eq!(pair.id(), Some("WebSite-instance_attributes-port"));
     let group = "group g d1 WebSite";
     let definition = parse(&split(group).unwrap(), &Heartbeat).unwrap();
-    session.take(Scope::Objects(&["g".into()]), vec![definition]).unwrap();
+    session.load(Scope::Objects(&["g".into()]), vec![definition]).unwrap();
     let members: Vec<_> = session.object("g").unwrap().children().filter_map(Element::id).collect();
     assert_eq!(members, ["d1", "WebSite"]);
 }

@@ -68,7 +68,7 @@ struct Sorted {
 impl Session {
     /// Applies all definitions, or none if any fails: for example, if an id is used twice, or a
     /// member is missing or in two containers.
-    pub fn take(
+    pub fn load(
         &mut self,
         scope: Scope<'_>,
         mut definitions: Vec<Definition>,

@@ -6,7 +6,7 @@ use xml::{Element, Node};
 
 use super::{as_xml, defaults, levels, object, prepend_comments, referenced};
 use crate::equivalence::is_equivalent;
-use crate::grammar::{DefaultsKind, World};
+use crate::grammar::{AgentResolver, DefaultsKind};
 use crate::session::{EditError, Session, outer_comments};
 use crate::text;
 
@@ -15,7 +15,7 @@ use crate::text;
 pub fn render(
     session: &Session,
     wanted: &[String],
-    world: &dyn World,
+    world: &dyn AgentResolver,
 ) -> Result<String, EditError> {
     let configuration = session.configuration().ok_or(EditError::NoConfiguration)?;
     let referenced = referenced(configuration);
@@ -62,7 +62,7 @@ pub fn render(
 }
 
 /// Renders the fencing topology, as XML if the crm syntax would lose information.
-fn fencing(session: &Session, topology: &Element, world: &dyn World) -> String {
+fn fencing(session: &Session, topology: &Element, world: &dyn AgentResolver) -> String {
     let text = levels(topology, &session.node_names());
     let text = prepend_comments(&text::comments_in(topology), &text);
     let again = text::definitions(&text, world).ok().and_then(|mut all| all.pop());

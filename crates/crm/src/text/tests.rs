@@ -3,13 +3,13 @@ mod random;
 use xml::{Element, Node};
 
 use super::definitions;
-use crate::grammar::World;
+use crate::grammar::AgentResolver;
 use crate::session::{Scope, Session};
 use crate::show::render;
 
 struct Heartbeat;
 
-impl World for Heartbeat {
+impl AgentResolver for Heartbeat {
     fn resolve_agent(&self, agent: &str) -> Option<(String, Option<String>, String)> {
         Some(("ocf".into(), Some("heartbeat".into()), agent.rsplit(':').next()?.into()))
     }
@@ -31,7 +31,7 @@ fn empty() -> Element {
 fn load(session: &mut Session, scope: Scope<'_>, text: &str) {
     let definitions =
         definitions(text, &Heartbeat).unwrap_or_else(|error| panic!("{error}\n{text}"));
-    session.take(scope, definitions).unwrap_or_else(|error| panic!("{error}\n{text}"));
+    session.load(scope, definitions).unwrap_or_else(|error| panic!("{error}\n{text}"));
 }
 
 /// Checks that loading the output of `show` changes nothing, and reproduces the configuration in an
@@ -247,7 +247,7 @@ fn the_order_of_lines_does_not_matter() {
     ] {
         let before = session.cib().clone();
         let definitions = definitions(text, &Heartbeat).unwrap();
-        assert_eq!(session.take(Scope::Update, definitions).unwrap_err().to_string(), error);
+        assert_eq!(session.load(Scope::Update, definitions).unwrap_err().to_string(), error);
         assert_eq!(session.cib(), &before);
     }
 }
@@ -343,7 +343,7 @@ fn loading(count: usize) -> [std::time::Duration; 2] {
             .collect();
         let definitions = definitions(&text, &Heartbeat).unwrap();
         let began = spent();
-        session.take(Scope::Update, definitions).unwrap();
+        session.load(Scope::Update, definitions).unwrap();
         spent() - began
     })
 }

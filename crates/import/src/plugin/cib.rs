@@ -1,6 +1,6 @@
 //! Upgrades a saved CIB.
 
-use crm::grammar::World;
+use crm::grammar::AgentResolver;
 use crm::session::Session;
 use crm::show;
 use xml::Element;
@@ -25,7 +25,7 @@ pub struct Configuration {
 /// installed.
 pub(super) struct Heartbeat;
 
-impl World for Heartbeat {
+impl AgentResolver for Heartbeat {
     fn resolve_agent(&self, _: &str) -> Option<(String, Option<String>, String)> {
         None
     }

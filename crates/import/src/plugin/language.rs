@@ -43,7 +43,7 @@ pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, Im
     }
     let mut session = Session::new(::cib::empty(0));
     session
-        .take(Scope::Update, definitions)
+        .load(Scope::Update, definitions)
         .map_err(|error| ImportError::whole(&input.path, error.to_string()))?;
     let document = session.cib().clone();
     Ok(Configuration { nodes: nodes(&document), document, path: input.path.clone() })
