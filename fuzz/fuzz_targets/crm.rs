@@ -1,14 +1,14 @@
 //! Lines of the crm language: words, definitions, and the configuration they make.
 #![no_main]
 
-use crm::grammar::{World, parse};
+use crm::grammar::{AgentResolver, parse};
 use crm::session::Session;
 use crm::show::render;
 use libfuzzer_sys::fuzz_target;
 
 struct Heartbeat;
 
-impl World for Heartbeat {
+impl AgentResolver for Heartbeat {
     fn resolve_agent(&self, agent: &str) -> Option<(String, Option<String>, String)> {
         Some(("ocf".to_owned(), Some("heartbeat".to_owned()), agent.to_owned()))
     }

@@ -6,7 +6,7 @@
 use std::io::{self, Read, Write};
 
 use corosync::tools::cmap_text::{Change, read_line, read_value};
-use dbus::say_who;
+use dbus::authenticate;
 use libfuzzer_sys::fuzz_target;
 
 fn run(name: &str, args: &[&str]) -> i32 {
@@ -66,7 +66,7 @@ impl Write for Daemon<'_> {
 /// Only a whole line that says "OK" lets us in, and nothing behind it is taken.
 fn greet(says: &[u8]) {
     let mut daemon = Daemon { says, heard: Vec::new() };
-    let is_in = say_who(&mut daemon, 0).is_ok();
+    let is_in = authenticate(&mut daemon, 0).is_ok();
     let line = says.windows(2).position(|end| end == b"\r\n").map(|end| &says[..end + 2]);
     let welcome = line.filter(|line| line.starts_with(b"OK ") && line.len() <= 512);
     assert_eq!(is_in, welcome.is_some());

@@ -64,7 +64,7 @@ impl Evidence for Inputs {
     fn lines(&self, _: i64, _: i64) -> Vec<Line> {
         Vec::new()
     }
-    fn present(&self) -> Option<Element> {
+    fn current_cib(&self) -> Option<Element> {
         self.0.last().cloned()
     }
 }

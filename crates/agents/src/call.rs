@@ -11,8 +11,8 @@ use std::time::Duration;
 use base::paths;
 
 use crate::class::{AgentName, Class};
+use crate::exit_status::{EXIT_REASON_PREFIX, Ended, ExecStatus, Outcome, Rules, ocf, outcome_of};
 use crate::find::AgentDirs;
-use crate::judge::{EXIT_REASON_PREFIX, Ended, ExecStatus, Outcome, Rules, ocf, outcome_of};
 use crate::systemd;
 
 /// A request to run one action of an agent.

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use xml::{Element, Node};
 
 use crate::call::Command;
-use crate::judge::{Ended, ExecStatus, Outcome};
+use crate::exit_status::{Ended, ExecStatus, Outcome};
 use crate::meta::{Metadata, MetadataError, without_doctype};
 
 /// What a fence agent can do, from its metadata.
@@ -251,8 +251,8 @@ pub fn outcome_of(ended: &Ended, stderr: &str) -> Outcome {
             Outcome::new(1, ExecStatus::Error).with_reason("Fence agent was killed by a signal")
         }
         Ended::StartFailed { path, errno } => Outcome::new(5, ExecStatus::NotInstalled)
-            .with_reason(format!("{path}: {}", crate::judge::error_text(*errno))),
-        Ended::NoSecrets(why) => crate::judge::no_secrets(why),
+            .with_reason(format!("{path}: {}", crate::exit_status::error_text(*errno))),
+        Ended::NoSecrets(why) => crate::exit_status::no_secrets(why),
     }
 }
 

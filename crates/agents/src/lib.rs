@@ -11,9 +11,9 @@
 pub mod builtin;
 pub mod call;
 pub mod class;
+pub mod exit_status;
 pub mod fence;
 pub mod find;
-pub mod judge;
 pub mod lsb;
 pub mod meta;
 pub mod netlink;
@@ -27,6 +27,6 @@ pub mod unit;
 
 pub use call::{Call, Plan};
 pub use class::{AgentName, Class};
+pub use exit_status::{Ended, ExecStatus, Outcome};
 pub use find::AgentDirs;
-pub use judge::{Ended, ExecStatus, Outcome};
 pub use meta::Metadata;

@@ -304,7 +304,7 @@ long text
             let _ = Metadata::parse(&text);
             let _ = crate::lsb::metadata("x", &text);
             let _ = crate::fence::patched_metadata(&text);
-            let _ = crate::judge::exit_reason(&text);
+            let _ = crate::exit_status::exit_reason(&text);
         }
     }
 }

@@ -8,9 +8,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::call::Command;
+use crate::exit_status::Ended;
 use crate::fence::{FenceCall, metadata_command};
 use crate::find::{AgentDirs, is_executable};
-use crate::judge::Ended;
 
 /// How long the `stonith` command may take to list its plugins.
 const LISTING_TIMEOUT: Duration = Duration::from_secs(20);

@@ -16,7 +16,7 @@ use rustix::process::{
 };
 
 use crate::call::Command;
-use crate::judge::Ended;
+use crate::exit_status::Ended;
 use crate::spawn::{self, Started};
 
 /// A running agent.

@@ -8,8 +8,8 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use crate::call::{Call, Command, Plan, Step};
 use crate::class::{AgentName, Class};
+use crate::exit_status::{Ended, ExecStatus, Outcome, error_text, ocf};
 use crate::find::AgentDirs;
-use crate::judge::{Ended, ExecStatus, Outcome, error_text, ocf};
 use crate::meta::{Metadata, MetadataError};
 use crate::plugin::FenceProgram;
 use crate::process::{Finished, Process};

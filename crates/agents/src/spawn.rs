@@ -112,7 +112,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::judge::Ended;
+    use crate::exit_status::Ended;
     use crate::run::command as run;
 
     #[test]

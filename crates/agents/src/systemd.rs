@@ -5,7 +5,7 @@
 
 use std::path::PathBuf;
 
-use crate::judge::{ExecStatus, Outcome, ocf};
+use crate::exit_status::{ExecStatus, Outcome, ocf};
 use crate::unit;
 
 const SUFFIXES: [&str; 5] = [".service", ".socket", ".mount", ".timer", ".path"];

@@ -16,7 +16,7 @@
 use std::io::ErrorKind;
 use std::time::{Duration, Instant};
 
-use crate::judge::{EXIT_REASON_PREFIX, ocf};
+use crate::exit_status::{EXIT_REASON_PREFIX, ocf};
 use dbus::{Bus, CallError, Value};
 
 /// The exit status for a unit that is being started or stopped.

@@ -159,7 +159,7 @@ impl Evidence for HistoryData {
         HistoryData::lines(self, Span { from: from.div_euclid(1000), to: to.div_euclid(1000) + 1 })
     }
 
-    fn present(&self) -> Option<Element> {
+    fn current_cib(&self) -> Option<Element> {
         self.document()
     }
 }

@@ -3,7 +3,7 @@
 //!
 //! Source: `boothd(8)`, `spec/crmsh-more.md` §1.8.
 
-pub mod here;
+pub mod local;
 
 use std::fmt::Write as _;
 use std::net::IpAddr;

@@ -6,9 +6,9 @@ mod history;
 mod register;
 
 use agents::class::{AgentName, Class};
+use agents::exit_status::Ended;
 use agents::fence::FenceCall;
 use agents::find::AgentDirs;
-use agents::judge::Ended;
 use agents::plugin::FenceProgram;
 use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, maybe, old, value};

@@ -11,7 +11,7 @@ use base::{interval, paths};
 
 use super::shell::{self, Completion};
 use super::{failed, instance, meta, number, param, usage};
-use crate::judge::ocf;
+use crate::exit_status::ocf;
 
 pub(super) const METADATA: &str = r#"<?xml version="1.0"?>
 <resource-agent name="Check" version="1.0">

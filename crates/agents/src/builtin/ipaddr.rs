@@ -9,7 +9,7 @@ use base::paths;
 
 use super::rtnetlink::{Address, Interface, Rtnetlink};
 use super::{arp, failed, param, usage};
-use crate::judge::ocf;
+use crate::exit_status::ocf;
 
 /// The number of ARP announcements after a start.
 const ANNOUNCEMENTS: u32 = 3;

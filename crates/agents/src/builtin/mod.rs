@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use base::Applet;
 
-use crate::judge::{EXIT_REASON_PREFIX, ocf};
+use crate::exit_status::{EXIT_REASON_PREFIX, ocf};
 
 /// Where the links to these agents are installed.
 const DIR: &str = "lib/ocf/resource.d/quorate";

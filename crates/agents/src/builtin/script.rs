@@ -8,7 +8,7 @@ use base::paths;
 
 use super::shell::{self, Completion};
 use super::{failed, instance, param, usage};
-use crate::judge::ocf;
+use crate::exit_status::ocf;
 
 pub(super) const METADATA: &str = r#"<?xml version="1.0"?>
 <resource-agent name="Script" version="1.0">

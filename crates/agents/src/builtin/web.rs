@@ -15,7 +15,7 @@ use base::paths;
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::{failed, instance, param, usage};
-use crate::judge::ocf;
+use crate::exit_status::ocf;
 
 const PORT: u16 = 80;
 const CONTENT: &str = "This page is served by %h.";

@@ -23,13 +23,13 @@ pub enum Trouble {
     #[error("not well-formed: {0}")]
     NoDocument(#[from] ParseError),
     /// Its signature is that of another document.
-    #[error("{}", Rc::CIB_MODIFIED)]
+    #[error("{}", ResultCode::CIB_MODIFIED)]
     Modified,
     /// The former document cannot be kept. Nothing was written.
-    #[error("{what}: {0}", what = Rc::CIB_BACKUP)]
+    #[error("{what}: {0}", what = ResultCode::CIB_BACKUP)]
     Backup(io::Error),
     /// The new document cannot be written. The former one is in place.
-    #[error("{what}: {0}", what = Rc::CIB_SAVE)]
+    #[error("{what}: {0}", what = ResultCode::CIB_SAVE)]
     Save(io::Error),
 }
 

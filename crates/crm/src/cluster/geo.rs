@@ -6,7 +6,7 @@ use std::net::IpAddr;
 
 use admin::source::CibLocation;
 use cib::settings::{self, Values};
-use setup::booth::here::{self, Files};
+use setup::booth::local::{self, Files};
 use setup::booth::{self, CONF, KEY, Members, Site};
 use xml::Element;
 
@@ -64,9 +64,9 @@ fn init_site(
     }
     console::info("Create authentication key for booth");
     let conf = booth::conf(sites, arbitrator, tickets).into_bytes();
-    let files = Files { conf, key: Some(here::new_key()?) };
+    let files = Files { conf, key: Some(local::new_key()?) };
     console::info("Configure booth");
-    here::with_files(&files, || configure(&mut shell, sites))?;
+    local::with_files(&files, || configure(&mut shell, sites))?;
     sync_files(location, &files);
     let own = setup::create::own_address();
     let all = args.clusters.as_deref().unwrap_or_default();
@@ -103,7 +103,7 @@ fn join_site(
     confirm_overwrite(args, shell.edited())?;
     let (files, members) = fetch(host)?;
     members.check_site(own).map_err(|why| format!("{host}: {why}"))?;
-    here::with_files(&files, || configure(&mut shell, sites))?;
+    local::with_files(&files, || configure(&mut shell, sites))?;
     sync_files(location, &files);
     console::info("Done");
     print_start_hint();
@@ -114,12 +114,12 @@ fn join_site(
 pub(super) fn init_arbitrator(args: &Args) -> Result<Result<(), String>, String> {
     reject_positional(args)?;
     let host = host(args)?;
-    Ok(here::check_installed().and_then(|()| confirm_overwrite(args, None)).and_then(|()| {
+    Ok(local::check_installed().and_then(|()| confirm_overwrite(args, None)).and_then(|()| {
         let (files, members) = fetch(host)?;
-        let checked = members.check_arbitrator(&here::addresses());
+        let checked = members.check_arbitrator(&local::addresses());
         checked.map_err(|why| format!("{host}: {why}"))?;
         console::info("Enabling and starting the booth arbitrator service");
-        here::with_files(&files, here::start_arbitrator)
+        local::with_files(&files, local::start_arbitrator)
     }))
 }
 
@@ -153,7 +153,7 @@ fn check_prerequisites<'a>(
     location: &CibLocation,
     sites: &'a [Site],
 ) -> Result<(Shell, &'a Site), String> {
-    here::check_installed()?;
+    local::check_installed()?;
     let mut shell = Shell::new(location, Options::default(), false);
     if !shell.agents.has(AGENT) {
         return Err(format!("there is no agent {AGENT}: install the package booth-pacemaker"));
@@ -185,7 +185,7 @@ fn own_site<'a>(sites: &'a [Site], name: Option<&str>) -> Result<&'a Site, Strin
 
 /// Asks for confirmation before existing files or resources are replaced.
 fn confirm_overwrite(args: &Args, cib: Option<&Element>) -> Result<(), String> {
-    let mut existing = here::existing_files();
+    let mut existing = local::existing_files();
     let resources = cib.and_then(|cib| cib.at(&["configuration", "resources"]));
     if resources.is_some_and(|all| all.find_id(GROUP).is_some()) {
         existing.push(GROUP);

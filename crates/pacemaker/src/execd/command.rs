@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use agents::Outcome;
-use agents::judge::{ExecStatus, ocf};
+use agents::exit_status::{ExecStatus, ocf};
 use base::{Now, Time};
 use xml::Element;
 

@@ -1,7 +1,7 @@
 //! Tests of the executor's core with a simulated clock.
 
 use agents::Outcome;
-use agents::judge::ExecStatus;
+use agents::exit_status::ExecStatus;
 use base::{Now, Time};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};

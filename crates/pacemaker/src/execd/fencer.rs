@@ -10,7 +10,7 @@ use std::io;
 use std::os::fd::BorrowedFd;
 use std::time::Duration;
 
-use agents::judge::{ExecStatus, ocf};
+use agents::exit_status::{ExecStatus, ocf};
 use agents::{Call, Outcome};
 use pacemaker_client::frame::{self, flags};
 use qb::ipc;

@@ -5,7 +5,7 @@ use std::os::fd::BorrowedFd;
 use std::time::Duration;
 
 use agents::call::Step;
-use agents::judge::{Ended, ExecStatus, Outcome};
+use agents::exit_status::{Ended, ExecStatus, Outcome};
 use agents::process::{Finished, Process};
 use agents::run::file_step;
 use agents::{AgentDirs, Call, Plan};
@@ -117,7 +117,7 @@ fn without_output(ended: Ended) -> Finished {
 mod tests {
     use super::*;
     use agents::call::Command;
-    use agents::judge::Rules;
+    use agents::exit_status::Rules;
 
     fn finish(job: &mut Job) -> JobResult {
         for _ in 0..1000 {

@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use agents::class::Class;
-use agents::judge::{ExecStatus, ocf};
+use agents::exit_status::{ExecStatus, ocf};
 use agents::{Call, Outcome};
 use base::{Now, Time};
 

@@ -9,7 +9,7 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use agents::call::{Command, Step};
-use agents::judge::{ExecStatus, Rules, ocf};
+use agents::exit_status::{ExecStatus, Rules, ocf};
 use agents::{AgentDirs, Call, Outcome, Plan};
 use base::Now;
 use base::log::Priority;

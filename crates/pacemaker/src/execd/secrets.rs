@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use agents::judge::error_text;
+use agents::exit_status::error_text;
 use md5::{Digest, Md5};
 
 /// Has one directory per resource, with a value file and an MD5 file for each parameter.

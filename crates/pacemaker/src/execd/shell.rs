@@ -56,7 +56,10 @@ fn run() -> io::Result<()> {
                 SIGNALS => {
                     while let Some((signal, _)) = signals.read() {
                         if matches!(signal, libc::SIGTERM | libc::SIGINT) {
-                            base::notice!("Shutting down ({})", agents::judge::signal_name(signal));
+                            base::notice!(
+                                "Shutting down ({})",
+                                agents::exit_status::signal_name(signal)
+                            );
                             return shell.runner.finish_alerts();
                         }
                     }

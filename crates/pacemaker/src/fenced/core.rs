@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use agents::Outcome;
+use agents::exit_status::Ended;
 use agents::fence::{Capabilities, FenceCall};
-use agents::judge::Ended;
 use base::log::Priority;
 use base::{Now, Time};
 use xml::Element;

@@ -6,8 +6,8 @@ mod random;
 
 use std::collections::BTreeMap;
 
+use agents::exit_status::Ended;
 use agents::fence::Capabilities;
-use agents::judge::Ended;
 use base::{Now, Time};
 use xml::Element;
 

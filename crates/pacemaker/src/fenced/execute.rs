@@ -7,8 +7,8 @@ mod search;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use agents::exit_status::{Ended, ExecStatus, Outcome};
 use agents::fence::{self, FenceCall};
-use agents::judge::{Ended, ExecStatus, Outcome};
 use base::log::Priority;
 use base::{Now, Time};
 use xml::Element;

@@ -2,7 +2,7 @@
 //!
 //! Source: `spec/pacemaker-cluster.md` §15.7, `spec/pacemaker-ipc.md` §9.7.
 
-use agents::judge::ExecStatus;
+use agents::exit_status::ExecStatus;
 use base::Now;
 use xml::Element;
 

@@ -3,7 +3,7 @@
 //! Source: `spec/pacemaker-cluster.md` §15.1.
 
 use agents::Outcome;
-use agents::judge::ExecStatus;
+use agents::exit_status::ExecStatus;
 use base::Time;
 use xml::Element;
 

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use agents::call::Command;
+use agents::exit_status::Ended;
 use agents::fence::{Capabilities, FenceCall};
-use agents::judge::Ended;
 use agents::process::Process;
 use agents::{AgentDirs, Metadata};
 use base::log::Priority;
@@ -141,7 +141,10 @@ fn run() -> io::Result<CrmExit> {
                 SIGNALS => {
                     while let Some((signal, _)) = signals.read() {
                         if matches!(signal, libc::SIGTERM | libc::SIGINT) {
-                            base::notice!("Shutting down ({})", agents::judge::signal_name(signal));
+                            base::notice!(
+                                "Shutting down ({})",
+                                agents::exit_status::signal_name(signal)
+                            );
                             shell.service.refuse_new_clients();
                             shell.wire.leave();
                             return Ok(CrmExit::Ok);

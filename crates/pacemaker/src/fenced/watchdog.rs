@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use agents::Outcome;
+use agents::exit_status::ExecStatus;
 use agents::fence::{Capabilities, host_map, targets};
-use agents::judge::ExecStatus;
 use base::Now;
 use base::log::Priority;
 use cib::document::primitives;

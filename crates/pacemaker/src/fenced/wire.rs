@@ -1,7 +1,7 @@
 //! The fencer's messages. Source: `spec/pacemaker-ipc.md` §9.
 
 use agents::Outcome;
-use agents::judge::ExecStatus;
+use agents::exit_status::ExecStatus;
 use xml::Element;
 
 /// Bits of `st_callopt`.

@@ -542,7 +542,7 @@ fn log(event: Event) {
             ExitStatus::Signal(signal) => base::error!(
                 "{} terminated with signal {signal} ({})",
                 daemon.name(),
-                agents::judge::signal_name(signal)
+                agents::exit_status::signal_name(signal)
             ),
             ExitStatus::Gone => base::error!("{} is gone", daemon.name()),
         },

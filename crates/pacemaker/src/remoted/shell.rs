@@ -151,7 +151,7 @@ fn run(options: Options) -> io::Result<()> {
         lp.wait(shell.next_deadline(), &mut events)?;
         while let Some((signal, _)) = signals.read() {
             if matches!(signal, libc::SIGTERM | libc::SIGINT) {
-                base::notice!("Shutting down ({})", agents::judge::signal_name(signal));
+                base::notice!("Shutting down ({})", agents::exit_status::signal_name(signal));
                 shell.feed_proxy(Input::Terminate);
             }
         }

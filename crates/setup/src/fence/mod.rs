@@ -8,9 +8,9 @@ use std::time::Duration;
 use admin::change;
 use admin::source::{CibLocation, OpenMode, Source};
 use agents::class::{AgentName, Class};
+use agents::exit_status::Ended;
 use agents::fence::outcome_of;
 use agents::find::AgentDirs;
-use agents::judge::Ended;
 use agents::run;
 use xml::Element;
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use agents::judge::{ExecStatus, ocf};
+use agents::exit_status::{ExecStatus, ocf};
 use agents::{Call, Outcome};
 
 /// A fault injected into an action.

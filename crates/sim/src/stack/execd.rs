@@ -3,7 +3,7 @@
 use std::io;
 use std::time::Duration;
 
-use agents::judge::{ExecStatus, ocf};
+use agents::exit_status::{ExecStatus, ocf};
 use agents::{Call, Outcome};
 use base::Now;
 use pacemaker::execd::command::JobId;

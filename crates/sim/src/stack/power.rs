@@ -13,8 +13,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use agents::exit_status::Ended;
 use agents::fence::Capabilities;
-use agents::judge::Ended;
 use rand::RngExt;
 use rand::rngs::StdRng;
 

@@ -316,7 +316,7 @@ fn classify(failure: &Failure) -> connection::Failure {
         Failure::Connect(error) if error.kind() == io::ErrorKind::TimedOut => {
             Some("Connection timed out".to_owned())
         }
-        Failure::Connect(error) => error.raw_os_error().map(agents::judge::error_text),
+        Failure::Connect(error) => error.raw_os_error().map(agents::exit_status::error_text),
         _ => None,
     };
     let reason = reason.unwrap_or_else(|| failure.to_string());

@@ -5,8 +5,8 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use agents::exit_status::Ended;
 use agents::fence::Capabilities;
-use agents::judge::Ended;
 use base::{Now, Time};
 use xml::Element;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use agents::Outcome;
-use agents::judge::ExecStatus;
+use agents::exit_status::ExecStatus;
 use base::Now;
 use base::log::Priority;
 use xml::Element;

@@ -1,7 +1,7 @@
 //! Runs the steps of an operation: selects their executors and handles results and timeouts.
 
 use agents::Outcome;
-use agents::judge::ExecStatus;
+use agents::exit_status::ExecStatus;
 use base::Now;
 use base::log::Priority;
 use xml::Element;
