@@ -1,4 +1,4 @@
-//! Commands that the documentation shows are there, with the options that it gives them.
+//! The commands and options that the documentation shows must exist.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// What a command says, by whichever of its names, and whether it is content.
+/// Runs a command and returns its success and output.
 fn ask(words: &[&str]) -> (bool, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
     command.arg0(words[0]).args(&words[1..]).env("CIB_file", "/dev/null").env("PAGER", "cat");
@@ -15,7 +15,7 @@ fn ask(words: &[&str]) -> (bool, String) {
     (output.status.success(), String::from_utf8_lossy(&text).into_owned())
 }
 
-/// All that a command tells of its options.
+/// The combined output of a command's help options.
 fn help(of: &[&str]) -> (bool, String) {
     let ways = ["--help-all", "--help", "-h"];
     let answers = ways.map(|way| ask(&[of, &[way]].concat()));

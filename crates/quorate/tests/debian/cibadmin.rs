@@ -383,18 +383,15 @@ fn reason(line: &[String], theirs: &Outcome, ours: &Outcome) -> Option<Reason> {
         ),
         (has("id('a')"), "`id()` in an XPath"),
         (line.join(" ").contains("&#10;"), "line ends in attribute values"),
-        (has("///primitive"), "an XPath that is none"),
+        (has("///primitive"), "an invalid XPath"),
         (both("validity error", "does not conform"), "a document that names no schema"),
-        (both("", "for '--scope'"), "a scope that is none"),
-        (both("", "for --timeout"), "a time that is none"),
+        (both("", "for '--scope'"), "an invalid scope"),
+        (both("", "for --timeout"), "an invalid timeout"),
         (both("", "Couldn't parse input"), "input that is not well-formed"),
-        (both("", "Please supply XML"), "commands without the XML they want"),
+        (both("", "Please supply XML"), "commands without the required XML"),
         (has("-6") && theirs.err.contains("(null)"), "on documents of feature set before 3.0.5"),
         (has("-u") && theirs.code == 0, "up to 3.9"),
-        (
-            has("-P") && ours.err.contains("Application of update diff failed"),
-            "a patch that is none",
-        ),
+        (has("-P") && ours.err.contains("Application of update diff failed"), "an invalid patch"),
     ];
     cases.into_iter().find_map(|(fits, reason)| fits.then_some(reason))
 }

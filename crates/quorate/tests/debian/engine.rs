@@ -123,7 +123,7 @@ fn normalize(text: &str) -> Vec<String> {
 /// Intended differences: Debian's message, ours, and the documented reason.
 const REASONS: &[(&str, &str, Reason)] = &[
     ("Invalid compression model", "exiting normally", "`knet_compression_model: none`"),
-    ("exiting normally", "Invalid secauth value", "`secauth` with another word than on and off"),
+    ("exiting normally", "Invalid secauth value", "`secauth` other than on or off"),
 ];
 
 fn classify(theirs: &Outcome, ours: &Outcome) -> Verdict {

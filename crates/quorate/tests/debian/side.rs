@@ -128,14 +128,16 @@ impl Sides {
     }
 
     /// Fails if anything differed that is not explained.
-    /// The reasons must appear in `docs/compatibility.md`.
+    /// The reasons must appear in `docs/differences-*.md`.
     pub fn finish(self, least: usize, least_refused: usize) {
         let Sides { ran, refused, wrong, explained, .. } = self;
         println!("{ran} command lines, {refused} refused; explained: {explained:?}");
-        let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/compatibility.md");
-        let docs = fs::read_to_string(docs).unwrap();
+        let docs = concat!(
+            include_str!("../../../../docs/differences-corosync.md"),
+            include_str!("../../../../docs/differences-pacemaker.md")
+        );
         for reason in explained.keys() {
-            assert!(docs.contains(reason), "docs/compatibility.md does not mention: {reason}");
+            assert!(docs.contains(reason), "docs/differences-*.md does not mention: {reason}");
         }
         let all = std::env::var_os("QUORATE_SHOW").is_some();
         let shown = if all { wrong.len() } else { 10 };
