@@ -263,6 +263,13 @@ impl Nodes {
     }
 }
 
+/// The cluster node that holds, or last held, a remote node's connection.
+#[derive(Debug)]
+pub(super) struct ConnectionHost {
+    pub name: String,
+    pub lost_at: Option<Time>,
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

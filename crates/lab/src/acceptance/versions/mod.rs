@@ -261,3 +261,25 @@ impl Cluster<'_> {
             .check();
     }
 }
+
+/// Runs `line` on `host`, waits until the fence agent is called for `target`, and powers that off.
+fn fence_by(
+    cluster: &mut Cluster<'_>,
+    target: usize,
+    host: usize,
+    line: &str,
+) -> Result<(), String> {
+    let output = |error: io::Error| error.to_string();
+    let order = cluster.runner.lab.shared().join("orders").join(name(target));
+    cluster
+        .runner
+        .lab
+        .start(host, &["/bin/sh", "-c", line], "/var/log/fence.out")
+        .map_err(output)?;
+    wait_until(Duration::from_secs(TIMEOUT), || order.exists())
+        .ok_or("no agent requested its fencing")?;
+    cluster.runner.lab.power_off(target).map_err(output)?;
+    fs::remove_file(&order).map_err(output)?;
+    cluster.fenced += 1;
+    Ok(())
+}

@@ -1,13 +1,11 @@
 //! The parts of the `versions` scenario. Each starts with three fresh hosts.
 
-use std::fs;
 use std::io;
-use std::time::Duration;
 
 use super::rolling::{self, replace};
 use super::systems::Kind;
 use super::{Cluster, Role, TIMEOUT, programs, remote};
-use crate::lab::{name, wait_until};
+use crate::lab::name;
 
 type Part = fn(&mut Cluster<'_>) -> io::Result<()>;
 
@@ -234,26 +232,4 @@ fn fence(cluster: &mut Cluster<'_>, target: usize, requester: Option<usize>) -> 
         Some(_) => format!("stonith_admin --reboot {} --timeout 60", name(target)),
     };
     fence_by(cluster, target, requester.unwrap_or(target), &line)
-}
-
-/// Runs `line` on `host`, waits until the fence agent is called for `target`, and powers that off.
-pub(super) fn fence_by(
-    cluster: &mut Cluster<'_>,
-    target: usize,
-    host: usize,
-    line: &str,
-) -> Result<(), String> {
-    let output = |error: io::Error| error.to_string();
-    let order = cluster.runner.lab.shared().join("orders").join(name(target));
-    cluster
-        .runner
-        .lab
-        .start(host, &["/bin/sh", "-c", line], "/var/log/fence.out")
-        .map_err(output)?;
-    wait_until(Duration::from_secs(TIMEOUT), || order.exists())
-        .ok_or("no agent requested its fencing")?;
-    cluster.runner.lab.power_off(target).map_err(output)?;
-    fs::remove_file(&order).map_err(output)?;
-    cluster.fenced += 1;
-    Ok(())
 }

@@ -5,7 +5,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::{Cluster, Role, TIMEOUT, parts, sbd};
+use super::{Cluster, Role, TIMEOUT, fence_by, sbd};
 use crate::lab::Lab;
 
 /// Commands whose answer does not depend on the host.
@@ -100,7 +100,7 @@ fn fence_for_dlm(cluster: &mut Cluster<'_>) {
     // Debian 13's program loads the library under the name that it had in Pacemaker 2.
     let line = "ln -sf /usr/lib/*/libstonithd.so.*.*.* /tmp/libstonithd.so.26; \
                 LD_LIBRARY_PATH=/tmp dlm_stonith -n 2 -t $(date +%s); echo status $?";
-    let result = parts::fence_by(cluster, 2, 3, line);
+    let result = fence_by(cluster, 2, 3, line);
     cluster.runner.verdict("dlm_stonith requests fencing from our fencer", result);
     cluster
         .runner

@@ -3,6 +3,6 @@
 
 pub(super) mod feature_set;
 pub(super) mod join;
-pub(super) mod remote;
+mod remote;
 pub(super) mod status;
 pub(super) mod timestamps;

@@ -5,7 +5,6 @@
 
 use std::time::Duration;
 
-use base::Time;
 use base::log::Priority;
 use cib::presence::Place;
 use pacemaker_client::remote::proxy::ToRemote;
@@ -14,6 +13,7 @@ use xml::Element;
 use crate::alerts;
 use crate::controld::core::{CibCall, Controller};
 use crate::controld::executor::connection::RemoteNodeEvent;
+use crate::controld::nodes::ConnectionHost;
 use crate::controld::output::RemoteAction;
 use crate::controld::output::{CibRequest, Output, cib_option};
 use crate::controld::transition::action::GraphAction;
@@ -24,13 +24,6 @@ const FENCING: &str = "node_fencing";
 
 /// The tolerance that Pacemaker applies to a remote daemon's uptime.
 const UPTIME_TOLERANCE: Duration = Duration::from_secs(20);
-
-/// The cluster node that holds, or last held, a remote node's connection.
-#[derive(Debug)]
-pub(in crate::controld) struct ConnectionHost {
-    name: String,
-    lost_at: Option<Time>,
-}
 
 impl Controller {
     /// Cluster nodes have numeric ids; a remote node's id is its name.
