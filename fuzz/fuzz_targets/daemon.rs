@@ -1,8 +1,7 @@
-//! A daemon that answers our clients with anything: every call of the client libraries, and the
-//! events they take.
+//! Feeds arbitrary replies and events to every call of the client libraries.
 //!
-//! The daemon is a thread with real servers, in a network namespace of its own where the names are
-//! free. That takes root, or a kernel that lets everybody make user namespaces.
+//! The fake daemon is a thread with real IPC servers. It runs in its own network namespace, where
+//! the socket names are free. That needs root or unprivileged user namespaces.
 #![no_main]
 
 mod script;
@@ -16,14 +15,14 @@ use libfuzzer_sys::fuzz_target;
 use qb::ipc::{Server, ServerConfig, ServerEvent, wire};
 use qb::mainloop::{Interest, Loop, Token};
 
-/// What the daemon will say: each answer is a length, an id for events, and bytes.
+/// The daemon's messages: each is a length, an event id and bytes.
 static SPEECH: Mutex<Vec<u8>> = Mutex::new(Vec::new());
 
 fn speech() -> MutexGuard<'static, Vec<u8>> {
     SPEECH.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The next message. Its header is mostly in order, as the first thing that is looked at.
+/// The next message. Its header is usually valid, so that the client reads on.
 fn message() -> Option<Vec<u8>> {
     let mut speech = speech();
     let mut script = script::Script(speech.as_slice());
@@ -52,7 +51,7 @@ fn serve() {
     let names = ["cpg", "cmap", "cfg", "quorum", "votequorum"];
     let mut servers: Vec<Server> = Vec::new();
     for (nth, name) in names.iter().enumerate() {
-        let server = Server::bind(ServerConfig::new(name)).expect("a name nobody has");
+        let server = Server::bind(ServerConfig::new(name)).expect("an unused name");
         lp.add(server.fd(), Token(nth as u64), Interest::READ).expect("a descriptor");
         servers.push(server);
     }

@@ -17,7 +17,7 @@ fn run(name: &str, args: &[&str]) -> i32 {
     (applet.run)(&args)
 }
 
-/// Makes the numbers at the beginning of flight data fit each other, as nobody would guess them.
+/// Makes the header fields of flight data consistent; the fuzzer would not guess them.
 fn as_flight_data(data: &[u8]) -> Vec<u8> {
     let words = (data.len() / 4) as u32;
     let (end, start) = (words.saturating_sub(1), 0);
@@ -27,7 +27,7 @@ fn as_flight_data(data: &[u8]) -> Vec<u8> {
     file
 }
 
-/// Lines of changes. What they set must be what `corosync-cmapctl` would show and take again.
+/// Values that these lines set must survive printing and parsing by `corosync-cmapctl`.
 fn change_map(text: &str) {
     for change in text.lines().filter_map(read_line).flatten() {
         let Change::Set { key, kind, value } = change else { continue };
@@ -42,7 +42,7 @@ fn change_map(text: &str) {
     }
 }
 
-/// A bus daemon that says this, whatever it hears.
+/// A fake bus daemon with a fixed reply.
 struct Daemon<'a> {
     says: &'a [u8],
     heard: Vec<u8>,
@@ -63,7 +63,7 @@ impl Write for Daemon<'_> {
     }
 }
 
-/// Only a whole line that says "OK" lets us in, and nothing behind it is taken.
+/// Only a complete "OK" line authenticates the client, and later bytes stay unread.
 fn greet(says: &[u8]) {
     let mut daemon = Daemon { says, heard: Vec::new() };
     let is_in = authenticate(&mut daemon, 0).is_ok();
@@ -84,12 +84,12 @@ fuzz_target!(|data: &[u8]| {
         _ => {}
     }
     let path = format!("/dev/shm/fuzz-files-{}", std::process::id());
-    // The tools are for what can be read: of the rest they would only complain, each time.
+    // Run the tools only on readable input; otherwise they just print errors.
     if which & 1 == 0 {
         let bytes = if which & 2 == 0 { as_flight_data(data) } else { data.to_vec() };
         let Ok(entries) = qb::log::blackbox::decode(&bytes) else { return };
         let text: usize = entries.iter().map(|entry| entry.message.len()).sum();
-        // A format with widths is the most a few bytes can become.
+        // Format widths allow the largest output for a few bytes of input.
         assert!(text <= 1000 * bytes.len(), "{text} bytes of text");
         std::fs::write(&path, bytes).expect("room");
         assert_eq!(run("corosync-blackbox", &["-f", &path, "-j"]), 0);

@@ -332,10 +332,10 @@ void do_stats(void)
 	CALL(cmap_track_add(h, "stats.ipcs.global.active", CMAP_TRACK_MODIFY, notify, "active", &t));
 	int fd;
 	cmap_fd_get(h, &fd);
-	printf("told without a change: %s\n", ready(fd, 3500) ? "yes" : "no");
+	printf("notified without a change: %s\n", ready(fd, 3500) ? "yes" : "no");
 	cmap_dispatch(h, CS_DISPATCH_ALL);
 	CALL(cmap_initialize(&other));
-	printf("told of a change: %s\n", ready(fd, 3500) ? "yes" : "no");
+	printf("notified of a change: %s\n", ready(fd, 3500) ? "yes" : "no");
 	cmap_dispatch(h, CS_DISPATCH_ALL);
 	CALL(cmap_finalize(other));
 	CALL(cmap_track_delete(h, t));

@@ -99,6 +99,6 @@ void do_selfish(void)
 	/* The connection is still usable. */
 	struct iovec part = {bytes, 100};
 	CALL(cpg_mcast_joined(h, CPG_TYPE_AGREED, &part, 1));
-	printf("told: %s\n", ready(fd, 5000) ? "yes" : "no");
+	printf("notified: %s\n", ready(fd, 5000) ? "yes" : "no");
 	CALL(cpg_finalize(h));
 }

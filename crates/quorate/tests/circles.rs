@@ -1,5 +1,5 @@
-//! Files that use each other in a circle can only be understood together. Those that do are in a table,
-//! which may get shorter; a new circle belongs taken apart.
+//! Files in an import cycle can only be understood together. The known cycles are listed here; do
+//! not add new ones.
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use syn::visit::{self, Visit};
 
-/// Each circle: the crate, and the files in it below `src`.
+/// Each cycle's crate and its files below `src`.
 const KNOWN: &[(&str, &[&str])] = &[
     ("admin", &["file_cib", "source"]),
     ("agents", &["exit_status", "systemd", "unit"]),

@@ -52,14 +52,14 @@ fn query_without_dc(runner: &mut Runner) -> io::Result<()> {
 /// Logs each alert as one line with a single write, because concurrent agents share the file.
 const ALERT: &str = "#!/bin/sh\n\
     facts=$(set | grep '^CRM_alert_' | sort | tr '\\n' ' ')\n\
-    echo \"$facts who=$who user=$(id -un)\" >>/var/lib/alerts/told\n";
+    echo \"$facts who=$who user=$(id -un)\" >>/var/lib/alerts/received\n";
 
 const ALERTS: &str = "<alerts>\
     <alert id=\"all\" path=\"/var/lib/alerts/agent\"><meta_attributes id=\"all-m\">\
     <nvpair id=\"all-f\" name=\"timestamp-format\" value=\"at %s.%03N\"/></meta_attributes>\
     <instance_attributes id=\"all-i\"><nvpair id=\"all-w\" name=\"who\" value=\"x y\"/></instance_attributes>\
     <select><select_nodes/><select_fencing/><select_resources/>\
-    <select_attributes><attribute id=\"all-a\" name=\"tell\"/></select_attributes></select>\
+    <select_attributes><attribute id=\"all-a\" name=\"watched\"/></select_attributes></select>\
     <recipient id=\"one\" value=\"first\"/><recipient id=\"two\" value=\"second\"/></alert>\
     <alert id=\"slow\" path=\"/var/lib/alerts/slow\"><meta_attributes id=\"slow-m\">\
     <nvpair id=\"slow-t\" name=\"timeout\" value=\"1s\"/></meta_attributes>\
@@ -82,7 +82,7 @@ fn alerts(runner: &mut Runner) -> io::Result<()> {
     let line = "crm configure primitive a ocf:pacemaker:Dummy op monitor interval=5s timeout=20s \
                 && crm configure location a-1 a 100: pacemaker01 && crm_resource --wait";
     runner.step("a resource is started", 1, line).check();
-    let show_alerts = "cat /var/lib/alerts/told";
+    let show_alerts = "cat /var/lib/alerts/received";
     // One user runs everything on plain hosts.
     let user = if runner.lab.is_plain() { "" } else { "hacluster" };
     runner.step("its node alerts each recipient once", 1, show_alerts)
@@ -101,29 +101,32 @@ fn alerts(runner: &mut Runner) -> io::Result<()> {
         .step(
             "  and no expected probe",
             2,
-            "test ! -e /var/lib/alerts/told || cat /var/lib/alerts/told",
+            "test ! -e /var/lib/alerts/received || cat /var/lib/alerts/received",
         )
         .lacks(&["task='monitor'"])
         .check();
     runner
-        .step("attributes", 1, "attrd_updater -n tell -U 7 && attrd_updater -n mute -U 7")
+        .step("attributes", 1, "attrd_updater -n watched -U 7 && attrd_updater -n mute -U 7")
         .check();
-    let everywhere = "cat /run/lab/told";
+    let everywhere = "cat /run/lab/received";
     let collect = |runner: &mut Runner| {
         for n in 1..=3 {
             // The file is missing on hosts that had no alerts.
-            let _ = runner.lab.sh(n, "cat /var/lib/alerts/told >>/run/lab/told 2>/dev/null");
+            let _ =
+                runner.lab.sh(n, "cat /var/lib/alerts/received >>/run/lab/received 2>/dev/null");
         }
     };
-    runner.step("  sleep", 1, "sleep 2; : >/run/lab/told").check();
+    runner.step("  sleep", 1, "sleep 2; : >/run/lab/received").check();
     collect(runner);
     runner
-        .step("  each recipient is alerted once", 1, "grep -c attribute_name /run/lab/told")
+        .step("  each recipient is alerted once", 1, "grep -c attribute_name /run/lab/received")
         .has(&["2"])
         .check();
     runner
         .step("  the writer sends an alert for the selected attribute", 1, everywhere)
-        .has(&["attribute_name='tell' *attribute_value='7' *kind='attribute' *node='pacemaker01'"])
+        .has(&[
+            "attribute_name='watched' *attribute_value='7' *kind='attribute' *node='pacemaker01'",
+        ])
         .lacks(&["mute"])
         .check();
     runner.lab.power_off(3)?;
