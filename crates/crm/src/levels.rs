@@ -101,33 +101,13 @@ use Completion::{Nothing, Words};
 const SETOPS: &[&str] = &["set", "show", "delete"];
 
 /// Commands that every level has.
+#[rustfmt::skip]
 pub const COMMON: &[Command] = &[
-    command(
-        "cd",
-        Action::Common(CommonCmd::Cd),
-        "[LEVEL|..]",
-        "Navigate the level structure",
-        &[Nothing],
-    ),
-    Command {
-        aliases: &["h", "?"],
-        ..command(
-            "help",
-            Action::Common(CommonCmd::Help),
-            "[COMMAND]",
-            "Show help (help topics for list of topics)",
-            &[Nothing],
-        )
-    },
+    command("cd", Action::Common(CommonCmd::Cd), "[LEVEL|..]", "Navigate the level structure", &[Nothing]),
+    Command { aliases: &["h", "?"],..command("help", Action::Common(CommonCmd::Help), "[COMMAND]", "Show help (help topics for list of topics)", &[Nothing]) },
     command("ls", Action::Common(CommonCmd::Ls), "", "List levels and commands", &[]),
-    Command {
-        aliases: &["exit", "bye"],
-        ..command("quit", Action::Common(CommonCmd::Quit), "", "Exit the interactive shell", &[])
-    },
-    Command {
-        aliases: &["end", "back", ".."],
-        ..command("up", Action::Common(CommonCmd::Up), "", "Go back to previous level", &[])
-    },
+    Command { aliases: &["exit", "bye"],..command("quit", Action::Common(CommonCmd::Quit), "", "Exit the interactive shell", &[]) },
+    Command { aliases: &["end", "back", ".."],..command("up", Action::Common(CommonCmd::Up), "", "Go back to previous level", &[]) },
 ];
 
 /// The root level.

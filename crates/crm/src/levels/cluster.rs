@@ -11,17 +11,12 @@ const fn services(name: &'static str, cmd: ServicesCmd, help: &'static str) -> C
     command(name, Action::Services(cmd), NODES, help, &[Node])
 }
 
+#[rustfmt::skip]
 pub(crate) const CLUSTER: Level = Level {
     name: "cluster",
     help: "Cluster management\n\nCreates clusters, starts and stops their services (pacemaker, corosync, the quorum device) and\nruns commands on their nodes. Other nodes are reached by ssh, without a password.",
     commands: &[
-        command(
-            "copy",
-            Action::Cluster(ClusterCmd::Copy),
-            "FILE [NODE...]",
-            "Copy file to other cluster nodes",
-            &[Nothing, Node],
-        ),
+        command("copy", Action::Cluster(ClusterCmd::Copy), "FILE [NODE...]", "Copy file to other cluster nodes", &[Nothing, Node]),
         command(
             "crash_test",
             Action::Cluster(ClusterCmd::CrashTest),
@@ -37,13 +32,7 @@ pub(crate) const CLUSTER: Level = Level {
                 "--split-brain-iptables",
             ])],
         ),
-        command(
-            "diff",
-            Action::Cluster(ClusterCmd::Diff),
-            "FILE [--checksum] [NODE...]",
-            "Diff file across cluster",
-            &[Nothing, Node],
-        ),
+        command("diff", Action::Cluster(ClusterCmd::Diff), "FILE [--checksum] [NODE...]", "Diff file across cluster", &[Nothing, Node]),
         services("disable", ServicesCmd::Disable, "Disable cluster services (at boot)"),
         services("enable", ServicesCmd::Enable, "Enable cluster services (at boot)"),
         command(
@@ -68,13 +57,7 @@ pub(crate) const CLUSTER: Level = Level {
             "Add this cluster to a geo cluster (HOST is reached by ssh)",
             &[Words(&["--cluster-node", "--clusters", "--yes"])],
         ),
-        command(
-            "health",
-            Action::Cluster(ClusterCmd::Health),
-            "",
-            "Cluster health check: `quorate doctor` on all nodes",
-            &[],
-        ),
+        command("health", Action::Cluster(ClusterCmd::Health), "", "Cluster health check: `quorate doctor` on all nodes", &[]),
         command(
             "init",
             Action::Cluster(ClusterCmd::Init),
@@ -100,31 +83,13 @@ pub(crate) const CLUSTER: Level = Level {
                 &[Node],
             )
         },
-        command(
-            "rename",
-            Action::Cluster(ClusterCmd::Rename),
-            "NAME",
-            "Rename the cluster",
-            &[Nothing],
-        ),
+        command("rename", Action::Cluster(ClusterCmd::Rename), "NAME", "Rename the cluster", &[Nothing]),
         services("restart", ServicesCmd::Restart, "Restart cluster services"),
-        command(
-            "run",
-            Action::Cluster(ClusterCmd::Run),
-            "COMMAND [NODE...]",
-            "Execute an arbitrary command on all nodes/specific node",
-            &[Nothing, Node],
-        ),
+        command("run", Action::Cluster(ClusterCmd::Run), "COMMAND [NODE...]", "Execute an arbitrary command on all nodes/specific node", &[Nothing, Node]),
         services("start", ServicesCmd::Start, "Start cluster services"),
         command("status", Action::Cluster(ClusterCmd::Status), "", "Cluster status check", &[]),
         services("stop", ServicesCmd::Stop, "Stop cluster services"),
-        command(
-            "wait_for_startup",
-            Action::Cluster(ClusterCmd::WaitForStartup),
-            "[SECONDS]",
-            "Wait for cluster to start (default: 120 seconds)",
-            &[Nothing],
-        ),
+        command("wait_for_startup", Action::Cluster(ClusterCmd::WaitForStartup), "[SECONDS]", "Wait for cluster to start (default: 120 seconds)", &[Nothing]),
     ],
     levels: &[],
 };

@@ -18,24 +18,13 @@ const fn definition(
     command(name, Action::Configure(ConfigureCmd::Define(keyword)), usage, help, completions)
 }
 
+#[rustfmt::skip]
 pub(super) const CONFIGURE: Level = Level {
     name: "configure",
     help: "CIB configuration\n\nThis level edits the cluster's configuration. Changes are collected and take effect\nwhen they are committed, or when the level is left.\n\nNodes are described by node; resources by primitive, group, clone, ms and rsc_template;\nconstraints by location, colocation, order and rsc_ticket; options by property, rsc_defaults\nand op_defaults. A line that begins with # is a comment on the next definition.",
     commands: &[
-        definition(
-            "acl_group",
-            Keyword::AclSubject,
-            "ID ROLE [ROLE...]",
-            "Define group access rights",
-            &[Nothing],
-        ),
-        definition(
-            "acl_target",
-            Keyword::AclSubject,
-            "ID ROLE [ROLE...]",
-            "Define target access rights",
-            &[Nothing],
-        ),
+        definition("acl_group", Keyword::AclSubject, "ID ROLE [ROLE...]", "Define group access rights", &[Nothing]),
+        definition("acl_target", Keyword::AclSubject, "ID ROLE [ROLE...]", "Define target access rights", &[Nothing]),
         definition(
             "alert",
             Keyword::Alert,
@@ -67,44 +56,11 @@ pub(super) const CONFIGURE: Level = Level {
                 &[Nothing, Words(&["inf:", "-inf:"]), Resource],
             )
         },
-        command(
-            "commit",
-            Action::Configure(ConfigureCmd::Commit),
-            "[force] [replace]",
-            "Commit the changes to the CIB",
-            &[Words(&["force", "replace"])],
-        ),
-        command(
-            "default-timeouts",
-            Action::Configure(ConfigureCmd::DefaultTimeouts),
-            "ID [ID...]",
-            "Set the timeouts that the agents advise",
-            &[Resource],
-        ),
-        Command {
-            aliases: &["rm"],
-            ..command(
-                "delete",
-                Action::Configure(ConfigureCmd::Delete),
-                "[--force] ID [ID...]",
-                "Delete CIB objects",
-                &[Object],
-            )
-        },
-        command(
-            "edit",
-            Action::Configure(ConfigureCmd::Edit),
-            "[xml] [ID...]",
-            "Edit CIB objects",
-            &[Object],
-        ),
-        command(
-            "erase",
-            Action::Configure(ConfigureCmd::Erase),
-            "[nodes]",
-            "Erase the configuration, or the nodes",
-            &[Words(&["nodes"])],
-        ),
+        command("commit", Action::Configure(ConfigureCmd::Commit), "[force] [replace]", "Commit the changes to the CIB", &[Words(&["force", "replace"])]),
+        command("default-timeouts", Action::Configure(ConfigureCmd::DefaultTimeouts), "ID [ID...]", "Set the timeouts that the agents advise", &[Resource]),
+        Command { aliases: &["rm"],..command("delete", Action::Configure(ConfigureCmd::Delete), "[--force] ID [ID...]", "Delete CIB objects", &[Object]) },
+        command("edit", Action::Configure(ConfigureCmd::Edit), "[xml] [ID...]", "Edit CIB objects", &[Object]),
+        command("erase", Action::Configure(ConfigureCmd::Erase), "[nodes]", "Erase the configuration, or the nodes", &[Words(&["nodes"])]),
         Command {
             aliases: &["fencing-topology"],
             ..definition(
@@ -129,20 +85,8 @@ pub(super) const CONFIGURE: Level = Level {
             "Show property values or their defaults; with -t as true or false",
             &[Property],
         ),
-        command(
-            "graph",
-            Action::Configure(ConfigureCmd::Graph),
-            "[dot [FILE [FORMAT]]]",
-            "Draw the configuration",
-            &[Words(&["dot"]), Nothing],
-        ),
-        definition(
-            "group",
-            Keyword::Group,
-            "ID RSC [RSC...] [description=TEXT] [meta ATTRS] [params ATTRS]",
-            "Define a group",
-            &[Nothing, Resource],
-        ),
+        command("graph", Action::Configure(ConfigureCmd::Graph), "[dot [FILE [FORMAT]]]", "Draw the configuration", &[Words(&["dot"]), Nothing]),
+        definition("group", Keyword::Group, "ID RSC [RSC...] [description=TEXT] [meta ATTRS] [params ATTRS]", "Define a group", &[Nothing, Resource]),
         command(
             "load",
             Action::Configure(ConfigureCmd::Load),
@@ -164,13 +108,7 @@ pub(super) const CONFIGURE: Level = Level {
             "Modify group",
             &[Resource, Words(&["add", "remove"]), Resource, Words(&["after", "before"]), Resource],
         ),
-        definition(
-            "monitor",
-            Keyword::Monitor,
-            "RSC[:ROLE] INTERVAL[:TIMEOUT]",
-            "Add monitor operation to a primitive",
-            &[Resource],
-        ),
+        definition("monitor", Keyword::Monitor, "RSC[:ROLE] INTERVAL[:TIMEOUT]", "Add monitor operation to a primitive", &[Resource]),
         Command {
             aliases: &["master"],
             ..definition(
@@ -188,13 +126,7 @@ pub(super) const CONFIGURE: Level = Level {
             "Define a cluster node",
             &[Node, Words(&["attributes", "utilization"])],
         ),
-        definition(
-            "op_defaults",
-            Keyword::OpDefaults,
-            "[rule ...] NAME=VALUE...",
-            "Set resource operations defaults",
-            &[OperationDefault],
-        ),
+        definition("op_defaults", Keyword::OpDefaults, "[rule ...] NAME=VALUE...", "Set resource operations defaults", &[OperationDefault]),
         definition(
             "order",
             Keyword::Order,
@@ -209,13 +141,7 @@ pub(super) const CONFIGURE: Level = Level {
             "Define a resource",
             &[Nothing, Agent, Words(&["params", "meta", "op", "utilization", "description="])],
         ),
-        definition(
-            "property",
-            Keyword::Property,
-            "[ID:] NAME=VALUE...",
-            "Set a cluster property",
-            &[Property],
-        ),
+        definition("property", Keyword::Property, "[ID:] NAME=VALUE...", "Set a cluster property", &[Property]),
         Command {
             aliases: &["simulate"],
             ..command(
@@ -227,34 +153,10 @@ pub(super) const CONFIGURE: Level = Level {
             )
         },
         command("refresh", Action::Configure(ConfigureCmd::Refresh), "", "Refresh from CIB", &[]),
-        command(
-            "rename",
-            Action::Configure(ConfigureCmd::Rename),
-            "OLD NEW",
-            "Rename a CIB object",
-            &[Object, Nothing],
-        ),
-        definition(
-            "role",
-            Keyword::Role,
-            "ID {read|write|deny} WHAT...",
-            "Define role access rights",
-            &[Nothing],
-        ),
-        definition(
-            "rsc_defaults",
-            Keyword::RscDefaults,
-            "[rule ...] NAME=VALUE...",
-            "Set resource defaults",
-            &[ResourceDefault],
-        ),
-        definition(
-            "rsc_template",
-            Keyword::Primitive,
-            "ID [CLASS:[PROVIDER:]]TYPE ...",
-            "Define a resource template",
-            &[Nothing, Agent],
-        ),
+        command("rename", Action::Configure(ConfigureCmd::Rename), "OLD NEW", "Rename a CIB object", &[Object, Nothing]),
+        definition("role", Keyword::Role, "ID {read|write|deny} WHAT...", "Define role access rights", &[Nothing]),
+        definition("rsc_defaults", Keyword::RscDefaults, "[rule ...] NAME=VALUE...", "Set resource defaults", &[ResourceDefault]),
+        definition("rsc_template", Keyword::Primitive, "ID [CLASS:[PROVIDER:]]TYPE ...", "Define a resource template", &[Nothing, Agent]),
         definition(
             "rsc_ticket",
             Keyword::Ticket,
@@ -269,20 +171,8 @@ pub(super) const CONFIGURE: Level = Level {
             "Test stopped resources by starting and stopping them on each node",
             &[Resource, Node],
         ),
-        command(
-            "save",
-            Action::Configure(ConfigureCmd::Save),
-            "[xml] [ID...] FILE",
-            "Save the CIB to a file",
-            &[Object],
-        ),
-        command(
-            "schema",
-            Action::Configure(ConfigureCmd::Schema),
-            "[NAME]",
-            "Show or set the schema of the CIB",
-            &[Nothing],
-        ),
+        command("save", Action::Configure(ConfigureCmd::Save), "[xml] [ID...] FILE", "Save the CIB to a file", &[Object]),
+        command("schema", Action::Configure(ConfigureCmd::Schema), "[NAME]", "Show or set the schema of the CIB", &[Nothing]),
         command(
             "set",
             Action::Configure(ConfigureCmd::Set),
@@ -297,13 +187,7 @@ pub(super) const CONFIGURE: Level = Level {
             "Display CIB objects",
             &[Object],
         ),
-        definition(
-            "tag",
-            Keyword::Tag,
-            "ID RSC [RSC...]",
-            "Define resource tags",
-            &[Nothing, Resource],
-        ),
+        definition("tag", Keyword::Tag, "ID RSC [RSC...]", "Define resource tags", &[Nothing, Resource]),
         command(
             "upgrade",
             Action::Configure(ConfigureCmd::Upgrade),
@@ -311,20 +195,8 @@ pub(super) const CONFIGURE: Level = Level {
             "Upgrade the CIB to the newest schema that all nodes support",
             &[Words(&["force"])],
         ),
-        command(
-            "validate-all",
-            Action::Configure(ConfigureCmd::ValidateAll),
-            "RSC",
-            "Validate a resource's parameters with its agent",
-            &[Resource],
-        ),
-        command(
-            "verify",
-            Action::Configure(ConfigureCmd::Verify),
-            "",
-            "Verify the CIB with crm_verify",
-            &[],
-        ),
+        command("validate-all", Action::Configure(ConfigureCmd::ValidateAll), "RSC", "Validate a resource's parameters with its agent", &[Resource]),
+        command("verify", Action::Configure(ConfigureCmd::Verify), "", "Verify the CIB with crm_verify", &[]),
         definition("xml", Keyword::Xml, "ELEMENT", "Define an object in raw XML", &[Nothing]),
     ],
     levels: &["assist", "cib", "cibstatus", "history", "ra", "resource", "template"],

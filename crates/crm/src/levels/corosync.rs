@@ -4,6 +4,7 @@ use super::Completion::{Node, Nothing, Words};
 use super::{Command, Level, command};
 use crate::commands::{Action, CorosyncCmd};
 
+#[rustfmt::skip]
 pub(super) const COROSYNC: Level = Level {
     name: "corosync",
     help: "Corosync management\n\nShows corosync's status and edits /etc/corosync/corosync.conf on this node. Invalid changes\nare rejected. Use push to copy the file to the other nodes, then reload to apply it.",
@@ -18,73 +19,16 @@ pub(super) const COROSYNC: Level = Level {
                 &[Nothing],
             )
         },
-        Command {
-            deprecated: &["del_node"],
-            ..command(
-                "del-node",
-                Action::Corosync(CorosyncCmd::DelNode),
-                "ADDRESS|NAME",
-                "Remove a corosync node",
-                &[Node],
-            )
-        },
-        command(
-            "diff",
-            Action::Corosync(CorosyncCmd::Diff),
-            "[--checksum] [NODE...]",
-            "Diffs the corosync configuration",
-            &[Node],
-        ),
-        command(
-            "edit",
-            Action::Corosync(CorosyncCmd::Edit),
-            "",
-            "Edit the corosync configuration",
-            &[],
-        ),
-        command(
-            "get",
-            Action::Corosync(CorosyncCmd::Get),
-            "PATH",
-            "Get a corosync configuration value, such as totem.token",
-            &[Nothing],
-        ),
+        Command { deprecated: &["del_node"],..command("del-node", Action::Corosync(CorosyncCmd::DelNode), "ADDRESS|NAME", "Remove a corosync node", &[Node]) },
+        command("diff", Action::Corosync(CorosyncCmd::Diff), "[--checksum] [NODE...]", "Diffs the corosync configuration", &[Node]),
+        command("edit", Action::Corosync(CorosyncCmd::Edit), "", "Edit the corosync configuration", &[]),
+        command("get", Action::Corosync(CorosyncCmd::Get), "PATH", "Get a corosync configuration value, such as totem.token", &[Nothing]),
         command("log", Action::Corosync(CorosyncCmd::Log), "", "Show the corosync log file", &[]),
-        command(
-            "pull",
-            Action::Corosync(CorosyncCmd::Pull),
-            "NODE",
-            "Pulls the corosync configuration",
-            &[Node],
-        ),
-        command(
-            "push",
-            Action::Corosync(CorosyncCmd::Push),
-            "[NODE...]",
-            "Push the corosync configuration",
-            &[Node],
-        ),
-        command(
-            "reload",
-            Action::Corosync(CorosyncCmd::Reload),
-            "",
-            "Reload the corosync configuration",
-            &[],
-        ),
-        command(
-            "set",
-            Action::Corosync(CorosyncCmd::Set),
-            "PATH VALUE",
-            "Set a corosync configuration value, such as totem.token",
-            &[Nothing],
-        ),
-        command(
-            "show",
-            Action::Corosync(CorosyncCmd::Show),
-            "",
-            "Display the corosync configuration",
-            &[],
-        ),
+        command("pull", Action::Corosync(CorosyncCmd::Pull), "NODE", "Pulls the corosync configuration", &[Node]),
+        command("push", Action::Corosync(CorosyncCmd::Push), "[NODE...]", "Push the corosync configuration", &[Node]),
+        command("reload", Action::Corosync(CorosyncCmd::Reload), "", "Reload the corosync configuration", &[]),
+        command("set", Action::Corosync(CorosyncCmd::Set), "PATH VALUE", "Set a corosync configuration value, such as totem.token", &[Nothing]),
+        command("show", Action::Corosync(CorosyncCmd::Show), "", "Display the corosync configuration", &[]),
         command(
             "status",
             Action::Corosync(CorosyncCmd::Status),

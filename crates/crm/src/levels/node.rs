@@ -4,6 +4,7 @@ use super::Completion::{Attribute, Node, Nothing, Words};
 use super::{Command, Level, SETOPS, command};
 use crate::commands::{Action, NodeCmd};
 
+#[rustfmt::skip]
 pub(super) const NODE: Level = Level {
     name: "node",
     help: "Node management\n\nShows nodes and manages their state and attributes.",
@@ -15,54 +16,15 @@ pub(super) const NODE: Level = Level {
             "Manage attributes",
             &[Node, Words(SETOPS), Attribute, Nothing],
         ),
-        command(
-            "clearstate",
-            Action::Node(NodeCmd::Clearstate),
-            "[NODE]",
-            "Clean up an online node, or confirm that an offline node is powered off",
-            &[Node],
-        ),
-        command(
-            "delete",
-            Action::Node(NodeCmd::Delete),
-            "NODE",
-            "Remove a node that has left the cluster permanently",
-            &[Node],
-        ),
+        command("clearstate", Action::Node(NodeCmd::Clearstate), "[NODE]", "Clean up an online node, or confirm that an offline node is powered off", &[Node]),
+        command("delete", Action::Node(NodeCmd::Delete), "NODE", "Remove a node that has left the cluster permanently", &[Node]),
         command("fence", Action::Node(NodeCmd::Fence), "NODE", "Fence (reboot) a node", &[Node]),
-        command(
-            "maintenance",
-            Action::Node(NodeCmd::Maintenance),
-            "[NODE]",
-            "Put node into maintenance mode",
-            &[Node],
-        ),
+        command("maintenance", Action::Node(NodeCmd::Maintenance), "[NODE]", "Put node into maintenance mode", &[Node]),
         command("online", Action::Node(NodeCmd::Online), "[NODE]", "Set node online", &[Node]),
-        command(
-            "ready",
-            Action::Node(NodeCmd::Ready),
-            "[NODE]",
-            "Put node into ready mode",
-            &[Node],
-        ),
-        command(
-            "server",
-            Action::Node(NodeCmd::Server),
-            "[NODE...]",
-            "Show the host names of nodes",
-            &[Node],
-        ),
-        Command {
-            aliases: &["list", "status"],
-            ..command("show", Action::Node(NodeCmd::Show), "[NODE]", "Show node", &[Node])
-        },
-        command(
-            "standby",
-            Action::Node(NodeCmd::Standby),
-            "[NODE] [LIFETIME]",
-            "Put node into standby",
-            &[Node, Words(&["reboot", "forever"])],
-        ),
+        command("ready", Action::Node(NodeCmd::Ready), "[NODE]", "Put node into ready mode", &[Node]),
+        command("server", Action::Node(NodeCmd::Server), "[NODE...]", "Show the host names of nodes", &[Node]),
+        Command { aliases: &["list", "status"],..command("show", Action::Node(NodeCmd::Show), "[NODE]", "Show node", &[Node]) },
+        command("standby", Action::Node(NodeCmd::Standby), "[NODE] [LIFETIME]", "Put node into standby", &[Node, Words(&["reboot", "forever"])]),
         command(
             "status-attr",
             Action::Node(NodeCmd::StatusAttr),

@@ -6,24 +6,13 @@ use crate::commands::{Action, ResourceCmd};
 
 const ONOFF: &[&str] = &["on", "off"];
 
+#[rustfmt::skip]
 pub(super) const RESOURCE: Level = Level {
     name: "resource",
     help: "Resource management\n\nStarts, stops and moves resources, and clears their failures.",
     commands: &[
-        command(
-            "ban",
-            Action::Resource(ResourceCmd::Ban),
-            "RSC [NODE] [LIFETIME] [force]",
-            "Ban a resource from a node",
-            &[Resource, Node],
-        ),
-        command(
-            "cleanup",
-            Action::Resource(ResourceCmd::Cleanup),
-            "[RSC] [NODE] [force]",
-            "Cleanup resource status",
-            &[Resource, Node],
-        ),
+        command("ban", Action::Resource(ResourceCmd::Ban), "RSC [NODE] [LIFETIME] [force]", "Ban a resource from a node", &[Resource, Node]),
+        command("cleanup", Action::Resource(ResourceCmd::Cleanup), "[RSC] [NODE] [force]", "Cleanup resource status", &[Resource, Node]),
         Command {
             aliases: &[],
             deprecated: &["unmove", "unmigrate", "unban"],
@@ -35,20 +24,8 @@ pub(super) const RESOURCE: Level = Level {
                 &[Resource, Node],
             )
         },
-        command(
-            "constraints",
-            Action::Resource(ResourceCmd::Constraints),
-            "RSC",
-            "Show constraints affecting a resource",
-            &[Resource],
-        ),
-        command(
-            "demote",
-            Action::Resource(ResourceCmd::Demote),
-            "RSC [RSC...]",
-            "Demote a promotable resource",
-            &[Resource],
-        ),
+        command("constraints", Action::Resource(ResourceCmd::Constraints), "RSC", "Show constraints affecting a resource", &[Resource]),
+        command("demote", Action::Resource(ResourceCmd::Demote), "RSC [RSC...]", "Demote a promotable resource", &[Resource]),
         command(
             "failcount",
             Action::Resource(ResourceCmd::Failcount),
@@ -56,13 +33,7 @@ pub(super) const RESOURCE: Level = Level {
             "Manage failcounts",
             &[Resource, Words(SETOPS), Node],
         ),
-        command(
-            "locate",
-            Action::Resource(ResourceCmd::Locate),
-            "[RSC...]",
-            "Show the location of resources",
-            &[Resource],
-        ),
+        command("locate", Action::Resource(ResourceCmd::Locate), "[RSC...]", "Show the location of resources", &[Resource]),
         command(
             "maintenance",
             Action::Resource(ResourceCmd::Maintenance),
@@ -70,13 +41,7 @@ pub(super) const RESOURCE: Level = Level {
             "Enable/disable per-resource maintenance mode",
             &[Resource, Words(ONOFF)],
         ),
-        command(
-            "manage",
-            Action::Resource(ResourceCmd::Manage),
-            "RSC [RSC...]",
-            "Put a resource into managed mode",
-            &[Resource],
-        ),
+        command("manage", Action::Resource(ResourceCmd::Manage), "RSC [RSC...]", "Put a resource into managed mode", &[Resource]),
         command(
             "meta",
             Action::Resource(ResourceCmd::Meta),
@@ -94,13 +59,7 @@ pub(super) const RESOURCE: Level = Level {
                 &[Resource, Node],
             )
         },
-        command(
-            "operations",
-            Action::Resource(ResourceCmd::Operations),
-            "[RSC] [NODE]",
-            "Show active resource operations",
-            &[Resource, Node],
-        ),
+        command("operations", Action::Resource(ResourceCmd::Operations), "[RSC] [NODE]", "Show active resource operations", &[Resource, Node]),
         command(
             "param",
             Action::Resource(ResourceCmd::Param),
@@ -108,13 +67,7 @@ pub(super) const RESOURCE: Level = Level {
             "Manage a parameter of a resource",
             &[Resource, Words(SETOPS), Pair, Nothing],
         ),
-        command(
-            "promote",
-            Action::Resource(ResourceCmd::Promote),
-            "RSC [RSC...]",
-            "Promote a promotable resource",
-            &[Resource],
-        ),
+        command("promote", Action::Resource(ResourceCmd::Promote), "RSC [RSC...]", "Promote a promotable resource", &[Resource]),
         Command {
             deprecated: &["reprobe"],
             ..command(
@@ -125,20 +78,8 @@ pub(super) const RESOURCE: Level = Level {
                 &[Resource, Node],
             )
         },
-        command(
-            "restart",
-            Action::Resource(ResourceCmd::Restart),
-            "RSC [RSC...]",
-            "Restart resources",
-            &[Resource],
-        ),
-        command(
-            "scores",
-            Action::Resource(ResourceCmd::Scores),
-            "",
-            "Display resource scores",
-            &[],
-        ),
+        command("restart", Action::Resource(ResourceCmd::Restart), "RSC [RSC...]", "Restart resources", &[Resource]),
+        command("scores", Action::Resource(ResourceCmd::Scores), "", "Display resource scores", &[]),
         command(
             "secret",
             Action::Resource(ResourceCmd::Secret),
@@ -146,30 +87,9 @@ pub(super) const RESOURCE: Level = Level {
             "Manage a parameter that is kept out of the CIB",
             &[Resource, Words(&["set", "stash", "unstash", "delete", "show", "check"])],
         ),
-        command(
-            "start",
-            Action::Resource(ResourceCmd::Start),
-            "RSC [RSC...]",
-            "Start resources",
-            &[Resource],
-        ),
-        Command {
-            aliases: &["show", "list"],
-            ..command(
-                "status",
-                Action::Resource(ResourceCmd::Status),
-                "[RSC...]",
-                "Show status of resources",
-                &[Resource],
-            )
-        },
-        command(
-            "stop",
-            Action::Resource(ResourceCmd::Stop),
-            "RSC [RSC...]",
-            "Stop resources",
-            &[Resource],
-        ),
+        command("start", Action::Resource(ResourceCmd::Start), "RSC [RSC...]", "Start resources", &[Resource]),
+        Command { aliases: &["show", "list"],..command("status", Action::Resource(ResourceCmd::Status), "[RSC...]", "Show status of resources", &[Resource]) },
+        command("stop", Action::Resource(ResourceCmd::Stop), "RSC [RSC...]", "Stop resources", &[Resource]),
         command(
             "trace",
             Action::Resource(ResourceCmd::Trace),
@@ -177,13 +97,7 @@ pub(super) const RESOURCE: Level = Level {
             "Enable tracing of the resource agent",
             &[Resource, Words(&["start", "stop", "monitor", "promote", "demote"])],
         ),
-        command(
-            "unmanage",
-            Action::Resource(ResourceCmd::Unmanage),
-            "RSC [RSC...]",
-            "Put a resource into unmanaged mode",
-            &[Resource],
-        ),
+        command("unmanage", Action::Resource(ResourceCmd::Unmanage), "RSC [RSC...]", "Put a resource into unmanaged mode", &[Resource]),
         command(
             "untrace",
             Action::Resource(ResourceCmd::Untrace),
