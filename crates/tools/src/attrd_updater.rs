@@ -14,6 +14,7 @@ use xml::Element;
 
 use crate::output::{self, Fail, Out};
 
+#[rustfmt::skip]
 pub(crate) const TABLE: Table = Table {
     tool: "attrd_updater",
     summary: "query and update Pacemaker node attributes",
@@ -25,67 +26,20 @@ pub(crate) const TABLE: Table = Table {
     ],
     options: &[
         value("name", 'n', "NAME", "required", "The attribute's name"),
-        value(
-            "pattern",
-            'P',
-            "PATTERN",
-            "required",
-            "Operate on all attributes matching this pattern (with -B, -D, -U, -Y)",
-        ),
-        value(
-            "update",
-            'U',
-            "VALUE",
-            "command",
-            "Update the attribute's value; if it changes it is written to the CIB, too",
-        ),
-        value(
-            "update-both",
-            'B',
-            "VALUE",
-            "command",
-            "Update the attribute's value and its dampening (needs -d)",
-        ),
+        value("pattern", 'P', "PATTERN", "required", "Operate on all attributes matching this pattern (with -B, -D, -U, -Y)"),
+        value("update", 'U', "VALUE", "command", "Update the attribute's value; if it changes it is written to the CIB, too"),
+        value("update-both", 'B', "VALUE", "command", "Update the attribute's value and its dampening (needs -d)"),
         flag("update-delay", 'Y', "command", "Update the attribute's dampening (needs -d)"),
         flag("query", 'Q', "command", "Query the attribute's value"),
         flag("delete", 'D', "command", "Unset the attribute"),
         flag("refresh", 'R', "command", "(Advanced) Write all current values to the CIB"),
-        value(
-            "delay",
-            'd',
-            "SECONDS",
-            "additional",
-            "The time to wait (dampening) for further changes before writing to the CIB",
-        ),
-        value(
-            "set",
-            's',
-            "SET",
-            "additional",
-            "(Advanced) The attribute set in which to place the value",
-        ),
-        value(
-            "node",
-            'N',
-            "NODE",
-            "additional",
-            "Set the attribute for this node (instead of the local one)",
-        ),
+        value("delay", 'd', "SECONDS", "additional", "The time to wait (dampening) for further changes before writing to the CIB"),
+        value("set", 's', "SET", "additional", "(Advanced) The attribute set in which to place the value"),
+        value("node", 'N', "NODE", "additional", "Set the attribute for this node (instead of the local one)"),
         flag("all", 'A', "additional", "Show values of the attribute for all nodes (query only)"),
         value("lifetime", 'l', "SECTION", "additional", "Ignored"),
-        flag(
-            "private",
-            'p',
-            "additional",
-            "If this creates the attribute: never write it to the CIB",
-        ),
-        value(
-            "wait",
-            'W',
-            "UNTIL",
-            "additional",
-            "Wait until the change takes effect: no (default), local, cluster",
-        ),
+        flag("private", 'p', "additional", "If this creates the attribute: never write it to the CIB"),
+        value("wait", 'W', "UNTIL", "additional", "Wait until the change takes effect: no (default), local, cluster"),
         flag("utilization", 'z', "additional", "The attribute is a utilization attribute"),
         flag("quiet", 'q', "", "Ignored"),
         old("attr-value", 'v', "update", Arg::Yes("")),

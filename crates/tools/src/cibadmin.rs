@@ -29,6 +29,7 @@ const SCOPES: &[&str] = &[
     "status",
 ];
 
+#[rustfmt::skip]
 pub(crate) const TABLE: Table = Table {
     tool: "cibadmin",
     summary: "query and edit the Pacemaker configuration",
@@ -40,12 +41,7 @@ pub(crate) const TABLE: Table = Table {
         flag("erase", 'E', "commands", "Erase the contents of the whole CIB"),
         flag("bump", 'B', "commands", "Increase the CIB's epoch value by 1"),
         flag("create", 'C', "commands", "Create an object in the CIB (fails if it exists already)"),
-        flag(
-            "modify",
-            'M',
-            "commands",
-            "Find an object in the CIB and update it (fails if it is missing unless -c is given)",
-        ),
+        flag("modify", 'M', "commands", "Find an object in the CIB and update it (fails if it is missing unless -c is given)"),
         flag("patch", 'P', "commands", "Apply an XML diff (see crm_diff(8))"),
         flag("replace", 'R', "commands", "Replace an object in the CIB with all its children"),
         flag(
@@ -54,20 +50,10 @@ pub(crate) const TABLE: Table = Table {
             "commands",
             "Delete the first object whose name and given attributes all match, for example <op id=\"rsc1_op1\" name=\"monitor\"/>",
         ),
-        flag(
-            "delete-all",
-            'd',
-            "commands",
-            "With --xpath: delete all matching objects instead of just the first",
-        ),
+        flag("delete-all", 'd', "commands", "With --xpath: delete all matching objects instead of just the first"),
         maybe("empty", 'a', "SCHEMA", "commands", "Print an empty CIB"),
         flag("md5-sum", '5', "commands", "Calculate the digest of XML as it is stored on disk"),
-        flag(
-            "md5-sum-versioned",
-            '6',
-            "commands",
-            "Calculate the digest of XML as it is used on the wire",
-        ),
+        flag("md5-sum-versioned", '6', "commands", "Calculate the digest of XML as it is used on the wire"),
         maybe(
             "show-access",
             'S',
@@ -79,20 +65,8 @@ pub(crate) const TABLE: Table = Table {
         value("xml-file", 'x', "FILE", "data", "Take XML from this file"),
         flag("xml-pipe", 'p', "data", "Take XML from stdin"),
         flag("force", 'f', "additional", "Force the action to be performed"),
-        value(
-            "timeout",
-            't',
-            "SECONDS",
-            "additional",
-            "Time to wait before declaring the operation failed",
-        ),
-        value(
-            "user",
-            'U',
-            "USER",
-            "additional",
-            "Run the command with permissions of this user (root and hacluster only)",
-        ),
+        value("timeout", 't', "SECONDS", "additional", "Time to wait before declaring the operation failed"),
+        value("user", 'U', "USER", "additional", "Run the command with permissions of this user (root and hacluster only)"),
         flag("sync-call", 's', "additional", "Wait for the call to complete before returning"),
         flag("local", 'l', "additional", "Command takes effect locally (queries only)"),
         value(
@@ -104,24 +78,9 @@ pub(crate) const TABLE: Table = Table {
         ),
         value("xpath", 'A', "XPATH", "additional", "An XPath to use instead of --scope"),
         flag("node-path", 'e', "additional", "With --xpath: print the paths of the matches"),
-        flag(
-            "allow-create",
-            'c',
-            "additional",
-            "(Advanced) Allow the target of --modify to be created",
-        ),
-        flag(
-            "no-children",
-            'n',
-            "additional",
-            "(Advanced) When querying an object, leave its children out",
-        ),
-        flag(
-            "score",
-            ' ',
-            "additional",
-            "Treat NAME++ and NAME+=N in attribute values as arithmetic on the old value",
-        ),
+        flag("allow-create", 'c', "additional", "(Advanced) Allow the target of --modify to be created"),
+        flag("no-children", 'n', "additional", "(Advanced) When querying an object, leave its children out"),
+        flag("score", ' ', "additional", "Treat NAME++ and NAME+=N in attribute values as arithmetic on the old value"),
         value("node", 'N', "NODE", "additional", "(Advanced) Send the command to this host"),
         old("force-quorum", ' ', "force", Arg::No),
         old("extended-version", '!', "version", Arg::No),

@@ -8,6 +8,7 @@ use xml::Element;
 
 use crate::output::{self, Fail, Out, text_element};
 
+#[rustfmt::skip]
 pub(crate) const TABLE: Table = Table {
     tool: "crm_diff",
     summary: "compare two Pacemaker configurations (in XML format) to produce a custom diff-like output, or apply such an output as a patch",
@@ -20,27 +21,10 @@ pub(crate) const TABLE: Table = Table {
     options: &[
         value("original", 'o', "FILE", "xml", "XML is contained in this file (- for stdin)"),
         value("original-string", 'O', "STRING", "xml", "XML is contained in this string"),
-        value(
-            "new",
-            'n',
-            "FILE",
-            "operation",
-            "Compare the original XML to the contents of this file",
-        ),
+        value("new", 'n', "FILE", "operation", "Compare the original XML to the contents of this file"),
         value("new-string", 'N', "STRING", "operation", "Compare the original XML to this string"),
-        value(
-            "patch",
-            'p',
-            "FILE",
-            "operation",
-            "Patch the original XML with the contents of this file",
-        ),
-        flag(
-            "cib",
-            'c',
-            "additional",
-            "Compare/patch the inputs as a CIB (includes versions details)",
-        ),
+        value("patch", 'p', "FILE", "operation", "Patch the original XML with the contents of this file"),
+        flag("cib", 'c', "additional", "Compare/patch the inputs as a CIB (includes versions details)"),
         flag("stdin", 's', "additional", "Read the inputs from stdin"),
         flag("no-version", 'u', "additional", "Generate the difference without versions details"),
     ],

@@ -10,6 +10,7 @@ use xml::Element;
 use crate::output::{self, Fail, Out};
 use crate::xml_input;
 
+#[rustfmt::skip]
 pub(crate) const TABLE: Table = Table {
     tool: "crm_rule",
     summary: "evaluate rules from the Pacemaker configuration",
@@ -17,27 +18,9 @@ pub(crate) const TABLE: Table = Table {
     groups: &[("modes", "Modes (mutually exclusive):"), ("additional", "Additional Options:")],
     options: &[
         flag("check", 'c', "modes", "Check whether a rule is in effect"),
-        value(
-            "date",
-            'd',
-            "DATETIME",
-            "additional",
-            "Whether the rule is in effect on this date and/or time",
-        ),
-        value(
-            "rule",
-            'r',
-            "RULE",
-            "additional",
-            "The ID of the rule to check (may be specified multiple times)",
-        ),
-        value(
-            "xml-text",
-            'X',
-            "XML",
-            "additional",
-            "Use this XML instead of the cluster's (- for stdin)",
-        ),
+        value("date", 'd', "DATETIME", "additional", "Whether the rule is in effect on this date and/or time"),
+        value("rule", 'r', "RULE", "additional", "The ID of the rule to check (may be specified multiple times)"),
+        value("xml-text", 'X', "XML", "additional", "Use this XML instead of the cluster's (- for stdin)"),
         old("xml_text", ' ', "xml-text", Arg::Yes("")),
     ],
     formats: &["text", "xml"],

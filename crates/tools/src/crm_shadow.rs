@@ -12,6 +12,7 @@ use xml::Element;
 use crate::output::{self, Fail, Out, text_element};
 use crate::patch_text;
 
+#[rustfmt::skip]
 pub(crate) const TABLE: Table = Table {
     tool: "crm_shadow",
     summary: "perform Pacemaker configuration changes in a sandbox",
@@ -26,57 +27,17 @@ pub(crate) const TABLE: Table = Table {
         flag("display", 'p', "queries", "Display the contents of the active shadow copy"),
         flag("diff", 'd', "queries", "Display the changes in the active shadow copy"),
         flag("file", 'F', "queries", "Display the location of the active shadow copy file"),
-        value(
-            "create",
-            'c',
-            "NAME",
-            "commands",
-            "Create a shadow copy of the active cluster configuration",
-        ),
-        maybe(
-            "create-empty",
-            'e',
-            "NAME",
-            "commands",
-            "Create a shadow copy with an empty configuration",
-        ),
-        value(
-            "commit",
-            'C',
-            "NAME",
-            "commands",
-            "Upload the contents of a shadow copy to the cluster",
-        ),
+        value("create", 'c', "NAME", "commands", "Create a shadow copy of the active cluster configuration"),
+        maybe("create-empty", 'e', "NAME", "commands", "Create a shadow copy with an empty configuration"),
+        value("commit", 'C', "NAME", "commands", "Upload the contents of a shadow copy to the cluster"),
         value("delete", 'D', "NAME", "commands", "Delete a shadow copy"),
-        flag(
-            "edit",
-            'E',
-            "commands",
-            "Edit the contents of the active shadow copy with your $EDITOR",
-        ),
-        value(
-            "reset",
-            'r',
-            "NAME",
-            "commands",
-            "Recreate a shadow copy from the active cluster configuration",
-        ),
+        flag("edit", 'E', "commands", "Edit the contents of the active shadow copy with your $EDITOR"),
+        value("reset", 'r', "NAME", "commands", "Recreate a shadow copy from the active cluster configuration"),
         value("switch", 's', "NAME", "commands", "(Advanced) Switch to a shadow copy"),
         flag("force", 'f', "additional", "(Advanced) Force the action to be performed"),
         flag("batch", 'b', "additional", "(Advanced) Don't spawn a new shell"),
-        flag(
-            "all",
-            'a',
-            "additional",
-            "(Advanced) Upload the entire CIB, including status, with --commit",
-        ),
-        value(
-            "validate-with",
-            'v',
-            "SCHEMA",
-            "additional",
-            "(Advanced) Create an older configuration version",
-        ),
+        flag("all", 'a', "additional", "(Advanced) Upload the entire CIB, including status, with --commit"),
+        value("validate-with", 'v', "SCHEMA", "additional", "(Advanced) Create an older configuration version"),
     ],
     formats: &["text", "xml"],
     notes: "",

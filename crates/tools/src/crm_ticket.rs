@@ -11,6 +11,7 @@ use xml::Element;
 
 use crate::output::{self, Fail, Out};
 
+#[rustfmt::skip]
 pub(crate) const TABLE: Table = Table {
     tool: "crm_ticket",
     summary: "perform tasks related to Pacemaker tickets",
@@ -26,12 +27,7 @@ pub(crate) const TABLE: Table = Table {
         flag("details", 'L', "queries", "Display the details of ticket(s)"),
         flag("raw", 'w', "queries", "Display the IDs of ticket(s)"),
         flag("query-xml", 'q', "queries", "Query the XML of ticket(s)"),
-        flag(
-            "constraints",
-            'c',
-            "queries",
-            "Display the rsc_ticket constraints that apply to ticket(s)",
-        ),
+        flag("constraints", 'c', "queries", "Display the rsc_ticket constraints that apply to ticket(s)"),
         flag("grant", 'g', "commands", "Grant a ticket to this cluster site"),
         flag("revoke", 'r', "commands", "Revoke a ticket from this cluster site"),
         flag("standby", 's', "commands", "Tell this cluster site this ticket is standby"),
@@ -41,29 +37,11 @@ pub(crate) const TABLE: Table = Table {
         value("delete-attr", 'D', "ATTR", "advanced", "Delete the named attribute for a ticket"),
         flag("cleanup", 'C', "advanced", "Delete all state of a ticket at this cluster site"),
         value("attr-value", 'v', "VALUE", "additional", "Attribute value to use with -S"),
-        value(
-            "default",
-            'd',
-            "VALUE",
-            "additional",
-            "(Advanced) Default attribute value to display if none is found (for use with -G)",
-        ),
+        value("default", 'd', "VALUE", "additional", "(Advanced) Default attribute value to display if none is found (for use with -G)"),
         flag("force", 'f', "additional", "(Advanced) Force the action to be performed"),
         value("ticket", 't', "ID", "additional", "Ticket ID"),
-        value(
-            "set-name",
-            'n',
-            "ID",
-            "additional",
-            "(Advanced) ID of the instance_attributes object to change",
-        ),
-        value(
-            "nvpair",
-            'i',
-            "ID",
-            "additional",
-            "(Advanced) ID of the nvpair object to change/delete",
-        ),
+        value("set-name", 'n', "ID", "additional", "(Advanced) ID of the instance_attributes object to change"),
+        value("nvpair", 'i', "ID", "additional", "(Advanced) ID of the nvpair object to change/delete"),
         old("quiet-", 'Q', "quiet", Arg::No),
     ],
     formats: &["text", "xml"],

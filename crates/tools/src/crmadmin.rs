@@ -14,6 +14,7 @@ use xml::Element;
 
 use crate::output::{self, Fail, Out};
 
+#[rustfmt::skip]
 pub(crate) const TABLE: Table = Table {
     tool: "crmadmin",
     summary: "query and manage the Pacemaker controller",
@@ -21,45 +22,12 @@ pub(crate) const TABLE: Table = Table {
     groups: &[("command", "Commands:"), ("additional", "Additional Options:")],
     options: &[
         value("status", 'S', "NODE", "command", "Display the state of this node's controller"),
-        flag(
-            "pacemakerd",
-            'P',
-            "command",
-            "Display the state of the local pacemakerd and its daemons",
-        ),
-        flag(
-            "dc_lookup",
-            'D',
-            "command",
-            "Display the name of the node that co-ordinates the cluster",
-        ),
-        maybe(
-            "nodes",
-            'N',
-            "TYPE",
-            "command",
-            "Display all nodes, or those of these types (comma separated): all, cluster, guest, remote",
-        ),
-        value(
-            "timeout",
-            't',
-            "TIMESPEC",
-            "additional",
-            "Time to wait before declaring the operation failed",
-        ),
-        flag(
-            "bash-export",
-            'B',
-            "additional",
-            "Display nodes as shell commands 'export NAME=ID' (with -N)",
-        ),
-        value(
-            "ipc-name",
-            'i',
-            "NAME",
-            "additional",
-            "Name to use for ipc instead of 'crmadmin' (with -P)",
-        ),
+        flag("pacemakerd", 'P', "command", "Display the state of the local pacemakerd and its daemons"),
+        flag("dc_lookup", 'D', "command", "Display the name of the node that co-ordinates the cluster"),
+        maybe("nodes", 'N', "TYPE", "command", "Display all nodes, or those of these types (comma separated): all, cluster, guest, remote"),
+        value("timeout", 't', "TIMESPEC", "additional", "Time to wait before declaring the operation failed"),
+        flag("bash-export", 'B', "additional", "Display nodes as shell commands 'export NAME=ID' (with -N)"),
+        value("ipc-name", 'i', "NAME", "additional", "Name to use for ipc instead of 'crmadmin' (with -P)"),
         flag("quiet", 'q', "", "Display only the essential query information"),
         old("crmd_shutdown", 'K', "shutdown", Arg::Yes("")),
         old("debug_inc", ' ', "verbose", Arg::Yes("")),

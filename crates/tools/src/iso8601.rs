@@ -7,6 +7,7 @@ use xml::Element;
 use crate::output::{self, Fail, Out, text_element};
 use base::options::{Parsed, Table, flag, value};
 
+#[rustfmt::skip]
 pub(crate) const TABLE: Table = Table {
     tool: "iso8601",
     summary: "display and parse ISO 8601 dates and times",
@@ -18,40 +19,12 @@ pub(crate) const TABLE: Table = Table {
     ],
     options: &[
         flag("now", 'n', "commands", "Display the current date/time"),
-        value(
-            "date",
-            'd',
-            "DATE",
-            "commands",
-            "Parse an ISO 8601 date/time (for example, '2019-09-24 00:30:00 +01:00' or '2019-040')",
-        ),
-        value(
-            "period",
-            'p',
-            "PERIOD",
-            "commands",
-            "Parse an ISO 8601 period (interval) with start time (for example, '2005-040/2005-043')",
-        ),
-        value(
-            "duration",
-            'D',
-            "DURATION",
-            "commands",
-            "Parse an ISO 8601 duration (for example, 'P1M')",
-        ),
+        value("date", 'd', "DATE", "commands", "Parse an ISO 8601 date/time (for example, '2019-09-24 00:30:00 +01:00' or '2019-040')"),
+        value("period", 'p', "PERIOD", "commands", "Parse an ISO 8601 period (interval) with start time (for example, '2005-040/2005-043')"),
+        value("duration", 'D', "DURATION", "commands", "Parse an ISO 8601 duration (for example, 'P1M')"),
         value("expected", 'E', "DATE", "commands", "Exit with an error if the result is not this"),
-        flag(
-            "seconds",
-            's',
-            "modifiers",
-            "Show result as a seconds since 0000-001 00:00:00 (in UTC)",
-        ),
-        flag(
-            "epoch",
-            'S',
-            "modifiers",
-            "Show result as a seconds since EPOCH (1970-001 00:00:00) (in UTC)",
-        ),
+        flag("seconds", 's', "modifiers", "Show result as a seconds since 0000-001 00:00:00 (in UTC)"),
+        flag("epoch", 'S', "modifiers", "Show result as a seconds since EPOCH (1970-001 00:00:00) (in UTC)"),
         flag("local", 'L', "modifiers", "Show result as a 'local' date/time"),
         flag("ordinal", 'O', "modifiers", "Show result as an 'ordinal' date/time"),
         flag("week", 'W', "modifiers", "Show result as an 'calendar week' date/time"),

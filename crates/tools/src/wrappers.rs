@@ -32,6 +32,7 @@ pub(crate) const STANDBY: Table = Table {
     notes: "",
 };
 
+#[rustfmt::skip]
 pub(crate) const FAILCOUNT: Table = Table {
     tool: "crm_failcount",
     summary: "query or delete resource fail counts",
@@ -41,21 +42,9 @@ pub(crate) const FAILCOUNT: Table = Table {
         flag("query", 'G', "", "Query the current value of the resource's fail count"),
         flag("delete", 'D', "", "Delete the resource's recorded failures"),
         value("resource", 'r', "VALUE", "", "Name of the resource to use (required)"),
-        value(
-            "operation",
-            'n',
-            "VALUE",
-            "",
-            "Name of the operation to use (instead of all operations)",
-        ),
+        value("operation", 'n', "VALUE", "", "Name of the operation to use (instead of all operations)"),
         value("interval", 'I', "VALUE", "", "If an operation is specified, its interval"),
-        value(
-            "node",
-            'N',
-            "VALUE",
-            "",
-            "Use the fail count on this node (instead of the local node)",
-        ),
+        value("node", 'N', "VALUE", "", "Use the fail count on this node (instead of the local node)"),
         flag("quiet", 'q', "", "Print only the value (if querying)"),
         old("resource-id", ' ', "resource", Arg::Yes("")),
         old("uname", 'U', "node", Arg::Yes("")),
@@ -68,6 +57,7 @@ pub(crate) const FAILCOUNT: Table = Table {
     notes: "",
 };
 
+#[rustfmt::skip]
 pub(crate) const MASTER: Table = Table {
     tool: "crm_master",
     summary: "query, update, or delete a resource's promotion score (deprecated: use crm_attribute --promotion)",
@@ -77,20 +67,8 @@ pub(crate) const MASTER: Table = Table {
         flag("query", 'G', "", "Query the current value of the promotion score"),
         value("update", 'v', "VALUE", "", "Update the value of the promotion score"),
         flag("delete", 'D', "", "Delete the promotion score"),
-        value(
-            "node",
-            'N',
-            "NODE",
-            "",
-            "Use the promotion score on this node (instead of the current one)",
-        ),
-        value(
-            "lifetime",
-            'l',
-            "VALUE",
-            "",
-            "Until when the setting takes effect: reboot (default), forever",
-        ),
+        value("node", 'N', "NODE", "", "Use the promotion score on this node (instead of the current one)"),
+        value("lifetime", 'l', "VALUE", "", "Until when the setting takes effect: reboot (default), forever"),
         value("id", 'i', "VALUE", "", "(Advanced) XML ID used to identify the attribute"),
         value("resource", 'r', "VALUE", "", "The resource (default: OCF_RESOURCE_INSTANCE)"),
         flag("quiet", 'q', "", "Print only the value (if querying)"),

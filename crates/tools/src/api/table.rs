@@ -48,6 +48,7 @@ pub(super) const TOOLS: &[(&str, &str)] = &[
     ("stonith_admin", "(list|validate|metadata.fence|last-fenced)*"),
 ];
 
+#[rustfmt::skip]
 pub(super) const ROWS: &[Row] = &[
     // The end of every result document.
     ("status", "code:n message", "errors?"),
@@ -109,16 +110,8 @@ pub(super) const ROWS: &[Row] = &[
     ("attribute", "name value expected?", ""),
     ("node_history", "", "node.history*"),
     ("node.history", "name", "resource_history*"),
-    (
-        "resource_history",
-        "id orphan:b removed:b migration-threshold:s fail-count? last-failure?",
-        "operation_history*",
-    ),
-    (
-        "operation_history",
-        "call:i task rc:i rc_text interval:ms? last-rc-change? exec-time:ms? queue-time:ms?",
-        "",
-    ),
+    ("resource_history", "id orphan:b removed:b migration-threshold:s fail-count? last-failure?", "operation_history*"),
+    ("operation_history", "call:i task rc:i rc_text interval:ms? last-rc-change? exec-time:ms? queue-time:ms?", ""),
     ("failures", "", "failure*"),
     (
         "failure",
@@ -157,22 +150,14 @@ pub(super) const ROWS: &[Row] = &[
     ("agents", "standard provider?", "agent*"),
     ("agent", "", "#text"),
     ("metadata", "class provider? type", "#text"),
-    (
-        "resource-agent-action",
-        "action class type rsc? provider?",
-        "overrides agent-status command?",
-    ),
+    ("resource-agent-action", "action class type rsc? provider?", "overrides agent-status command?"),
     ("overrides", "", "override*"),
     ("override", "rsc? name value", ""),
     ("agent-status", "code:i message execution_code:i execution_message reason?", ""),
     ("digests", "resource node task interval:ms", "digest*"),
     ("digest", "type=all|nonprivate|nonreloadable hash", "parameters.digest?"),
     ("parameters.digest", "*", ""),
-    (
-        "resource-settings",
-        "",
-        "(primitive.settings|group.settings|clone.settings|bundle.settings)*",
-    ),
+    ("resource-settings", "", "(primitive.settings|group.settings|clone.settings|bundle.settings)*"),
     ("primitive.settings", "id", "(meta_attributes|instance_attributes|utilization.set)*"),
     ("group.settings", "id", "(meta_attributes|instance_attributes|utilization.set)*"),
     ("clone.settings", "id", "(meta_attributes|instance_attributes|utilization.set)*"),
@@ -237,16 +222,8 @@ pub(super) const ROWS: &[Row] = &[
     ("metadata.fence", "agent", "xml"),
     ("last-fenced", "target when", ""),
     // Simulations.
-    (
-        "cluster_status",
-        "",
-        "summary? nodes? resources? node_attributes? node_history? failures? tickets? bans?",
-    ),
-    (
-        "revised_cluster_status",
-        "",
-        "summary? nodes? resources? node_attributes? node_history? failures? tickets? bans?",
-    ),
+    ("cluster_status", "", "summary? nodes? resources? node_attributes? node_history? failures? tickets? bans?"),
+    ("revised_cluster_status", "", "summary? nodes? resources? node_attributes? node_history? failures? tickets? bans?"),
     (
         "modifications",
         "quorum? watchdog?",
