@@ -38,23 +38,10 @@ pub struct ServiceInfo {
 }
 
 /// All services, in the order they are loaded.
+#[rustfmt::skip]
 pub const SERVICES: &[ServiceInfo] = &[
-    ServiceInfo {
-        id: ServiceId::Cmap,
-        name: "corosync_cmap",
-        title: "corosync configuration map access",
-        ipc: Some("cmap"),
-        functions: 1,
-        syncs: true,
-    },
-    ServiceInfo {
-        id: ServiceId::Cfg,
-        name: "corosync_cfg",
-        title: "corosync configuration service",
-        ipc: Some("cfg"),
-        functions: 5,
-        syncs: false,
-    },
+    ServiceInfo { id: ServiceId::Cmap, name: "corosync_cmap", title: "corosync configuration map access", ipc: Some("cmap"), functions: 1, syncs: true },
+    ServiceInfo { id: ServiceId::Cfg, name: "corosync_cfg", title: "corosync configuration service", ipc: Some("cfg"), functions: 5, syncs: false },
     ServiceInfo {
         id: ServiceId::Cpg,
         name: "corosync_cpg",
@@ -63,30 +50,9 @@ pub const SERVICES: &[ServiceInfo] = &[
         functions: 7,
         syncs: true,
     },
-    ServiceInfo {
-        id: ServiceId::Pload,
-        name: "corosync_pload",
-        title: "corosync profile loading service",
-        ipc: None,
-        functions: 2,
-        syncs: false,
-    },
-    ServiceInfo {
-        id: ServiceId::Mon,
-        name: "corosync_mon",
-        title: "corosync resource monitoring service",
-        ipc: None,
-        functions: 0,
-        syncs: false,
-    },
-    ServiceInfo {
-        id: ServiceId::Wd,
-        name: "corosync_wd",
-        title: "corosync watchdog service",
-        ipc: None,
-        functions: 0,
-        syncs: false,
-    },
+    ServiceInfo { id: ServiceId::Pload, name: "corosync_pload", title: "corosync profile loading service", ipc: None, functions: 2, syncs: false },
+    ServiceInfo { id: ServiceId::Mon, name: "corosync_mon", title: "corosync resource monitoring service", ipc: None, functions: 0, syncs: false },
+    ServiceInfo { id: ServiceId::Wd, name: "corosync_wd", title: "corosync watchdog service", ipc: None, functions: 0, syncs: false },
     ServiceInfo {
         id: ServiceId::Votequorum,
         name: "corosync_votequorum",
