@@ -39,6 +39,7 @@ impl Kind {
     }
 }
 
+#[rustfmt::skip]
 const NUMBERS: &[(Kind, &str, &[&str])] = &[
     (
         Kind::U32,
@@ -80,29 +81,10 @@ const NUMBERS: &[(Kind, &str, &[&str])] = &[
     (Kind::U64, "totem", &["config_version"]),
     (Kind::U8, "totem.interface", &["linknumber", "ttl", "knet_link_priority"]),
     (Kind::U16, "totem.interface", &["mcastport"]),
-    (
-        Kind::U32,
-        "totem.interface",
-        &["knet_ping_interval", "knet_ping_timeout", "knet_ping_precision", "knet_pong_count"],
-    ),
+    (Kind::U32, "totem.interface", &["knet_ping_interval", "knet_ping_timeout", "knet_ping_precision", "knet_pong_count"]),
     (Kind::U32, "nodelist.node", &["nodeid", "quorum_votes"]),
-    (
-        Kind::U32,
-        "quorum",
-        &["expected_votes", "votes", "last_man_standing_window", "leaving_timeout"],
-    ),
-    (
-        Kind::U8,
-        "quorum",
-        &[
-            "two_node",
-            "wait_for_all",
-            "last_man_standing",
-            "auto_tie_breaker",
-            "allow_downscale",
-            "expected_votes_tracking",
-        ],
-    ),
+    (Kind::U32, "quorum", &["expected_votes", "votes", "last_man_standing_window", "leaving_timeout"]),
+    (Kind::U8, "quorum", &["two_node", "wait_for_all", "last_man_standing", "auto_tie_breaker", "allow_downscale", "expected_votes_tracking"]),
     (Kind::U32, "quorum.device", &["timeout", "sync_timeout", "votes"]),
     (Kind::U8, "quorum.device", &["master_wins"]),
     (Kind::U32, "resources", &["watchdog_timeout"]),
@@ -118,26 +100,12 @@ pub fn number_kind(section: &str, key: &str) -> Option<Kind> {
         .map(|(kind, _, _)| *kind)
 }
 
+#[rustfmt::skip]
 const WORDS: &[(&str, &str, &[&str], &str)] = &[
     ("totem", "ip_version", &["ipv4", "ipv6", "ipv6-4", "ipv4-6"], "Invalid ip_version type"),
-    (
-        "totem",
-        "crypto_model",
-        &["nss", "openssl"],
-        "Invalid crypto model. Should be nss or openssl",
-    ),
-    (
-        "totem",
-        "crypto_cipher",
-        &["none", "aes256", "aes192", "aes128"],
-        "Invalid cipher type. Should be none, aes256, aes192 or aes128",
-    ),
-    (
-        "totem",
-        "crypto_hash",
-        &["none", "md5", "sha1", "sha256", "sha384", "sha512"],
-        "Invalid hash type. Should be none, md5, sha1, sha256, sha384 or sha512",
-    ),
+    ("totem", "crypto_model", &["nss", "openssl"], "Invalid crypto model. Should be nss or openssl"),
+    ("totem", "crypto_cipher", &["none", "aes256", "aes192", "aes128"], "Invalid cipher type. Should be none, aes256, aes192 or aes128"),
+    ("totem", "crypto_hash", &["none", "md5", "sha1", "sha256", "sha384", "sha512"], "Invalid hash type. Should be none, md5, sha1, sha256, sha384 or sha512"),
     (
         "totem",
         "knet_compression_model",
@@ -154,12 +122,7 @@ const WORDS: &[(&str, &str, &[&str], &str)] = &[
     ("system", "qb_ipc_type", &["native", "shm", "socket"], "Invalid system.qb_ipc_type"),
     ("system", "sched_rr", &["yes", "no"], "Invalid system.sched_rr value"),
     ("system", "move_to_root_cgroup", &["yes", "no", "auto"], "Invalid system.move_to_root_cgroup"),
-    (
-        "system",
-        "allow_knet_handle_fallback",
-        &["yes", "no"],
-        "Invalid system.allow_knet_handle_fallback",
-    ),
+    ("system", "allow_knet_handle_fallback", &["yes", "no"], "Invalid system.allow_knet_handle_fallback"),
 ];
 
 /// The error message if `value` is not among the key's allowed values.
