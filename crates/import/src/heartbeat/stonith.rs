@@ -8,6 +8,7 @@ use crate::model::{Condition, Primitive, Score, pair};
 /// A device type, its argument names, and the equivalent fence agent.
 struct Device(&'static str, &'static [&'static str], Option<&'static str>);
 
+#[rustfmt::skip]
 const DEVICES: &[Device] = &[
     Device("apcmaster", &["ipaddr", "login", "password"], Some("fence_apc")),
     Device("baytech", &["ipaddr", "login", "password"], None),
@@ -19,40 +20,16 @@ const DEVICES: &[Device] = &[
     Device("apcsmart", &["ttydev", "hostlist"], None),
     Device("nw_rpc100s", &["ttydev", "hostlist"], None),
     Device("rps10", &["serial_to_targets"], None),
-    Device(
-        "rcd_serial",
-        &["hostlist", "ttydev", "dtr_rts", "msduration"],
-        Some("fence_rcd_serial"),
-    ),
-    Device(
-        "ipmilan",
-        &["hostname", "ipaddr", "port", "auth", "priv", "login", "password", "reset_method"],
-        Some("fence_ipmilan"),
-    ),
+    Device("rcd_serial", &["hostlist", "ttydev", "dtr_rts", "msduration"], Some("fence_rcd_serial")),
+    Device("ipmilan", &["hostname", "ipaddr", "port", "auth", "priv", "login", "password", "reset_method"], Some("fence_ipmilan")),
     Device("ibmhmc", &["ipaddr"], Some("fence_lpar")),
     Device("bladehpi", &["entity_root"], Some("fence_hpblade")),
-    Device(
-        "external/ipmi",
-        &["hostname", "ipaddr", "userid", "passwd", "interface"],
-        Some("fence_ipmilan"),
-    ),
-    Device(
-        "external/ibmrsa",
-        &["hostname", "ipaddr", "userid", "passwd", "type"],
-        Some("fence_rsa"),
-    ),
-    Device(
-        "external/riloe",
-        &["hostlist", "ilo_hostname", "ilo_user", "ilo_password"],
-        Some("fence_ilo"),
-    ),
+    Device("external/ipmi", &["hostname", "ipaddr", "userid", "passwd", "interface"], Some("fence_ipmilan")),
+    Device("external/ibmrsa", &["hostname", "ipaddr", "userid", "passwd", "type"], Some("fence_rsa")),
+    Device("external/riloe", &["hostlist", "ilo_hostname", "ilo_user", "ilo_password"], Some("fence_ilo")),
     Device("external/drac5", &["hostname", "ipaddr", "userid"], Some("fence_drac5")),
     Device("external/rackpdu", &["hostlist", "pduip", "community"], Some("fence_apc_snmp")),
-    Device(
-        "external/libvirt",
-        &["hostlist", "hypervisor_uri", "reboot_method"],
-        Some("fence_virsh"),
-    ),
+    Device("external/libvirt", &["hostlist", "hypervisor_uri", "reboot_method"], Some("fence_virsh")),
     Device("external/vcenter", &["VI_SERVER"], Some("fence_vmware_soap")),
     Device("meatware", &["hostlist"], None),
     Device("ssh", &["hostlist"], None),
