@@ -46,6 +46,7 @@ use score::Score;
 /// A scenario's name, description and entry point.
 type Scenario = (&'static str, &'static str, fn(&mut Runner) -> io::Result<()>);
 
+#[rustfmt::skip]
 const SCENARIOS: &[Scenario] = &[
     ("start", "startup errors on a misconfigured host", start::run),
     ("engine", "every generation of corosync.conf, and the engine's tools", engine::run),
@@ -68,25 +69,13 @@ const SCENARIOS: &[Scenario] = &[
     ("outside", "remote administration over TLS and in clear text", outside::run),
     ("doors", "access control of the daemons", doors::run),
     ("text", "control characters, invalid files, full disks", text::run),
-    (
-        "changes",
-        "several administrators change the configuration; nothing acknowledged is lost",
-        changes::run,
-    ),
+    ("changes", "several administrators change the configuration; nothing acknowledged is lost", changes::run),
     ("files", "tools write into the file that CIB_file names; pcs on top of them", files::run),
     ("remote", "remote nodes and guests: tools, moves, losses; ours among Debian's", remote::run),
     ("bundles", "a service in containers, compared with Debian's", remote::bundles::run),
-    (
-        "progress",
-        "transitions that repeat, slow agents, late monitors: the cluster goes on",
-        progress::run,
-    ),
+    ("progress", "transitions that repeat, slow agents, late monitors: the cluster goes on", progress::run),
     ("fencing", "levels, fencing of the originator, unfencing, slow devices", fencing::run),
-    (
-        "fence-devices",
-        "devices of every kind and origin, secrets; fencing mixed with Debian's",
-        fence_devices::run,
-    ),
+    ("fence-devices", "devices of every kind and origin, secrets; fencing mixed with Debian's", fence_devices::run),
     ("versions", "clusters of several releases: theirs and our earlier ones", versions::run),
     ("pages", "the documentation's examples match the real output", pages::run),
     ("input", "bad configuration, bad updates, random bytes", input::run),
