@@ -489,7 +489,17 @@ impl ClusterState {
 
     /// Rule input that provides only the time.
     pub(crate) fn rule_input(&self) -> RuleInput<'static> {
-        RuleInput { now: self.now, local_offset: self.local_offset, ..RuleInput::default() }
+        RuleInput {
+            now: self.now,
+            local_offset: self.local_offset,
+            lenient: self.is_pacemaker_2(),
+            ..RuleInput::default()
+        }
+    }
+
+    /// Whether the cluster's feature set requires the behaviour of Pacemaker 2.
+    pub(crate) fn is_pacemaker_2(&self) -> bool {
+        self.feature_set.is_some_and(|set| !set.is_pacemaker_3())
     }
 
     /// The instance attributes of a resource, with rules evaluated for `node`.

@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use cib::FeatureSet;
 use ecow::{EcoString, EcoVec, eco_format};
 use xml::Element;
 
@@ -203,6 +202,7 @@ impl Scheduler {
         };
         let is_guest_connection = params.is_some() && meta.contains_key("container");
 
+        let is_pacemaker_2 = self.state.is_pacemaker_2();
         let r = &mut self.state.rscs[ix];
         r.managed = !maintenance_mode;
         r.priority = score("priority").unwrap_or(0);
@@ -235,9 +235,7 @@ impl Scheduler {
             r.unique = match get("globally-unique") {
                 Some(value) => is_true(Some(value)),
                 // Pacemaker 2 keeps the clone anonymous, with one instance per node.
-                None => {
-                    node_max > 1 && self.state.feature_set.is_none_or(FeatureSet::is_pacemaker_3)
-                }
+                None => node_max > 1 && !is_pacemaker_2,
             };
             r.promotable = is_true(get("promotable"));
         } else {

@@ -19,6 +19,8 @@ pub struct RuleInput<'a> {
     pub now: i64,
     /// Seconds east of UTC.
     pub local_offset: i32,
+    /// Ignore invalid parts of an expression, as Pacemaker 2 does. Otherwise it does not pass.
+    pub lenient: bool,
     /// Attributes of the node in question.
     pub node_attrs: Option<&'a Attrs>,
     /// Class, provider and type of the resource.
@@ -108,17 +110,19 @@ fn attribute_passes(condition: &Element, input: &RuleInput<'_>) -> bool {
     let value = condition.get("value");
     let is = |word: &str| op.eq_ignore_ascii_case(word);
     if is("defined") || is("not_defined") {
-        return value.is_none() && actual.is_some() == is("defined");
+        return (input.lenient || value.is_none()) && actual.is_some() == is("defined");
     }
-    let Some(value) = value else { return false };
+    if value.is_none() && !input.lenient {
+        return false;
+    }
     let reference = match condition.get("value-source") {
-        None => Some(value),
-        Some(s) if s.eq_ignore_ascii_case("literal") => Some(value),
+        None => value,
+        Some(s) if s.eq_ignore_ascii_case("literal") => value,
         Some(s) if s.eq_ignore_ascii_case("param") => {
-            input.params.and_then(|p| p.get(value)).map(EcoString::as_str)
+            input.params.and_then(|p| p.get(value?)).map(EcoString::as_str)
         }
         Some(s) if s.eq_ignore_ascii_case("meta") => {
-            input.meta.and_then(|m| m.get(value)).map(EcoString::as_str)
+            input.meta.and_then(|m| m.get(value?)).map(EcoString::as_str)
         }
         Some(_) => return false,
     };
@@ -190,6 +194,13 @@ fn date_passes(condition: &Element, input: &RuleInput<'_>) -> bool {
     let now = input.now;
     match op.as_str() {
         "in_range" => {
+            let is_invalid = start.is_none() && condition.get("start").is_some()
+                || end.is_none()
+                    && (condition.get("end").is_some()
+                        || condition.child("duration").is_some_and(has_invalid_field));
+            if is_invalid && !input.lenient {
+                return false;
+            }
             if end.is_none()
                 && let (Some(text), Some(span)) =
                     (condition.get("start"), condition.child("duration"))
@@ -245,10 +256,16 @@ fn date_passes(condition: &Element, input: &RuleInput<'_>) -> bool {
                 ("weekdays", fields.weekday),
             ]
             .into_iter()
-            .all(|(name, value)| spec.get(name).is_none_or(|range| in_range(range, value)))
+            .filter_map(|(name, value)| Some((spec.get(name)?, value)))
+            .all(|(range, value)| in_range(range, value) || input.lenient && !is_range(range))
         }),
         _ => false,
     }
+}
+
+fn has_invalid_field(duration: &Element) -> bool {
+    let names = ["years", "months", "weeks", "days", "hours", "minutes", "seconds"];
+    names.iter().filter_map(|name| duration.get(name)).any(|text| scan_int(text).is_none())
 }
 
 fn duration_of(span: &Element) -> Duration {

@@ -144,11 +144,9 @@ impl Scheduler {
                     RANGES.iter().filter_map(|name| Some((*name, spec.get(name)?)))
                 });
                 found.extend(invalid.filter(|(_, range)| !is_range(range)).map(|(name, range)| {
-                    format!(
-                        "Treating date_expression {} as not passing because '{range}' is not a valid \
-                         range for date_spec attribute {name}",
-                        date.id().unwrap_or("")
-                    )
+let id = date.id().unwrap_or("");
+let effect = if self.state.is_pacemaker_2() { format!("Ignoring {name} in date_expression {id}") } else { format!("Treating date_expression {id} as not passing") };
+format!("{effect} because '{range}' is not a valid range for date_spec attribute {name}")
                 }));
             }
         }

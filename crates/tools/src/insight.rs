@@ -86,6 +86,7 @@ impl State {
             sanitized: !self.live,
             ..Input::default()
         }
+        .in_cluster(&self.cib)
     }
 }
 

@@ -209,8 +209,11 @@ impl Scheduler {
                 (Some(name), _) => {
                     let target =
                         self.state.rscs[rsc].meta.get("container-attribute-target").cloned();
-                    let value = self.node_attr(node, name, target.as_deref(), false);
-                    value.and_then(|v| score::parse(v, self.state.options.health))
+                    match self.node_attr(node, name, target.as_deref(), false) {
+                        Some(value) => score::parse(value, self.state.options.health),
+                        // Pacemaker 2 bans a node without the attribute; 3 skips the rule.
+                        None => self.state.is_pacemaker_2().then_some(-score::INFINITY),
+                    }
                 }
                 (None, fixed) => fixed,
             };

@@ -5,6 +5,10 @@ use std::sync::Arc;
 use scheduler::{Input, PlanOptions};
 
 fn starts(feature_set: &str) -> (usize, String) {
+    starts_with(feature_set, "")
+}
+
+fn starts_with(feature_set: &str, constraints: &str) -> (usize, String) {
     let cib = format!(
         "<cib crm_feature_set='{feature_set}' validate-with='pacemaker-3.9' have-quorum='1' \
          dc-uuid='1'><configuration><crm_config><cluster_property_set id='o'><nvpair id='o1' \
@@ -12,7 +16,8 @@ fn starts(feature_set: &str) -> (usize, String) {
          <node id='1' uname='n1'/></nodes><resources><clone id='c'><meta_attributes id='m'>\
          <nvpair id='m1' name='clone-max' value='2'/><nvpair id='m2' name='clone-node-max' \
          value='2'/></meta_attributes><primitive id='a' class='ocf' provider='pacemaker' \
-         type='Dummy'/></clone></resources><constraints/></configuration><status><node_state \
+         type='Dummy'/></clone></resources><constraints>{constraints}</constraints>\
+         </configuration><status><node_state \
          id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'/></status>\
          </cib>"
     );
@@ -34,4 +39,33 @@ fn clone_node_max_implies_unique_since_pacemaker_3() {
     assert_eq!(starts("3.16.1"), (1, "3.16.1".to_owned()));
     assert_eq!(starts("3.19.6"), (1, "3.19.6".to_owned()));
     assert_eq!(starts("3.20.0"), (2, "3.20.0".to_owned()));
+}
+
+/// Whether a location rule bans the only node, with the feature sets of 2.1.5 and 3.0.0.
+fn bans(score: &str, expression: &str) -> [bool; 2] {
+    let constraint = format!(
+        "<rsc_location id='l' rsc='c'><rule id='r' {score}>{expression}</rule></rsc_location>"
+    );
+    ["3.16.1", "3.20.0"].map(|set| starts_with(set, &constraint).0 == 0)
+}
+
+#[test]
+fn a_missing_score_attribute_bans_the_node_in_pacemaker_2() {
+    let always = "<expression id='e' attribute='#uname' operation='defined'/>";
+    assert_eq!(bans("score-attribute='pingd'", always), [true, false]);
+}
+
+#[test]
+fn invalid_expressions_pass_only_in_pacemaker_2() {
+    let date = |rest| format!("<date_expression id='e' operation={rest}</date_expression>");
+    for expression in [
+        "<expression id='e' attribute='#uname' operation='ne'/>".to_owned(),
+        "<expression id='e' attribute='#uname' operation='defined' value='x'/>".to_owned(),
+        date("'in_range' start='2020-01-01' end='soon'>"),
+        date("'in_range' start='x' end='2090-01-01'>"),
+        date("'in_range' start='2020-01-01'><duration id='d' years='50' days='x'/>"),
+        date("'date_spec'><date_spec id='d' weekdays='Wed'/>"),
+    ] {
+        assert_eq!(bans("score='-INFINITY'", &expression), [true, false], "{expression}");
+    }
 }
