@@ -75,8 +75,8 @@ fn exit_statuses_and_messages() {
         ("whatif alpha", 64, "give events as options"),
         ("whatif --op-fail x", 64, "Invalid operation spec"),
         ("whatif --cib /does/not/exist", 66, "/does/not/exist"),
-        ("survive --failures 3", 64, "no number from 1 to 2"),
-        ("survive --failures none", 64, "no number from 1 to 2"),
+        ("survive --failures 3", 64, "not a number from 1 to 2"),
+        ("survive --failures none", 64, "not a number from 1 to 2"),
         ("survive --nosuch", 64, "--nosuch"),
     ] {
         let output = quorate(words, &input);

@@ -89,7 +89,7 @@ pub(crate) const TABLE: Table = Table {
         old("no-bcast", 'b', "local", Arg::No),
     ],
     formats: &["text", "xml"],
-    notes: "Examples:\n\n  cibadmin --query --scope crm_config\n  cibadmin --query --xpath \"//nvpair[@name='target-role']\"\n  cibadmin --replace --scope resources --xml-file $HOME/resources.xml",
+    notes: "Examples:\n\n  cibadmin --query --scope crm_config\n  cibadmin --query --xpath \"//nvpair[@name='target-role']\"\n  cibadmin --replace --scope resources --xml-file $HOME/resources.xml\n\nWith --plan as the first option, it only shows what would change.",
 };
 
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {

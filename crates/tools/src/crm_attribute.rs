@@ -65,7 +65,7 @@ pub(crate) const TABLE: Table = Table {
         old("inhibit-policy-engine", '!', "inhibit", Arg::No),
     ],
     formats: &["text", "xml"],
-    notes: "",
+    notes: "With --plan as the first option, it only shows what would change.",
 };
 
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {

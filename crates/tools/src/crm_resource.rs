@@ -108,7 +108,7 @@ pub(crate) const TABLE: Table = Table {
         old("xml-file", 'x', "xml-file", Arg::Yes("")),
     ],
     formats: &["text", "xml"],
-    notes: "",
+    notes: "With --plan as the first option, it only shows what would change.",
 };
 
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {

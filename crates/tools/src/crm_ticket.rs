@@ -45,7 +45,7 @@ pub(crate) const TABLE: Table = Table {
         old("quiet-", 'Q', "quiet", Arg::No),
     ],
     formats: &["text", "xml"],
-    notes: "",
+    notes: "With --plan as the first option, it only shows what would change.",
 };
 
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
