@@ -42,6 +42,8 @@ pub fn verify(mut cib: Element, words: Wording) -> Findings {
     }
     let now = clock::now();
     let input = Input { now, local_offset: clock::local_offset(now), ..Input::default() };
+    // Pacemaker 2 ignores parts of rules that fail in 3; report what this cluster does.
+    let input = if words == Wording::Pacemaker2 { input.in_cluster(&cib) } else { input };
     let options = PlanOptions { input, compat_2_1: true, ..PlanOptions::default() };
     let broken = cib::acl::invalid_permissions(&cib).into_iter().map(|permission| Message {
         kind: MessageKind::Other,
@@ -50,11 +52,12 @@ pub fn verify(mut cib: Element, words: Wording) -> Findings {
         text: permission.to_string(),
     });
     let broken: Vec<Message> = broken.collect();
+    let set = cib::FeatureSet::of(&cib);
     let mut found = scheduler::schedule(&Arc::new(cib), options).state.messages;
     found.extend(broken);
     let messages = match words {
         Wording::Pacemaker2 => found,
-        Wording::Newest => messages::in_newest_wording(&found),
+        Wording::Newest => messages::in_newest_wording(&found, set),
     };
     Findings { problems: Vec::new(), messages }
 }

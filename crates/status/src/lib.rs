@@ -164,7 +164,9 @@ impl View {
     pub fn messages(&self) -> Vec<Message> {
         match self.wording() {
             Wording::Pacemaker2 => self.sched.messages.clone(),
-            Wording::Newest => messages::in_newest_wording(&self.sched.messages),
+            Wording::Newest => {
+                messages::in_newest_wording(&self.sched.messages, cib::FeatureSet::of(&self.cib))
+            }
         }
     }
 

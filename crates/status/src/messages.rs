@@ -1,5 +1,6 @@
 //! Converts scheduler messages to the wording of newer Pacemaker releases.
 
+use cib::FeatureSet;
 use scheduler::model::{Message, MessageKind};
 
 const NO_FENCING: &str = "Resource start-up disabled since no fencing resources have been defined. Either configure \
@@ -7,7 +8,11 @@ const NO_FENCING: &str = "Resource start-up disabled since no fencing resources 
      data integrity.";
 
 /// Newer releases merge the three messages about missing fence devices into one.
-pub fn in_newest_wording(messages: &[Message]) -> Vec<Message> {
+/// Its advice names the option that nodes with the feature set `set` know.
+pub fn in_newest_wording(messages: &[Message], set: Option<FeatureSet>) -> Vec<Message> {
+    let has_old_names =
+        set.is_some_and(|set| (FeatureSet::MIN..=FeatureSet::new(3, 20, 1)).contains(&set));
+    let option = if has_old_names { "stonith-enabled" } else { "fencing-enabled" };
     let mut new = Vec::with_capacity(messages.len());
     let mut is_emitted = false;
     for message in messages {
@@ -16,7 +21,7 @@ pub fn in_newest_wording(messages: &[Message]) -> Vec<Message> {
             if std::mem::replace(&mut is_emitted, true) {
                 continue;
             }
-            NO_FENCING.clone_into(&mut message.text);
+            message.text = NO_FENCING.replace("fencing-enabled", option);
         }
         new.push(message);
     }

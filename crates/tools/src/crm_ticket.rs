@@ -21,6 +21,7 @@ pub(crate) const TABLE: Table = Table {
         ("commands", "Commands:"),
         ("advanced", "Advanced Options:"),
         ("additional", "Additional Options:"),
+        ("deprecated", "Deprecated Options:"),
     ],
     options: &[
         flag("info", 'l', "queries", "Display the information of ticket(s)"),
@@ -40,8 +41,8 @@ pub(crate) const TABLE: Table = Table {
         value("default", 'd', "VALUE", "additional", "(Advanced) Default attribute value to display if none is found (for use with -G)"),
         flag("force", 'f', "additional", "(Advanced) Force the action to be performed"),
         value("ticket", 't', "ID", "additional", "Ticket ID"),
-        value("set-name", 'n', "ID", "additional", "(Advanced) ID of the instance_attributes object to change"),
-        value("nvpair", 'i', "ID", "additional", "(Advanced) ID of the nvpair object to change/delete"),
+        value("set-name", 'n', "ID", "deprecated", "(Advanced) ID of the instance_attributes object to change"),
+        value("nvpair", 'i', "ID", "deprecated", "(Advanced) ID of the nvpair object to change/delete"),
         old("quiet-", 'Q', "quiet", Arg::No),
     ],
     formats: &["text", "xml"],

@@ -4,7 +4,7 @@
 use admin::source::{self, CibLocation, OpenMode};
 use admin::verify::{Findings, verify};
 use base::CrmExit;
-use base::options::{Parsed, Table, flag, value};
+use base::options::{Arg, Parsed, Table, flag, old, value};
 use scheduler::model::Severity;
 use status::Wording;
 use xml::Element;
@@ -28,6 +28,7 @@ pub(crate) const TABLE: Table = Table {
             "additional",
             "Save verified XML to named file (most useful with -L)",
         ),
+        old("quiet-", 'q', "quiet", Arg::No),
     ],
     formats: &["text", "xml"],
     notes: "Examples:\n  crm_verify --live-check\n  crm_verify --xml-file FILE --verbose",
@@ -143,6 +144,9 @@ impl Report<'_> {
             return Ok(CrmExit::Ok);
         }
         if self.words == Wording::Pacemaker2 {
+            if self.out.quiet {
+                return Ok(CrmExit::Config);
+            }
             self.out.err(match self.found.errors() {
                 0 => "crm_verify: Warnings found during check: config may not be valid",
                 _ => "crm_verify: Errors found during check: config not valid",

@@ -109,8 +109,14 @@ fn why_not_chosen(
 
 fn score_terms(plan: &Plan, rsc: RscIx, node: NodeIx) -> Vec<Term> {
     let Some(trace) = &plan.trace else { return Vec::new() };
+    // One cause often fails several operations, and each bans the node again.
+    let mut failures = std::collections::HashSet::new();
     trace
         .contributions(rsc, node)
+        .filter(|c| match &c.source {
+            Source::Failure { rc, reason, .. } => failures.insert((*rc, reason.clone())),
+            _ => true,
+        })
         .filter(|c| c.source != Source::Base || c.after != Some(0))
         .map(|c| score_term(plan, c))
         .collect()
@@ -124,6 +130,7 @@ pub(super) fn promotion_view(plan: &Plan, rsc: RscIx) -> Option<PromotionView> {
     let clone = plan.state.rscs[rsc].parent?;
     let clone_id = &plan.state.rscs[clone].id;
     let text = match outcome.verdict {
+        Verdict::Promoted if outcome.max == 1 => "it is the best candidate".into(),
         Verdict::Promoted => format!("it is one of the {} best", outcome.max),
         Verdict::Negative => "its promotion score is negative".into(),
         Verdict::Max => format!(

@@ -1,0 +1,98 @@
+//! Command lines that other programs and newer Pacemaker releases use.
+#![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+/// Writes a CIB with one online node and fencing enabled, but no fence device.
+fn cib(test: &str, feature_set: &str, resources: &str, history: &str) -> PathBuf {
+    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("tools-{test}.xml"));
+    let text = format!(
+        "<cib crm_feature_set='{feature_set}' validate-with='pacemaker-3.9' admin_epoch='0' \
+         epoch='1' num_updates='0' have-quorum='1'><configuration><crm_config/><nodes>\
+         <node id='1' uname='n1'/></nodes><resources>{resources}</resources><constraints/>\
+         </configuration><status><node_state id='1' uname='n1' in_ccm='true' crmd='online' \
+         join='member' expected='member'><lrm id='1'><lrm_resources>{history}</lrm_resources>\
+         </lrm></node_state></status></cib>"
+    );
+    std::fs::write(&path, text).unwrap();
+    path
+}
+
+/// Returns the exit status and both outputs. `FILE` in the line is replaced by the CIB's path.
+fn run(cib: &Path, line: &str) -> (i32, String) {
+    let words =
+        line.split_whitespace().map(|word| if word == "FILE" { cib } else { word.as_ref() });
+    let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
+    let output = command.args(words).env("CIB_file", cib).output().unwrap();
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    (output.status.code().unwrap(), text)
+}
+
+#[test]
+fn options_of_pacemaker_3_are_accepted() {
+    let file = cib("options", "3.16.1", "", "");
+    for (line, expected) in [
+        ("cibadmin -h", "Usage:"),
+        ("crm_rule --help-data", "--xml-text"),
+        ("crm_ticket --help-deprecated", "--set-name"),
+    ] {
+        let (status, text) = run(&file, line);
+        assert!(status == 0 && text.contains(expected), "{line}: {text}");
+    }
+    assert_eq!(run(&file, "crm_verify -q -x FILE"), (78, String::new()));
+    assert_eq!(run(&file, "crm_verify -Q -x FILE").0, 78);
+}
+
+#[test]
+fn advice_names_an_option_that_the_cluster_knows() {
+    for (set, option) in [("3.19.0", "stonith"), ("3.20.1", "stonith"), ("3.20.5", "fencing")] {
+        let (_, text) = run(&cib("advice", set, "", ""), "crm_verify -V -x FILE");
+        assert!(text.contains(&format!("{option}-enabled option")), "{set}: {text}");
+    }
+}
+
+#[test]
+fn booth_sets_several_ticket_attributes_at_once() {
+    let file = cib("booth", "3.16.1", "", "");
+    let line = "crm_ticket -t T -g --force -S owner --attr-value=-1 -S expires --attr-value=9 \
+                -S booth-cfg-name --attr-value=booth";
+    assert_eq!(run(&file, line).0, 0);
+    for (name, value) in [("owner", "-1"), ("expires", "9"), ("booth-cfg-name", "booth")] {
+        assert_eq!(run(&file, &format!("crm_ticket -t T -G {name}")).1.trim(), value);
+    }
+}
+
+#[test]
+fn a_bundle_without_add_host_gets_no_host_options() {
+    let bundle = "<bundle id='b'><podman image='i'/>\
+                  <network ip-range-start='192.0.2.1' add-host='false'/></bundle>";
+    let (_, graph) =
+        run(&cib("bundle", "3.16.1", bundle, ""), "crm_simulate -x FILE -G /dev/stdout");
+    assert!(graph.contains("run_opts"), "{graph}");
+    assert!(!graph.contains("--hosts-entry") && !graph.contains("--add-host"), "{graph}");
+}
+
+#[test]
+fn explain_names_a_failure_once() {
+    let agent = "id='db' class='ocf' provider='pacemaker' type='Dummy'";
+    let entries = ["db_last_0", "db_last_failure_0"].map(|id| {
+        format!(
+            "<lrm_rsc_op id='{id}' operation_key='db_start_0' operation='start' call-id='2' \
+             rc-code='5' op-status='0' interval='0' exit-reason='no binary' \
+             transition-key='1:1:0:00000000-0000-0000-0000-000000000000'/>"
+        )
+    });
+    let history = format!("<lrm_resource {agent}>{}</lrm_resource>", entries.concat());
+    let file = cib("failure", "3.16.1", &format!("<primitive {agent}/>"), &history);
+    let (_, text) = run(&file, "explain db");
+    let (_, scores) = text.split_once("Nodes:").unwrap();
+    assert_eq!(scores.matches("no binary").count(), 1, "{text}");
+}
+
+#[test]
+fn an_empty_cib_file_is_reported() {
+    let file = cib("empty", "3.16.1", "", "");
+    std::fs::write(&file, "").unwrap();
+    assert!(run(&file, "crm_mon -1").1.contains("is empty"));
+}
