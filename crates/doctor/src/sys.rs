@@ -38,5 +38,22 @@ pub(crate) fn clock_synchronised() -> Option<bool> {
     let mut timex: libc::timex = unsafe { std::mem::zeroed() };
     // SAFETY: the struct is live and writable.
     let state = unsafe { libc::adjtimex(&raw mut timex) };
-    (state >= 0).then_some(timex.maxerror < CLOCK_ERROR_MAX)
+    (state >= 0).then_some(is_synchronised(&timex))
+}
+
+fn is_synchronised(timex: &libc::timex) -> bool {
+    timex.maxerror < CLOCK_ERROR_MAX
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_estimated_error_decides_instead_of_the_unsync_flag() {
+        // SAFETY: all zeros is a valid `timex`.
+        let mut timex: libc::timex = unsafe { std::mem::zeroed() };
+        (timex.status, timex.maxerror) = (libc::STA_UNSYNC, 5_000);
+        assert!(super::is_synchronised(&timex));
+        (timex.status, timex.maxerror) = (0, 16_000_000);
+        assert!(!super::is_synchronised(&timex));
+    }
 }

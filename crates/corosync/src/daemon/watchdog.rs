@@ -168,6 +168,12 @@ mod tests {
     use super::{interval, parse};
 
     #[test]
+    fn the_ioctl_number_matches_the_architecture() {
+        let expected = if cfg!(target_arch = "powerpc64") { 0x4004_5705 } else { 0x8004_5705 };
+        assert_eq!(WDIOC_KEEPALIVE, expected);
+    }
+
+    #[test]
     fn a_device_with_a_shorter_time_is_fed_more_often() {
         for (wanted, real, ms) in [(12, 12, 6000), (12, 5, 2500), (12, 60, 6000), (12, 0, 6000)] {
             assert_eq!(interval(wanted, real).as_millis(), ms, "{wanted} {real}");

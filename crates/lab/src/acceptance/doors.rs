@@ -141,6 +141,27 @@ fn roles(runner: &mut Runner) {
         .lacks(&["doors-of-helper"])
         .within(20)
         .check();
+    let line = r#"cibadmin --modify --xml-text '<acl_permission id="operator-reads" xpath="//configuration | //status"/>'"#;
+    runner.step("the role may not read the root element", 1, line).check();
+    runner
+        .step(
+            "  explain reports that it cannot see quorum",
+            1,
+            &as_user("helper", "quorate explain pacemaker01"),
+        )
+        .has(&["role hides the quorum state"])
+        .lacks(&["has no quorum"])
+        .check();
+    runner
+        .step(
+            "  crm names the missing permission",
+            1,
+            &as_user("helper", "crm configure property batch-limit=3"),
+        )
+        .fails()
+        .has(&["/cib"])
+        .lacks(&["validate-with` is missing"])
+        .check();
     runner.step("access control is off again", 1, "crm_attribute -n enable-acl -D").check();
 }
 
