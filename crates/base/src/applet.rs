@@ -1,4 +1,4 @@
-//! The drop-in commands. One executable carries them all; `argv[0]` selects the applet.
+//! The drop-in commands. One executable contains them all; `argv[0]` selects the applet.
 
 /// One drop-in command of the `quorate` executable.
 #[derive(Clone, Copy)]

@@ -1,11 +1,11 @@
-//! Dates and durations of ISO 8601 as rules use them, on the proleptic Gregorian calendar.
-//! Reading them, and saying why they cannot be read, is in [`parse`]. Source: `spec/cib.md` §13.6–13.7.
+//! ISO 8601 dates and durations for rules, on the proleptic Gregorian calendar. The parsers are in
+//! [`parse`]. Source: `spec/cib.md` §13.6–13.7.
 
 mod parse;
 
 pub use parse::{DateError, Period};
 
-/// A point in time: seconds since 1970 in UTC, and the offset in which its fields are read.
+/// A point in time, with the UTC offset used for its calendar fields.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct DateTime {
     /// Seconds since the epoch.
@@ -168,7 +168,7 @@ impl Duration {
             + self.seconds
     }
 
-    /// The point in time that much earlier.
+    /// Subtracts this duration from `end`.
     pub fn before(self, end: DateTime) -> DateTime {
         let back = Duration {
             years: -self.years,
@@ -182,7 +182,8 @@ impl Duration {
         back.after(end)
     }
 
-    /// The point in time that much later: years keep the day of the year, months clip the day.
+    /// Adds this duration to `start`. Adding years keeps the day of the year; adding months clamps
+    /// the day to the length of the month.
     pub fn after(self, start: DateTime) -> DateTime {
         let local = start.epoch + i64::from(start.offset);
         let (mut days, seconds) = (local.div_euclid(86_400), local.rem_euclid(86_400));

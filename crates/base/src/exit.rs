@@ -2,7 +2,7 @@
 
 macro_rules! exit_codes {
     ($($(#[$doc:meta])* $name:ident = $code:literal, $symbol:literal, $text:literal;)+) => {
-        /// How a program ended, as scripts see it.
+        /// The exit status of a Pacemaker program.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
         #[repr(i32)]
         pub enum CrmExit {
@@ -89,7 +89,7 @@ impl std::fmt::Display for CrmExit {
     }
 }
 
-/// The word of Pacemaker 2.1 for what an agent returned, as logs and events have it.
+/// Pacemaker 2.1's text for an agent's exit status, as used in logs and events.
 pub fn agent_word(rc: i32) -> &'static str {
     match rc {
         0 => "ok",

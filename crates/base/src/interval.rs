@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-/// Why a text is no interval.
+/// An invalid interval.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("expected a number with an optional unit (us, ms, s, sec, m, min, h, hr), found `{0}`")]
 pub struct IntervalError(pub String);
@@ -20,7 +20,7 @@ pub fn parse(text: &str) -> Result<Duration, IntervalError> {
     if digits.is_empty() {
         return Err(bad());
     }
-    // More digits than u64 holds: the longest span there is, as upstream caps it.
+    // Saturate on overflow, as upstream does.
     let number: u64 = digits.parse().unwrap_or(u64::MAX);
     let micros_per_unit: u64 = match unit.trim_start().to_ascii_lowercase().as_str() {
         "us" | "usec" => 1,

@@ -1,7 +1,7 @@
-//! JSON, as far as commands print it: a tree of values with a fixed order of members.
+//! JSON output for commands: a tree of values whose members keep their order.
 //!
-//! Only writing: nothing here reads JSON. Numbers are integers, because nothing that is printed
-//! needs more; [`std::fmt::Display`] gives the indented text.
+//! There is no parser, and numbers are integers because no command needs more.
+//! [`std::fmt::Display`] produces indented text.
 
 use std::fmt;
 
@@ -14,15 +14,15 @@ pub enum Json {
     Null,
     /// `true` or `false`
     Bool(bool),
-    /// A whole number.
+    /// An integer.
     Int(i64),
-    /// A text.
+    /// A string.
     Text(String),
     /// A list.
     List(Vec<Json>),
     /// Members in the order in which they are printed.
     Object(Vec<(&'static str, Json)>),
-    /// Members whose names are data.
+    /// An object whose keys are determined at run time.
     Map(Vec<(String, Json)>),
 }
 
@@ -128,7 +128,7 @@ fn quote(out: &mut impl fmt::Write, text: &str) -> fmt::Result {
             '\n' => out.write_str("\\n")?,
             '\t' => out.write_str("\\t")?,
             '\r' => out.write_str("\\r")?,
-            // All of these have four digits.
+            // These code points all fit in four hex digits.
             c if drives_terminals(c) => write!(out, "\\u{:04x}", u32::from(c))?,
             c => out.write_char(c)?,
         }

@@ -1,6 +1,5 @@
-//! The words everyone speaks: ids, scores, intervals, exit codes, monotonic time, the logging facade,
-//! and where a host has its files. No policy; every other crate may use this one, and it uses none of
-//! them.
+//! Basic shared types: ids, scores, intervals, exit codes, monotonic time, the logging facade and
+//! default paths. This crate contains no policy and depends on no other crate of the workspace.
 
 #![warn(missing_docs)]
 
@@ -27,5 +26,5 @@ pub use node_id::NodeId;
 pub use score::Score;
 pub use time::{Now, Time};
 
-/// The TCP port of Pacemaker Remote, unless somebody says otherwise.
+/// The default TCP port of Pacemaker Remote.
 pub const REMOTE_PORT: u16 = 3121;

@@ -1,23 +1,22 @@
-//! How much is taken from outside: far above what clusters need, and low enough that a mistaken or
-//! hostile input is refused before it costs the memory of a machine that must stay up.
+//! Limits on external input. They are far above what clusters need, but low enough that faulty or
+//! hostile input cannot exhaust a host's memory.
 //!
-//! `docs/limits.md` is this list for administrators. Limits that belong to one protocol stand with
-//! its codec.
+//! Protocol-specific limits are defined next to each protocol's codec.
 
-/// Bytes of a document, or of any other text a program reads, unpacked if it came compressed.
-/// The CIB of 10,000 resources with all their history on 32 nodes has 190 MB.
+/// Maximum size in bytes of a document or other input text, after decompression. A CIB with 10,000
+/// resources and their full history on 32 nodes takes 190 MB.
 pub const TEXT_MAX: usize = 256 << 20;
 
-/// How deep the elements of a document may nest. Configurations reach 12.
+/// Maximum nesting depth of XML elements. Real configurations reach 12.
 pub const DEPTH_MAX: usize = 512;
 
-/// Bytes kept of each output of an agent. The longest metadata of Debian's agents has 13 KB.
+/// Bytes kept from each output stream of an agent. The largest metadata in Debian is 13 KB.
 pub const AGENT_OUTPUT_MAX: usize = 1 << 20;
 
-/// Nodes in a ring: as many as the original's messages have room for.
+/// Maximum number of nodes in a ring, set by Corosync's message format.
 pub const NODES_MAX: usize = 384;
 
-/// A number of bytes as messages name it.
+/// Formats a byte count as `N MB`.
 pub fn megabytes(bytes: usize) -> String {
     format!("{} MB", bytes >> 20)
 }

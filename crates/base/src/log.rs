@@ -1,6 +1,6 @@
 //! The logging facade: priorities of syslog, a subsystem tag, one process-wide sink.
 //!
-//! Cores do not log: they put out typed events, and their shell words them. Shells and tools use
+//! Cores do not log: they output typed events, which their shell formats. Shells and tools use
 //! the macros [`error!`](crate::error), [`warning!`](crate::warning), [`notice!`](crate::notice),
 //! [`info!`](crate::info), [`debug!`](crate::debug) and [`log!`](crate::log!); the sink (line
 //! format, files, syslog, stderr) is set once by the daemon, see the crate `qb`.
@@ -26,7 +26,7 @@ pub enum Priority {
     Notice = 5,
     /// Informational.
     Info = 6,
-    /// For developers and hard cases.
+    /// Debugging detail.
     Debug = 7,
     /// Every step.
     Trace = 8,
@@ -48,7 +48,7 @@ impl Priority {
         }
     }
 
-    /// Reads the words above, and `emergency`, `critical`, `err`, `warn` beside them.
+    /// Parses a priority name. Also accepts `emergency`, `critical`, `err` and `warn`.
     pub fn parse(word: &str) -> Option<Priority> {
         Some(match word.to_ascii_lowercase().as_str() {
             "emerg" | "emergency" => Priority::Emerg,
@@ -65,10 +65,10 @@ impl Priority {
     }
 }
 
-/// One thing to be logged.
+/// A log record.
 #[derive(Debug)]
 pub struct Record<'a> {
-    /// How important it is.
+    /// The severity.
     pub priority: Priority,
     /// Corosync's subsystem (`TOTEM`, `MAIN`, …); empty for pacemaker's daemons and tools.
     pub subsys: &'a str,
@@ -86,20 +86,20 @@ pub struct Record<'a> {
 pub trait Sink: Send + Sync {
     /// Whether a record of this kind would be written anywhere.
     fn enabled(&self, priority: Priority, subsys: &str) -> bool;
-    /// Writes it. Must not block for long and must not fail loudly.
+    /// Writes a record. Must not block for long, and must ignore write errors.
     fn write(&self, record: &Record<'_>);
-    /// Waits a moment for what was written and is still on its way, before the process ends.
+    /// Waits, with a short timeout, for pending records to be written.
     fn flush(&self) {}
 }
 
 static SINK: OnceLock<Box<dyn Sink>> = OnceLock::new();
 
-/// Sets the process's sink. The first one stays; later calls return theirs back.
+/// Sets the process-wide sink. If one is already set, returns `sink` as the error.
 pub fn set_sink(sink: Box<dyn Sink>) -> Result<(), Box<dyn Sink>> {
     SINK.set(sink)
 }
 
-/// Whether it is worth wording a record. Without a sink: no.
+/// Whether such a record would be logged. False if there is no sink.
 pub fn enabled(priority: Priority, subsys: &str) -> bool {
     SINK.get().is_some_and(|sink| sink.enabled(priority, subsys))
 }
@@ -111,7 +111,7 @@ pub fn write(record: &Record<'_>) {
     }
 }
 
-/// Waits a moment for records that are still on their way. For a process that ends or forks.
+/// Waits, with a short timeout, for pending records to be written. Call before exit or fork.
 pub fn flush() {
     if let Some(sink) = SINK.get() {
         sink.flush();
@@ -123,7 +123,7 @@ pub fn function_of(type_name: &'static str) -> &'static str {
     type_name.rsplit("::").find(|part| *part != "__here" && !part.starts_with('{')).unwrap_or("")
 }
 
-/// Logs at a priority that is a value: `log!(priority, sub: "TOTEM", "text {x}")` or
+/// Logs at a priority chosen at run time: `log!(priority, sub: "TOTEM", "text {x}")` or
 /// `log!(priority, "text")`.
 #[macro_export]
 macro_rules! log {

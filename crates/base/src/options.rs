@@ -12,19 +12,18 @@ use std::fmt::Write as _;
 /// Whether an option takes an argument, and how the help names it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Arg {
-    /// None.
+    /// No argument.
     No,
-    /// Always one: `--name=VALUE`, `--name VALUE`, `-n VALUE`, `-nVALUE`.
+    /// A required argument: `--name=VALUE`, `--name VALUE`, `-n VALUE`, `-nVALUE`.
     Yes(&'static str),
-    /// Perhaps one; when absent the option stands alone. The next word is the value unless it
-    /// begins with `-`.
+    /// An optional argument. The next word is taken as the value unless it begins with `-`.
     Maybe(&'static str),
 }
 
 /// One option.
 #[derive(Clone, Copy, Debug)]
 pub struct Opt {
-    /// The long spelling, without dashes. It is also the key by which tools ask for it.
+    /// The long name, without dashes. Also the lookup key in [`Parsed`].
     pub long: &'static str,
     /// The short spelling.
     pub short: Option<char>,
@@ -33,9 +32,9 @@ pub struct Opt {
     /// The help group it is listed in; empty for the application's own, `hidden` for old
     /// spellings that are accepted and not advertised.
     pub group: &'static str,
-    /// What it does.
+    /// The help text.
     pub help: &'static str,
-    /// The option this one is another spelling of.
+    /// The option that this one is an alias of.
     pub alias_of: Option<&'static str>,
 }
 
@@ -66,13 +65,13 @@ pub const fn maybe(
     Opt { long, short: short_of(short), arg: Arg::Maybe(arg), group, help, alias_of: None }
 }
 
-/// An old spelling: parsed as `of`, which takes `arg`.
+/// A hidden alias of the option `of`, which takes `arg`.
 pub const fn old(long: &'static str, short: char, of: &'static str, arg: Arg) -> Opt {
     Opt { long, short: short_of(short), arg, group: "hidden", help: "", alias_of: Some(of) }
 }
 
 impl Opt {
-    /// The same option in another group: what several tools take is written once.
+    /// Moves the option to another help group, so that tools can share its definition.
     pub const fn in_group(self, group: &'static str) -> Opt {
         Opt { group, ..self }
     }
@@ -131,12 +130,12 @@ const HTML: &[Opt] = &[
     value("html-title", ' ', "TITLE", "output", "Specify a page title (requires --output-as=html)"),
 ];
 
-/// What was typed.
+/// A parsed command line.
 #[derive(Clone, Debug, Default)]
 pub struct Parsed {
     /// Options in the order typed, by their canonical long name.
     pub items: Vec<Item>,
-    /// Words that are no options.
+    /// Positional arguments.
     pub rest: Vec<String>,
 }
 
@@ -180,14 +179,14 @@ impl Parsed {
     }
 }
 
-/// What the command line asks for.
+/// The result of parsing a command line.
 #[derive(Debug)]
 pub enum Outcome {
-    /// To do something.
+    /// Run the command.
     Run(Parsed),
-    /// To print this and end well.
+    /// Print this text and exit successfully.
     Print(String),
-    /// Nothing intelligible; the message is for stderr, the exit status 64.
+    /// A usage error: print the message to stderr and exit with status 64.
     Wrong(String),
 }
 
@@ -261,12 +260,12 @@ impl Table {
         }
     }
 
-    /// The options that are advertised: all but old spellings.
+    /// The options shown in the help, which excludes hidden aliases.
     pub fn listed(&self) -> Vec<Opt> {
         self.all().into_iter().filter(|option| option.group != "hidden").collect()
     }
 
-    /// The groups of options, that of the formatter first.
+    /// The option groups, output options first.
     pub fn all_groups(&self) -> Vec<(&'static str, &'static str)> {
         self.groups_with_output()
     }
@@ -303,7 +302,7 @@ impl Table {
             };
             lines.push((format!("--help-{key}"), format!("Show {topic}")));
         }
-        // All columns of all pages are as wide as the widest needs.
+        // Use the same column width on all pages.
         let own = self.lines(&options, "");
         let of_groups: Vec<_> = groups.iter().map(|(key, _)| self.lines(&options, key)).collect();
         let width = lines
@@ -483,7 +482,7 @@ fn wrap(text: &str, width: usize) -> Vec<String> {
     lines
 }
 
-/// The version of Pacemaker that commands claim to be of.
+/// The Pacemaker version that commands report.
 pub const VERSION: &str = "2.1.5";
 
 /// What `--version` prints. The first line is what scripts parse.

@@ -1,10 +1,9 @@
-//! Where a host has its files: the one table of every file and folder that the product uses without
-//! being given its path.
+//! The table of all default file and directory paths.
 //!
-//! `QUORATE_ROOT=DIR` puts them all below DIR: state, logs, configuration, sockets, shared memory. The
-//! host then has the name that `DIR/etc/hostname` says, and its cluster belongs to the user who runs
-//! it. So several nodes can run as ordinary processes of one machine. Without the variable everything
-//! is where packages have it. Children inherit the setting with the environment.
+//! `QUORATE_ROOT=DIR` relocates them all under DIR: state, logs, configuration, sockets and shared
+//! memory. The host name then comes from `DIR/etc/hostname`, and the cluster belongs to the
+//! invoking user. This lets several nodes run as ordinary processes on one machine. Without the
+//! variable, the standard paths apply. Child processes inherit the setting.
 
 use std::ffi::OsStr;
 use std::fmt;
@@ -13,13 +12,13 @@ use std::ops::Deref;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-/// The variable that names the host's root folder.
+/// The environment variable that sets the host's root directory.
 pub const VARIABLE: &str = "QUORATE_ROOT";
 
-/// Sockets lie below the root, and the kernel takes 107 bytes for the path of one.
+/// Sockets are created under the root, and the kernel limits socket paths to 107 bytes.
 const ROOT_MAX: usize = 80;
 
-/// A file or folder, by the path that it has on an installed host.
+/// A standard path that is resolved under `QUORATE_ROOT`, if set.
 pub struct Place {
     usual: &'static str,
     here: OnceLock<String>,
@@ -80,34 +79,34 @@ macro_rules! places {
 }
 
 places! {
-    /// The host's name, where it has a root folder of its own.
+    /// The host name. Read only if the root is relocated.
     HOST_NAME = "/etc/hostname";
     /// Names and addresses of hosts.
     HOSTS = "/etc/hosts";
-    /// Files that last until the host is switched off.
+    /// Run-time files, lost at reboot.
     RUN = "/run";
     /// The log daemon's socket.
     SYSLOG = "/dev/log";
     /// Shared memory.
     SHARED_MEMORY = "/dev/shm";
-    /// Where sockets of daemons lie when they are files.
+    /// The directory for daemon sockets, if they are file system sockets.
     SOCKETS = "/tmp";
-    /// When it exists, sockets of daemons are files.
+    /// If this file exists, daemons use file system sockets.
     FORCE_SOCKET_FILES = "/etc/libqb/force-filesystem-sockets";
     /// The system's message bus.
     SYSTEM_BUS = "/run/dbus/system_bus_socket";
     /// Exists on hosts that were booted with systemd.
     SYSTEMD = "/run/systemd/system";
-    /// The administrator's units.
+    /// Local systemd units.
     UNITS = "/etc/systemd/system";
 
-    /// The engine's configuration.
+    /// Corosync's configuration.
     COROSYNC_CONF = "/etc/corosync/corosync.conf";
     /// The key that the ring's nodes share.
     COROSYNC_KEY = "/etc/corosync/authkey";
-    /// The engine's state.
+    /// Corosync's state.
     COROSYNC_STATE = "/var/lib/corosync";
-    /// The engine's process id.
+    /// Corosync's process id.
     COROSYNC_PID = "/run/corosync.pid";
 
     /// Settings of Pacemaker's daemons (Debian).
@@ -116,7 +115,7 @@ places! {
     PACEMAKER_SYSCONFIG = "/etc/sysconfig/pacemaker";
     /// The key that cluster nodes and remote nodes share.
     REMOTE_KEY = "/etc/pacemaker/authkey";
-    /// Variables for all that runs in a container.
+    /// Environment variables for all processes in a container.
     CONTAINER_VARIABLES = "/etc/pacemaker/pcmk-init.env";
     /// Run-time files of the daemons.
     CRM_RUN = "/run/crm";
@@ -143,7 +142,7 @@ places! {
 
     /// Run-time files of agents (`HA_RSCTMP`).
     AGENTS_RUN = "/run/resource-agents";
-    /// What agents keep (`HA_VARLIB`).
+    /// Persistent state of agents (`HA_VARLIB`).
     AGENT_STATE = "/var/lib/heartbeat";
     /// Traces of agents.
     AGENT_TRACES = "/var/lib/heartbeat/trace_ra";
@@ -171,7 +170,7 @@ places! {
     CRASH_TEST = "/var/lib/crmsh/crash_test/crash_test.json";
 }
 
-/// The root folder that `QUORATE_ROOT` names, without slashes at its end.
+/// The value of `QUORATE_ROOT`, without trailing slashes.
 fn moved_root() -> Option<&'static str> {
     static ROOT: OnceLock<Option<String>> = OnceLock::new();
     let read = || {
@@ -181,18 +180,18 @@ fn moved_root() -> Option<&'static str> {
     ROOT.get_or_init(read).as_deref()
 }
 
-/// Whether this host is a folder of the machine: one node among several.
+/// Whether `QUORATE_ROOT` relocates this host's files.
 pub fn is_moved() -> bool {
     moved_root().is_some()
 }
 
-/// The folder below which the host's files lie: `/` on an installed host.
+/// The host's root directory: `/` unless relocated.
 pub fn root() -> &'static Path {
     Path::new(moved_root().unwrap_or("/"))
 }
 
-/// Where a path lies that one of the host's own files names, such as `logfile` in `corosync.conf`.
-/// Devices are the machine's.
+/// Resolves a configured path, such as `logfile` in `corosync.conf`, under the host's root. Device
+/// paths are not relocated.
 pub fn named(path: &str) -> PathBuf {
     moved_root().map_or_else(|| path.into(), |root| named_under(root, path))
 }
@@ -211,7 +210,7 @@ fn under(root: &str, path: &str) -> String {
     format!("{root}{path}")
 }
 
-/// This host's name: the kernel's, unless the host's own folder gives it another one.
+/// The host name from the relocated `/etc/hostname`, or else from the kernel.
 pub fn host_name() -> String {
     let own = is_moved().then(|| std::fs::read_to_string(&HOST_NAME).unwrap_or_default());
     let own = own.as_deref().and_then(|text| text.split_whitespace().next());
@@ -221,8 +220,8 @@ pub fn host_name() -> String {
     )
 }
 
-/// The addresses that the host's own list gives a name. On an installed host there are none: the
-/// resolver reads the list.
+/// Looks up a name in the relocated `/etc/hosts`. Empty if the root is not relocated, since the
+/// system resolver reads the file then.
 pub fn addresses_of(name: &str) -> Vec<IpAddr> {
     if !is_moved() {
         return Vec::new();
@@ -241,7 +240,7 @@ fn listed(hosts: &str, name: &str) -> Vec<IpAddr> {
         .collect()
 }
 
-/// The name that the host's own list gives an address; none on an installed host.
+/// Looks up an address in the relocated `/etc/hosts`. `None` if the root is not relocated.
 pub fn name_of(address: IpAddr) -> Option<String> {
     let text = is_moved().then(|| std::fs::read_to_string(&HOSTS).ok()).flatten()?;
     first_name(&text, address)
@@ -254,10 +253,10 @@ fn first_name(hosts: &str, address: IpAddr) -> Option<String> {
     words.next().map(str::to_owned)
 }
 
-/// Whether the setting can be used.
+/// Validates `QUORATE_ROOT`.
 ///
 /// # Errors
-/// A sentence for people.
+/// Returns a message for the user if the value is invalid.
 pub fn check() -> Result<(), String> {
     std::env::var_os(VARIABLE).map_or(Ok(()), |root| judge(&root))
 }

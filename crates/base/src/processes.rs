@@ -1,5 +1,5 @@
-//! The processes of a host that is a folder of the machine (see [`paths`]): known by the setting in
-//! their environment, and killed together. This is what a power cut is for such a host.
+//! Finds and kills the processes of a host with a relocated root (see [`paths`]), to simulate a
+//! power failure. They are identified by `QUORATE_ROOT` in their environment.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -14,7 +14,7 @@ use crate::paths;
 /// Killed first: without the ring, no other process can send a last message to the cluster.
 const ENGINE: &[u8] = b"corosync\n";
 
-/// Process ids of the host whose root folder is `root`, the ring's engine first.
+/// The process ids of the host with this root directory, corosync first.
 pub fn of(root: &Path) -> Vec<u32> {
     let own = [paths::VARIABLE.as_bytes(), b"=", root.as_os_str().as_bytes()].concat();
     let mut found: Vec<u32> = fs::read_dir("/proc")
@@ -30,7 +30,7 @@ pub fn of(root: &Path) -> Vec<u32> {
     found
 }
 
-/// Whether a process has this `NAME=VALUE` in its environment. One that ended has none.
+/// Whether a process has this `NAME=VALUE` in its environment. False if it has exited.
 fn has(pid: u32, variable: &[u8]) -> bool {
     let environment = fs::read(format!("/proc/{pid}/environ")).unwrap_or_default();
     environment.split(|byte| *byte == 0).any(|entry| entry == variable)
@@ -54,7 +54,7 @@ pub fn kill(root: &Path) {
 
 fn kill_one(pid: u32, root: &Path) -> bool {
     let Some(process) = handle(pid) else { return false };
-    // The id could have gone to another process before there was a handle on it.
+    // The pid may have been reused before the pidfd was opened.
     let own = [paths::VARIABLE.as_bytes(), b"=", root.as_os_str().as_bytes()].concat();
     has(pid, &own) && pidfd_send_signal(&process, Signal::KILL).is_ok()
 }
@@ -63,7 +63,7 @@ fn handle(pid: u32) -> Option<OwnedFd> {
     pidfd_open(Pid::from_raw(i32::try_from(pid).ok()?)?, PidfdFlags::empty()).ok()
 }
 
-/// Switches this host off, which must have a root folder of its own.
+/// Simulates powering off this host. Does nothing unless the root is relocated.
 pub fn switch_off() {
     if paths::is_moved() {
         kill(Path::new(OsStr::new(paths::root())));

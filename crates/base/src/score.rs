@@ -5,7 +5,7 @@ use std::ops::{Add, AddAssign, Neg};
 
 /// A preference for or against something. Source: `spec/scheduler.md` §1.1.
 ///
-/// Adding follows the rules of the field: −INFINITY plus anything is −INFINITY (a ban always
+/// Addition follows Pacemaker's rules: −INFINITY plus anything is −INFINITY (a ban always
 /// wins), otherwise +INFINITY plus anything is +INFINITY, otherwise the sum is capped at both ends.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Score(i32);
@@ -33,12 +33,11 @@ impl Score {
         self.0.abs() >= 1_000_000
     }
 
-    /// Reads a score as configuration has it: an optional sign and digits (what follows the
-    /// digits is ignored, as upstream's `strtoll` does), `INFINITY` and `+INFINITY`,
-    /// `-INFINITY` (any letter case), and `red`, `yellow`, `green`, which are node health's words
-    /// and stand for −INFINITY, 0 and 0 unless the caller's options say otherwise.
+    /// Parses a score: an optional sign and digits (trailing text is ignored, as by `strtoll`),
+    /// `INFINITY` with an optional sign in any letter case, or a node health colour. `red`,
+    /// `yellow` and `green` get their default values of −INFINITY, 0 and 0.
     ///
-    /// `None` when nothing of that is there.
+    /// Returns `None` for anything else.
     pub fn parse(text: &str) -> Option<Score> {
         let text = text.trim_start();
         let eq = |word: &str| text.eq_ignore_ascii_case(word);
@@ -58,7 +57,7 @@ impl Score {
         if end == digits_at {
             return None;
         }
-        // Too long for i64 can only mean beyond infinity, on the side the sign says.
+        // A number that overflows i64 saturates to ±INFINITY.
         Some(match text[..end].trim_start_matches('+').parse::<i64>() {
             Ok(value) => Score::new(value),
             Err(_) if text.starts_with('-') => Score::MINUS_INFINITY,

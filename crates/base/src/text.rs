@@ -1,10 +1,9 @@
-//! What text may do: fit into XML, and not drive a terminal.
+//! Escapes text for XML and for terminals.
 //!
-//! Values come from command lines, configuration files, agents and the network, and may hold any
-//! character. Two places are particular about that. XML 1.0 has no way at all to write most control
-//! characters ([`for_xml`]); a terminal obeys them ([`shown`]). In both, each byte of such a
-//! character becomes a backslash and three octal digits, `\033` for escape. That is what Pacemaker's
-//! own programs write, found by setting values with them.
+//! Values from command lines, files, agents and the network may contain any character. XML 1.0
+//! cannot represent most control characters ([`for_xml`]), and terminals interpret them
+//! ([`escape_for_terminal`]). In both cases each byte of such a character becomes a backslash and
+//! three octal digits, such as `\033`. This matches the observed behaviour of Pacemaker's tools.
 
 use std::borrow::Cow;
 
@@ -18,7 +17,7 @@ fn push_octal(out: &mut String, bytes: &[u8]) {
     }
 }
 
-/// A text in which the characters that `is_odd` names are written by `escape`.
+/// Applies `escape` to each character for which `is_odd` is true.
 fn escaped(
     text: &str,
     is_odd: impl Fn(char) -> bool,
@@ -37,15 +36,15 @@ fn push_octal_char(out: &mut String, c: char) {
     push_octal(out, c.encode_utf8(&mut [0; 4]).as_bytes());
 }
 
-/// Whether XML 1.0 can hold a character, as itself or as a reference (§2.2).
+/// Whether XML 1.0 allows a character, literally or as a reference (§2.2).
 pub const fn fits_xml(c: char) -> bool {
     matches!(c, '\t' | '\n' | '\r' | ' '..='\u{fffd}' | '\u{1_0000}'..)
 }
 
-/// Whether a text may hold characters that XML cannot. Fast, because every document is asked; a
-/// character that only begins like such a one is suspected with them.
+/// A fast check, run on every document, for characters that are illegal in XML. It tests single
+/// bytes, so false positives are possible.
 fn is_suspect(text: &str) -> bool {
-    // Pieces of a fixed size, looked at without leaving early: many bytes at once.
+    // Fixed-size chunks with no early exit let the compiler vectorize the loop.
     text.as_bytes().chunks(256).any(|piece| {
         piece.iter().fold(false, |found, byte| {
             let control = *byte < b' ' && !matches!(*byte, b'\t' | b'\n' | b'\r');
@@ -54,7 +53,7 @@ fn is_suspect(text: &str) -> bool {
     })
 }
 
-/// A text as XML can hold it. Tabs and line ends stay: XML has references for them.
+/// Escapes characters that are illegal in XML. Tabs and newlines are legal and are kept.
 pub fn for_xml(text: &str) -> Cow<'_, str> {
     if !is_suspect(text) {
         return Cow::Borrowed(text);
@@ -67,7 +66,7 @@ pub fn count_beyond_xml(text: &str) -> usize {
     if is_suspect(text) { text.chars().filter(|c| !fits_xml(*c)).count() } else { 0 }
 }
 
-/// Bytes as text; those that are no UTF-8 become octal numbers.
+/// Converts bytes to text, replacing invalid UTF-8 with octal escapes.
 pub fn from_bytes(bytes: &[u8]) -> Cow<'_, str> {
     if let Ok(text) = str::from_utf8(bytes) {
         return Cow::Borrowed(text);
@@ -80,8 +79,8 @@ pub fn from_bytes(bytes: &[u8]) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
-/// Whether a terminal does something else with a character than to show it: control characters of
-/// both sets, and those that turn the direction of what follows.
+/// Whether a terminal interprets a character instead of displaying it: C0 and C1 controls, and
+/// bidirectional text controls.
 pub const fn drives_terminals(c: char) -> bool {
     matches!(
         c,
@@ -89,8 +88,8 @@ pub const fn drives_terminals(c: char) -> bool {
     )
 }
 
-/// A value as it is shown to people, on one line: `\n`, `\r`, `\t`, and octal numbers for all other
-/// characters that a terminal would obey.
+/// Escapes a value for display on one line, using `\n`, `\r`, `\t`, and octal escapes for other
+/// control characters.
 pub fn shown(value: &str) -> Cow<'_, str> {
     escaped(value, drives_terminals, |out, c| match c {
         '\n' => out.push_str("\\n"),
@@ -100,7 +99,7 @@ pub fn shown(value: &str) -> Cow<'_, str> {
     })
 }
 
-/// One line of a text that is shown to people: as [`shown`], but tabs are its layout and stay.
+/// Like [`escape_for_terminal`], but keeps tabs.
 pub fn shown_line(line: &str) -> Cow<'_, str> {
     escaped(
         line,
@@ -113,8 +112,7 @@ pub fn shown_line(line: &str) -> Cow<'_, str> {
     )
 }
 
-/// A text of several lines as it is shown to people: as [`shown`], but line ends and tabs are its
-/// layout and stay.
+/// Like [`escape_for_terminal`], but keeps tabs and newlines.
 pub fn shown_lines(text: &str) -> Cow<'_, str> {
     escaped(text, |c| drives_terminals(c) && !matches!(c, '\n' | '\t'), push_octal_char)
 }
@@ -140,7 +138,7 @@ mod tests {
         ] {
             assert_eq!(for_xml(text), want, "{text:?}");
             assert_eq!(count_beyond_xml(text) > 0, want != text, "{text:?}");
-            // Once is enough.
+            // Escaping is idempotent.
             assert_eq!(for_xml(want), want, "{text:?}");
         }
     }

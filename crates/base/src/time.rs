@@ -1,4 +1,4 @@
-//! Monotonic time as a value. Cores never ask for the time: shells pass it in.
+//! Monotonic time as a value. Cores never read a clock: their shells pass the time in.
 
 use std::fmt;
 use std::ops::{Add, Sub};

@@ -1,6 +1,6 @@
-//! What the values of the configuration mean: truth values, integers, durations, versions.
+//! Parsers for configuration values: booleans, integers, durations and versions.
 //!
-//! They are read as C programs read them: what follows a number and is no unit is ignored.
+//! As in C, text after a number is ignored unless it is a unit.
 //! Source: `spec/cib.md` §13.
 
 use std::cmp::Ordering;
@@ -17,12 +17,12 @@ pub fn parse_bool(text: &str) -> Option<bool> {
     }
 }
 
-/// True only for a word that says so.
+/// Whether the value is present and parses as true.
 pub fn is_true(text: Option<&str>) -> bool {
     text.and_then(parse_bool) == Some(true)
 }
 
-/// C's `strtoll`: blanks, sign, digits, the rest ignored; capped.
+/// Like C's `strtoll`: skips leading spaces, ignores trailing text and saturates.
 pub fn scan_int(text: &str) -> Option<i64> {
     let text = text.trim_start();
     let negative = text.starts_with('-');
@@ -72,7 +72,7 @@ pub fn parse_interval(text: Option<&str>) -> u32 {
     ms.unwrap_or(0).clamp(0, i64::from(u32::MAX)) as u32
 }
 
-/// Milliseconds to whole seconds, half up, but never down to nothing.
+/// Rounds milliseconds to the nearest second, half up. A nonzero value gives at least 1.
 pub fn ms_to_s(ms: u32) -> i64 {
     match ms {
         0 => 0,
@@ -81,7 +81,7 @@ pub fn ms_to_s(ms: u32) -> i64 {
     }
 }
 
-/// Dotted versions.
+/// Compares dotted version numbers.
 pub fn compare_versions(a: &str, b: &str) -> Ordering {
     let fields = |text: &str| -> Vec<i64> { text.trim().split('.').map_while(scan_int).collect() };
     let (a, b) = (fields(a), fields(b));

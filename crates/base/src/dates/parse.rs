@@ -1,13 +1,13 @@
-//! Reading dates, durations and periods, with upstream's reasons for those that cannot be read.
+//! Parsers for dates, durations and periods, with upstream's error messages.
 //!
-//! The readers are as lenient as upstream's: what follows a complete date is ignored, and fields
-//! may have fewer digits. Source: `spec/cib.md` §13.6–13.7, `spec/cli-pacemaker.md` §8.7.
+//! The parsers are as lenient as upstream's: text after a complete date is ignored, and fields may
+//! have fewer digits. Source: `spec/cib.md` §13.6–13.7, `spec/cli-pacemaker.md` §8.7.
 
 use super::{
     DateTime, Duration, civil_from_days, days_from_civil, first_monday, is_leap, month_days,
 };
 
-/// Why a text is no date, duration or period.
+/// An invalid date, duration or period.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DateError(String);
 
@@ -55,7 +55,7 @@ fn compact(text: &str) -> Option<(u32, u32, u32)> {
     Some((year, month, day))
 }
 
-/// The days since 1970 of the date a text begins with.
+/// Parses the date at the start of `text` into days since 1970.
 fn date_days(text: &str) -> Result<i64, DateError> {
     let wrong = |why: String| {
         DateError(format!("'{text}' is not a valid ISO 8601 date/time specification{why}"))
@@ -103,7 +103,7 @@ fn date_days(text: &str) -> Result<i64, DateError> {
     Ok(first_monday(y) + (i64::from(week) - 1) * 7 + i64::from(day) - 1)
 }
 
-/// The seconds of the time of day (or of the offset) a text begins with.
+/// Parses the time of day or UTC offset at the start of `text` into seconds.
 fn clock_seconds(text: &str) -> Result<i64, DateError> {
     let wrong =
         |why: String| DateError(format!("{text} is not a valid ISO 8601 time specification{why}"));
@@ -124,7 +124,7 @@ fn clock_seconds(text: &str) -> Result<i64, DateError> {
     }
     let [hour, minute, second] = fields;
     let because = |value: u32, what: &str| wrong(format!(" because {value} is not a valid {what}"));
-    // Midnight may be called the end of the day before.
+    // 24:00:00 is valid: it means the end of the day.
     if hour > 24 || (hour == 24 && (minute, second) != (0, 0)) {
         return Err(because(hour, "hour"));
     }
@@ -137,20 +137,20 @@ fn clock_seconds(text: &str) -> Result<i64, DateError> {
     Ok(i64::from(hour) * 3600 + i64::from(minute) * 60 + i64::from(second))
 }
 
-/// The offset that follows a time of day; `own` holds up to where it may be looked for.
+/// Parses the UTC offset after a time of day. Only `own`, a prefix of `text`, is searched.
 fn offset_seconds(text: &str, own: &str, local: i32) -> Result<i32, DateError> {
     if own.contains(['Z', 'z']) {
         return Ok(0);
     }
-    // `text` goes on where `own` ends, so that a message shows all of it.
+    // Parse from `text`, so that an error message shows the full remainder.
     let Some(at) = own.find(['+', '-']) else { return Ok(local) };
     let seconds = i32::try_from(clock_seconds(&text[at + 1..])?).unwrap_or(0);
     Ok(if own[at..].starts_with('-') { -seconds } else { seconds })
 }
 
 impl DateTime {
-    /// Reads a date with or without time; nothing at all is now. `local_offset` is that of times
-    /// without one.
+    /// Parses a date with an optional time. Empty text means now. `local_offset` applies to times
+    /// without an offset.
     pub fn parse(text: &str, now: i64, local_offset: i32) -> Option<DateTime> {
         if text.trim().is_empty() {
             return Some(DateTime { epoch: now, offset: local_offset });
@@ -158,10 +158,10 @@ impl DateTime {
         DateTime::read(text, now, local_offset).ok()
     }
 
-    /// Reads a date with or without time.
+    /// Parses a date with an optional time.
     ///
     /// # Errors
-    /// What is wrong with it, in upstream's words.
+    /// The date is invalid.
     pub fn read(text: &str, now: i64, local_offset: i32) -> Result<DateTime, DateError> {
         if text.is_empty() {
             return Err(DateError("No ISO 8601 date/time specification given".to_owned()));
@@ -174,7 +174,7 @@ impl DateTime {
             return Ok(DateTime::utc(0));
         }
         let today = (now + i64::from(local_offset)).div_euclid(86_400);
-        // A period's other half is not this date's business.
+        // Ignore the second half of a period.
         let own = text.split('/').next().unwrap_or(text);
         let (days, time) = if text.starts_with('T') {
             (today, 1)
@@ -197,7 +197,7 @@ impl DateTime {
         Ok(DateTime { epoch: days * 86_400 + seconds - i64::from(offset), offset })
     }
 
-    /// Whether the year has four digits, which periods ask for.
+    /// Whether the year fits in four digits, as periods require.
     fn is_in_range(self) -> bool {
         let year = civil_from_days(self.epoch.div_euclid(86_400)).0;
         (1..=9999).contains(&year)
@@ -210,10 +210,10 @@ impl Duration {
         Duration::read(text).ok()
     }
 
-    /// Reads `P1Y2M3DT4H5M6S`, up to the end, a blank or a slash.
+    /// Parses `P1Y2M3DT4H5M6S`, stopping at a space or slash.
     ///
     /// # Errors
-    /// What is wrong with it, in upstream's words.
+    /// The duration is invalid.
     pub fn read(text: &str) -> Result<Duration, DateError> {
         let whole = |why: String| {
             DateError(format!("'{text}' is not a valid ISO 8601 time duration because {why}"))
@@ -279,7 +279,7 @@ impl Period {
     /// Reads `START/END`, `START/DURATION`, `DURATION/END`, or a duration that begins now.
     ///
     /// # Errors
-    /// What is wrong with it, in upstream's words.
+    /// The period is invalid.
     pub fn read(text: &str, now: i64, local_offset: i32) -> Result<Period, DateError> {
         if text.is_empty() {
             return Err(DateError("No ISO 8601 time period given".to_owned()));
