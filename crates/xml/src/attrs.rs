@@ -1,16 +1,16 @@
-//! The attributes of an element, packed into one piece of text.
+//! The attributes of an element, packed into one string.
 //!
 //! A status section has millions of attributes with the same few dozen names and short values. As
 //! pairs of strings they would be several times the size of the document they came from; packed,
 //! an element's attributes are one allocation, smaller than their text was. Each attribute is
 //!
-//! 1. one character: the place of its name in [`KNOWN`] plus one; or 0, then the length of the
+//! 1. one character: the index of its name in [`KNOWN`] plus one; or 0, then the length of the
 //!    name, then the name;
 //! 2. the length of the value, then the value.
 //!
 //! A length below 127 is one character; a longer one is the character 127 and five characters of
-//! seven bits each, the lowest bits first. So everything is text, and equal attributes in equal
-//! order are equal text.
+//! seven bits each, lowest bits first. The result is valid UTF-8, and equal attribute lists give
+//! equal strings.
 
 use std::borrow::Cow;
 
@@ -18,7 +18,7 @@ use ecow::EcoString;
 
 use crate::plain::name_for_xml;
 
-/// Names that documents are full of. Only speed and size depend on what is here.
+/// Common attribute names. This list affects only speed and memory use.
 const KNOWN: &[&str] = &[
     "id",
     "rsc",
@@ -116,19 +116,19 @@ const KNOWN: &[&str] = &[
     "internal_operation_key",
 ];
 
-/// Places in [`PLACES`], as a power of two: so many that names seldom meet.
+/// Log2 of the size of [`PLACES`], large enough to make collisions rare.
 const PLACES_BITS: u32 = 10;
 
-/// What tells known names apart: their length and three of their characters, spread over the table
-/// by a factor. (Whoever has a name longer than 255 looks at a wrong place, and finds so.)
+/// A multiplicative hash of a name's length and three of its characters. Names over 255 bytes hash
+/// to an arbitrary slot, which is harmless because the caller compares the name.
 const fn place_of(name: &[u8], factor: u32) -> usize {
     let Some(last) = name.len().checked_sub(1) else { return 0 };
     let traits = u32::from_le_bytes([name.len() as u8, name[0], name[name.len() / 3], name[last]]);
     (traits.wrapping_mul(factor) >> (u32::BITS - PLACES_BITS)) as usize
 }
 
-/// The first factor with which every known name has a place for itself, and the characters for the
-/// names at their places; 0 where there is none.
+/// A perfect hash: the first factor that gives each known name its own slot, and the resulting
+/// table of name codes. Empty slots are 0.
 const PLACED: (u32, [u8; 1 << PLACES_BITS]) = {
     let mut factor = 0x9e37_79b1;
     'factors: loop {
@@ -149,7 +149,7 @@ const PLACED: (u32, [u8; 1 << PLACES_BITS]) = {
 const FACTOR: u32 = PLACED.0;
 static PLACES: [u8; 1 << PLACES_BITS] = PLACED.1;
 
-/// How a known name, by its character, usually stands in a tag: ` name="`, in so many bytes.
+/// For each name code, the usual text in a tag (` name="`) and its length.
 static IN_TAG: [([u8; IN_TAG_MAX], u8); KNOWN.len() + 1] = {
     let mut all = [([0; IN_TAG_MAX], 0); KNOWN.len() + 1];
     let mut at = 0;
@@ -169,14 +169,13 @@ static IN_TAG: [([u8; IN_TAG_MAX], u8); KNOWN.len() + 1] = {
     }
     all
 };
-/// For the longest known name.
+/// Large enough for the longest known name.
 const IN_TAG_MAX: usize = 28;
 
 /// Marks a length of five more characters.
 const LONG: u8 = 127;
 
-/// The character for a known name; 0 for all others. Inlined, because for a name that is written in
-/// the program the compiler then finds it.
+/// The code of a known name, or 0. Inlined so that it is evaluated at compile time for literals.
 #[inline(always)]
 pub(crate) fn code_of(name: &str) -> u8 {
     let code = PLACES[place_of(name.as_bytes(), FACTOR)];
@@ -184,7 +183,7 @@ pub(crate) fn code_of(name: &str) -> u8 {
     if known.is_some_and(|known| *known == name) { code } else { 0 }
 }
 
-/// Appends a character below 128, which the compiler need not look at then.
+/// Appends an ASCII character. The mask lets the compiler omit UTF-8 encoding.
 #[inline(always)]
 fn push_ascii(packed: &mut String, character: u8) {
     packed.push(char::from(character & 0x7f));
@@ -207,7 +206,7 @@ fn push_long_length(packed: &mut String, length: usize) {
     }
 }
 
-/// The length at `at`, and where what it is the length of begins.
+/// Decodes the length at `at`. Returns it and the offset of the data that follows.
 fn read_length(packed: &str, at: usize) -> (usize, usize) {
     let bytes = packed.as_bytes();
     match bytes.get(at) {
@@ -221,7 +220,7 @@ fn read_length(packed: &str, at: usize) -> (usize, usize) {
     }
 }
 
-/// Writes one attribute behind what is there; `code` is that of its name.
+/// Appends an attribute; `code` is the code of its name.
 #[inline]
 fn push_attr(packed: &mut String, code: u8, name: &str, value: &str) {
     push_ascii(packed, code);
@@ -241,7 +240,6 @@ struct Spot {
     end: usize,
 }
 
-/// All attributes of an element.
 #[derive(Clone, PartialEq, Eq, Default)]
 pub(crate) struct Attrs {
     packed: String,
@@ -291,15 +289,13 @@ impl Attrs {
         None
     }
 
-    /// The value of an attribute.
     #[inline]
     pub(crate) fn get(&self, name: &str) -> Option<&str> {
         let spot = self.find(name)?;
         self.packed.get(spot.value..spot.end)
     }
 
-    /// Sets an attribute: in place if it exists, else behind the last one. Name and value are made
-    /// fit for XML.
+    /// Updates an attribute in place or appends it. Name and value are sanitized for XML.
     pub(crate) fn set(&mut self, name: &str, value: &str) {
         let value = &*base::text::for_xml(value);
         let code = code_of(name);
@@ -315,7 +311,7 @@ impl Attrs {
         }
     }
 
-    /// Adds an attribute that is known not to be there.
+    /// Appends an attribute without checking for duplicates.
     fn push(&mut self, name: &str, value: &str) {
         push_attr(&mut self.packed, code_of(name), name, value);
         self.count += 1;
@@ -344,7 +340,7 @@ impl Attrs {
 }
 
 impl<'a> FromIterator<(&'a str, &'a str)> for Attrs {
-    /// The names must differ.
+    /// The names must be unique.
     fn from_iter<T: IntoIterator<Item = (&'a str, &'a str)>>(attrs: T) -> Attrs {
         let mut new = Attrs::default();
         for (name, value) in attrs {
@@ -396,14 +392,14 @@ impl<'a> Iterator for Iter<'a> {
 
 impl ExactSizeIterator for Iter<'_> {}
 
-/// Packs the attributes of one tag after the other, with one buffer for all of them.
+/// Packs attributes during parsing, reusing one buffer for all tags.
 #[derive(Default)]
 pub(crate) struct Packer {
     packed: String,
     count: u32,
     /// Known names seen in this tag.
     seen: [u64; 2],
-    /// The last known name in this tag, and for each what came behind it the last time.
+    /// The latest known name in this tag. `next` maps each name to its most recent successor.
     last: u8,
     next: Followers,
 }
@@ -418,9 +414,9 @@ impl Default for Followers {
 }
 
 impl Packer {
-    /// Whether `text` begins with the attribute that came at this place in the last such tag, as in
-    /// ` name="`: the character for its name, and the length of that beginning. Nearly always it
-    /// does, and the name need not be looked up.
+    /// Predicts the next attribute from earlier tags, which nearly always saves the name lookup. If
+    /// `text` starts with the predicted ` name="`, returns the name's code and that prefix's
+    /// length.
     #[inline]
     pub(crate) fn expected(&self, text: &[u8]) -> Option<(u8, usize)> {
         let code = *self.next.0.get(usize::from(self.last))?;
@@ -429,8 +425,8 @@ impl Packer {
         (code != 0 && text.get(..length)? == wanted.get(..length)?).then_some((code, length))
     }
 
-    /// Adds an attribute; false if there is one of that name. The name is made fit for XML; the
-    /// value is from a text that was.
+    /// Adds an attribute, or returns false for a duplicate. The name is sanitized here; the value
+    /// must be sanitized already.
     pub(crate) fn push(&mut self, name: &str, value: &str) -> bool {
         self.push_coded(code_of(name), &name_for_xml(name), value)
     }
@@ -463,7 +459,7 @@ impl Packer {
         attrs
     }
 
-    /// Forgets the attributes since the last call of [`Packer::take`].
+    /// Discards the attributes added since the last [`Packer::take`].
     pub(crate) fn clear(&mut self) {
         self.packed.clear();
         (self.count, self.seen, self.last) = (0, [0; 2], 0);

@@ -1,4 +1,4 @@
-//! The tree itself.
+//! The element tree and its accessors.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -15,15 +15,15 @@ pub enum Node {
     Element(Arc<Element>),
     /// Text, unescaped; never only white space next to elements.
     Text(EcoString),
-    /// A comment, without its marks.
+    /// A comment, without `<!--` and `-->`.
     Comment(EcoString),
 }
 
 /// An XML element. Equality is by content and order, including the order of attributes.
 ///
-/// It holds only what XML can: characters beyond that become octal numbers as they come in
-/// ([`base::text::for_xml`]), and what may not be in a name becomes `_`. So what is in memory, what is
-/// written and what other programs read of it are the same.
+/// Input is sanitized: characters that are illegal in XML become octal escapes
+/// ([`base::text::for_xml`]), and illegal characters in names become `_`. The tree in memory
+/// therefore equals what other programs parse from its text.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Element {
     name: EcoString,
@@ -33,7 +33,7 @@ pub struct Element {
     place: Place,
 }
 
-/// 1-based line and column that do not take part in equality; 0 if there are none.
+/// 1-based line and column, or 0 if unknown. Ignored in comparisons.
 #[derive(Clone, Copy, Debug, Default)]
 struct Place {
     line: u32,
@@ -46,7 +46,7 @@ impl PartialEq for Place {
     }
 }
 
-/// A text made fit; nearly always it is already.
+/// Sanitizes a string, without copying in the common case that it is already valid.
 fn fit(text: EcoString, mend: impl Fn(&str) -> Cow<'_, str>) -> EcoString {
     match mend(&text) {
         Cow::Borrowed(_) => text,
@@ -79,7 +79,7 @@ impl Element {
         &self.name
     }
 
-    /// Gives it another tag name.
+    /// Changes the tag name.
     pub fn rename(&mut self, name: impl Into<EcoString>) {
         self.name = fit(name.into(), name_for_xml);
     }
@@ -122,7 +122,7 @@ impl Element {
         self.attrs.iter()
     }
 
-    /// Sets an attribute: in place if it exists, else behind the last one.
+    /// Updates an attribute in place or appends it.
     pub fn set(&mut self, name: &str, value: impl AsRef<str>) {
         self.attrs.set(name, value.as_ref());
     }
@@ -141,7 +141,7 @@ impl Element {
         self.attrs.retain(keep);
     }
 
-    /// Sorts the attributes by name (bytewise), as digests of operations want them.
+    /// Sorts the attributes by name (bytewise), as operation digests require.
     pub fn sort_attrs(&mut self) {
         self.attrs.sort();
     }
@@ -153,9 +153,8 @@ impl Element {
         &self.children
     }
 
-    /// All children to edit. Elements in it are shared: use [`Arc::make_mut`]. Text is added
-    /// with [`push_text`](Self::push_text) and [`push_comment`](Self::push_comment), which make it
-    /// fit.
+    /// Mutable access to all children. Elements are shared: use [`Arc::make_mut`]. Add text with
+    /// [`push_text`](Self::push_text) and [`push_comment`](Self::push_comment), which sanitize it.
     pub fn nodes_mut(&mut self) -> &mut Vec<Node> {
         &mut self.children
     }
@@ -252,7 +251,7 @@ impl Element {
     /// Appends a child element.
     pub fn push(&mut self, child: impl Into<Arc<Element>>) {
         if self.children.is_empty() {
-            // Most parents of one child have no other.
+            // Most elements never get a second child.
             self.children.reserve_exact(1);
         }
         self.children.push(Node::Element(child.into()));
@@ -266,7 +265,7 @@ impl Element {
         }
     }
 
-    /// Appends a comment. Two dashes in a row would end it, so there is a blank between them.
+    /// Appends a comment. `--` is illegal in comments, so a space is inserted between dashes.
     pub fn push_comment(&mut self, text: impl Into<EcoString>) {
         let mut text = fit(text.into(), base::text::for_xml);
         while text.contains("--") {
@@ -312,7 +311,7 @@ impl Element {
         })
     }
 
-    /// The first element (this one included, in document order) whose `id` is that.
+    /// The first element with this `id`, in document order, including this element.
     pub fn find_id(&self, id: &str) -> Option<&Element> {
         self.descendants().find(|element| element.id() == Some(id))
     }
@@ -356,7 +355,7 @@ mod tests {
              caf\u{e9}\\007</a_b>"
         );
         assert_eq!(crate::parse(&a.to_text()).unwrap(), a);
-        // Set again by the name that was given, not a second time.
+        // Setting the unsanitized name again updates the same attribute.
         a.set("my \"own\" name", "3");
         assert_eq!((a.attrs().len(), a.get("my__own__name")), (3, Some("3")));
         a.push_comment("a---b-");

@@ -1,7 +1,7 @@
-//! Bytes of a file to text, as people and their editors save documents.
+//! Detects the encoding of input and decodes it.
 //!
-//! XML says how its bytes are to be read: by a byte-order mark, or by the encoding that its first
-//! line declares; without either they are UTF-8 (XML 1.0, appendix F).
+//! The encoding comes from a byte-order mark or the XML declaration, and defaults to UTF-8 (XML
+//! 1.0, appendix F).
 
 use std::io::{self, Read};
 
@@ -11,30 +11,30 @@ use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 /// Why bytes cannot be read as text.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InputError {
-    /// It is longer than anything that is read.
+    /// The input exceeds the size limit.
     #[error("more than {}, which is the most that is read", megabytes(TEXT_MAX))]
     TooLong,
-    /// It begins as no text does.
+    /// The input starts with NUL bytes.
     #[error("no text: it begins with bytes of zero")]
     Binary,
-    /// The first line names an encoding that nobody knows.
+    /// The XML declaration names an unknown encoding.
     #[error(
         "line 1: the document declares the unknown encoding \"{0}\"; declare the one it is saved in, \
          or save it as UTF-8"
     )]
     Unknown(String),
-    /// There are bytes that the encoding does not have.
+    /// A byte is invalid in the document's encoding.
     #[error("line {line}, column {column}: the byte 0x{byte:02x} is no {encoding}; {advice}")]
     Foreign {
         /// 1-based line.
         line: usize,
         /// 1-based column, in bytes.
         column: usize,
-        /// The first byte that does not fit.
+        /// The first invalid byte.
         byte: u8,
-        /// What the document is, by its mark or its declaration.
+        /// The detected encoding.
         encoding: &'static str,
-        /// What to do.
+        /// How to fix the document.
         advice: &'static str,
     },
 }
@@ -49,11 +49,11 @@ impl From<InputError> for io::Error {
     }
 }
 
-/// Reads all bytes of a file, a pipe or a decompressor, as many as are ever read, and no more of what
-/// cannot be a text than its begin.
+/// Reads a file, pipe or decompressor to the end, up to the size limit. Binary input is rejected
+/// after the first bytes.
 ///
 /// # Errors
-/// What the reader says; [`InputError::TooLong`] and [`InputError::Binary`] as invalid data.
+/// I/O errors, or [`InputError::TooLong`] and [`InputError::Binary`] wrapped as `InvalidData`.
 pub fn read_bytes(mut reader: impl Read) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     reader.by_ref().take(4).read_to_end(&mut bytes)?;
@@ -68,25 +68,25 @@ pub fn read_bytes(mut reader: impl Read) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Reads a text, as [`read_bytes`] and [`decode`].
+/// Combines [`read_bytes`] and [`decode`].
 ///
 /// # Errors
-/// As these two; what is wrong with the text as invalid data.
+/// I/O errors, or an [`InputError`] wrapped as `InvalidData`.
 pub fn read(reader: impl Read) -> io::Result<String> {
     Ok(decode(read_bytes(reader)?)?)
 }
 
-/// Bytes as text, without the byte-order mark. What is not marked and declares no encoding is UTF-8,
-/// whether it is XML or not.
+/// Decodes bytes and strips the byte-order mark. Input without a mark or declaration is UTF-8,
+/// whether or not it is XML.
 ///
 /// # Errors
-/// An encoding that is not known, and bytes that do not belong to the one there is.
+/// The encoding is unknown, or a byte is invalid in it.
 pub fn decode(bytes: Vec<u8>) -> Result<String, InputError> {
     let (encoding, mark) = encoding_of(&bytes)?;
     if encoding == UTF_8 {
         return utf8(bytes, mark);
     }
-    // An odd byte at the end of UTF-16 is a torn file; the parser will say where it ends.
+    // An odd trailing byte in UTF-16 means that the file is truncated.
     match encoding.decode_without_bom_handling_and_without_replacement(&bytes[mark..]) {
         Some(text) => Ok(text.into_owned()),
         None => Err(foreign(&bytes, first_foreign(encoding, &bytes, mark), encoding, DECLARED)),
@@ -120,7 +120,7 @@ fn foreign(
     }
 }
 
-/// Where the first byte is that an encoding does not have.
+/// The offset of the first byte that is invalid in the encoding.
 fn first_foreign(encoding: &'static Encoding, bytes: &[u8], mark: usize) -> usize {
     let fits = |end: &usize| {
         let part = bytes.get(mark..*end).unwrap_or_default();
@@ -134,7 +134,7 @@ fn first_foreign(encoding: &'static Encoding, bytes: &[u8], mark: usize) -> usiz
             .0
             == encoding_rs::DecoderResult::InputEmpty
     };
-    // What fits at the begin fits as a begin: the last fitting length can be searched by halves.
+    // Every prefix of a valid prefix is valid, so binary search finds the longest one.
     let (mut good, mut bad) = (mark, bytes.len());
     while good + 1 < bad {
         let middle = good.midpoint(bad);
@@ -148,7 +148,7 @@ fn encoding_of(bytes: &[u8]) -> Result<(&'static Encoding, usize), InputError> {
     if let Some(marked) = Encoding::for_bom(bytes) {
         return Ok(marked);
     }
-    // Two bytes a character without a mark: `<` tells the order.
+    // UTF-16 without a byte-order mark: the position of `<` gives the byte order.
     match bytes {
         [b'<', 0, ..] => return Ok((UTF_16LE, 0)),
         [0, b'<', ..] => return Ok((UTF_16BE, 0)),
@@ -156,7 +156,7 @@ fn encoding_of(bytes: &[u8]) -> Result<(&'static Encoding, usize), InputError> {
     }
     let Some(name) = declared(bytes) else { return Ok((UTF_8, 0)) };
     match Encoding::for_label(name) {
-        // It could not have been read as ASCII then: the declaration is older than the file.
+        // The declaration was readable as ASCII, so the file has been converted from UTF-16.
         Some(wide) if wide == UTF_16LE || wide == UTF_16BE => Ok((UTF_8, 0)),
         Some(encoding) => Ok((encoding, 0)),
         None => Err(InputError::Unknown(base::text::from_bytes(name).into_owned())),

@@ -1,13 +1,13 @@
-//! The XML tree that everything above works on: parse, edit, canonical text.
+//! An XML tree with a parser, editing methods, canonical output and XPath.
 //!
 //! An [`Element`] owns its name, its attributes in document order and its children. Children are
 //! shared ([`Arc`](std::sync::Arc)) and copied when written to: cloning a document is one pointer,
 //! a change costs the path from the root to the changed element, and a comparison can skip what
 //! two documents share (`Element::ptr_eq_child`). There are no parent pointers; code that needs
-//! the way back keeps the path.
+//! an ancestor keeps a [`NodePath`].
 //!
-//! What the tree does not keep: DTDs (refused: entities are how XML attacks), processing
-//! instructions, and text that is only white space between elements.
+//! DTDs are rejected to prevent entity attacks. Processing instructions and white space between
+//! elements are dropped.
 
 #![warn(missing_docs)]
 

@@ -1,8 +1,8 @@
-//! Text to tree.
+//! The XML parser.
 //!
-//! Documents consist of start tags as everybody writes them, their end tags, and white space:
-//! [`plain`](crate::plain) reads those, in one pass. For every other token [`quick_xml`] is asked
-//! (this is the only module that knows it), which also knows what to say of a wrong one.
+//! Most of a document is simple tags and white space, which [`plain`](crate::plain) reads in one
+//! pass. All other tokens, including malformed ones, go to [`quick_xml`]. No other module uses that
+//! crate.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use crate::attrs::{Attrs, Packer};
 use crate::element::{Element, Node};
 use crate::plain::{self, begins_name, name_for_xml};
 
-/// Why a text is not a document we accept.
+/// A malformed or unsupported document.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}, column {column}: {what}")]
 pub struct ParseError {
@@ -29,33 +29,33 @@ pub struct ParseError {
     pub what: String,
 }
 
-/// A document, and what had to be done to have it.
+/// A parsed document and the number of characters that had to be escaped.
 #[derive(Debug)]
 pub struct Parsed {
     /// The root element.
     pub root: Element,
-    /// How many characters were in it that XML cannot hold, raw or as references. They are written
-    /// as octal numbers now ([`base::text::for_xml`]).
+    /// The number of illegal XML characters, literal or as references, that were replaced with
+    /// octal escapes ([`base::text::for_xml`]).
     pub mended: usize,
 }
 
-/// Parses a document: one root element, optionally behind an XML declaration and comments.
+/// Parses a document: one root element, optionally preceded by a declaration and comments.
 ///
 /// White space between elements is dropped; text inside elements without child elements is kept.
 ///
 /// # Errors
 /// Malformed XML, a DTD, an unknown entity, nesting deeper than
-/// [`DEPTH_MAX`](base::limits::DEPTH_MAX), nothing at all.
+/// [`DEPTH_MAX`](base::limits::DEPTH_MAX), or empty input.
 pub fn parse(text: &str) -> Result<Element, ParseError> {
     parse_mending(text).map(|parsed| parsed.root)
 }
 
-/// Parses as [`parse`], and tells whether the text held what XML cannot.
+/// Like [`parse`], but also counts the illegal characters that were escaped.
 ///
 /// # Errors
 /// As [`parse`].
 pub fn parse_mending(text: &str) -> Result<Parsed, ParseError> {
-    // What does not even begin as a document need not be mended.
+    // Do not sanitize input that is obviously not XML.
     if !text.trim_start_matches(['\u{feff}', ' ', '\t', '\n', '\r']).starts_with('<') {
         return build(text, References::Mended);
     }
@@ -65,8 +65,8 @@ pub fn parse_mending(text: &str) -> Result<Parsed, ParseError> {
     Ok(parsed)
 }
 
-/// Parses a document with the characters that XML cannot hold in it, as older versions of Quorate
-/// kept and signed it. Only for taking its digest: what is done with a document wants [`parse`].
+/// Parses a document and keeps illegal XML characters, which older versions of Quorate stored and
+/// signed. Use this only to verify a digest; otherwise use [`parse`].
 ///
 /// # Errors
 /// As [`parse`].
@@ -74,7 +74,7 @@ pub fn parse_unmended(text: &str) -> Result<Element, ParseError> {
     build(text, References::AsTheyAre).map(|parsed| parsed.root)
 }
 
-/// What becomes of references to characters that XML cannot hold.
+/// How to handle references to characters that are illegal in XML.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum References {
     Mended,
@@ -115,7 +115,7 @@ fn build(text: &str, references: References) -> Result<Parsed, ParseError> {
     Ok(Parsed { root, mended })
 }
 
-/// What is wrong with a token, and where in it if not at its begin.
+/// An error in a token, with its offset from the token's start.
 struct Wrong {
     what: String,
     at: Option<usize>,
@@ -127,7 +127,7 @@ impl<T: Into<String>> From<T> for Wrong {
     }
 }
 
-/// What the library says is wrong, without saying that something is.
+/// The message of a `quick_xml` error, without its generic prefix.
 fn words(error: &Error) -> String {
     match error {
         Error::IllFormed(error) => error.to_string(),
@@ -135,7 +135,7 @@ fn words(error: &Error) -> String {
     }
 }
 
-/// The tree so far.
+/// The parser's state.
 struct Builder<'a> {
     text: &'a str,
     resolver: Resolver,
@@ -143,7 +143,7 @@ struct Builder<'a> {
     at: usize,
     lines: LineCounter<'a>,
     packer: Packer,
-    /// Elements whose end tag has not come, outermost first.
+    /// Unclosed elements, outermost first.
     open: Vec<Element>,
     /// Text since the last tag or comment.
     content: String,
@@ -151,7 +151,7 @@ struct Builder<'a> {
 }
 
 impl Builder<'_> {
-    /// Takes the next token.
+    /// Consumes the next token.
     fn step(&mut self) -> Result<(), Wrong> {
         let position = self.at;
         if self.content.is_empty() {
@@ -184,11 +184,11 @@ impl Builder<'_> {
         }
     }
 
-    /// Takes a token that begins with `<` or `&` and is not of the plain ones.
+    /// Consumes a token that begins with `<` or `&` and that the fast path does not handle.
     fn odd_token(&mut self, rest: &str) -> Result<(), Wrong> {
         let position = self.at;
         let mut reader = Reader::from_str(rest);
-        // Which tags are open only we know.
+        // This reader sees a single token, so it cannot match end tags.
         reader.config_mut().check_end_names = false;
         reader.config_mut().allow_unmatched_ends = true;
         let event = reader.read_event().map_err(|error| Wrong {
@@ -239,7 +239,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Takes a start tag, or an empty element, that begins at `position`.
+    /// Handles the start tag or empty element at `position`.
     fn start(
         &mut self,
         position: usize,
@@ -301,7 +301,7 @@ impl Builder<'_> {
     }
 }
 
-/// Text as it is written, with every kind of line end as `\n` (XML 1.0 §2.11).
+/// Normalizes line endings to `\n` (XML 1.0 §2.11).
 fn with_one_line_end(raw: &str) -> Cow<'_, str> {
     if memchr::memchr(b'\r', raw.as_bytes()).is_none() {
         return Cow::Borrowed(raw);
@@ -309,7 +309,7 @@ fn with_one_line_end(raw: &str) -> Cow<'_, str> {
     Cow::Owned(raw.replace("\r\n", "\n").replace('\r', "\n"))
 }
 
-/// Reads the attributes of a tag that is not a plain one.
+/// Reads the attributes of a tag that the fast path does not handle.
 fn read_attrs(
     tag: &BytesStart<'_>,
     packer: &mut Packer,
@@ -326,16 +326,16 @@ fn read_attrs(
     Ok(packer.take())
 }
 
-/// Replaces references by what they stand for.
+/// Expands entity and character references.
 struct Resolver {
     references: References,
-    /// How many stood for what XML cannot hold.
+    /// The number of references to illegal characters.
     mended: usize,
 }
 
 impl Resolver {
-    /// Unescapes and normalises an attribute value: literal tabs and line ends become blanks
-    /// (XML 1.0 §3.3.3), written ones (`&#10;`) stay.
+    /// Unescapes and normalizes an attribute value. Literal tabs and newlines become spaces (XML
+    /// 1.0 §3.3.3); references such as `&#10;` keep their character.
     fn unescape_attr(&mut self, raw: &str) -> Result<EcoString, String> {
         if !raw.bytes().any(|b| matches!(b, b'&' | b'\t' | b'\n' | b'\r')) {
             return Ok(raw.into());
@@ -347,7 +347,7 @@ impl Resolver {
             let found = rest.as_bytes()[at];
             rest = &rest[at + 1..];
             if found == b'\r' && rest.starts_with('\n') {
-                // A Windows line end is one line end.
+                // CRLF counts as one newline.
             } else if found != b'&' {
                 value.push(' ');
             } else {
@@ -381,19 +381,19 @@ impl Resolver {
     }
 }
 
-/// What `#27` and `#x1b` stand for.
+/// Decodes a character reference such as `#27` or `#x1b`.
 fn character(reference: &str) -> Option<char> {
     let number = reference.strip_prefix('#')?;
     let (digits, radix) = match number.strip_prefix('x') {
         Some(hex) => (hex, 16),
         None => (number, 10),
     };
-    // A sign is no digit, though the library takes it.
+    // `from_str_radix` accepts a sign, but XML does not.
     let code = digits.bytes().all(|byte| byte.is_ascii_alphanumeric()).then_some(digits)?;
     char::from_u32(u32::from_str_radix(code, radix).ok()?)
 }
 
-/// Counts lines while positions only grow.
+/// Converts increasing byte offsets to lines and columns.
 struct LineCounter<'a> {
     text: &'a [u8],
     at: usize,
@@ -540,7 +540,7 @@ mod tests {
             let len = 1 + roll(12);
             let text: String = (0..len).map(|_| words[roll(words.len())]).collect();
             if let Ok(element) = parse(&text) {
-                // What was read can be written and read again.
+                // Every accepted document must round-trip.
                 assert_eq!(parse(&element.to_text()).as_ref(), Ok(&element), "{text:?}");
                 read += 1;
             }

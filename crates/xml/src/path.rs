@@ -1,15 +1,14 @@
-//! Addresses of nodes inside a tree: the way down from the root as child positions.
+//! Node addresses, as lists of child positions from the root.
 //!
-//! A tree without parent pointers needs them wherever something was found that is to be edited,
-//! removed, or named (`/cib/configuration/nodes/node[@id='1']`). An address is valid for the tree
-//! it was made of, until that tree's shape changes above or before it.
+//! The tree has no parent pointers, so a path is needed to edit, remove or name a node that a
+//! search found. A path stays valid until an ancestor or a preceding node is added or removed.
 
 use std::fmt::Write as _;
 use std::sync::Arc;
 
 use crate::element::{Element, Node};
 
-/// The way from the root to a node: at each level its position among all children (text and
+/// The path from the root to a node: at each level its position among all children (text and
 /// comments count). Paths compare in document order.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct NodePath(Vec<u32>);
@@ -43,13 +42,13 @@ impl NodePath {
         self.0.is_empty()
     }
 
-    /// The node above; nothing above the root.
+    /// The parent's path; `None` for the root.
     pub fn parent(&self) -> Option<NodePath> {
         let (_, above) = self.0.split_last()?;
         Some(NodePath(above.to_vec()))
     }
 
-    /// Position among the siblings; nothing for the root.
+    /// Position among the siblings; `None` for the root.
     pub fn position(&self) -> Option<usize> {
         self.0.last().map(|step| *step as usize)
     }
@@ -59,7 +58,7 @@ impl NodePath {
         self.0.iter().map(|step| *step as usize)
     }
 
-    /// True if this node is `other` or lies below it.
+    /// Whether this node is `other` or a descendant of it.
     pub fn is_within(&self, other: &NodePath) -> bool {
         self.0.starts_with(&other.0)
     }
@@ -88,12 +87,12 @@ impl Element {
         })
     }
 
-    /// The node of any kind at that address; nothing for the root, which is no child.
+    /// The node of any kind at `path`; `None` for the root.
     pub fn node_at(&self, path: &NodePath) -> Option<&Node> {
         self.element_at(&path.parent()?)?.nodes().get(path.position()?)
     }
 
-    /// Takes out the node at that address. The root cannot be taken out of itself.
+    /// Removes the node at `path`. The root cannot be removed.
     pub fn remove_at(&mut self, path: &NodePath) -> Option<Node> {
         let position = path.position()?;
         let parent = self.element_at_mut(&path.parent()?)?;
@@ -101,7 +100,7 @@ impl Element {
     }
 
     /// The address as XPath, in pacemaker's form: `/TAG` or `/TAG[@id='ID']` per level, `/comment`
-    /// for comments. Siblings of one name without ids are not told apart.
+    /// for comments. Siblings with the same name and no id get the same XPath.
     ///
     /// Source: `spec/cib.md` §9.2.
     pub fn xpath_of(&self, path: &NodePath) -> String {

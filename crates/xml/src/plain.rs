@@ -1,15 +1,15 @@
-//! Tags as everybody writes them, in one pass over the text.
+//! The parser's fast path: reads simple tags in one pass.
 //!
 //! A plain start tag is `<name attribute="value" ...>` or `.../>`, with names of the usual
 //! characters, white space before each attribute, no attribute twice, and no references or line
-//! ends in the values. Whatever is not plain is none of this module's business: its functions then
-//! say so, without an opinion on whether it is wrong.
+//! ends in the values. For any other input, valid or not, these functions return `None` and the
+//! caller falls back to the full parser.
 
 use std::borrow::Cow;
 
 use crate::attrs::{Packer, code_of};
 
-/// Whether a byte is part of names as people write them.
+/// Whether a byte is a common ASCII name character.
 const fn is_plain(byte: u8) -> bool {
     matches!(byte, b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'_' | b'-' | b':' | b'.' | b'#')
 }
@@ -19,8 +19,8 @@ const fn is_layout(byte: u8) -> bool {
     matches!(byte, b' ' | b'\t' | b'\n' | b'\r')
 }
 
-/// Eight bytes at once, which is how attributes are read: most of a document is attributes.
-/// Each function sets the highest bit of the first byte that is looked for, and of none before it.
+/// Searches eight bytes at a time, for attributes, which make up most of a document. Each function
+/// sets the high bit of the first matching byte, and of no earlier byte.
 mod word {
     const ONES: u64 = u64::MAX / 255;
     const HIGHEST: u64 = ONES << 7;
@@ -36,7 +36,7 @@ mod word {
     }
 }
 
-/// The first byte from `at` on that `test` finds in the words of the text.
+/// The offset of the first byte from `at` that `test` matches, testing eight bytes at a time.
 #[inline]
 fn find(bytes: &[u8], mut at: usize, test: impl Fn(u64) -> u64) -> Option<usize> {
     let mut rest = bytes.get(at..)?;
@@ -64,12 +64,12 @@ fn find(bytes: &[u8], mut at: usize, test: impl Fn(u64) -> u64) -> Option<usize>
     }
 }
 
-/// Where the value that begins at `at` ends. References and line ends make a value more than its
-/// text, so there is no answer then.
+/// Finds the end of the value that starts at `at`. `None` if it contains references or newlines,
+/// which need decoding.
 #[inline]
 fn value_end(bytes: &[u8], mut at: usize, quote: u8) -> Option<usize> {
     loop {
-        // Whatever matters is below this, and little else is.
+        // Quotes, `&` and newlines are all below this limit, and few other characters are.
         at = find(bytes, at, |word| word::below(word, b'\'' + 1))?;
         match bytes[at] {
             byte if byte == quote => return Some(at),
@@ -83,12 +83,12 @@ fn value_end(bytes: &[u8], mut at: usize, quote: u8) -> Option<usize> {
 pub(crate) struct Tag<'a> {
     pub(crate) name: &'a str,
     pub(crate) empty: bool,
-    /// Where the text goes on.
+    /// The offset after the tag.
     pub(crate) end: usize,
 }
 
-/// Reads the start tag at `at`, its attributes into the packer. `None` if there is anything but a
-/// plain one; the packer then has some of the attributes.
+/// Reads the start tag at `at` and adds its attributes to the packer. `None` if the tag is not
+/// plain; the packer may then hold some of the attributes.
 pub(crate) fn start_tag<'a>(text: &'a str, at: usize, packer: &mut Packer) -> Option<Tag<'a>> {
     let bytes = text.as_bytes();
     if *bytes.get(at)? != b'<' {
@@ -118,7 +118,7 @@ pub(crate) fn start_tag<'a>(text: &'a str, at: usize, packer: &mut Packer) -> Op
             }
             _ => {}
         }
-        // No further than the tag goes, or a long text would be read again for each of its tags.
+        // Stop at the end of the tag to avoid quadratic scanning.
         let equals = find(bytes, from, |word| {
             word::equal(word, b'=') | word::equal(word, b'>') | word::below(word, b' ' + 1)
         })?;
@@ -137,34 +137,33 @@ pub(crate) fn start_tag<'a>(text: &'a str, at: usize, packer: &mut Packer) -> Op
     }
 }
 
-/// Where the text goes on behind the end tag of `name` that is at `at`.
+/// If the end tag of `name` is at `at`, returns the offset after it.
 pub(crate) fn end_tag(text: &str, at: usize, name: &str) -> Option<usize> {
     let rest = text.as_bytes().get(at..)?.strip_prefix(b"</")?;
     let behind = rest.strip_prefix(name.as_bytes())?;
     (behind.first() == Some(&b'>')).then_some(at + 2 + name.len() + 1)
 }
 
-/// Where the tag behind white space begins; `at` if something else is there.
+/// Skips white space if a tag follows it; otherwise returns `at`.
 pub(crate) fn skip_layout(text: &str, at: usize) -> usize {
     let bytes = text.as_bytes();
     let Some(rest) = bytes.get(at..) else { return at };
     let length = rest.iter().take_while(|byte| is_layout(**byte)).count();
     match &rest[length..] {
-        // Behind `<!` or `<?` the text may go on.
+        // Text content may continue after `<!` or `<?`.
         [b'<', next, ..] if !matches!(next, b'!' | b'?') => at + length,
         _ => at,
     }
 }
 
-/// Whether a text begins as names may (XML 1.0 §2.3): not with a digit, a dot or a dash. What
-/// follows is made fit by [`name_for_xml`].
+/// Whether `text` starts like a name (XML 1.0 §2.3): not with a digit, dot or dash.
+/// [`name_for_xml`] sanitizes the rest.
 pub(crate) fn begins_name(text: &str) -> bool {
     !matches!(text.as_bytes().first(), None | Some(b'0'..=b'9' | b'.' | b'-'))
 }
 
-/// A name as XML can hold it: what may not be in one becomes `_`. Parameters of resources are names
-/// of attributes in what daemons tell each other, and users may have called them anything. Which
-/// letters beyond ASCII are in names nobody looks at closely.
+/// Replaces characters that are illegal in XML names with `_`. Daemons send resource parameters as
+/// attributes, and users can give parameters any name. Non-ASCII letters are not validated.
 pub(crate) fn name_for_xml(name: &str) -> Cow<'_, str> {
     let fits = |c: char| !c.is_ascii() || is_plain(c as u8);
     if name.bytes().all(|byte| !byte.is_ascii() || is_plain(byte)) {

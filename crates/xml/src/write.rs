@@ -1,4 +1,4 @@
-//! Tree to text, byte for byte as Pacemaker writes it.
+//! Serializes a tree, byte for byte as Pacemaker does.
 
 use std::fmt::{self, Write as _};
 
@@ -26,7 +26,7 @@ fn escape(text: &str, out: &mut String, in_attr: bool) {
             b'\t' if in_attr => "&#9;",
             b'\r' => "&#13;",
             b'\t' | b'\n' | b' '..=b'~' => continue,
-            // The rest of a character whose begin was looked at, or the begin of a harmless one.
+            // A continuation byte, or the first byte of a character that needs no escaping.
             0x80..=0xc1 | 0xc3..=0xe1 | 0xe3..=0xee | 0xf0.. => continue,
             0..b' ' | 0x7f | 0xc2 | 0xe2 | 0xef => {
                 let Some(c) = text[at..].chars().next().filter(|c| is_odd(*c)) else { continue };
@@ -43,13 +43,13 @@ fn escape(text: &str, out: &mut String, in_attr: bool) {
     out.push_str(&text[plain_from..]);
 }
 
-/// What terminals obey, and what XML cannot hold.
+/// Whether a character is a terminal control or illegal in XML.
 fn is_odd(c: char) -> bool {
     base::text::drives_terminals(c) || !base::text::fits_xml(c)
 }
 
-/// Documents are also looked at on terminals, so what they obey is a reference if XML can hold it. Others
-/// are in no [`Element`]; what is written without one is mended here.
+/// Writes terminal controls as character references, since documents are shown on terminals.
+/// Illegal XML characters, which an [`Element`] never contains, become octal escapes.
 fn push_odd(c: char, out: &mut String) {
     if base::text::fits_xml(c) {
         // Writing to a String cannot fail.
@@ -60,16 +60,15 @@ fn push_odd(c: char, out: &mut String) {
 }
 
 impl Element {
-    /// The element on one line without white space between tags: the form that travels and that
-    /// digests are taken of.
+    /// Serializes on one line, without white space between tags. Used for messages and digests.
     pub fn to_text(&self) -> String {
         let mut out = String::new();
         self.write_compact(&mut out);
         out
     }
 
-    /// The element indented by two blanks a level, one tag a line, a line end at the end: the form
-    /// that is shown to people and kept in files.
+    /// Serializes with one tag per line, two-space indentation and a final newline. Used for
+    /// display and files.
     pub fn to_pretty(&self) -> String {
         let mut out = String::new();
         self.write_pretty(&mut out, 0);

@@ -1,12 +1,12 @@
-//! Evaluation: expressions over the flat view, with the conversions of XPath 1.0.
+//! Evaluates expressions over an [`Index`], with the type conversions of XPath 1.0.
 
 use super::functions;
 use super::index::{Id, Index, What};
 use super::parse::{Arithmetic, Comparison, Expr, Function, Start, Step};
 use super::{Value, XPathError};
 
-/// How many nodes one evaluation may look at. A scan of the largest CIB needs some hundred
-/// thousand; a hostile expression would need minutes.
+/// The maximum number of nodes that one evaluation may visit. Scanning the largest CIB visits a few
+/// hundred thousand; a hostile expression could otherwise run for minutes.
 const BUDGET: usize = 50_000_000;
 
 /// An intermediate result.
@@ -235,7 +235,7 @@ impl<'a> Eval<'a> {
         }
     }
 
-    /// The result for the outside world.
+    /// Converts an intermediate result to the public type.
     pub(super) fn value(&self, item: Item) -> Value {
         match item {
             Item::Nodes(nodes) => Value::Nodes(
@@ -262,7 +262,7 @@ impl<'a> Eval<'a> {
     }
 }
 
-/// Compares two values that are no node-sets.
+/// Compares two values, neither of which is a node-set.
 fn compare_values(comparison: Comparison, a: &Item, b: &Item) -> bool {
     let number = |item: &Item| match item {
         Item::Number(number) => *number,
@@ -278,7 +278,7 @@ fn compare_values(comparison: Comparison, a: &Item, b: &Item) -> bool {
     };
     match comparison {
         Comparison::Equal => equal(),
-        // NaN differs from everything, so this is not `!equal()` by accident.
+        // This also holds for NaN, which differs from everything.
         Comparison::NotEqual => !equal(),
         Comparison::Less => number(a) < number(b),
         Comparison::LessEqual => number(a) <= number(b),

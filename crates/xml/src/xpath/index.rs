@@ -1,5 +1,5 @@
-//! A flat view of a tree for the time of one evaluation: the nodes in document order, each with
-//! its parent and the end of its subtree, so that every axis is a walk over numbers.
+//! A flat view of a tree, built for one evaluation. It lists the nodes in document order, each with
+//! its parent and the end of its subtree, so every axis is an iteration over indices.
 
 use crate::element::{Element, Node};
 use crate::path::NodePath;
@@ -9,7 +9,6 @@ use super::parse::{Axis, Test};
 /// A node of the view: the position in document order, and which attribute (from 1) or 0.
 pub(super) type Id = (u32, u32);
 
-/// What a node is.
 #[derive(Clone, Copy)]
 pub(super) enum What<'a> {
     Document,
@@ -21,13 +20,12 @@ pub(super) enum What<'a> {
 struct Entry<'a> {
     what: What<'a>,
     parent: u32,
-    /// One behind the last node of the subtree.
+    /// One past the last node of the subtree.
     end: u32,
     /// Position among the parent's children.
     position: u32,
 }
 
-/// The view.
 pub(super) struct Index<'a> {
     entries: Vec<Entry<'a>>,
 }
@@ -80,7 +78,7 @@ impl<'a> Index<'a> {
         }
     }
 
-    /// The way to an element, text or comment from the root element.
+    /// The path from the root element to an element, text or comment.
     pub(super) fn path(&self, node: u32) -> NodePath {
         let mut steps = Vec::new();
         let mut at = node;
@@ -111,8 +109,8 @@ impl<'a> Index<'a> {
         }
     }
 
-    /// The nodes on an axis that pass a test, nearest first. `visit` is told how many were looked
-    /// at and may stop the walk.
+    /// The nodes on an axis that pass a test, nearest first. `visit` receives the number of nodes
+    /// examined and may abort the walk.
     pub(super) fn step<E>(
         &self,
         from: Id,

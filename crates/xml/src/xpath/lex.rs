@@ -1,9 +1,8 @@
-//! XPath's words, with the two rules of the recommendation (§3.7) that make `*`, `and`, `or`,
-//! `mod` and `div` operators or names depending on what stands before them.
+//! The XPath lexer. Whether `*`, `and`, `or`, `mod` and `div` are operators or names depends on the
+//! preceding token (XPath 1.0 §3.7).
 
 use super::XPathError;
 
-/// One word.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Token {
     Name(String),
@@ -54,7 +53,7 @@ impl Token {
     }
 }
 
-/// Splits an expression into words, each with its byte position.
+/// Splits an expression into tokens, each with its byte position.
 pub(super) fn lex(text: &str) -> Result<Vec<(Token, usize)>, XPathError> {
     let bytes = text.as_bytes();
     let mut tokens: Vec<(Token, usize)> = Vec::new();

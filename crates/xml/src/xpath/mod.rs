@@ -1,11 +1,11 @@
 //! XPath 1.0: all axes, predicates, unions and the core function library, over [`Element`] trees.
 //!
-//! Users write these expressions in `cibadmin --xpath`, ACLs and scripts, so nothing less than the
-//! language will do; and some of them are hostile, so nesting is bounded and every evaluation has
-//! a budget. Results are addresses ([`NodePath`]): what was found can be edited or removed. What
-//! daemons ask all day, as `//name[@id='x']/child`, walks the tree directly (`walk`).
+//! Users write expressions in `cibadmin --xpath`, ACLs and scripts, so the full language is
+//! supported. Expressions may be hostile, so nesting and evaluation cost are limited. Results are
+//! [`NodePath`]s, which allow matches to be edited or removed. The daemons' common queries, such as
+//! `//name[@id='x']/child`, take a fast path (`walk`).
 //!
-//! Not there: variables, namespaces (a prefix is part of the name, as everywhere in [`crate`]),
+//! Unsupported: variables, namespaces (a prefix is part of the name, as everywhere in [`crate`]),
 //! the namespace axis (always empty).
 
 mod eval;
@@ -88,7 +88,7 @@ impl XPath {
     /// Compiles an expression.
     ///
     /// # Errors
-    /// Text that is no XPath, unknown functions and axes, variables, too deep nesting.
+    /// Invalid syntax, an unknown function or axis, a variable, or excessive nesting.
     pub fn parse(text: &str) -> Result<XPath, XPathError> {
         parse::parse(text).map(|expr| XPath { expr })
     }
@@ -105,7 +105,7 @@ impl XPath {
     }
 
     /// Addresses of the elements that match, in document order. Matched attributes and texts are
-    /// left out; an expression that is no node-set has no matches.
+    /// left out. An expression that does not yield a node-set has no matches.
     ///
     /// # Errors
     /// As [`evaluate`](Self::evaluate).
@@ -118,9 +118,9 @@ impl XPath {
         Ok(elements.map(|found| found.path).collect())
     }
 
-    /// What Pacemaker takes the expression to mean: an attribute, text or comment stands for the
-    /// element that holds it (which may so be found more than once), the document for its root
-    /// element; a path that does not begin at the document leads nowhere.
+    /// The matches as Pacemaker interprets them. An attribute, text or comment selects its
+    /// containing element, which can therefore appear more than once. The document selects the root
+    /// element. A relative path matches nothing.
     ///
     /// # Errors
     /// As [`evaluate`](Self::evaluate).
@@ -148,7 +148,7 @@ impl XPath {
     }
 }
 
-/// The expression without its parts that begin at the context; `None` if nothing is left.
+/// Removes relative paths from the expression; `None` if nothing is left.
 fn anchored(expr: &Expr) -> Option<Expr> {
     match expr {
         Expr::Path { start: Start::Context, .. } => None,

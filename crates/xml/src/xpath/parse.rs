@@ -1,12 +1,11 @@
-//! Words to expression tree, by recursive descent over the grammar of XPath 1.0.
+//! A recursive descent parser for XPath 1.0.
 
 use super::XPathError;
 use super::lex::{Token, lex};
 
-/// How deep expressions may nest. Users write three levels; the stack takes these.
+/// Limits nesting to protect the stack. Real expressions have about three levels.
 const NESTING_MAX: usize = 64;
 
-/// An expression.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Expr {
     Or(Box<Expr>, Box<Expr>),
@@ -15,7 +14,7 @@ pub(super) enum Expr {
     Arithmetic(Arithmetic, Box<Expr>, Box<Expr>),
     Negate(Box<Expr>),
     Union(Box<Expr>, Box<Expr>),
-    /// Where to start, predicates on that, and the way from there.
+    /// A starting point, its predicates, and the steps from there.
     Path {
         start: Start,
         predicates: Vec<Expr>,
@@ -138,7 +137,6 @@ functions! {
     Ceiling "ceiling" 1 1, Round "round" 1 1,
 }
 
-/// Reads an expression.
 pub(super) fn parse(text: &str) -> Result<Expr, XPathError> {
     let mut parser = Parser { tokens: lex(text)?, at: 0, depth: 0, end: text.len() };
     let expr = parser.or_expr()?;
@@ -261,7 +259,7 @@ impl Parser {
             minuses += 1;
         }
         let expr = self.union()?;
-        // Two minuses are not nothing: they convert to a number.
+        // Double negation still converts to a number.
         Ok(match minuses {
             0 => expr,
             odd if odd % 2 == 1 => Expr::Negate(Box::new(expr)),
@@ -304,7 +302,7 @@ impl Parser {
         Ok(Expr::Path { start, predicates: Vec::new(), steps: join_descents(steps) })
     }
 
-    /// A primary expression (not a location path) stands here.
+    /// Whether the next token starts a primary expression rather than a location path.
     fn starts_filter(&self) -> bool {
         match self.peek() {
             Some(Token::Open | Token::Literal(_) | Token::Number(_)) => true,
@@ -473,8 +471,8 @@ fn any_depth() -> Step {
     Step { axis: Axis::DescendantOrSelf, test: Test::Node, predicates: Vec::new() }
 }
 
-/// `//a[b]` is `/descendant-or-self::node()/child::a[b]`; where no predicate asks for a position
-/// that is the much cheaper `/descendant::a[b]`.
+/// `//a[b]` means `/descendant-or-self::node()/child::a[b]`. If no predicate is positional,
+/// rewrites it to the much cheaper `/descendant::a[b]`.
 fn join_descents(steps: Vec<Step>) -> Vec<Step> {
     let mut joined: Vec<Step> = Vec::with_capacity(steps.len());
     for mut step in steps {
@@ -513,7 +511,7 @@ fn is_positional(predicate: &Expr) -> bool {
     may_be_number || asks_position(predicate)
 }
 
-/// position() or last() of this very context (not of an inner predicate) occurs.
+/// Whether the expression calls position() or last() outside of nested predicates.
 fn asks_position(expr: &Expr) -> bool {
     match expr {
         Expr::Or(a, b)

@@ -1,30 +1,30 @@
-//! Location paths that one walk down the tree answers, without the flat view of the whole document
-//! that other expressions need: child and descendant steps by name, with conditions on attributes,
-//! and unions of such. Daemons ask for little else, all day, in documents of any size.
+//! The fast path: evaluates simple location paths in one tree walk, without indexing the document.
+//! It handles child and descendant steps by name, conditions on attributes, and unions of these.
+//! That covers nearly all queries that daemons make.
 
 use super::parse::{Axis, Comparison, Expr, Start, Step, Test};
 use crate::element::{Element, Node};
 use crate::path::NodePath;
 
-/// A set of stops: a bit for each.
+/// A bit set of indices into [`Walk::stops`].
 type Stops = u64;
 
-/// The expression, as far as a walk can answer it.
+/// An expression compiled for the fast path.
 #[derive(Default)]
 pub(super) struct Walk<'x> {
-    /// The stops of all ways, one way behind the other.
+    /// The steps of all paths of the union, concatenated.
     stops: Vec<Stop<'x>>,
-    /// Where the ways begin.
+    /// The index of each path's first step.
     starts: Vec<usize>,
 }
 
-/// An element on a way.
+/// Matches one step of a path.
 struct Stop<'x> {
-    /// A child of the stop before, not something anywhere below it.
+    /// True for the child axis, false for the descendant axis.
     is_child: bool,
-    /// The way ends here.
+    /// This is the last step of its path.
     is_last: bool,
-    /// Any, if there is none.
+    /// `None` matches any name.
     name: Option<&'x str>,
     conditions: Vec<Condition<'x>>,
 }
@@ -36,10 +36,10 @@ enum Condition<'x> {
     Either(Box<Condition<'x>>, Box<Condition<'x>>),
 }
 
-/// The stops that an element may be.
+/// The steps that the current element may match.
 #[derive(Clone, Copy, Default)]
 struct Open {
-    /// As a child of the element above.
+    /// At this depth only.
     here: Stops,
     /// At any depth.
     anywhere: Stops,
@@ -70,7 +70,7 @@ impl<'x> Walk<'x> {
         }
     }
 
-    /// What matches below and at the root, in document order.
+    /// All matches, including the root, in document order.
     pub(super) fn paths(&self, root: &Element) -> Vec<NodePath> {
         let mut open = Open::default();
         for start in &self.starts {
