@@ -1,6 +1,6 @@
-//! What a test needs and a machine may lack: the conformance cases, programs, libraries.
+//! Checks for test prerequisites: the conformance cases, programs and libraries.
 //!
-//! A test without it returns, after one line on standard error that `make test` counts:
+//! If one is missing, the test returns early and prints a line to stderr that `make test` counts:
 //!
 //! ```text
 //! SKIPPED: the_name_of_the_test: no program xmllint
@@ -10,7 +10,7 @@ use std::fmt::Display;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-/// Gives `is_there` back. If it is `false`, the calling test is reported as skipped for want of `what`.
+/// Returns `is_there`. If it is false, reports the test as skipped because `what` is missing.
 #[must_use = "a test without what it needs has to return"]
 pub fn check(is_there: bool, what: impl Display) -> bool {
     if !is_there {
@@ -36,7 +36,7 @@ fn is_in_path(name: &str) -> bool {
 
 /// A folder or file of the conformance cases, such as `scheduler/xml`.
 ///
-/// The cases are not part of the repository: they are in `../shared/cases` beside it, or in
+/// The cases are not part of the repository. They are in `../shared/cases` or in
 /// `$QUORATE_SHARED/cases`.
 #[must_use = "a test without what it needs has to return"]
 pub fn cases(name: &str) -> Option<PathBuf> {
