@@ -14,7 +14,6 @@ use crate::settings::{ENABLE_ACL, Values};
 
 pub use access::{Access, AccessMap};
 
-/// What an entry grants or takes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Kind {
     Read,
@@ -22,7 +21,7 @@ enum Kind {
     Deny,
 }
 
-/// Marks of an element: what entries matched it.
+/// The kinds of ACL entries that match an element.
 #[derive(Clone, Copy, Default, Debug)]
 struct Marks {
     read: bool,
@@ -32,7 +31,7 @@ struct Marks {
 
 type MarkedPaths = BTreeMap<NodePath, Marks>;
 
-/// Whether entries can say anything about a user: root and the cluster's own user may do all.
+/// Whether ACLs can restrict this user. `root` and `hacluster` have full access.
 pub fn is_subject(user: &str) -> bool {
     !matches!(user, "" | "root" | "hacluster")
 }
@@ -67,7 +66,7 @@ fn entries(cib: &Element, user: &str, groups: &[String]) -> Vec<(Kind, String)> 
 }
 
 fn add_entries(acls: &Element, of: &Element, depth: usize, found: &mut Vec<(Kind, String)>) {
-    // Roles may name roles; a circle ends here.
+    // Roles can refer to roles; the depth limit breaks cycles.
     if depth > 8 {
         return;
     }
@@ -120,15 +119,12 @@ fn entry_xpath(entry: &Element) -> Option<String> {
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("ACL permission `{id}` has no effect: `{xpath}` is not a valid XPath ({reason})")]
 pub struct InvalidPermission {
-    /// Its id.
     pub id: String,
-    /// What it has instead of an XPath.
     pub xpath: String,
-    /// What is wrong with that.
     pub reason: String,
 }
 
-/// Permissions whose XPath is broken. A `deny` among them hides nothing.
+/// Finds permissions with an invalid XPath. Such a `deny` hides nothing.
 pub fn invalid_permissions(cib: &Element) -> Vec<InvalidPermission> {
     let acls = cib.at(&["configuration", "acls"]).into_iter().flat_map(Element::descendants);
     acls.filter_map(|entry| {
@@ -143,7 +139,7 @@ pub fn invalid_permissions(cib: &Element) -> Vec<InvalidPermission> {
 fn marks(cib: &Element, entries: &[(Kind, String)]) -> MarkedPaths {
     let mut marked = MarkedPaths::new();
     for (kind, xpath) in entries {
-        // An entry that is no XPath matches nothing: access stays closed.
+        // An entry with an invalid XPath matches nothing.
         let Ok(paths) = XPath::parse(xpath).and_then(|xpath| xpath.targets(cib)) else { continue };
         for path in paths {
             let marks = marked.entry(path).or_default();
@@ -164,7 +160,7 @@ pub fn readable(cib: &Element, user: &str, groups: &[String]) -> Option<Element>
         return None;
     }
     let marked = marks(cib, &entries);
-    // Denied elements are judged with their own marks even below readable ones.
+    // A `deny` applies even below a readable element.
     let kept = copy_readable(cib, &NodePath::root(), &marked, false)?;
     Some(kept)
 }
@@ -214,7 +210,7 @@ fn copy_readable(
 /// on the new document.
 ///
 /// # Errors
-/// [`Rc::EACCES`].
+/// [`ResultCode::EACCES`].
 pub fn check_change(
     old: &Element,
     new: &Element,
@@ -236,7 +232,7 @@ struct Check<'a> {
     new_marks: &'a MarkedPaths,
 }
 
-/// The nearest element at or above the address with a decision wins.
+/// The nearest element at or above `path` that grants or denies write access decides.
 fn may_write(marked: &MarkedPaths, path: &NodePath) -> bool {
     let mut at = path.clone();
     loop {
@@ -254,7 +250,7 @@ fn may_write(marked: &MarkedPaths, path: &NodePath) -> bool {
 }
 
 impl Check<'_> {
-    /// `in_acls` says whether the element is below `acls`: nothing is created there for free.
+    /// `in_acls` is true below `acls`, where creating any element needs write permission.
     fn element(
         &self,
         (old, old_at): (&Element, &NodePath),
@@ -264,14 +260,14 @@ impl Check<'_> {
         if same(old, new) {
             return true;
         }
-        // The root's counters are attributes as all others: what the manager adds to them comes
-        // after this.
+        // The version counters are checked like any attribute. The CIB manager increments them only
+        // after this check.
         let attrs_equal = old.attrs().eq(new.attrs());
         if !attrs_equal && !may_write(self.old_marks, old_at) {
             return false;
         }
         let key = |element: &Element| (element.name().to_owned(), element.id().map(str::to_owned));
-        // Siblings of one name and id (or none) are compared in their order.
+        // Siblings with the same name and id (or no id) are paired in document order.
         let mut before: BTreeMap<_, VecDeque<(usize, &Element)>> = BTreeMap::new();
         for (position, node) in old.nodes().iter().enumerate() {
             if let Node::Element(child) = node {
@@ -366,7 +362,7 @@ mod tests {
         let mut new = cib.clone();
         new.set("dc-uuid", "2");
         assert_eq!(check_change(&cib, &new, "ann", &[]), Err(ResultCode::EACCES));
-        // Nor the version: it decides whose document wins.
+        // The version is protected too, since it decides which node's CIB wins.
         for counter in ["admin_epoch", "epoch", "num_updates"] {
             let mut new = cib.clone();
             new.set(counter, "7");
@@ -398,7 +394,7 @@ mod tests {
             Err(ResultCode::EACCES)
         );
         assert_eq!(attempt(&|c| c.child_mut("resources").unwrap().push(plain.clone())), Ok(()));
-        // Of two that only their place tells apart the first goes.
+        // Delete the first of two siblings that differ only in position.
         let first_goes = |place: &'static str| {
             attempt(&move |c| {
                 let constraint = c.at_mut(&["constraints", place]).unwrap();

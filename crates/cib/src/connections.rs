@@ -1,46 +1,44 @@
-//! Connections to Pacemaker Remote that a configuration asks for: to remote nodes, to guest nodes
-//! in virtual machines, to the containers of bundles.
+//! Finds the Pacemaker Remote connections that a configuration requires: to remote nodes, guest
+//! nodes and bundle containers.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 use xml::Element;
 
-/// Why a node of release 0.1 does not make a connection, as the end of a sentence.
+/// Appended to messages to explain why a node of release 0.1 does not connect.
 pub const REASON: &str = "this release of Quorate cannot hold connections to Pacemaker Remote";
 
-/// The transient attribute by which a node's controller says which connections it can hold. A node
-/// without it can hold all.
+/// The transient attribute in which a controller advertises which connections it supports. If it is
+/// absent, the node supports all.
 pub const ATTRIBUTE: &str = "#remote-connections";
 
-/// That attribute's value where no connection can be held.
+/// The value of [`ATTRIBUTE`] on a node that supports no connections.
 pub const NONE: &str = "none";
 
-/// One connection that a configuration asks for.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Connection {
-    /// To a host that runs nothing of the cluster but an executor.
+    /// To a remote node, which runs only the executor.
     Remote {
         /// The resource, whose id is the node's name.
         node: String,
     },
-    /// Into what a resource (a virtual machine, mostly) runs.
+    /// To a guest node inside a resource, usually a virtual machine.
     Guest {
         /// The node's name: the value of `remote-node`.
         node: String,
-        /// That resource.
+        /// The resource that hosts the guest.
         container: String,
     },
-    /// Into each container of a bundle.
+    /// To each container of a bundle.
     Bundle {
-        /// The bundle.
         bundle: String,
         /// The resource that would run in it.
         primitive: String,
     },
 }
 
-/// Where it leads.
+/// Describes the target of the connection.
 impl fmt::Display for Connection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -51,15 +49,14 @@ impl fmt::Display for Connection {
     }
 }
 
-/// Whether an agent is that of connections.
+/// Whether the agent is `ocf:pacemaker:remote`.
 pub fn is_agent(class: &str, provider: Option<&str>, kind: &str) -> bool {
     class.eq_ignore_ascii_case("ocf")
         && provider.is_some_and(|provider| provider.eq_ignore_ascii_case("pacemaker"))
         && kind.eq_ignore_ascii_case("remote")
 }
 
-/// The connections that resources ask for, in the order of the document. `resources` is the section
-/// or anything that contains it.
+/// The required connections, in document order. `resources` is that section or an ancestor of it.
 ///
 /// Source: `spec/scheduler-unpack.md` §5 (which resources are nodes), §6.8 (bundles).
 pub fn wanted(resources: &Element) -> Vec<Connection> {
@@ -98,7 +95,7 @@ fn of_primitive(id: &str, primitive: &Element, template: Option<&Element>) -> Op
     if is_agent(class, definition.get("provider"), kind) {
         return Some(Connection::Remote { node: id.to_owned() });
     }
-    // The primitive's own value counts before its template's, and of several the last.
+    // The primitive's value overrides its template's. Among several values, the last wins.
     let guest = |element: &Element| {
         element
             .children_named("meta_attributes")

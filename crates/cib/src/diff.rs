@@ -1,8 +1,7 @@
-//! Making patches: what turns one document into another, as `<diff format="2">`.
+//! Computes the patch (`<diff format="2">`) between two documents.
 //!
-//! The comparison skips what both documents share, so after a change of one attribute it looks at
-//! the way from the root to it and nothing else. The order of changes and the choice which of two
-//! swapped siblings "moved" are upstream's.
+//! Shared subtrees are skipped, so a change to one attribute costs only the path from the root to
+//! it. The order of changes, and which of two swapped siblings counts as moved, match upstream.
 //!
 //! Source: `spec/cib.md` §9.1–§9.3.
 
@@ -18,7 +17,7 @@ pub fn diff(old: &Element, new: &Element) -> Option<Element> {
     make(old, new, Changes::default())
 }
 
-/// As [`diff`], but attributes that only changed places are no change (`crm_diff --cib`).
+/// Like [`diff`], but ignores the order of attributes (`crm_diff --cib`).
 pub fn diff_significant(old: &Element, new: &Element) -> Option<Element> {
     make(old, new, Changes { ignore_attr_order: true, ..Changes::default() })
 }
@@ -62,7 +61,7 @@ fn shared<'a>(cib: &'a Element, name: &str) -> Option<&'a Arc<Element>> {
     cib.shared_children().find(|child| child.name() == name)
 }
 
-/// Equality that does not look into what both share.
+/// Compares for equality, skipping shared subtrees.
 pub fn same(a: &Element, b: &Element) -> bool {
     std::ptr::eq(a, b)
         || a.name() == b.name()
@@ -89,7 +88,7 @@ struct Changes {
 /// How a new child relates to the old children.
 #[derive(Clone, Copy)]
 struct NewChild {
-    /// Position of its old self; `None` if it was created.
+    /// Its position among the old children; `None` if it was created.
     old: Option<usize>,
     moved: bool,
 }
@@ -135,8 +134,8 @@ impl Changes {
         for old_at in children.iter().filter_map(|child| child.old) {
             survives[old_at] = true;
         }
-        // Deletions are listed in the old document's order: one of a child of ours stands between
-        // those of what was in its older and in its younger siblings.
+        // Deletions are listed in the old document's order, so deletions of children are
+        // interleaved with deletions inside their siblings.
         let before = std::mem::take(&mut self.deletions);
         let mut below: BTreeMap<usize, Vec<Element>> = BTreeMap::new();
         let moved = mark_moves(&children, &survives);
@@ -164,9 +163,8 @@ impl Changes {
         self.delete_children(old, &survives, below, path);
     }
 
-    /// Deletes the children that do not survive, and `below` those that do what goes there, in
-    /// order. A comment is addressed by its position at that moment, those before it being gone
-    /// already.
+    /// Emits the deletions of children, interleaved with the nested deletions in `below`. A comment
+    /// is addressed by its position after the preceding deletions.
     fn delete_children(
         &mut self,
         old: &Element,
@@ -192,7 +190,7 @@ impl Changes {
         }
     }
 
-    /// For children that cannot be told apart by name and id: all old ones go, all new ones come.
+    /// Deletes and recreates all children. Used when name and id do not identify them.
     fn exchange_children(&mut self, old: &Element, new: &Element, path: &str) {
         let mut comments = 0;
         for (position, node) in old.nodes().iter().enumerate() {
@@ -202,7 +200,7 @@ impl Changes {
                 comments += 1;
             }
         }
-        // An address without id takes the first of that name, so it must come last.
+        // A path without an id matches the first element of that name, so it must come last.
         for has_id in [true, false] {
             for node in old.nodes() {
                 if matches!(node, Node::Element(element) if element.id().is_some() == has_id) {
@@ -241,7 +239,7 @@ fn creation(node: &Node, position: usize, path: &str) -> Element {
     change
 }
 
-/// Attributes with a new value or a new place are set, those that are gone are unset.
+/// Sets attributes whose value or position changed, and unsets removed ones.
 fn modification(old: &Element, new: &Element, path: &str, ignore_order: bool) -> Option<Element> {
     let mut list = Element::new("change-list");
     let moved = if ignore_order { Vec::new() } else { moved_attrs(old, new) };
@@ -269,9 +267,8 @@ fn modification(old: &Element, new: &Element, path: &str, ignore_order: bool) ->
     Some(change)
 }
 
-/// Attributes that are in another place. As with children (`mark_moves`): an attribute moved if the
-/// number of counted ones before it differs, and then its old or its new place stops being
-/// counted; created and deleted ones count.
+/// Finds moved attributes, using the same algorithm as [`mark_moves`], except that created and
+/// deleted attributes are counted too.
 fn moved_attrs<'a>(old: &Element, new: &'a Element) -> Vec<&'a str> {
     let mut moved = Vec::new();
     let mut uncounted = Vec::new();
@@ -296,8 +293,8 @@ fn moved_attrs<'a>(old: &Element, new: &'a Element) -> Vec<&'a str> {
     moved
 }
 
-/// The everyday case, in which siblings by the thousand cost next to nothing: a few children
-/// changed where they stand, or came behind all others. `None` if there is more to it.
+/// The fast path for long child lists: a few children were modified in place or appended. Returns
+/// `None` in any other case.
 fn changed_in_place(old: &Element, new: &Element) -> Option<Vec<usize>> {
     const FEW: usize = 8;
     if new.nodes().len() < old.nodes().len() {
@@ -323,7 +320,7 @@ fn changed_in_place(old: &Element, new: &Element) -> Option<Vec<usize>> {
         }
         changed.push(at);
     }
-    // Their addresses must not fit a sibling.
+    // Their paths must not also match a sibling.
     let is_alone = |at: &usize| {
         let Some(Node::Element(child)) = new.nodes().get(*at) else { return false };
         let fits = |other: &&Element| {
@@ -334,8 +331,8 @@ fn changed_in_place(old: &Element, new: &Element) -> Option<Vec<usize>> {
     changed.iter().all(is_alone).then_some(changed)
 }
 
-/// Finds each new child's old self: elements by name and id, comments by text at the same place.
-/// `None` if that is ambiguous: two siblings of one name and id (or none), or texts that differ.
+/// Pairs new children with old ones: elements by name and id, comments by text and position. `None`
+/// if siblings have the same name and id (or no id), or if text nodes differ.
 fn match_children(old: &Element, new: &Element) -> Option<Vec<NewChild>> {
     let texts = |element: &Element| -> Vec<(usize, String)> {
         let texts = element.nodes().iter().enumerate().filter_map(|(at, node)| match node {
@@ -367,16 +364,16 @@ fn match_children(old: &Element, new: &Element) -> Option<Vec<NewChild>> {
     Some(children)
 }
 
-/// True if the address of a child element also fits a sibling: two of one name and id, or one
-/// without id beside others of its name.
+/// Whether a child's path also matches a sibling: both have the same name, and either the ids are
+/// equal or one has no id.
 fn ambiguous(parent: &Element) -> bool {
     let mut keys: Vec<_> = parent.children().map(|child| (child.name(), child.id())).collect();
     keys.sort_unstable();
     keys.windows(2).any(|pair| pair[0] == pair[1] || pair[0].0 == pair[1].0 && pair[0].1.is_none())
 }
 
-/// Decides which survivors moved. A child moved if the number of counted siblings before it
-/// differs between old and new; then either its old or its new place stops being counted.
+/// Decides which surviving children moved. A child moved if the number of siblings before it
+/// differs between old and new. Its old or new position is then excluded from later counts.
 fn mark_moves(children: &[NewChild], survives: &[bool]) -> Vec<NewChild> {
     let mut counted = Counter::new(survives);
     let mut before_new = 0_usize;
@@ -394,7 +391,7 @@ fn mark_moves(children: &[NewChild], survives: &[bool]) -> Vec<NewChild> {
             std::cmp::Ordering::Less => child.moved = true,
         }
     }
-    // Those that stay must be in their old order, or the patch would not lead to the new one.
+    // Unmoved children must keep their relative order, or the patch would give a wrong result.
     let stay: Vec<usize> =
         marked.iter().filter(|child| !child.moved).filter_map(|child| child.old).collect();
     if stay.windows(2).any(|pair| pair[0] > pair[1]) {
@@ -407,7 +404,7 @@ fn mark_moves(children: &[NewChild], survives: &[bool]) -> Vec<NewChild> {
     marked
 }
 
-/// Counts flags before a position while flags are taken away (a Fenwick tree).
+/// A Fenwick tree: counts the set flags before a position while flags are being cleared.
 struct Counter {
     sums: Vec<usize>,
     flags: Vec<bool>,
@@ -529,7 +526,7 @@ mod tests {
                 }
             },
             &|status| status.push(Element::new("r").with("id", "new")),
-            // A second one of its name and id.
+            // A duplicate name and id.
             &|status| status.push(Element::new("r").with("id", "7")),
             &|status| status.retain_children(|child| child.id() != Some("7")),
         ];

@@ -1,10 +1,9 @@
 //! Digests: MD5 over the one-line form of an element, as Pacemaker writes it.
 //!
-//! Nodes compare the digests of their copies, and the scheduler compares those of parameters with
-//! what the history holds, so the form must be the same to the byte. Pacemaker 2.1.8 changed how
-//! special characters are escaped: a document or parameter that has such characters has two
-//! digests. A digest from elsewhere is right if it equals either ([`is_v1`], [`is_v2`],
-//! [`ParameterDigest::matches`]).
+//! Nodes compare digests of their CIBs, and the scheduler compares parameter digests with the
+//! history, so the text must match Pacemaker's exactly. Pacemaker 2.1.8 changed how special
+//! characters are escaped, so input with such characters has two digests. Either one is accepted
+//! ([`is_v1`], [`is_v2`], [`ParameterDigest::matches`]).
 //!
 //! Source: `spec/cib.md` §7.1 and §7.3, `spec/versions.md` §3.4 and §5.4.
 
@@ -15,42 +14,41 @@ use xml::{Element, Node};
 
 use crate::feature_set::FeatureSet;
 
-/// Attributes that say who wrote when: they differ between nodes and are left out of v2 digests.
+/// Attributes that record the last write. They differ between nodes, so v2 digests omit them.
 const UNSTABLE: [&str; 5] =
     ["crm-debug-origin", "cib-last-written", "update-origin", "update-client", "update-user"];
 
-/// How special characters are escaped in what is hashed.
+/// How special characters are escaped before hashing.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Escaping {
-    /// As up to Pacemaker 2.1.7.
+    /// Pacemaker 2.1.7 and earlier.
     Old,
-    /// As since Pacemaker 2.1.8.
+    /// Pacemaker 2.1.8 and later.
     New,
 }
 
 impl Escaping {
-    /// As nodes of that feature set do it.
     pub fn of(set: FeatureSet) -> Escaping {
         if set.has_new_digest_escaping() { Escaping::New } else { Escaping::Old }
     }
 
-    /// As the DC that wrote this element (`crm_feature_set`); old without one.
+    /// The escaping for the element's `crm_feature_set`; `Old` if that is missing.
     pub fn of_writer(element: &Element) -> Escaping {
         FeatureSet::of(element).map_or(Escaping::Old, Escaping::of)
     }
 }
 
-/// The v1 digest: of files. One blank, the document, a line end.
+/// The v1 digest, used for files. It hashes a space, the document and a newline.
 pub fn v1(element: &Element, escaping: Escaping) -> String {
     V1.sum(element, escaping).0
 }
 
-/// The v2 digest in the old escaping: of patches, full copies and pings between daemons.
+/// The v2 digest with the old escaping, used for patches, full copies and pings.
 pub fn v2(element: &Element) -> String {
     V2.sum(element, Escaping::Old).0
 }
 
-/// The v2 digest in either escaping.
+/// The v2 digest with the given escaping.
 pub fn v2_as(element: &Element, escaping: Escaping) -> String {
     V2.sum(element, escaping).0
 }
@@ -80,15 +78,15 @@ pub fn for_feature_set(element: &Element, set: FeatureSet) -> String {
     Form::of(set).sum(element, Escaping::of(set)).0
 }
 
-/// As [`for_feature_set`], if both escapings have the same result. A digest that some receivers
-/// refuse does harm, and without one all accept: leave it out then.
+/// Like [`for_feature_set`], but `None` if the two escapings differ. The sender then omits the
+/// digest: some receivers would reject it, whereas all accept a message without one.
 pub fn common(element: &Element, set: FeatureSet) -> Option<String> {
     let (digest, is_common) = Form::of(set).sum(element, Escaping::Old);
     is_common.then_some(digest)
 }
 
-/// Whether a node of that feature set can have computed this digest for a patch or a full copy. The
-/// escaping does not follow from the set: in a cluster, all name the DC's.
+/// Verifies the digest of a patch or full copy. Both escapings are accepted, because every node
+/// reports the DC's feature set rather than its own.
 pub fn is_for_feature_set(element: &Element, set: FeatureSet, digest: &str) -> bool {
     Form::of(set).is_sum(element, digest)
 }
@@ -100,14 +98,14 @@ pub fn canonical(element: &Element) -> String {
     writer.text
 }
 
-/// The digest of an operation's parameters, as the history has it.
+/// The digest of an operation's parameters, as recorded in the history.
 ///
-/// The node that ran the operation wrote it in its own escaping, which need not be that of the DC
-/// that compares it. Taking the other escaping for a change would restart the resource.
+/// The node that ran the operation may use a different escaping from the DC. Mistaking that for a
+/// parameter change would restart the resource.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ParameterDigest {
     old: String,
-    /// If it differs.
+    /// `None` if equal to `old`.
     new: Option<String>,
 }
 
@@ -125,7 +123,6 @@ impl ParameterDigest {
         ParameterDigest { old, new: (!is_common).then(|| sum(Escaping::New).0) }
     }
 
-    /// The digest in that escaping.
     pub fn escaped(&self, escaping: Escaping) -> &str {
         match (escaping, &self.new) {
             (Escaping::New, Some(new)) => new,
@@ -133,13 +130,13 @@ impl ParameterDigest {
         }
     }
 
-    /// Whether a digest in the history is of these parameters.
+    /// Whether a recorded digest matches in either escaping.
     pub fn matches(&self, recorded: &str) -> bool {
         recorded == self.old || self.new.as_deref() == Some(recorded)
     }
 }
 
-/// What is hashed around an element, and which attributes are not.
+/// A digest format: the prefix, the suffix and the omitted attributes.
 struct Form {
     before: &'static str,
     without: &'static [&'static str],
@@ -150,7 +147,7 @@ const V1: Form = Form { before: " ", without: &[], after: "\n" };
 const V2: Form = Form { before: "", without: &UNSTABLE, after: "" };
 
 impl Form {
-    /// That of patches and full copies.
+    /// The format for patches and full copies.
     fn of(set: FeatureSet) -> Form {
         if set < FeatureSet::new(3, 0, 5) { V1 } else { V2 }
     }
@@ -193,13 +190,13 @@ const PIECE: usize = 1 << 15;
 
 /// Writes the one-line form.
 struct Writer<'a> {
-    /// What was written and is not hashed yet.
+    /// Output that has not been hashed yet.
     text: String,
-    /// Takes the text in pieces; without it, all stays in `text`.
+    /// Consumes `text` in chunks. If `None`, all output stays in `text`.
     hasher: Option<Md5>,
     without: &'a [&'a str],
     escaping: Escaping,
-    /// The other escaping has had the same result so far.
+    /// Both escapings have given the same output so far.
     is_common: bool,
 }
 
@@ -253,7 +250,7 @@ impl Writer<'_> {
         self.text.push_str("=\"");
         let is_plain = |byte: &u8| PLAIN[usize::from(*byte)];
         let plain_end = value.bytes().position(|byte| !is_plain(&byte)).unwrap_or(value.len());
-        // Nearly all values are plain to their end.
+        // Most values need no escaping.
         let (plain, special) = value.split_at(plain_end);
         self.text.push_str(plain);
         if !special.is_empty() {
@@ -267,7 +264,7 @@ impl Writer<'_> {
     }
 }
 
-/// Which bytes stand for themselves in both escapings.
+/// The bytes that neither escaping changes.
 const PLAIN: [bool; 256] = {
     let mut table = [false; 256];
     let mut byte = b' ';
@@ -278,13 +275,12 @@ const PLAIN: [bool; 256] = {
     table
 };
 
-/// The part of a value before its first character beyond ASCII, and the rest.
+/// Splits a value at its first non-ASCII character.
 fn split_ascii(value: &str) -> (&str, &str) {
     value.split_at(value.bytes().position(|byte| !byte.is_ascii()).unwrap_or(value.len()))
 }
 
-/// The old escaping. From the first character beyond ASCII on nothing is escaped any more: an
-/// upstream oddity that is part of the format.
+/// Escaping stops at the first non-ASCII character. This upstream quirk is part of the format.
 fn escape_old(value: &str, out: &mut String) {
     let (ascii, rest) = split_ascii(value);
     for c in ascii.chars() {
@@ -307,7 +303,6 @@ fn escape_old(value: &str, out: &mut String) {
     out.push_str(rest);
 }
 
-/// The new escaping.
 fn escape_new(value: &str, out: &mut String) {
     for c in value.chars() {
         match c {
@@ -398,7 +393,7 @@ mod tests {
                 "d3df52ad6ec55971a26783466c953bd1",
                 "44eec42466a843b6a5d617e05713bb76",
             ),
-            // Text counts only as being there, and in the new form not even so.
+            // Only the presence of text affects the old digest. The new one ignores text.
             (
                 "<a>text</a>",
                 Some("4ab05ac931cd768ebbbe07713cd548d2"),

@@ -1,4 +1,4 @@
-//! The shape of the document: the empty one, and where its sections lie.
+//! The empty CIB and the locations of its sections.
 //!
 //! Source: `spec/cib.md` §1 and §6.
 
@@ -26,8 +26,8 @@ pub fn empty(epoch: u32) -> Element {
         .with_child(Element::new("status"))
 }
 
-/// Names of the way from the root to a section; `None` for names that are no section. The whole
-/// document is an empty way.
+/// The element names from the root to a section: empty for the whole document, `None` for an
+/// unknown section.
 pub fn section_way(section: &str) -> Option<&'static [&'static str]> {
     Some(match section {
         "" | "cib" | "all" => &[],
@@ -47,8 +47,8 @@ pub fn section_way(section: &str) -> Option<&'static [&'static str]> {
     })
 }
 
-/// The primitives in or below a resource or the section `resources`, in document order; nothing of
-/// what they consist of is looked at.
+/// The primitives in a resource or in the `resources` section, in document order. Does not descend
+/// into primitives.
 pub fn primitives(of: &Element) -> impl Iterator<Item = &Element> {
     let mut stack = vec![of];
     std::iter::from_fn(move || {
@@ -65,8 +65,7 @@ pub fn primitives(of: &Element) -> impl Iterator<Item = &Element> {
     })
 }
 
-/// Where a section lies, if the document has it. Names that are no section mean the whole
-/// document, as upstream takes them.
+/// The path of a section, if present. As upstream, an unknown name means the whole document.
 pub fn find_section(cib: &Element, section: &str) -> Option<NodePath> {
     let mut path = NodePath::root();
     let mut element = cib;
@@ -82,7 +81,7 @@ pub fn find_section(cib: &Element, section: &str) -> Option<NodePath> {
     Some(path)
 }
 
-/// Where a section lies; made if it is missing.
+/// The path of a section, which is created if missing.
 pub fn find_or_make_section(cib: &mut Element, section: &str) -> NodePath {
     let mut path = NodePath::root();
     for name in section_way(section).unwrap_or(&[]) {

@@ -1,8 +1,8 @@
 //! The feature set: which release's formats a node, a cluster or a document uses.
 //!
-//! The cluster's set is not a constant. A node that joins speaks the set of the DC, and documents
-//! name the set of the DC that wrote them. Code asks a set what it brings instead of comparing
-//! numbers, so that each boundary is written down once, here.
+//! The cluster's feature set varies: a joining node adopts the DC's, and a document records that of
+//! the DC that wrote it. Callers use the `has_*` methods instead of comparing numbers, so each
+//! version threshold is defined once.
 //!
 //! Source: `spec/versions.md` §1, §2.
 
@@ -19,34 +19,32 @@ pub struct FeatureSet {
     patch: u16,
 }
 
-/// The text is not a feature set.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("not a feature set: expected up to three numbers with dots between them")]
 pub struct InvalidFeatureSet;
 
 impl FeatureSet {
-    /// Pacemaker 2.1.5's: the oldest set that this implementation speaks.
+    /// The oldest supported feature set (Pacemaker 2.1.5).
     pub const MIN: FeatureSet = FeatureSet::new(3, 16, 1);
-    /// Pacemaker 3.0.3's: the newest set that this implementation speaks.
+    /// The newest supported feature set (Pacemaker 3.0.3).
     pub const MAX: FeatureSet = FeatureSet::new(3, 20, 5);
 
-    /// A set from its numbers.
     pub const fn new(major: u16, minor: u16, patch: u16) -> FeatureSet {
         FeatureSet { major, minor, patch }
     }
 
-    /// The set that a document, a message or a history entry names (`crm_feature_set`).
+    /// Reads `crm_feature_set` from a document, message or history entry.
     pub fn of(element: &Element) -> Option<FeatureSet> {
         element.get("crm_feature_set")?.parse().ok()
     }
 
-    /// The nearest set that this implementation speaks.
+    /// The nearest supported feature set.
     pub fn within_supported(self) -> FeatureSet {
         self.clamp(FeatureSet::MIN, FeatureSet::MAX)
     }
 
-    /// Whether a node that speaks this set can join a DC that speaks `dc`. As Pacemaker does, this
-    /// ignores the third number.
+    /// Whether a node with this feature set can join a DC with `dc`. Like Pacemaker, this ignores
+    /// the third number.
     pub fn can_join(self, dc: FeatureSet) -> bool {
         self.major == dc.major && self.minor >= dc.minor
     }
@@ -57,18 +55,17 @@ impl FeatureSet {
         self >= FeatureSet::new(3, 16, 0)
     }
 
-    /// A DC tells a node that it refuses it, and the node stays down (2.1.6). Before, a node that was
-    /// told so started again and again.
+    /// A node that the DC rejects stays down (2.1.6). Older nodes restarted in a loop.
     pub fn has_refusals(self) -> bool {
         self >= FeatureSet::new(3, 17, 0)
     }
 
-    /// Every controller knows which of them is connected to a remote node (2.1.6); before, the DC.
+    /// All controllers, not just the DC, track which node is connected to a remote node (2.1.6).
     pub fn has_shared_remote_hosts(self) -> bool {
         self >= FeatureSet::new(3, 17, 0)
     }
 
-    /// `node_state` has times in `in_ccm` and `crmd` (2.1.7); before, words.
+    /// `in_ccm` and `crmd` in `node_state` are timestamps instead of keywords (2.1.7).
     pub fn has_times_in_node_state(self) -> bool {
         self >= FeatureSet::new(3, 18, 0)
     }

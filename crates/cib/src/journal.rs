@@ -1,9 +1,7 @@
-//! The last changes of the configuration: who made them, and what was there before, so that each can
-//! be told and taken back.
+//! A journal of recent configuration changes and their authors, for listing and undoing them.
 //!
-//! A change is kept as the patch that leads back. From the present document the one before and the
-//! one after any kept change are found by going back step by step. Passwords are not kept: where one
-//! was changed or deleted, [`HIDDEN`] stands for what it was.
+//! Each change is stored as a reverse patch. Applying these in turn to the current document gives
+//! the earlier configurations. Passwords are replaced with [`HIDDEN`].
 
 use std::collections::VecDeque;
 
@@ -12,43 +10,41 @@ use xml::Element;
 use crate::version::CibVersion;
 use crate::{diff, digest, patch};
 
-/// As many changes are kept.
 const CHANGES_MAX: usize = 500;
-/// As much text of patches in all; the oldest go first.
+/// The limit on the total size of the patches, in bytes. The oldest are dropped first.
 const TEXT_MAX: usize = 4 << 20;
 
-/// Stands for a password.
+/// The placeholder for a password.
 pub const HIDDEN: &str = "******";
 
 /// A change of the configuration.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Change {
-    /// The configuration's version since then. Not every change raises the epoch (`spec/cib.md`
-    /// §8.1): one that did not has `num_updates`, too, so that no two have the same version.
+    /// The version after the change. If the change did not raise the epoch (`spec/cib.md` §8.1),
+    /// `num_updates` is included to keep versions unique.
     pub version: CibVersion,
-    /// When, as the document says.
+    /// The time of the change, from `cib-last-written`.
     pub written: String,
     /// The node where it was made.
     pub origin: String,
     /// The program that made it.
     pub client: String,
-    /// The user who ran that.
     pub user: String,
-    /// The digest of the configuration since then; empty in journals of older releases.
+    /// The configuration's digest after the change; empty in journals of older releases.
     digest: String,
-    /// The patch back.
+    /// The reverse patch.
     back: Element,
     size: usize,
 }
 
-/// Why a change cannot be looked at.
+/// Why a change cannot be retrieved.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Missing {
-    /// No such change is kept.
+    /// The change is not in the journal.
     Unknown,
-    /// The journal does not go up to the present document: it is written a moment later.
+    /// The journal has not caught up with the current document yet.
     Behind,
-    /// Something in between does not fit.
+    /// A reverse patch does not apply.
     Broken,
 }
 
@@ -56,21 +52,18 @@ pub enum Missing {
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Journal {
     changes: VecDeque<Change>,
-    /// The version up to which it goes.
+    /// The latest version that the journal covers.
     up_to: CibVersion,
 }
 
-/// A change with what it changed.
+/// A change with the configurations before and after it.
 pub struct Step<'a> {
-    /// The change.
     pub change: &'a Change,
-    /// The configuration before it …
     pub before: Element,
-    /// … and after it.
     pub after: Element,
 }
 
-/// The way back from the present document. It ends where a patch does not fit.
+/// Iterates backwards from the current document. Stops at a patch that does not apply.
 pub struct Walk<'a> {
     changes: std::iter::Rev<std::collections::vec_deque::Iter<'a, Change>>,
     after: Element,
@@ -87,7 +80,7 @@ impl<'a> Iterator for Walk<'a> {
     }
 }
 
-/// The configuration alone, without a version: a patch is refused that leads back to an older one.
+/// The configuration without version counters, since a patch to an older version is rejected.
 fn plain(cib: &Element) -> Element {
     let mut plain = Element::new("cib");
     if let Some(schema) = cib.get("validate-with") {
@@ -108,7 +101,7 @@ pub fn is_secret(name: &str) -> bool {
     name.contains("passw") || name.contains("secret")
 }
 
-/// Puts [`HIDDEN`] in the place of passwords.
+/// Replaces passwords with [`HIDDEN`].
 fn hide_secrets(element: &mut Element) {
     if element.name() == "nvpair"
         && element.get("name").is_some_and(is_secret)
@@ -130,7 +123,7 @@ fn hide_secrets(element: &mut Element) {
 }
 
 impl Journal {
-    /// The document was `before` and is `now`. Returns whether there is anything new to keep.
+    /// Records the change from `before` to `now`. Returns whether the journal needs saving.
     pub fn record(&mut self, before: &Element, now: &Element) -> bool {
         let version = CibVersion { num_updates: 0, ..CibVersion::of(now) };
         let was_up_to = std::mem::replace(&mut self.up_to, version);
@@ -167,9 +160,8 @@ impl Journal {
         }
     }
 
-    /// The journal up to this document, which was loaded from the disk: what came after it is not in
-    /// the configuration. `None` if the document is newer than the journal, so that something is
-    /// missing between them.
+    /// Drops the changes that are newer than `cib`, which was loaded from disk. Returns `None` if
+    /// the document is newer than the journal, which would leave a gap.
     pub fn back_to(mut self, cib: &Element) -> Option<Journal> {
         let version = CibVersion { num_updates: 0, ..CibVersion::of(cib) };
         if version > self.up_to {
@@ -191,22 +183,21 @@ impl Journal {
         self.changes.iter().rev()
     }
 
-    /// Whether the last change in it is the last one of this document. `false` may also mean that
-    /// something changed which is not worth keeping.
+    /// Whether the journal ends with this document's latest change. May also be false after a
+    /// change that the journal does not record.
     pub fn has_all_of(&self, cib: &Element) -> bool {
         let is_last =
             |last: &Change| last.digest.is_empty() || last.digest == digest::v2(&plain(cib));
         self.is_up_to(cib) && self.changes.back().is_none_or(is_last)
     }
 
-    /// Whether it goes up to the epoch of this document.
+    /// Whether the journal has reached this document's epoch.
     pub fn is_up_to(&self, cib: &Element) -> bool {
         let version = CibVersion::of(cib);
         (self.up_to.admin_epoch, self.up_to.epoch) == (version.admin_epoch, version.epoch)
     }
 
-    /// The changes, newest first, each with the configuration before it and after it, found from the
-    /// present document.
+    /// Iterates over the changes, newest first, reconstructing each configuration from `now`.
     ///
     /// # Errors
     /// [`Missing::Behind`].
@@ -235,7 +226,7 @@ impl Journal {
         }
     }
 
-    /// Reads what [`Journal::to_xml`] wrote; what is none is left out with all that is older.
+    /// Parses the output of [`Journal::to_xml`]. An invalid entry is dropped with all older ones.
     pub fn read(xml: &Element) -> Journal {
         let mut changes = VecDeque::new();
         let all: Vec<&Element> = xml.children_named("change").collect();
@@ -258,7 +249,7 @@ impl Journal {
         Journal { changes, up_to: CibVersion::of(xml) }
     }
 
-    /// As it is kept on disk.
+    /// The on-disk format.
     pub fn to_xml(&self) -> Element {
         let versioned = |name: &str, version: CibVersion| {
             let mut element = Element::new(name)
@@ -355,7 +346,7 @@ mod tests {
             let (_, after) = journal.around(&states[3], change.version).unwrap();
             assert_eq!(after.child("configuration"), state.child("configuration"));
         }
-        // A document on disk has no updates: what it says tells which change was the last.
+        // `num_updates` is 0 on disk, so the last change is identified by content.
         let mut loaded = states[2].clone();
         loaded.set("num_updates", "0");
         assert_eq!(journal.back_to(&loaded).unwrap().changes().count(), 2);

@@ -1,10 +1,9 @@
 //! The CIB document: the cluster's configuration and status as one versioned XML tree.
 //!
-//! Here is what can be done to the document ([`request`] performs operations, [`ops`] are their
-//! contents, [`patch`] and [`diff`] apply and make patches), how versions are ordered
-//! ([`version`]), proven equal ([`digest`]), checked ([`schema`]) and kept on disk ([`store`]).
-//! Nothing in it knows of daemons or sockets: the daemon, tools on files and tests use the same
-//! functions on the same trees.
+//! [`request`] performs operations, using the tree edits in [`ops`]. [`diff`] creates patches and
+//! [`patch`] applies them. Documents are ordered by [`version`], compared by [`digest`], validated
+//! by [`schema`] and saved by [`store`]. There is no daemon or socket code here, so the daemon, the
+//! tools and the tests all use the same functions.
 //!
 //! Source: `spec/cib.md`.
 

@@ -1,13 +1,13 @@
-//! Bringing together what two administrators changed: a three-way merge of documents.
+//! Three-way merge of concurrent configuration changes.
 //!
-//! Three documents go in: the one that was read, the one that is wanted, and the one that is there
-//! now. Out comes the present one with the wanted changes, or every [`Conflict`]: places where both
-//! changed the same thing, with both versions. Nothing is decided for either side.
+//! The inputs are the document as it was read (`read`), the edited copy (`wanted`) and the current
+//! document (`now`). The result is the current document with the edits applied, or a list of
+//! [`Conflict`]s. Conflicts are never resolved automatically.
 //!
-//! Elements are known by their id wherever they are, so that a resource which one side moves into a
-//! group keeps the parameter that the other side sets meanwhile. What has no id is known by its
-//! name and its parent; an option by its name in its set. Only `configuration` and the schema are
-//! merged: the status and the counters are the cluster's own.
+//! Elements are matched by id regardless of location, so a resource that one side moves into a
+//! group keeps a parameter that the other side sets. Elements without an id are matched by name and
+//! parent, and options by name within their set. Only `configuration` and the schema name are
+//! merged; the status and version counters belong to the cluster.
 
 mod conflict;
 mod index;
@@ -27,8 +27,8 @@ use index::{Entry, Index, Key};
 /// Merges what changed from `read` to `wanted` into `now`.
 ///
 /// # Errors
-/// All conflicts. References that dangle and rules of the schema that break count when neither side
-/// has them broken by itself: a constraint here on a resource that was deleted there.
+/// All conflicts. These include dangling references and schema violations that neither side has
+/// alone, such as a new constraint on a resource that the other side deleted.
 pub fn merge(read: &Element, wanted: &Element, now: &Element) -> Result<Element, Vec<Conflict>> {
     let configuration = |cib: &Element| cib.child("configuration").cloned().unwrap_or_default();
     let (r, w, n) = (configuration(read), configuration(wanted), configuration(now));
@@ -58,10 +58,10 @@ pub fn merge(read: &Element, wanted: &Element, now: &Element) -> Result<Element,
     if conflicts.is_empty() { Ok(result) } else { Err(conflicts) }
 }
 
-/// The patch that leads from `now` to what [`merge`] made of it, and that fits no other version of
-/// the document: the manager refuses it when somebody was faster. `None` when nothing differs.
+/// The patch from `now` to the result of [`merge`], or `None` if they are equal. It applies only to
+/// this version, so the CIB manager rejects it if another change came first.
 ///
-/// The counters are the manager's to raise; a patch only has to claim that one of them rises.
+/// The CIB manager sets the counters; the patch only needs a higher target version.
 pub fn patch(now: &Element, merged: &Element) -> Option<Element> {
     let mut patch = diff::diff_significant(now, merged)?;
     let next = CibVersion::of(now).num_updates.saturating_add(1);
@@ -71,8 +71,8 @@ pub fn patch(now: &Element, merged: &Element) -> Option<Element> {
     Some(patch)
 }
 
-/// Elements that only hold others: made twice, or emptied here and filled there, they are no
-/// matter of dispute.
+/// Whether an element is just a container. Creating it on both sides, or emptying it on one and
+/// filling it on the other, is not a conflict.
 fn only_holds(element: &Element) -> bool {
     element.id().is_none()
         || matches!(
@@ -81,7 +81,7 @@ fn only_holds(element: &Element) -> bool {
         ) && !element.has("id-ref")
 }
 
-/// Whether the order of such children means something.
+/// Whether the order of such children is significant.
 fn in_order(parent: &str, child: &Node) -> bool {
     let Node::Element(child) = child else { return false };
     match parent {
@@ -92,8 +92,7 @@ fn in_order(parent: &str, child: &Node) -> bool {
     }
 }
 
-/// Whether two elements are the same but for their children. The order of attributes is no matter,
-/// nor is the id of an option.
+/// Compares two elements, ignoring children, attribute order and the id of an option.
 fn same_tag(a: &Element, b: &Element) -> bool {
     let attrs = |element: &Element| -> BTreeMap<String, String> {
         let counts = |name: &str| name != "id" || element.name() != "nvpair";
@@ -159,7 +158,7 @@ impl<'a> Merge<'a> {
         if self.conflicts.is_empty() { Ok(root) } else { Err(self.outermost()) }
     }
 
-    /// What becomes of one node, its place apart.
+    /// Merges one node, except for its position among its siblings.
     fn decide(&mut self, key: &Key) {
         let sides = (self.read.get(key), self.wanted.get(key), self.now.get(key));
         let (node, parent) = match sides {
@@ -227,7 +226,7 @@ impl<'a> Merge<'a> {
         self.alive.insert(key.clone(), Merged { node: bare(node), parent });
     }
 
-    /// One side deleted what the other one changed. The outermost element that went tells best.
+    /// One side deleted what the other changed. Reports the outermost deleted element.
     fn deleted(&mut self, key: &Key, by: Deletion) {
         let (left, without) = match by {
             Deletion::Here => (&self.now, &self.wanted),
@@ -262,8 +261,8 @@ impl<'a> Merge<'a> {
         self.conflicts.insert(named, conflict);
     }
 
-    /// What lives needs its parent: one that only holds others comes back, any other one was deleted
-    /// on one side while the other put something into it.
+    /// Ensures that a surviving node has a parent. A deleted container is restored; any other
+    /// deleted parent is a conflict.
     fn find_parent(&mut self, key: &Key) {
         let mut at = key.clone();
         while let Some(parent) = self.alive.get(&at).map(|merged| merged.parent.clone()) {
@@ -273,7 +272,7 @@ impl<'a> Merge<'a> {
             let (by, left) = match (self.wanted.get(&parent), self.now.get(&parent)) {
                 (None, Some(left)) => (Deletion::Here, left),
                 (Some(left), None) => (Deletion::There, left),
-                // It is disputed itself.
+                // The parent has a conflict of its own.
                 _ => return,
             };
             if left.element().is_none_or(|element| !only_holds(element)) {
@@ -285,7 +284,7 @@ impl<'a> Merge<'a> {
         }
     }
 
-    /// Puts the children of `key` into `element`, and theirs into them.
+    /// Adds the children of `key` to `element`, recursively.
     fn build(&mut self, key: &str, element: &mut Element, placed: &mut usize) {
         for child in self.order(key, element.name()) {
             let Some(merged) = self.alive.get(&child) else { continue };
@@ -298,7 +297,7 @@ impl<'a> Merge<'a> {
         }
     }
 
-    /// The living children of an element in order.
+    /// The surviving children of an element, in order.
     fn order(&mut self, key: &str, name: &str) -> Vec<Key> {
         let list = |index: &'_ Index<'a>, strict: Option<bool>| -> Vec<Key> {
             let lives = |child: &&Key| {
@@ -319,7 +318,7 @@ impl<'a> Merge<'a> {
         if let Ok(all) = merged(None) {
             return all;
         }
-        // Both sides changed the order. That is a matter only where the order is one.
+        // Both sides changed the order. That is a conflict only if the order is significant.
         let mut all = merged(Some(false)).unwrap_or_else(|(_, theirs)| theirs);
         match merged(Some(true)) {
             Ok(members) => all.extend(members),
@@ -338,7 +337,7 @@ impl<'a> Merge<'a> {
         all
     }
 
-    /// Two containers that were put into each other lead to no root.
+    /// Reports a cycle: two containers were moved into each other.
     fn name_ring(&mut self) {
         let lost = self.alive.iter().find(|(key, _)| {
             let mut at = key.as_str();
@@ -366,7 +365,7 @@ impl<'a> Merge<'a> {
         }
     }
 
-    /// The conflicts, without those inside of an element that is disputed as a whole.
+    /// The conflicts, except those inside an element that conflicts as a whole.
     fn outermost(self) -> Vec<Conflict> {
         let whole = |conflict: &Conflict| {
             matches!(conflict, Conflict::MadeTwice { .. } | Conflict::Deleted { .. })

@@ -1,4 +1,4 @@
-//! Names of operations and the bits of `cib_callopt`, as they travel between clients and daemons.
+//! CIB operation names and `cib_callopt` flags, as sent between clients and daemons.
 //!
 //! Source: `spec/pacemaker-ipc.md` §4.2.
 
@@ -10,7 +10,7 @@ pub mod call {
     pub const XPATH: u32 = 0x2;
     /// Act on all matches of the XPath.
     pub const MULTIPLE: u32 = 0x4;
-    /// Modify may append what is not there.
+    /// Modify may create a missing element.
     pub const CAN_CREATE: u32 = 0x8;
     /// No reply wanted.
     pub const DISCARD_REPLY: u32 = 0x10;
@@ -28,7 +28,7 @@ pub mod call {
     pub const TRANSACTION: u32 = 0x400;
     /// Expand `name++` (later versions; 2.1.5 always does).
     pub const SCORE_UPDATE: u32 = 0x800;
-    /// The reply is the response of the request.
+    /// Send the reply as the IPC response rather than as an event.
     pub const SYNC: u32 = 0x1000;
     /// Leave `cib-last-written` and `update-*` alone.
     pub const NO_MTIME: u32 = 0x2000;
@@ -38,7 +38,7 @@ pub mod call {
     pub const INHIBIT_NOTIFY: u32 = 0x1_0000;
     /// Obsolete; ignored.
     pub const QUORUM_OVERRIDE: u32 = 0x10_0000;
-    /// Not for peers, and counters stay as they are.
+    /// Do not send the change to peers or increment the counters.
     pub const INHIBIT_BCAST: u32 = 0x100_0000;
 }
 
@@ -73,35 +73,30 @@ macro_rules! ops {
 }
 
 ops! {
-    /// Reads.
     Query "cib_query" modifies false privileged false,
-    /// Merges.
     Modify "cib_modify" modifies true privileged true,
-    /// Applies a patch.
     Patch "cib_apply_diff" modifies true privileged true,
     /// Replaces an element or the document.
     Replace "cib_replace" modifies true privileged true,
     /// Adds new objects.
     Create "cib_create" modifies true privileged true,
-    /// Removes.
     Delete "cib_delete" modifies true privileged true,
-    /// Sends this copy to everybody.
+    /// Sends the local CIB to all peers.
     Sync "cib_sync" modifies false privileged true,
     /// Raises the epoch.
     Bump "cib_bump" modifies true privileged true,
     /// Empties the document.
     Erase "cib_erase" modifies true privileged true,
-    /// Does nothing.
     Noop "noop" modifies false privileged false,
-    /// Never worked.
+    /// Defined by the protocol, but never worked.
     DeleteAlt "cib_delete_alt" modifies true privileged true,
     /// Upgrades to a newer schema.
     Upgrade "cib_upgrade" modifies true privileged true,
     /// Makes this instance a secondary.
     Secondary "cib_slave" modifies false privileged true,
-    /// The same.
+    /// Same as `Secondary`.
     AllSecondary "cib_slave_all" modifies false privileged true,
-    /// Sends this copy to whoever asks.
+    /// Sends the local CIB to the requesting peer.
     SyncOne "cib_sync_one" modifies false privileged true,
     /// Makes this instance the primary.
     Primary "cib_master" modifies true privileged true,
@@ -111,9 +106,9 @@ ops! {
     Shutdown "cib_shutdown_req" modifies false privileged true,
     /// Compares copies.
     Ping "ping" modifies false privileged false,
-    /// Reads what a node kept of its past: scheduler inputs and logs. Quorate's own.
+    /// Reads a node's saved scheduler inputs and logs. A Quorate extension.
     Kept "quorate_kept" modifies false privileged false,
-    /// Sends newer schemas than the asker has (2.1.8).
+    /// Sends the schemas that are newer than the requester's (2.1.8).
     Schemas "cib_schemas" modifies false privileged false,
     /// Applies several requests as one (2.1.7).
     Transaction "cib_commit_transact" modifies true privileged true,

@@ -1,7 +1,7 @@
-//! The contents of the operations: what create, modify, delete and replace do to a tree.
+//! The tree edits behind the create, modify, delete and replace operations.
 //!
-//! These functions know nothing of versions, patches or validation ([`crate::request`] does); they
-//! edit a copy that the caller throws away on error.
+//! These functions edit a copy that the caller discards on error. Versions, patches and validation
+//! are handled in [`crate::request`].
 //!
 //! Source: `spec/cib.md` §6.
 
@@ -16,22 +16,20 @@ use self::index::{Index, MANY};
 use crate::document::{find_or_make_section, find_section};
 use crate::rc::ResultCode;
 
-/// What an operation did that a comparison of the trees cannot tell.
+/// Effects of an operation that comparing the trees does not reveal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Effect {
     /// It counts as a change even if the trees are equal (a replace).
     pub forced: bool,
-    /// That change was one of the configuration.
+    /// The forced change is in the configuration section.
     pub forced_configuration: bool,
-    /// An object was appended as a whole, which 2.1.5 does not count as a change of the
-    /// configuration. Versions must stay equal to its peers', so neither do we.
+    /// A whole object was appended. Pacemaker 2.1.5 does not count that as a configuration change,
+    /// and our version numbers must match those of such peers.
     pub appended: bool,
 }
 
-/// What failed of a create with several objects.
 #[derive(Debug, Clone, PartialEq)]
 pub struct CreateError {
-    /// The result code of the whole.
     pub rc: ResultCode,
     /// `<failed>…</failed>`, the answer to the client.
     pub failed: Option<Element>,
@@ -43,11 +41,11 @@ impl From<ResultCode> for CreateError {
     }
 }
 
-/// Adds objects to a section; each must be new there. Without section it is a [`modify`].
+/// Adds new objects to a section. Without a section, this acts like [`modify`].
 ///
 /// # Errors
-/// [`Rc::EEXIST`] for an object that is there, [`Rc::ENXIO`] for an XPath without match,
-/// [`Rc::EINVAL`] for an unknown section.
+/// [`ResultCode::EEXIST`] if an object exists, [`ResultCode::ENXIO`] for an XPath without match,
+/// [`ResultCode::EINVAL`] for an unknown section.
 pub fn create(
     cib: &mut Element,
     section: &str,
@@ -57,7 +55,7 @@ pub fn create(
     if input.name() == "cib" || matches!(section, "" | "cib" | "all") {
         return Ok(modify(cib, section, input, can_create)?);
     }
-    // A section that is not there is not made, unlike by a modify.
+    // Unlike modify, create does not add a missing section.
     let path = find_section(cib, section);
     let mut target = path.and_then(|path| cib.element_at_mut(&path));
     let is_large = input.nodes().len() >= MANY;
@@ -83,7 +81,7 @@ pub fn create(
 /// Appends an object to the first element an XPath matches.
 ///
 /// # Errors
-/// [`Rc::ENXIO`] if nothing matches.
+/// [`ResultCode::ENXIO`] if nothing matches.
 pub fn create_xpath(cib: &mut Element, xpath: &str, input: &Element) -> Result<Effect, ResultCode> {
     let path = matches(cib, xpath).into_iter().next().ok_or(ResultCode::ENXIO)?;
     let target = cib.element_at_mut(&path).ok_or(ResultCode::ENXIO)?;
@@ -130,10 +128,10 @@ fn same_id(a: &Element, b: &Element) -> bool {
     a.id() == b.id()
 }
 
-/// Merges the input into the element of its name and id in a section.
+/// Merges the input into the element with the same name and id in a section.
 ///
 /// # Errors
-/// [`Rc::ENXIO`] if there is none and it may not be created.
+/// [`ResultCode::ENXIO`] if there is none and it may not be created.
 pub fn modify(
     cib: &mut Element,
     section: &str,
@@ -156,11 +154,11 @@ pub fn modify(
     Ok(Effect { appended: true, ..Effect::default() })
 }
 
-/// Merges the input at the first (or every) match of an XPath that holds an element of its name
-/// and id; if `strict`, every match looked at must.
+/// Merges the input at the first (or every) XPath match that contains an element with the same name
+/// and id. If `strict`, each match examined must contain one.
 ///
 /// # Errors
-/// [`Rc::ENXIO`] if no match (if `strict`: not every one) holds such an element.
+/// [`ResultCode::ENXIO`] if no match (if `strict`: not every one) holds such an element.
 pub fn modify_xpath(
     cib: &mut Element,
     xpath: &str,
@@ -233,7 +231,7 @@ fn merge(to: &mut Element, from: &Element) {
             to.set(name, new);
         }
     }
-    // Taking out text moves what stands behind it, so there is no index then.
+    // Removing text nodes shifts positions, which would invalidate the index.
     let is_text = |node: &Node| matches!(node, Node::Text(_));
     let mut index =
         (from.nodes().len() >= MANY && !from.nodes().iter().any(is_text)).then(|| Index::new(to));
@@ -289,7 +287,7 @@ fn merge_child(to: &mut Element, child: &Element) {
 fn merge_at(to: &mut Element, position: Option<usize>, child: &Element) {
     match position.and_then(|at| to.nodes_mut().get_mut(at)) {
         Some(Node::Element(target)) => {
-            // Merging what is there already would copy shared elements for nothing.
+            // Avoid copying a shared element if nothing changes.
             if !contains(target, child) {
                 merge(Arc::make_mut(target), child);
             }
@@ -309,7 +307,7 @@ fn contains(to: &Element, from: &Element) -> bool {
         && from.attrs().all(|(name, value)| to.get(name) == Some(value) && !value.starts_with(name))
 }
 
-/// The value that `name++` or `name+=N` stands for, if the text is that.
+/// Evaluates `name++` or `name+=N`; `None` for any other value.
 ///
 /// Source: `spec/cib.md` §6.6.
 fn expand(target: &Element, name: &str, value: &str) -> Option<String> {
@@ -343,8 +341,8 @@ fn score_of(text: &str) -> i64 {
     }
 }
 
-/// Evaluates increments that nothing was there to be added to: `num="num++"` becomes 1. Looks
-/// only at what `new` does not share with `old`.
+/// Evaluates increments of attributes that had no value: `num="num++"` becomes 1. Skips subtrees
+/// shared with `old`.
 pub fn settle_increments(old: &Element, new: &mut Element) {
     edit_unshared(Some(old), new, &mut |element| {
         let settled: Vec<(String, String)> = element
@@ -357,8 +355,8 @@ pub fn settle_increments(old: &Element, new: &mut Element) {
     });
 }
 
-/// Removes every element that has an attribute `__delete__` (the option *mixed_update*). Looks
-/// only at what `new` does not share with `old`.
+/// Removes every element with a `__delete__` attribute (the *mixed_update* option). Skips subtrees
+/// shared with `old`.
 pub fn drop_deleted(old: &Element, new: &mut Element) {
     edit_unshared(Some(old), new, &mut |element| {
         if element.children().any(|child| child.has("__delete__")) {
@@ -370,8 +368,8 @@ pub fn drop_deleted(old: &Element, new: &mut Element) {
 /// Calls `edit` on the element and on all below it that are not shared with `old`.
 fn edit_unshared(old: Option<&Element>, new: &mut Element, edit: &mut impl FnMut(&mut Element)) {
     edit(new);
-    // What changed mostly stands where it stood, or one further for each that was removed; what was
-    // added mostly stands at the end. All old ones are looked through only if not.
+    // A changed child usually keeps its position, shifted by any removals, and new children are
+    // usually appended. Search all old children only if that guess fails.
     let mut olds: Option<Olds<'_>> = None;
     let old_nodes = old.map_or(&[][..], Element::nodes);
     let (mut n_removed, mut all_found) = (0, true);
@@ -428,12 +426,11 @@ impl<'a> Olds<'a> {
     }
 }
 
-/// Removes the first element in the section that has the name, id and all attributes of the
-/// pattern (of each child of the input, if that is named like the section). Nothing found is
-/// success.
+/// Removes the first element in the section that has the input's name, id and attributes. If the
+/// input is named after the section, does so for each of its children. Succeeds if nothing matches.
 ///
 /// # Errors
-/// None today; the signature is that of the other operations.
+/// Never fails; the signature matches the other operations.
 pub fn delete(cib: &mut Element, section: &str, input: &Element) -> Result<Effect, ResultCode> {
     let Some(top) = find_section(cib, section) else { return Ok(Effect::default()) };
     if input.name() == section {
@@ -460,8 +457,8 @@ fn fits(element: &Element, pattern: &Element) -> bool {
         })
 }
 
-/// Deletes children by many patterns in one go. False, and nothing done, if a pattern might mean
-/// something else than a child: then each has to be looked for.
+/// Deletes the children that match many patterns in one pass. Returns false without changes if a
+/// pattern might match something other than a direct child.
 fn delete_many(top: &mut Element, patterns: &Element) -> bool {
     let mut children = BTreeMap::new();
     for (at, node) in top.nodes().iter().enumerate() {
@@ -513,10 +510,10 @@ fn delete_one(cib: &mut Element, top: &NodePath, pattern: &Element) {
     }
 }
 
-/// Removes the first (or every) match of an XPath. Nothing matched is success.
+/// Removes the first (or every) match of an XPath. Succeeds if nothing matches.
 ///
 /// # Errors
-/// [`Rc::EINVAL`] if the root itself matches.
+/// [`ResultCode::EINVAL`] if the root itself matches.
 pub fn delete_xpath(cib: &mut Element, xpath: &str, multiple: bool) -> Result<Effect, ResultCode> {
     let mut paths = matches(cib, xpath);
     if !multiple {
@@ -525,7 +522,7 @@ pub fn delete_xpath(cib: &mut Element, xpath: &str, multiple: bool) -> Result<Ef
     if paths.iter().any(NodePath::is_root) {
         return Err(ResultCode::EINVAL);
     }
-    // Backwards, so that the addresses of those still to go stay true.
+    // Delete in reverse order so that the remaining paths stay valid.
     let mut kept: Vec<NodePath> = Vec::new();
     for path in paths {
         if !kept.last().is_some_and(|outer| path.is_within(outer)) {
@@ -542,7 +539,7 @@ pub fn delete_xpath(cib: &mut Element, xpath: &str, multiple: bool) -> Result<Ef
 /// change even if both are equal.
 ///
 /// # Errors
-/// [`Rc::ENXIO`] if there is none.
+/// [`ResultCode::ENXIO`] if there is none.
 pub fn replace(
     cib: &mut Element,
     section: &str,
@@ -578,7 +575,7 @@ fn find_named(top: &Element, name: &str) -> Option<NodePath> {
 /// match's parent.
 ///
 /// # Errors
-/// [`Rc::ENXIO`] if nothing matches, [`Rc::EINVAL`] if the root does.
+/// [`ResultCode::ENXIO`] if nothing matches, [`ResultCode::EINVAL`] if the root does.
 pub fn replace_xpath(
     cib: &mut Element,
     xpath: &str,
@@ -604,7 +601,7 @@ pub fn replace_xpath(
     Ok(Effect { forced: true, forced_configuration: in_configuration, ..Effect::default() })
 }
 
-/// Addresses of the elements an XPath matches; what is no XPath matches nothing, as upstream.
+/// The paths of the elements that an XPath matches. As upstream, an invalid XPath matches nothing.
 pub fn matches(cib: &Element, xpath: &str) -> Vec<NodePath> {
     XPath::parse(xpath).and_then(|xpath| xpath.targets(cib)).unwrap_or_default()
 }

@@ -1,4 +1,4 @@
-//! Applying patches (`<diff>`), and reading what they say.
+//! Applies and inspects patches (`<diff>`).
 //!
 //! Source: `spec/cib.md` §9.4 (format 2), §9.5 (format 1).
 
@@ -35,7 +35,7 @@ pub fn versions(patch: &Element) -> Option<(CibVersion, CibVersion)> {
 /// Checks whether a patch is for this version of the document.
 ///
 /// # Errors
-/// [`Rc::DIFF_RESYNC`] if we miss something before it, [`Rc::OLD_DATA`] if it is behind us.
+/// [`ResultCode::DIFF_RESYNC`] if earlier patches are missing, [`ResultCode::OLD_DATA`] if the patch is outdated.
 pub fn check_version(cib: &Element, patch: &Element) -> Result<(), ResultCode> {
     let own = CibVersion::of(cib);
     let (source, target) = versions(patch).unwrap_or_else(|| {
@@ -56,9 +56,8 @@ pub fn check_version(cib: &Element, patch: &Element) -> Result<(), ResultCode> {
 /// Applies a patch to a copy of the document.
 ///
 /// # Errors
-/// The version does not fit ([`check_version`]), an address leads nowhere or the result does not
-/// have the patch's digest ([`Rc::DIFF_FAILED`]), or the patch is of an unknown format
-/// ([`Rc::EINVAL`]).
+/// The version does not match ([`check_version`]), a path does not exist or the resulting digest
+/// differs ([`ResultCode::DIFF_FAILED`]), or the format is unknown ([`ResultCode::EINVAL`]).
 pub fn apply(cib: &Element, patch: &Element) -> Result<Element, ResultCode> {
     if patch.name() != "diff" {
         return Err(ResultCode::DIFF_FAILED);
@@ -83,7 +82,7 @@ pub fn apply(cib: &Element, patch: &Element) -> Result<Element, ResultCode> {
     Ok(result)
 }
 
-/// A change of a parent's list of children that waits until all else is done.
+/// An insertion or move, deferred until all other changes are applied.
 enum Placement {
     Create { position: usize, node: Node },
     Move { position: usize, from: usize },
@@ -99,7 +98,7 @@ impl Placement {
 
 fn apply_changes(cib: &mut Element, patch: &Element) -> Result<(), ResultCode> {
     let mut finder = Finder::default();
-    // Errors do not end the work upstream; the result is thrown away all the same, so here they do.
+    // Upstream continues after an error but discards the result, so stopping early is equivalent.
     for change in patch.children_named("change") {
         let path = change.get("path").unwrap_or("");
         match change.get("operation") {
@@ -117,7 +116,7 @@ fn apply_changes(cib: &mut Element, patch: &Element) -> Result<(), ResultCode> {
             _ => return Err(ResultCode::DIFF_FAILED),
         }
     }
-    // Per parent; deep parents first, so that the addresses of the others stay true.
+    // Group by parent. Deeper parents go first, so that the other paths stay valid.
     let mut placements: BTreeMap<NodePath, Vec<Placement>> = BTreeMap::new();
     for change in patch.children_named("change") {
         let path = change.get("path").unwrap_or("");
@@ -147,7 +146,7 @@ fn apply_changes(cib: &mut Element, patch: &Element) -> Result<(), ResultCode> {
 
 fn place(parent: &mut Element, mut placements: Vec<Placement>) -> Result<(), ResultCode> {
     placements.sort_by_key(Placement::position);
-    // Take out what moves, then put everything in, lowest position first.
+    // Remove the moved nodes, then insert all nodes in order of position.
     let moving: BTreeSet<usize> = placements
         .iter()
         .filter_map(|placement| match placement {
@@ -197,12 +196,12 @@ fn modify(
     Ok(())
 }
 
-/// One `change` of a patch, for those who follow what happens to the document.
+/// One `change` element of a patch, for clients that track CIB updates.
 #[derive(Debug, Clone, Copy)]
 pub struct Change<'a> {
     /// `create`, `modify`, `move` or `delete`.
     pub operation: &'a str,
-    /// Address; of the parent for `create`.
+    /// The element's path, or its parent's for `create`.
     pub path: &'a str,
     /// The created element, or the modified one's new state (attributes only).
     pub element: Option<&'a Element>,

@@ -1,6 +1,6 @@
-//! Whether a node takes part, as its `<node_state>` says: `in_ccm` for the ring, `crmd` for the group of
-//! the controllers. Up to Pacemaker 2.1.6 these are words, later the time since when, or 0. A document
-//! may hold both, so readers take either.
+//! The membership attributes of `<node_state>`: `in_ccm` for the ring and `crmd` for the
+//! controllers' process group. Up to Pacemaker 2.1.6 their values are keywords; later they are the
+//! join time, or 0. A document may mix both forms.
 //!
 //! Source: `spec/versions.md` §5.2.
 
@@ -8,17 +8,13 @@ use xml::Element;
 
 use crate::FeatureSet;
 
-/// One of the two attributes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Place {
-    /// The ring.
     Ring,
-    /// The controllers' group.
     Controllers,
 }
 
 impl Place {
-    /// The attribute's name.
     pub const fn attribute(self) -> &'static str {
         match self {
             Place::Ring => "in_ccm",
@@ -26,7 +22,8 @@ impl Place {
         }
     }
 
-    /// Its value in a cluster that speaks `set`. `since`: seconds since the epoch, or absent.
+    /// The attribute's value for a feature set. `since` is the join time in seconds since 1970, or
+    /// `None` if the node is not a member.
     pub fn value(self, set: FeatureSet, since: Option<u64>) -> String {
         if set.has_times_in_node_state() {
             return since.map_or(0, |since| since.max(1)).to_string();
@@ -40,7 +37,7 @@ impl Place {
         word.to_owned()
     }
 
-    /// Whether a `<node_state>` has its node there.
+    /// Whether a `<node_state>` records the node as a member.
     pub fn has(self, state: &Element) -> bool {
         let value = state.get(self.attribute()).unwrap_or("");
         !["", "0", "false", "offline"].iter().any(|absent| value.eq_ignore_ascii_case(absent))

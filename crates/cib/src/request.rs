@@ -1,8 +1,9 @@
-//! Performing a request: contents, then checks, counters, patch, stamps and validation.
+//! Performs a CIB request: edits the document, checks permissions, updates the version, creates the
+//! patch and validates the result.
 //!
-//! [`perform`] is a pure function from a document and a request to an outcome. Every node of the
-//! cluster runs it on the same requests in the same order, so all that it decides, above all
-//! whether the epoch rises, must not depend on anything else.
+//! [`perform`] is a pure function of the document and the request. Every node runs it on the same
+//! requests in the same order, so its result, especially the new epoch, must depend on nothing
+//! else.
 //!
 //! Source: `spec/cib.md` §5.2–§5.4, §6.
 #![expect(
@@ -29,27 +30,26 @@ use crate::schema;
 use crate::upgrade::{self, Step, Upgraded};
 use crate::version::{CibVersion, NEWEST_FEATURE_SET, compare_feature_sets};
 
-/// A request, free of how it travelled.
+/// A request, independent of its transport.
 #[derive(Debug, Clone, Default)]
 pub struct Request<'a> {
     /// The section, or an XPath with [`call::XPATH`]; empty for the document.
     pub section: &'a str,
-    /// The data.
     pub input: Option<&'a Element>,
     /// Bits of [`call`].
     pub options: u32,
-    /// Whose permissions apply; empty for the cluster itself.
+    /// The user for ACL checks; empty for the cluster itself.
     pub user: &'a str,
     /// Finds the groups of a user. Without it users have none.
     pub groups_of: Option<fn(&str) -> Vec<String>>,
-    /// Highest schema an upgrade may lead to; `None` for the newest that all members know.
+    /// The highest schema to upgrade to; `None` for the newest that all nodes support.
     pub schema_max: Option<&'a str>,
     /// Digest that a replacing document must have.
     pub digest: Option<&'a str>,
     /// Counters come with the data (a full copy from a peer) and are not raised here.
     pub counters_given: bool,
-    /// Do as members of this feature set where releases differ. Managers must do as the DC, because
-    /// their copies have to equal those of their peers; whoever works on a file need not.
+    /// The feature set to emulate where releases differ. CIB managers must use the DC's so that all
+    /// copies stay equal. Tools that work on a file can pass `None`.
     pub as_in: Option<FeatureSet>,
     /// Node the request came from (`update-origin`).
     pub origin: Option<&'a str>,
@@ -71,12 +71,12 @@ impl Request<'_> {
         self.as_in.is_some_and(|set| !set.is_pacemaker_3())
     }
 
-    /// Replacing something by its like counts as a change (3.0.0).
+    /// Replacing an element with an identical one counts as a change (3.0.0).
     fn counts_replacing(&self) -> bool {
         self.as_in.is_some_and(FeatureSet::is_pacemaker_3)
     }
 
-    /// Replacing the whole document by its like counts as a change (3.0.3).
+    /// Replacing the whole document with an identical one counts as a change (3.0.3).
     fn counts_replacing_all(&self) -> bool {
         !self.counters_given && self.as_in.is_some_and(|set| set >= FeatureSet::new(3, 20, 5))
     }
@@ -105,21 +105,20 @@ impl Request<'_> {
     }
 }
 
-/// What became of a request.
+/// The result of a request.
 #[derive(Debug, Clone)]
 pub struct Outcome {
-    /// How it ended.
     pub rc: ResultCode,
     /// Data for the requester.
     pub output: Option<Arc<Element>>,
     /// The new document, if it changed.
     pub document: Option<Arc<Element>>,
-    /// The patch from the old to the new document, if they differ. Also for refused changes:
-    /// those who follow attempts see what was tried.
+    /// The patch from the old to the new document, if they differ. Also set for rejected changes,
+    /// so that subscribers see what was attempted.
     pub diff: Option<Element>,
-    /// The document on disk is out of date now.
+    /// The document must be written to disk.
     pub persist: bool,
-    /// What is wrong with the document, if the grammar refused it.
+    /// The validation errors, if the schema rejected the document.
     pub problems: Vec<schema::Problem>,
     /// The transformations of an upgrade.
     pub upgrade_steps: Vec<Step>,
@@ -143,8 +142,8 @@ impl Outcome {
     }
 }
 
-/// Performs an operation on a document. Operations that concern the manager and not the document
-/// (sync, ping, primary, …) are the manager's business and end with [`Rc::EINVAL`] here.
+/// Performs an operation on a document. Operations on the CIB manager itself (sync, ping, primary,
+/// …) fail with [`ResultCode::EINVAL`].
 pub fn perform(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Outcome {
     match op {
         Op::Query => query(cib, request),
@@ -214,14 +213,14 @@ fn query_xpath(cib: &Element, request: &Request<'_>) -> Outcome {
     Outcome::answer(Some(Arc::new(list)))
 }
 
-/// What a request made of the document, with its counters, but not checked against the grammar yet.
+/// The edited document with updated counters, before validation.
 struct Change {
     new: Element,
     /// Something in `configuration` changed.
     configuration: bool,
     /// It counts as a change of the configuration.
     counts: bool,
-    /// The version before this change was counted: as it was, unless the request set it.
+    /// The version before the automatic increment: the old one, unless the request set it.
     asked: CibVersion,
     upgrade_steps: Vec<Step>,
 }
@@ -290,9 +289,9 @@ fn conclude(
     patch
 }
 
-/// Checks a new document against the grammar. What is written to the status is not judged
-/// (`is_judged`). Where it costs nothing it is looked at all the same, because the next change of
-/// the configuration can then be judged by itself.
+/// Validates a new document. Errors are ignored unless `is_judged`, which is false for status
+/// updates. Those are still validated when that is cheap, so that the next configuration change can
+/// be validated incrementally.
 fn judge(cib: &Arc<Element>, new: Element, is_judged: bool) -> Result<Arc<Element>, Outcome> {
     let verdict = if is_judged || schema::is_known_valid(cib) {
         schema::validate_after(cib, &new)
@@ -395,7 +394,7 @@ fn contents(
     }
 }
 
-/// A whole document given for one section stands for that section of it, which must be there.
+/// If the input for a section is a whole CIB, extracts that section, which must exist.
 fn section_of_input<'a>(input: &'a Element, section: &str) -> Option<&'a Element> {
     if input.name() != "cib" || matches!(section, "" | "cib" | "all") {
         return Some(input);
@@ -415,8 +414,8 @@ fn erase(cib: &mut Element) {
 }
 
 fn upgrade_document(cib: &mut Element, request: &Request<'_>) -> Result<Vec<Step>, ResultCode> {
-    // The set of a document is that of the oldest member: all can go on reading it. A file goes back
-    // to the cluster it came from.
+    // A document has the feature set of the oldest node, which must still be able to read it. This
+    // also applies to files, which are usually loaded back into their cluster.
     let oldest = FeatureSet::of(cib).or(request.as_in);
     let limit = oldest.map_or(schema::NEWEST, schema::newest_for);
     let max = request.schema_max.and_then(schema::version_of).unwrap_or(limit);
@@ -451,7 +450,7 @@ fn replace_document(
     Ok(Effect { forced: request.counts_replacing_all(), ..Effect::default() })
 }
 
-/// A newer feature set than ours, or counters that went back, are refused.
+/// Rejects an unsupported feature set and decreasing version counters.
 fn acceptable(old: &Element, new: &Element) -> Result<(), ResultCode> {
     if new
         .get("crm_feature_set")

@@ -1,12 +1,11 @@
-//! Documents of any size, for measurements and tests: a cluster of 16 nodes with groups, clones,
-//! rules and the full history of every resource, about 2.3 KB of XML a resource.
+//! Generates CIBs of any size for benchmarks and tests: up to 16 nodes with groups, clones, rules
+//! and full resource history, at about 2.3 KB of XML per resource.
 
 use xml::Element;
 
 use crate::document::empty;
 
-/// A document with that many resources on that many nodes, each started on one node with its
-/// history there and its probe on every other.
+/// A CIB in which each resource is started on one node and probed on all others.
 pub fn document(resources: usize, nodes: usize) -> Element {
     let nodes = nodes.max(1);
     let mut cib = empty(5);

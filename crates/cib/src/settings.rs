@@ -1,8 +1,8 @@
-//! What can be configured: every option's name, type, default and description, once.
+//! The single definition of each option's name, type, default and description.
 //!
 //! The daemons' `metadata`, `crm_attribute --list-options`, `crm_resource --list-options`, the
 //! shell's completion, validation and the documentation all read these tables. Start at
-//! [`CLUSTER`]; [`Setting`] is a row. What a cluster has set is read with [`Values`].
+//! [`CLUSTER`]; [`Setting`] is a row. [`Values`] reads the configured values.
 //!
 //! Source: `spec/cib.md` §15.
 
@@ -22,28 +22,22 @@ pub use read::{
 };
 pub use render::{daemon_metadata, list_text, list_xml};
 
-/// What a value looks like.
+/// The type of an option's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// Any text.
     String,
     /// A version of the software.
     Version,
-    /// A truth value.
     Boolean,
-    /// A whole number.
     Integer,
-    /// A whole number that is not negative.
     NonnegativeInteger,
-    /// A port number.
     Port,
-    /// A score: a whole number or ±INFINITY.
+    /// An integer or ±INFINITY.
     Score,
     /// A number followed by `%`.
     Percentage,
-    /// A length of time.
     Duration,
-    /// A length of time; some options give a negative one a meaning.
+    /// A duration that some options allow to be negative.
     Timeout,
     /// One of these.
     Select(&'static [&'static str]),
@@ -67,7 +61,7 @@ impl Kind {
         }
     }
 
-    /// The name the daemons' metadata shows: OCF knows fewer.
+    /// The type name in daemon metadata. OCF has fewer types.
     pub fn ocf_name(self) -> &'static str {
         match self {
             Kind::String | Kind::Version => "string",
@@ -110,7 +104,7 @@ impl Kind {
                 value.to_ascii_lowercase().as_str(),
                 "true" | "on" | "yes" | "y" | "1" | "false" | "off" | "no" | "n" | "0"
             ),
-            // Colours stand for scores.
+            // Node health colours are valid scores.
             Kind::Score => {
                 score(value)
                     || ["red", "yellow", "green"].iter().any(|c| value.eq_ignore_ascii_case(c))
@@ -124,54 +118,48 @@ impl Kind {
             Kind::Timeout => base::value::parse_ms(value).is_some() || is_duration(value),
             Kind::Select(values) => {
                 values.iter().any(|choice| choice.eq_ignore_ascii_case(value))
-                    // A former choice.
+                    // A deprecated alias of `off`.
                     || values.contains(&"off") && value.eq_ignore_ascii_case("poweroff")
             }
         }
     }
 }
 
-/// Whose metadata lists a cluster option.
+/// The daemon whose metadata lists a cluster option.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Daemon {
     /// The CIB manager.
     Based,
-    /// The controller.
     Controld,
-    /// The scheduler.
     Schedulerd,
 }
 
 /// One option.
 #[derive(Clone, Copy, Debug)]
 pub struct Setting {
-    /// Its name.
     pub name: &'static str,
-    /// What its value looks like.
     pub kind: Kind,
-    /// What counts when it is not set.
     pub default: Option<&'static str>,
-    /// What it is for, in a line.
+    /// The one-line description.
     pub short: &'static str,
-    /// What it is for, at length; [`SAME`] when the line says it all.
+    /// The long description, or [`SAME`].
     long: &'static str,
     /// For experts only.
     pub advanced: bool,
     /// Set by the cluster itself.
     pub generated: bool,
-    /// Will go.
     pub deprecated: bool,
     /// The name that replaced this one.
     pub replaced_with: Option<&'static str>,
-    /// Former names that still count.
+    /// Former names that are still accepted.
     pub aliases: &'static [&'static str],
-    /// Whose metadata lists it.
+    /// The daemon whose metadata lists the option.
     pub daemon: Option<Daemon>,
-    /// Who reads it, if it is an option of the cluster.
+    /// The components that read it, for cluster options.
     pub readers: &'static [Reader],
 }
 
-/// The long description of an option whose short one says it all.
+/// Marks a long description as identical to the short one.
 const SAME: &str = "";
 
 const fn setting(
@@ -228,12 +216,11 @@ impl Setting {
         if self.long == SAME { self.short } else { self.long }
     }
 
-    /// Whether a value is one that the option understands.
     pub fn accepts(&self, value: &str) -> bool {
         self.kind.accepts(value)
     }
 
-    /// Whether there is more to say than the short description.
+    /// Whether the long description differs from the short one.
     pub fn has_long(&self) -> bool {
         self.long != SAME && self.long != self.short
     }
@@ -244,12 +231,11 @@ fn is_duration(text: &str) -> bool {
     if text.starts_with('P') {
         return base::dates::Duration::parse(text).is_some();
     }
-    // Numbers may have a sign; lengths of time may not.
+    // Unlike numbers, durations cannot have a sign.
     text.trim_start().starts_with(|c: char| c.is_ascii_digit() || c == '.')
         && base::value::parse_ms(text).is_some()
 }
 
-/// The option of this name.
 pub fn find(table: &'static [Setting], name: &str) -> Option<&'static Setting> {
     table.iter().find(|setting| setting.name == name)
 }

@@ -1,5 +1,5 @@
-//! The document on disk: written atomically with a signature and numbered backups, read back with
-//! care, and never lost to a full disk, a torn write or a wrong digest.
+//! Stores the CIB on disk. Writes are atomic, with a signature and numbered backups, so the CIB
+//! survives a full disk, a torn write or a digest mismatch.
 //!
 //! Source: `spec/cib.md` §8.
 
@@ -24,10 +24,10 @@ use crate::upgrade;
 
 pub use base::paths::CIB as DIRECTORY;
 
-/// Backups are numbered below this, then from 0 again.
+/// Backup numbers wrap to 0 at this value.
 const SERIES_MAX: u32 = 100;
 
-/// Modes of files: the document may hold passwords, the next backup's number does not.
+/// File modes. The CIB may contain passwords; the backup counter is not sensitive.
 const OWNER_ONLY: u32 = 0o600;
 const GROUP_READS: u32 = 0o640;
 
@@ -45,36 +45,31 @@ pub struct Store {
 pub struct Loaded {
     /// The document, with an empty status.
     pub document: Element,
-    /// Where it came from.
     pub source: Source,
-    /// What had to be passed over, for the log.
+    /// Problems found while loading, for the log.
     pub notes: Vec<String>,
 }
 
 /// Where a loaded document came from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Source {
-    /// The file itself.
     File,
-    /// A backup.
     Backup(PathBuf),
-    /// Nothing usable was there.
+    /// No usable file was found.
     Nothing,
 }
 
 impl Store {
-    /// The document in that directory under its usual name `cib.xml`; files will belong to
-    /// `owner` (if we may give them away).
+    /// A store for `cib.xml` in `dir`. Files are chowned to `owner`, if permitted.
     pub fn new(dir: impl Into<PathBuf>, owner: Option<(u32, u32)>) -> Store {
         Store::on(Arc::new(FileSystem), dir, owner)
     }
 
-    /// As [`new`](Self::new), on a disk that need not be this host's.
+    /// Like [`new`](Self::new), with a custom file system.
     pub fn on(disk: Arc<dyn Disk>, dir: impl Into<PathBuf>, owner: Option<(u32, u32)>) -> Store {
         Store { dir: dir.into(), name: "cib.xml".to_owned(), owner, disk }
     }
 
-    /// The file's path.
     pub fn path(&self) -> PathBuf {
         self.dir.join(&self.name)
     }
@@ -83,11 +78,11 @@ impl Store {
         signature_of(&self.path())
     }
 
-    /// Reads the document: the file, else the newest backup that is whole, else an empty one.
-    /// An unusable file is kept aside as `cib.auto.…`.
+    /// Loads the CIB file, falling back to the newest intact backup and then to an empty CIB. An
+    /// unusable file is preserved as `cib.auto.…`.
     ///
     /// # Errors
-    /// The file is there but may not be written by us ([`io::ErrorKind::PermissionDenied`]).
+    /// The file exists but is not writable ([`io::ErrorKind::PermissionDenied`]).
     pub fn load(&self) -> io::Result<Loaded> {
         let mut notes = Vec::new();
         self.disk.make_dir(&self.dir)?;
@@ -113,8 +108,8 @@ impl Store {
         Ok(Loaded { document: read.root, source, notes })
     }
 
-    /// Puts a file in order that older versions wrote with characters that XML cannot hold: other
-    /// programs read nothing of it behind the first one.
+    /// Rewrites a file in which an older version stored illegal XML characters. Other programs stop
+    /// reading at the first such character.
     fn write_mended(&self, read: &Parsed, notes: &mut Vec<String>) {
         let path = self.path();
         let (path, count) = (path.display(), read.mended);
@@ -136,8 +131,8 @@ impl Store {
         self.fall_back(notes)
     }
 
-    /// The document is put in place before its signature. Who was killed in between left the
-    /// signature under its temporary name.
+    /// Completes an interrupted write. The document is renamed into place before its signature, so
+    /// a crash in between leaves the signature under its temporary name.
     fn finish_write(&self, notes: &mut Vec<String>) -> bool {
         let Ok((_, read)) = read(self.disk.as_ref(), &self.path()) else { return false };
         let Ok(entries) = self.disk.list(&self.dir) else { return false };
@@ -184,7 +179,7 @@ impl Store {
                 Vec::new()
             }
         };
-        // The oldest first.
+        // `entries` is sorted oldest first; try the newest first.
         for path in entries.into_iter().rev() {
             let name = path.file_name().map(|name| name.to_string_lossy()).unwrap_or_default();
             if !name.starts_with("cib-") || name.ends_with(".sig") {
@@ -201,12 +196,12 @@ impl Store {
     /// Writes the document, keeping the former one as a backup.
     ///
     /// # Errors
-    /// [`Trouble::Modified`] if somebody else changed the file since (nothing is written then),
-    /// [`Trouble::Backup`] or [`Trouble::Save`] if the disk refuses.
+    /// [`Trouble::Modified`] if the file was changed externally (nothing is written then).
+    /// [`Trouble::Backup`] or [`Trouble::Save`] on I/O errors.
     pub fn write(&self, document: &Element, now: &str) -> Result<(), Trouble> {
         match verified(self.disk.as_ref(), &self.path()) {
             Ok(_) | Err(Trouble::Missing) => {}
-            // Our own signature may still be on its way; anything else is somebody else's work.
+            // A mismatch is either our own interrupted write or an external change.
             Err(Trouble::Modified) if self.finish_write(&mut Vec::new()) => {}
             Err(Trouble::Modified | Trouble::NoText(_) | Trouble::NoDocument(_)) => {
                 return Err(Trouble::Modified);
@@ -231,10 +226,7 @@ impl Store {
         xml::parse(&text).ok().map(|xml| Journal::read(&xml))
     }
 
-    /// Writes the journal, in the place of the former one.
-    ///
-    /// # Errors
-    /// The disk refuses.
+    /// Replaces the journal file.
     pub fn write_journal(&self, journal: &Journal) -> io::Result<()> {
         let new = self.temporary("changes", &journal.to_xml().to_text(), OWNER_ONLY)?;
         self.disk.rename(&new, &self.journal_path())?;
@@ -266,11 +258,11 @@ impl Store {
         let text = document.to_pretty();
         let (path, signature) = (self.path(), self.signature());
         let tmp = self.temporary("cib", &text, OWNER_ONLY)?;
-        // In the escaping of the release that wrote the document, which may run here next.
+        // Use the escaping of the release that wrote the document, which may run here next.
         let escaping = Escaping::of_writer(document);
         let sum = digest::v1(document, escaping);
         let tmp_sum = self.temporary("sig", &sum, OWNER_ONLY)?;
-        // What was written must be readable as what was meant, before it takes the old one's place.
+        // Verify the new file before it replaces the old one.
         let reread = self.disk.read(&tmp)?;
         if !xml::parse(&reread).is_ok_and(|reread| digest::v1(&reread, escaping) == sum) {
             ignore_missing(self.disk.remove(&tmp))?;
@@ -282,7 +274,7 @@ impl Store {
         self.disk.sync(&self.dir)
     }
 
-    /// Writes a new file with a name of its own and has it on disk.
+    /// Writes and syncs a temporary file.
     fn temporary(&self, kind: &str, text: &str, mode: u32) -> io::Result<PathBuf> {
         let path = self.dir.join(format!(".cib-{kind}.{}", std::process::id()));
         ignore_missing(self.disk.remove(&path))?;
@@ -317,7 +309,7 @@ fn verified(disk: &dyn Disk, path: &Path) -> Result<Parsed, Trouble> {
         Err(error) => return Err(Trouble::System(error)),
     };
     let is_of = |document: &Element| digest::is_v1(document, signature.trim());
-    // Who wrote characters that XML cannot hold took the digest with them.
+    // Older versions included illegal XML characters in the digest.
     if is_of(&read.root)
         || (read.mended > 0 && xml::parse_unmended(&text).is_ok_and(|document| is_of(&document)))
     {
@@ -334,7 +326,8 @@ fn read(disk: &dyn Disk, path: &Path) -> Result<(String, Parsed), Trouble> {
     Ok((text, read))
 }
 
-/// What a document from disk lacks: status, counters; what must not outlive a restart goes.
+/// Prepares a loaded document: adds an empty status and missing counters, and removes state that
+/// must not survive a restart.
 pub fn settle(document: &mut Element) {
     document.retain_children(|child| child.name() != "status");
     document.push(Element::new("status"));
@@ -362,10 +355,10 @@ fn best_schema(document: &Element) -> Option<&'static str> {
     })
 }
 
-/// Whether a document can be worked with as it is: valid, or valid once it is upgraded.
+/// Checks that a document is valid, either as it is or after an upgrade.
 ///
 /// # Errors
-/// [`Rc::SCHEMA_VALIDATION`].
+/// [`ResultCode::SCHEMA_VALIDATION`].
 pub fn usable(document: &Element) -> Result<(), ResultCode> {
     if schema::validate(document).is_ok() {
         return Ok(());

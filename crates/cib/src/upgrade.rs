@@ -1,8 +1,8 @@
 //! Upgrading a document to a newer schema.
 //!
-//! From version to version nothing changes but the name, except where a new major version dropped
-//! constructs: 1.3 → 2.0 (access control), 2.10 → 3.0 (old names of options) and 3.10 → 4.0 (many
-//! things that nobody should use any more). Those steps rewrite the document only if it is not valid in the new version as it is.
+//! Most upgrades change only the schema name. Major versions dropped constructs: 1.3 → 2.0 (access
+//! control), 2.10 → 3.0 (old option names) and 3.10 → 4.0 (deprecated features). These steps
+//! rewrite the document only if it is not already valid in the new version.
 //!
 //! Source: `spec/cib.md` §11.4, §12.
 
@@ -25,11 +25,8 @@ use message::Log;
 /// A transformation that an upgrade needed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Step {
-    /// The version it leads out of.
     pub from: Version,
-    /// The version it leads to.
     pub to: Version,
-    /// What it told.
     pub messages: Vec<Message>,
 }
 
@@ -44,20 +41,20 @@ pub struct Upgraded {
     pub raised: bool,
 }
 
-/// The document in the newest schema it can be brought to, at most `max` (without it: the newest
-/// that Pacemaker 2.1.5 knows, because peers of that version must be able to read the result).
+/// Upgrades a document as far as possible, up to `max`. The default is the newest schema of
+/// Pacemaker 2.1.5, because peers of that version must be able to read the result.
 ///
 /// # Errors
-/// [`Rc::SCHEMA_VALIDATION`] if it is valid in no schema.
+/// [`ResultCode::SCHEMA_VALIDATION`] if it is valid in no schema.
 pub fn upgrade(cib: &Element, max: Option<&str>) -> Result<Element, ResultCode> {
     let max = max.and_then(schema::version_of).unwrap_or(schema::LATEST);
     upgrade_to(cib, max).map(|upgraded| upgraded.document)
 }
 
-/// As [`upgrade`], telling what was done.
+/// Like [`upgrade`], but also returns the steps taken.
 ///
 /// # Errors
-/// [`Rc::SCHEMA_VALIDATION`] if it is valid in no schema.
+/// [`ResultCode::SCHEMA_VALIDATION`] if it is valid in no schema.
 pub fn upgrade_to(cib: &Element, max: Version) -> Result<Upgraded, ResultCode> {
     let mut done = Upgraded { document: cib.clone(), steps: Vec::new(), raised: false };
     let name = cib.get("validate-with").unwrap_or("");
@@ -67,7 +64,7 @@ pub fn upgrade_to(cib: &Element, max: Version) -> Result<Upgraded, ResultCode> {
     let start = schema::version_of(name).unwrap_or(0);
     let mut best: Option<Version> = None;
     let mut at = VERSIONS.iter().position(|version| *version >= start).unwrap_or(VERSIONS.len());
-    // What is known to be valid without looking again.
+    // Avoids validating against the same version twice.
     let mut known_valid: Option<Version> = None;
     while let Some(version) = VERSIONS.get(at).copied() {
         if known_valid != Some(version) && !schema::is_valid_as(&done.document, version) {
@@ -102,16 +99,14 @@ pub fn upgrade_to(cib: &Element, max: Version) -> Result<Upgraded, ResultCode> {
     Ok(done)
 }
 
-/// A document after a transformation, and what is to be said about it.
+/// A transformed document and the messages about its changes.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Transformed {
-    /// The document.
     pub document: Element,
-    /// What was done, in the order it was done.
     pub messages: Vec<Message>,
 }
 
-/// The rewriting that leads out of a version, if it has one, whether it is needed or not.
+/// Unconditionally applies the transformation from `from` to the next version, if there is one.
 pub fn transform(cib: &Element, from: Version) -> Option<Transformed> {
     let mut log = Log::default();
     let document = match from {

@@ -7,11 +7,11 @@ use std::fmt;
 
 use xml::Element;
 
-/// The feature set that this implementation speaks (Pacemaker 2.1.5's).
+/// The default feature set (Pacemaker 2.1.5's).
 pub const FEATURE_SET: &str = "3.16.1";
 
-/// The newest feature set whose documents we understand. Documents that a tool makes have it; in
-/// the cluster the controllers agree on what all of them have.
+/// The newest supported feature set. Tools write it into new documents; in a cluster, the
+/// controllers agree on one that all nodes support.
 pub const NEWEST_FEATURE_SET: &str = "3.20.5";
 
 /// `admin_epoch.epoch.num_updates`, compared in this order.

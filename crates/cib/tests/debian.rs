@@ -1,10 +1,10 @@
-//! Side by side with Debian's Pacemaker 2.1.5: the same digests, verdicts, patches and upgrades
-//! for 100 documents of the conformance cases and what random changes make of them. What differs
-//! on purpose is told in `docs/compatibility.md`.
+//! Compares digests, validation, patches and upgrades with Debian's Pacemaker 2.1.5, on 100
+//! documents from the conformance cases and random mutations of them. Intentional differences are
+//! listed in `docs/compatibility.md`.
 //!
-//! It wants Debian's commands in `/usr/sbin` (or where `QUORATE_DEBIAN` says), so it is run by
-//! hand and by `.ci/steps`: `cargo test -p cib --test debian -- --ignored`. `QUORATE_DOCUMENTS` says
-//! how many documents are compared.
+//! The tests need Debian's commands in `/usr/sbin` or `$QUORATE_DEBIAN`, so they run only from
+//! `.ci/steps` or with `cargo test -p cib --test debian -- --ignored`. `QUORATE_DOCUMENTS` sets the
+//! number of documents.
 
 #![allow(clippy::unwrap_used)]
 
@@ -41,7 +41,7 @@ fn documents(cases: PathBuf, dice: &mut Dice) -> Vec<(String, Element)> {
     found
 }
 
-/// Siblings that no address tells apart: patches of 2.1.5 lead elsewhere there.
+/// Whether some siblings have the same path. Pacemaker 2.1.5 patches those incorrectly.
 fn is_ambiguous(element: &Element) -> bool {
     let mut keys: Vec<_> = element.children().map(|child| (child.name(), child.id())).collect();
     keys.sort_unstable();
@@ -147,7 +147,7 @@ fn text(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).trim().to_owned()
 }
 
-/// Without what differs from write to write.
+/// Removes the attributes that change with every write.
 fn unstamped(document: &Element) -> Element {
     let mut document = document.clone();
     for name in ["cib-last-written", "update-origin", "update-client", "update-user"] {
@@ -216,7 +216,7 @@ fn debian_says_the_same() {
         let refused = said.contains("did not pass schema validation");
         expect("validity", refused == ours.is_err(), &|| format!("{said}{ours:?}"));
 
-        // Patches of each applied by the other.
+        // Each implementation applies the other's patch.
         let mine = cib::diff::diff(&a, &b).unwrap();
         let theirs = debian.document("crm_diff", &["-o", "a.xml", "-n", "b.xml"]).unwrap();
         debian.write("mine.xml", &mine);
@@ -228,7 +228,7 @@ fn debian_says_the_same() {
             let result = debian.document("crm_diff", &["-o", "a.xml", "-p", "theirs.xml"]);
             let ours = cib::patch::apply(&a, &theirs).ok();
             old_format += usize::from(result.is_some());
-            // Patches of the old format do not keep orders: its maker cannot apply all of them.
+            // Format 1 does not preserve order, so Pacemaker cannot apply all of its own patches.
             expect("old patch", result.is_none() || result == ours, &|| format!("{theirs}"));
         } else {
             expect("patch", theirs == mine, &|| format!("\n{theirs}\n{mine}"));
@@ -370,7 +370,7 @@ fn debian_upgrades_alike() {
         for edit in 0..dice.roll(6) {
             age(&mut document, round * 10 + edit, &mut dice);
         }
-        // What is invalid is not opened there.
+        // Debian's tools reject invalid documents.
         if schema::validate(&document).is_err() {
             continue;
         }
@@ -416,7 +416,7 @@ fn debian_upgrades_alike() {
     assert!(rewritten > 50 && told > 200);
 }
 
-/// A permission on something that the sample documents have, and what it is for.
+/// A random permission on an element of the sample documents.
 fn permission(dice: &mut Dice, number: usize) -> String {
     let kind = ["read", "write", "deny"][dice.roll(3)];
     let ids = ["rsc0", "rsc1", "rsc1-meta_attributes", "group0", "loc0", "rsc2", "loc0-rule"];
@@ -444,7 +444,7 @@ fn permission(dice: &mut Dice, number: usize) -> String {
     format!("<acl_permission id='p{number}' kind='{kind}' {target}/>")
 }
 
-/// Commands of `cibadmin`, sections and what is to be done there.
+/// The `cibadmin` option, section and input of each change.
 const CHANGES: &[(&str, &str, &str)] = &[
     ("-D", "resources", "<primitive id='rsc4'/>"),
     ("-D", "constraints", "<rsc_location id='loc0'/>"),

@@ -1,4 +1,4 @@
-//! Updates with many objects take as much longer as they are larger, not the square of it.
+//! Checks that update time grows linearly, not quadratically, with the number of objects.
 
 #![allow(clippy::unwrap_used)]
 use std::sync::Arc;
@@ -36,13 +36,13 @@ fn request<'a>(input: &'a Element, section: &'a str) -> Request<'a> {
     }
 }
 
-/// This thread's processor time: others use the machine, too.
+/// This thread's CPU time, which depends less on machine load than wall time does.
 fn spent() -> Duration {
     let time = clock_gettime(ClockId::ThreadCPUTime);
     Duration::try_from(time).unwrap()
 }
 
-/// Each operation on so many nodes, and the patch that it makes; returns the names and times.
+/// Times each operation and its patch on `count` nodes.
 fn run(count: usize) -> Vec<(String, Duration)> {
     let mut cib = Arc::new(cib::empty(0));
     let mut times = Vec::new();
@@ -70,7 +70,7 @@ fn run(count: usize) -> Vec<(String, Duration)> {
 
 #[test]
 fn many_objects_take_time_by_their_number() {
-    // The least of some runs: others use the machine, too.
+    // Take the minimum of several runs to reduce noise.
     let least = |count: usize| {
         let mut least = run(count);
         for _ in 0..2 {

@@ -1,5 +1,5 @@
-//! What must hold for all documents: a patch leads from one to the other, canonical text says all
-//! there is, and access control lets nobody see or change what he may not.
+//! Property tests: patches reproduce their target, canonical text loses nothing, and ACLs prevent
+//! unauthorized reads and writes.
 
 #![allow(clippy::unwrap_used)]
 
@@ -31,7 +31,7 @@ fn paths(element: &Element) -> Vec<NodePath> {
 const TEXTS: &[&str] =
     &["", "x", "<&>\"'", "two  blanks", "a\nb\tc", "\u{e9}\u{2028}\u{1f600}", "]]>", "--", "1"];
 
-/// A random change that keeps siblings apart by name and id, as the schema demands.
+/// Makes a random change. Siblings stay unique by name and id, as the schema requires.
 fn edit(document: &mut Element, serial: &mut usize, dice: &mut Dice) {
     let all = paths(document);
     let path = all[dice.roll(all.len())].clone();
@@ -97,7 +97,7 @@ fn a_patch_leads_from_one_document_to_the_other() {
         }
         let version = cib::CibVersion::of(&a);
         b.set("epoch", (version.epoch + 1).to_string());
-        // Half of them share nothing.
+        // Reparse some documents so that they share no subtrees.
         let b = if round % 3 == 0 { xml::parse(&b.to_text()).unwrap() } else { b };
         let mut patch = cib::diff::diff(&a, &b).expect("the epoch differs");
         patch.set("digest", digest::v2(&b));
@@ -108,7 +108,7 @@ fn a_patch_leads_from_one_document_to_the_other() {
         let result =
             cib::patch::apply(&a, &patch).unwrap_or_else(|rc| panic!("{rc}\n{a}\n{b}\n{patch}"));
         assert_eq!(result, b, "{patch}");
-        // It is of no use on another document.
+        // The patch must not apply to another version.
         assert!(cib::patch::apply(&b, &patch).is_err());
     }
     assert!(moved > 50 && created > 250, "{moved} moved, {created} created");
@@ -142,7 +142,7 @@ enum Right {
     Write,
 }
 
-/// Every element gets a number, so that it can be told apart in whatever comes out.
+/// Numbers every element so that it can be identified in results.
 fn marked(document: &mut Element) {
     let mut number = 0;
     document.for_each_mut(&mut |element| {
@@ -187,7 +187,7 @@ fn rule(dice: &mut Dice, number: usize) -> (String, &'static str, String) {
     (format!("<acl_permission id='p{number}' kind='{kind}' {target}/>"), kind, xpath)
 }
 
-/// The right to each element: that of the nearest element with a decision.
+/// The access to each element, inherited from the nearest element that a rule matches.
 fn rights_at(document: &Element, rules: &[(&str, String)]) -> BTreeMap<NodePath, Right> {
     let mut decided: BTreeMap<NodePath, (bool, Right)> = BTreeMap::new();
     for (kind, xpath) in rules {
@@ -202,7 +202,7 @@ fn rights_at(document: &Element, rules: &[(&str, String)]) -> BTreeMap<NodePath,
         }
     }
     let right_at = |path: NodePath| {
-        // Who may write may read; but a nearer right to read does not take a wider one to write.
+        // Write implies read, and a closer read rule does not revoke inherited write access.
         let (mut at, mut right) = (path.clone(), Right::None);
         loop {
             match decided.get(&at) {
@@ -223,7 +223,7 @@ fn rights_at(document: &Element, rules: &[(&str, String)]) -> BTreeMap<NodePath,
     paths(document).into_iter().map(right_at).collect()
 }
 
-/// The same by the elements' marks.
+/// Like [`rights_at`], keyed by element number.
 fn rights(document: &Element, rules: &[(&str, String)]) -> BTreeMap<String, Right> {
     let mark = |path| document.element_at(path).and_then(|e| e.get("mark")).unwrap().to_owned();
     rights_at(document, rules).iter().map(|(path, right)| (mark(path), *right)).collect()
@@ -270,7 +270,7 @@ fn nobody_sees_or_changes_what_he_may_not() {
             rules.iter().map(|(_, kind, xpath)| (*kind, xpath.clone())).collect();
         let rights = rights(&cib, &rules);
 
-        // What he sees, whichever way he asks.
+        // Try every kind of query.
         let questions = [
             ("", 0),
             ("resources", 0),
@@ -293,13 +293,13 @@ fn nobody_sees_or_changes_what_he_may_not() {
                         seen += 1;
                     }
                     None => {
-                        // The way to something he may see.
+                        // An ancestor of a readable element.
                         assert!(element.attrs().all(|(name, _)| name == "id"), "{element}");
                         hidden += 1;
                     }
                 }
             }
-            // Nothing he may see is kept from him.
+            // Every readable element must be returned.
             if section.is_empty() {
                 let visible = rights.values().filter(|right| **right != Right::None).count();
                 let shown = output.descendants().filter(|element| element.has("mark")).count();
@@ -307,7 +307,7 @@ fn nobody_sees_or_changes_what_he_may_not() {
             }
         }
 
-        // What he changes, whichever way he tries.
+        // Try every kind of change.
         for _ in 0..12 {
             let all = paths(&cib);
             let path = &all[dice.roll(all.len())];
@@ -364,7 +364,7 @@ fn nobody_sees_or_changes_what_he_may_not() {
     assert!(changed > 50 && refused > 500, "{changed} changed, {refused} refused");
 }
 
-/// Every element that is no longer what it was must be one he may write, or have gone with one.
+/// Each changed element must be writable, or have been deleted with a writable ancestor.
 fn judge(old: &Element, new: &Element, rights: &BTreeMap<String, Right>, rules: &[(&str, String)]) {
     let mut now: BTreeMap<&str, &Element> = BTreeMap::new();
     for element in new.descendants() {
@@ -387,7 +387,7 @@ fn judge(old: &Element, new: &Element, rights: &BTreeMap<String, Right>, rules: 
         let attrs = |element: &Element| -> Vec<(String, String)> {
             let mut attrs: Vec<(String, String)> = element
                 .attrs()
-                // The manager's own.
+                // The CIB manager sets these attributes.
                 .filter(|(name, _)| {
                     element.name() != "cib"
                         || !(["epoch", "num_updates", "admin_epoch", "cib-last-written"]
@@ -405,7 +405,7 @@ fn judge(old: &Element, new: &Element, rights: &BTreeMap<String, Right>, rules: 
         element.children().for_each(|child| walk(child, now, rights, rules));
     }
     walk(old, &now, rights, rules);
-    // What is new he must be allowed to write, or it is no more than an id outside of the acls.
+    // A new element must be writable, unless it has only an id and is outside `acls`.
     for (path, right) in rights_at(new, rules) {
         let element = new.element_at(&path).unwrap();
         let is_new = element.get("mark").is_none_or(|mark| !rights.contains_key(mark));

@@ -1,5 +1,5 @@
-//! The RELAX NG files and the validator judge the same documents alike: those of the conformance
-//! cases, and what random changes make of them. The other judge is `xmllint` (libxml2-utils).
+//! Checks that the validator agrees with `xmllint` (libxml2-utils) using the generated RELAX NG
+//! files, on the conformance cases and random mutations of them.
 
 #![allow(clippy::unwrap_used)]
 
@@ -110,7 +110,7 @@ fn mutate(
             }
         }
         3 | 4 => {
-            // Preferably an attribute that such elements have somewhere.
+            // Prefer an attribute that occurs on this kind of element.
             let own: Vec<&(String, String)> =
                 vocabulary.iter().filter(|(name, _)| name == element.name()).collect();
             let name = match dice.roll(4) {
@@ -161,7 +161,7 @@ fn collect(element: &Element, at: NodePath, paths: &mut Vec<NodePath>) {
     paths.push(at);
 }
 
-/// What xmllint says to each of the files, by name.
+/// xmllint's result for each file, by name.
 fn xmllint(schema: &Path, folder: &Path, names: &[String]) -> BTreeMap<String, (bool, String)> {
     let mut verdicts = BTreeMap::new();
     for names in names.chunks(200) {
@@ -202,7 +202,7 @@ fn there_is_a_file_for_every_version_and_the_main_one_is_that_of_2_1_5() {
     }
     assert_eq!(text("pacemaker.rng"), text("pacemaker-3.9.rng"));
     assert!(text("versions.rng").contains("pacemaker-4.0"));
-    // It would lead libraries of 2.1.5 on to 4.0.
+    // That stylesheet would make 2.1.5 libraries upgrade to 4.0.
     assert!(!files.iter().any(|file| file.name.starts_with("upgrade-3")));
 }
 
@@ -253,7 +253,7 @@ fn xmllint_and_the_validator_agree() {
         let version = *dice.pick(&schema::VERSIONS);
         let mut document = document.clone();
         document.set("validate-with", schema::name_of(version));
-        // Many are valid in few versions only: half of the documents are left as they are.
+        // Many documents are valid in only a few versions, so leave some unmodified.
         for _ in 0..dice.roll(3) {
             mutate(&mut document, &vocabulary, &donors, &mut dice);
         }
@@ -266,7 +266,7 @@ fn xmllint_and_the_validator_agree() {
             fs::write(folder.join(name), document.to_text()).unwrap();
         }
         let names: Vec<String> = documents.iter().map(|(name, _)| name.clone()).collect();
-        // `QUORATE_RNG=/usr/share/pacemaker` compares the validator with the files of others.
+        // `QUORATE_RNG=/usr/share/pacemaker` compares the validator with installed schemas.
         let schemas = std::env::var_os("QUORATE_RNG").map_or(folder.clone(), PathBuf::from);
         let schema_file = schemas.join(format!("{}.rng", schema::name_of(version)));
         if !schema_file.exists() {

@@ -17,7 +17,7 @@ fn document(path: &Path) -> Element {
     xml::parse(&fs::read_to_string(path).unwrap()).unwrap()
 }
 
-/// White space, comments and the order of attributes do not count.
+/// Normalizes white space, comments and attribute order.
 fn comparable(document: &Element) -> String {
     let mut document = document.clone();
     document.for_each_mut(&mut |element| {
@@ -120,7 +120,7 @@ fn the_configurations_of_the_cases_are_valid() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// Whatever the input is, an upgrade ends, and what it makes is valid and not upgraded again.
+/// An upgrade terminates on any input, and its result is valid and needs no further upgrade.
 #[test]
 fn damaged_documents_are_upgraded_or_refused() {
     let Some(cases) = needs::cases("schemas") else { return };
@@ -160,7 +160,7 @@ fn damaged_documents_are_upgraded_or_refused() {
             });
         }
         for from in [103, 210, 310] {
-            // Needed or not, and whatever comes out: it ends.
+            // Only check that the transformation terminates.
             let _ = upgrade::transform(&input, from);
         }
         match upgrade::upgrade_to(&input, cib::schema::NEWEST) {

@@ -1,5 +1,4 @@
-//! The rights a user has to each element, for those who want to see them (`cibadmin
-//! --show-access`).
+//! Computes a user's access to each element, for `cibadmin --show-access`.
 //!
 //! Source: `spec/cib.md` §10.
 
@@ -10,11 +9,8 @@ use super::{MarkedPaths, entries, marks};
 /// What a user may do with an element.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Access {
-    /// Nothing.
     Denied,
-    /// Read it.
     Readable,
-    /// Read and change it.
     Writable,
 }
 
@@ -25,12 +21,12 @@ pub struct AccessMap {
 }
 
 impl AccessMap {
-    /// Evaluates the document's entries for a user.
+    /// Evaluates the document's ACL entries for a user.
     pub fn new(cib: &Element, user: &str, groups: &[String]) -> AccessMap {
         AccessMap { marked: marks(cib, &entries(cib, user, groups)) }
     }
 
-    /// The right to an element whose parent has the right `above`.
+    /// The access to an element, given the access `above` to its parent.
     pub fn below(&self, above: Access, path: &NodePath) -> Access {
         let own = self.marked.get(path).copied().unwrap_or_default();
         if own.deny {
@@ -44,7 +40,6 @@ impl AccessMap {
         }
     }
 
-    /// The right to an element.
     pub fn at(&self, path: &NodePath) -> Access {
         let mut here = NodePath::root();
         let mut access = self.below(Access::Denied, &here);
@@ -55,8 +50,8 @@ impl AccessMap {
         access
     }
 
-    /// The children of an element that is at `path` and to which the user has the right `access`:
-    /// where they are, and the right to each.
+    /// The children of the element at `path`, each with its path and access. `access` is the user's
+    /// access to the element itself.
     pub fn children<'a>(
         &'a self,
         element: &'a Element,

@@ -1,4 +1,4 @@
-//! What two administrators did to the same thing.
+//! Merge conflicts and their messages.
 
 use std::fmt;
 
@@ -6,81 +6,64 @@ use xml::Element;
 
 use crate::schema::Problem;
 
-/// Which side deleted something: the one that merges, or the other one, meanwhile.
+/// Which side deleted an element.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Deletion {
-    /// Ours.
     Here,
-    /// Theirs.
     There,
 }
 
-/// One place that both sides changed, each in its own way.
+/// Incompatible changes by the two sides.
+///
+/// `place` describes the element for messages. `read` is the common ancestor, `ours` the change
+/// being merged, and `theirs` the current state.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Conflict {
     /// An option or attribute got two values; `None` is "not set".
     Value {
-        /// The element, for people.
         place: String,
-        /// The option's or attribute's name.
         name: String,
-        /// Before.
         read: Option<String>,
-        /// As it is wanted.
         ours: Option<String>,
-        /// As it is now.
         theirs: Option<String>,
     },
     /// An element was deleted on one side and changed on the other.
     Deleted {
-        /// The element, for people.
         place: String,
-        /// Who deleted it.
         by: Deletion,
-        /// What the other side made of it.
+        /// The element as the other side changed it.
         changed: Box<Element>,
     },
-    /// The same id was made twice, with different contents.
+    /// Both sides created the same id with different contents.
     MadeTwice {
-        /// The element, for people.
         place: String,
-        /// As it is wanted.
         ours: Box<Element>,
-        /// As it is now.
         theirs: Box<Element>,
     },
-    /// An element was put into two places.
+    /// The sides moved an element to different parents.
     Moved {
-        /// The element, for people.
         place: String,
-        /// The element it is wanted in.
         ours: String,
-        /// The element it is in now.
         theirs: String,
     },
-    /// The members of an element were put into two orders.
+    /// The sides reordered an element's children differently.
     Order {
-        /// The element, for people.
         place: String,
-        /// As it is wanted.
         ours: Vec<String>,
-        /// As it is now.
         theirs: Vec<String>,
     },
-    /// An element names another one that is no longer there.
+    /// An element refers to one that was deleted.
     Dangling {
-        /// The element that names it, for people.
         place: String,
         /// The id that is missing.
         missing: String,
-        /// Who deleted it.
         deleted: Deletion,
     },
-    /// Each side is right by itself, both together break a rule of the schema.
+    /// Each side is valid alone, but the merged result violates the schema.
     Invalid(Problem),
 }
 
-/// `primitive web`, `node n1`: an element as people call it.
+/// Describes an element for messages, such as `primitive web` or `node n1`.
 pub(super) fn describe(element: &Element) -> String {
     let name = element.get("uname").filter(|_| element.name() == "node").or(element.id());
     match name {

@@ -1,4 +1,4 @@
-//! A configuration as a table: every node by a key that stays the same when it moves or changes.
+//! Indexes a configuration's XML nodes by keys that stay the same across moves and edits.
 
 use std::collections::BTreeMap;
 
@@ -7,10 +7,9 @@ use xml::{Element, Node};
 use super::conflict::describe;
 use super::references::is_reference;
 
-/// Names a node in all versions of a document.
+/// Identifies an XML node across versions of a document.
 pub(super) type Key = String;
 
-/// A node and its place.
 #[derive(Debug)]
 pub(super) struct Entry<'a> {
     pub node: &'a Node,
@@ -46,7 +45,7 @@ impl<'a> Index<'a> {
         for node in parent.nodes() {
             let wanted = key_of(node, parent_key);
             let mut key = wanted.clone();
-            // Twins are told apart by their order.
+            // Duplicates are numbered in document order.
             let mut twin = 1;
             while self.entries.contains_key(&key) {
                 twin += 1;
@@ -69,7 +68,7 @@ impl<'a> Index<'a> {
         self.entries.get(key)
     }
 
-    /// The element of a key as people call it.
+    /// Describes the element for messages.
     pub fn describe(&self, key: &str) -> String {
         self.get(key).and_then(Entry::element).map_or("the configuration".into(), describe)
     }
@@ -99,8 +98,8 @@ impl<'a> Index<'a> {
     }
 }
 
-/// `#ID` for what has one; below its parent's key all else: options by their name, references by
-/// what they name, the rest by the element's name.
+/// `#ID` for an element with its own id. Other keys extend the parent's key: with the name for an
+/// option, the target for a reference, or else the tag name.
 fn key_of(node: &Node, parent: &str) -> Key {
     let element = match node {
         Node::Element(element) => element,
@@ -110,7 +109,7 @@ fn key_of(node: &Node, parent: &str) -> Key {
     let name = element.name();
     match (element.id(), element.get("name"), element.get("id-ref")) {
         (_, Some(option), _) if name == "nvpair" => format!("{parent}/={option}"),
-        // A remote node has the id of the resource that makes it.
+        // A remote node shares its id with its connection resource.
         (Some(id), _, _) if !is_reference(name) && name != "node" => format!("#{id}"),
         (Some(id), _, _) | (None, _, Some(id)) => format!("{parent}/{name}:{id}"),
         _ => format!("{parent}/{name}"),

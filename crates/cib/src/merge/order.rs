@@ -1,9 +1,9 @@
-//! Two orders of one list of children, made into one.
+//! Three-way merge of the order of child elements.
 
 use std::collections::BTreeSet;
 
-/// Brings together what both sides made of a list: members that came in on either side stand behind
-/// the one they were put behind. `None` when both put the old members into new orders that differ.
+/// Merges both sides' lists. A member added by either side stays after its predecessor. Returns
+/// `None` if the sides reordered the original members differently.
 pub(super) fn merge(read: &[&str], wanted: &[&str], now: &[&str]) -> Option<Vec<String>> {
     let (in_wanted, in_now): (BTreeSet<&str>, BTreeSet<&str>) =
         (wanted.iter().copied().collect(), now.iter().copied().collect());
@@ -14,7 +14,7 @@ pub(super) fn merge(read: &[&str], wanted: &[&str], now: &[&str]) -> Option<Vec<
             .collect()
     };
     let (old, ours, theirs) = (common(read), common(wanted), common(now));
-    // Members that both brought in are in no old order; whoever kept the old ones in order gives way.
+    // Compare original members only. The side that reordered them takes precedence.
     let of_old = |list: &[String]| -> Vec<String> {
         list.iter().filter(|key| old.contains(key)).cloned().collect()
     };
@@ -27,13 +27,13 @@ pub(super) fn merge(read: &[&str], wanted: &[&str], now: &[&str]) -> Option<Vec<
     }
 }
 
-/// The order of `now`, with what only `wanted` has.
+/// Keeps the order of `now` and adds the members that only `wanted` has.
 pub(super) fn append(now: &[&str], wanted: &[&str]) -> Vec<String> {
     insert(now, wanted, &now.iter().copied().collect(), &wanted.iter().copied().collect())
 }
 
-/// `base` with those of `more` that it lacks, each behind the one it follows there, and behind what
-/// only `base` has at that place.
+/// Adds the missing members of `more` to `base`. Each goes after its predecessor in `more`, and
+/// after any members at that position that only `base` has.
 fn insert(
     base: &[&str],
     more: &[&str],

@@ -1,4 +1,4 @@
-//! Who names whom in a configuration: references that lost their end.
+//! Finds references that a merge left dangling.
 
 use std::collections::BTreeSet;
 
@@ -6,12 +6,12 @@ use xml::Element;
 
 use super::conflict::{Conflict, Deletion, describe};
 
-/// Elements whose `id` names another element instead of themselves.
+/// Whether this element's `id` is a reference rather than a definition.
 pub fn is_reference(name: &str) -> bool {
     matches!(name, "resource_ref" | "obj_ref" | "role_ref" | "role")
 }
 
-/// Ids that an element names.
+/// The ids that an element refers to.
 fn named(element: &Element) -> Vec<&str> {
     let attributes: &[&str] = match element.name() {
         "rsc_location" | "rsc_colocation" | "rsc_order" | "rsc_ticket" => {
@@ -30,14 +30,14 @@ fn named(element: &Element) -> Vec<&str> {
     attributes.filter_map(|name| element.get(name)).collect()
 }
 
-/// Ids of the configuration. The status has the same ones, also of what is gone.
+/// The ids in the configuration. The status is excluded, since it keeps ids of deleted objects.
 fn ids(cib: &Element) -> BTreeSet<&str> {
     let all = cib.child("configuration").into_iter().flat_map(Element::descendants);
     let own = all.filter(|element| !is_reference(element.name()));
     own.filter_map(Element::id).collect()
 }
 
-/// References of `merged` that lead nowhere, though they do in neither of the two it came from.
+/// References that dangle in `merged` but on neither side.
 pub(super) fn dangling(
     merged: &Element,
     wanted: &Element,

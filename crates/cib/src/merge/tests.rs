@@ -25,7 +25,7 @@ fn cib(configuration: &str) -> Element {
     .unwrap()
 }
 
-/// [`READ`] with every `(old, new)` done.
+/// [`READ`] with each `(old, new)` replacement applied.
 fn with(edits: &[(&str, &str)]) -> Element {
     let mut text = READ.to_owned();
     for (old, new) in edits {
@@ -177,8 +177,8 @@ fn what_both_changed_is_told_with_both_versions() {
     );
 }
 
-/// Everything a document says, as a set: what an element is, its attributes and where it is. Sets
-/// of options count only by the options in them.
+/// Flattens a document into a set of facts: each element's name, attributes and location. Option
+/// sets contribute only their options.
 fn facts(cib: &Element) -> BTreeSet<String> {
     fn walk(element: &Element, path: &str, facts: &mut BTreeSet<String>) {
         let option = element.get("name").filter(|_| element.name() == "nvpair");
@@ -202,8 +202,7 @@ fn facts(cib: &Element) -> BTreeSet<String> {
     all
 }
 
-/// What must be said after the merge: what is there now, without what one side took back, with what
-/// it added.
+/// The expected facts after a merge: `now`, minus our removals, plus our additions.
 fn expected(read: &Element, wanted: &Element, now: &Element) -> BTreeSet<String> {
     let (read, wanted, now) = (facts(read), facts(wanted), facts(now));
     let stays = now.into_iter().filter(|fact| !read.contains(fact) || wanted.contains(fact));
@@ -221,7 +220,7 @@ impl Dice {
     }
 }
 
-/// Some change that an administrator could make.
+/// Makes a random, realistic change.
 fn edit(cib: &mut Element, dice: &mut Dice) {
     let value = dice.roll(3).to_string();
     let at = dice.roll(6);
@@ -331,7 +330,7 @@ fn nothing_that_either_side_did_is_lost() {
         let (said, right) = (facts(&result), expected(&read, &ours, &theirs));
         let wrong: Vec<_> = said.symmetric_difference(&right).collect();
         assert!(wrong.is_empty(), "seed {seed}: {wrong:?}");
-        // What travels is a patch. It leads there, and from nowhere else.
+        // The patch must produce the result, and must not apply to any other version.
         if let Some(patch) = super::patch(&theirs, &result) {
             let there = patch::apply(&theirs, &patch).unwrap();
             assert!(facts(&there) == said, "seed {seed}");

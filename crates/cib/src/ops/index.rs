@@ -1,11 +1,11 @@
-//! Where the children of an element are, for updates that bring thousands of them: looking through
-//! all old ones for each new one would take the square of their number.
+//! An index of an element's children. It avoids quadratic searches in updates with thousands of
+//! children.
 
 use std::collections::BTreeMap;
 
 use xml::{Element, Node};
 
-/// Updates with fewer children than this look for each.
+/// Updates with fewer children use linear search.
 pub(super) const MANY: usize = 32;
 
 /// The first child of each name, id and reference.
@@ -32,7 +32,7 @@ impl Index {
         index
     }
 
-    /// A child is there, or has got more attributes.
+    /// Indexes a child that is new or has gained attributes.
     pub(super) fn add(&mut self, at: usize, child: &Element) {
         if !self.by_name.contains_key(child.name()) {
             self.by_name.insert(child.name().to_owned(), Entry::default());
@@ -51,8 +51,8 @@ impl Index {
         }
     }
 
-    /// The child that an update's child is merged into: of its name and id; without id of its
-    /// reference; without either the first of its name.
+    /// Finds the child to merge `child` into: by name and id, by name and `id-ref` if it has no id,
+    /// or else by name alone.
     pub(super) fn counterpart(&self, child: &Element) -> Option<usize> {
         let entry = self.by_name.get(child.name())?;
         match (child.id(), child.get("id-ref")) {
@@ -62,7 +62,7 @@ impl Index {
         }
     }
 
-    /// Whether there is one of that name and id; of that name, if it has no id.
+    /// Whether a child has the object's name and, if the object has one, its id.
     pub(super) fn has(&self, object: &Element) -> bool {
         self.by_name.get(object.name()).is_some_and(|entry| match object.id() {
             Some(id) => entry.by_id.contains_key(id),

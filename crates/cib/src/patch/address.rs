@@ -1,33 +1,32 @@
-//! Addresses as patches write them: `/cib/configuration/nodes/node[@id='1']`.
+//! Resolves the paths in patches, such as `/cib/configuration/nodes/node[@id='1']`.
 //!
-//! A large patch names thousands of siblings one after the other. A [`Finder`] remembers where the
-//! last address led to and looks on from there.
+//! A large patch addresses thousands of consecutive siblings, so a [`Finder`] resumes each search
+//! at the previous match.
 
 use std::collections::BTreeSet;
 
 use xml::{Element, Node, NodePath};
 
-/// With fewer children than this, looking from the first one on is quickest.
+/// With fewer children, searching from the start is fastest.
 const MANY: usize = 32;
 
-/// Finds addresses in a document that is only changed by [`Finder::remove`] and below the elements
-/// found.
+/// Resolves paths. Between lookups, the document may change only through [`Finder::remove`] or
+/// below a found element.
 #[derive(Debug, Default)]
 pub(super) struct Finder {
     levels: Vec<Level>,
 }
 
-/// The child that the last address went through.
+/// The child that the previous path matched at one depth.
 #[derive(Debug)]
 struct Level {
     position: usize,
-    /// No two siblings have the same name and id, so any that fits is the first that does. Known
-    /// once somebody wanted to know.
+    /// Whether all siblings differ in name or id, so any match is the first. Computed lazily.
     is_unique: Option<bool>,
 }
 
 impl Finder {
-    /// The node of an address. For a comment with a position only a comment there will do.
+    /// Resolves a path. If a comment's position is given, the comment must be at that position.
     pub(super) fn locate(
         &mut self,
         cib: &Element,
@@ -71,14 +70,14 @@ impl Finder {
         Some(found)
     }
 
-    /// Takes out what the last address led to.
+    /// Removes the node that the last lookup found.
     pub(super) fn remove(&mut self, cib: &mut Element, found: &NodePath) {
         cib.remove_at(found);
-        // What was below it is gone; its next sibling has its place.
+        // Its descendants are gone, and its next sibling now has its position.
         self.levels.truncate(found.steps().len());
     }
 
-    /// The child that fits, looked for from the last one on.
+    /// Finds the matching child, starting at the previous match.
     fn look_on(&mut self, depth: usize, parent: &Element, step: &StepText<'_>) -> Option<usize> {
         let nodes = parent.nodes();
         let fits = |node: &Node| matches!(node, Node::Element(child) if step.fits(child));
@@ -97,7 +96,7 @@ impl Finder {
             Some(level) if level.position == position => {}
             Some(level) => {
                 level.position = position;
-                // Those were children of another one.
+                // The deeper levels belong to a different parent.
                 self.levels.truncate(depth + 1);
             }
             None => self.levels.push(Level { position, is_unique: None }),
@@ -122,7 +121,7 @@ impl StepText<'_> {
     }
 }
 
-/// The levels of an address; `Some(None)` for what is none.
+/// Iterates over the steps of a path. Yields `Some(None)` for a malformed step.
 struct StepsOf<'a> {
     rest: &'a str,
 }

@@ -1,6 +1,6 @@
-//! Patches of format 1, as clusters of Pacemaker before 1.1.12 and `crm_diff` on their documents
-//! write them: what was removed, with the way to it, and what was added. They are read only; what
-//! we make is format 2, which every version since then applies.
+//! Applies format 1 patches, as written by Pacemaker before 1.1.12 and by `crm_diff` for documents
+//! of that age. They list removed and added elements with their ancestors. Quorate only generates
+//! format 2, which all later versions accept.
 //!
 //! Source: `spec/cib.md` §9.5.
 
@@ -9,10 +9,10 @@ use xml::{Element, Node};
 use crate::rc::ResultCode;
 use crate::version::CibVersion;
 
-/// The attribute that says that an element came or went as a whole.
+/// Marks an element that was added or removed as a whole.
 const MARKER: &str = "__crm_diff_marker__";
 
-/// Applies the changes; the digest is the caller's business.
+/// Applies the changes. The caller verifies the digest.
 pub(super) fn apply(cib: &Element, patch: &Element) -> Result<Element, ResultCode> {
     check_version(cib, patch)?;
     let mut result = cib.clone();
@@ -27,7 +27,7 @@ pub(super) fn apply(cib: &Element, patch: &Element) -> Result<Element, ResultCod
 
 fn check_version(cib: &Element, patch: &Element) -> Result<(), ResultCode> {
     let own = CibVersion::of(cib);
-    // A patch without versions (`crm_diff --no-version`) is for any.
+    // A patch without versions (`crm_diff --no-version`) applies to any version.
     let version =
         |part: &str| patch.child(part).filter(|part| part.has("epoch")).map(CibVersion::of);
     let (Some(source), Some(target)) = (version("diff-removed"), version("diff-added")) else {
@@ -41,7 +41,7 @@ fn check_version(cib: &Element, patch: &Element) -> Result<(), ResultCode> {
     }
 }
 
-/// Where the element of a patch is below the parent.
+/// The position of the child that matches an element of the patch.
 fn position(parent: &Element, wanted: &Element) -> Option<usize> {
     parent.nodes().iter().position(|node| match node {
         Node::Element(child) => {
@@ -63,7 +63,7 @@ fn remove(target: &mut Element, removed: &Element) -> Result<(), ResultCode> {
     for node in removed.nodes() {
         match node {
             Node::Element(child) => {
-                // What is gone already is no error.
+                // Ignore elements that are already gone.
                 let Some(at) = position(target, child) else { continue };
                 if child.get(MARKER) == Some("removed:top") {
                     target.nodes_mut().remove(at);
@@ -84,8 +84,8 @@ fn remove(target: &mut Element, removed: &Element) -> Result<(), ResultCode> {
 }
 
 fn add(target: &mut Element, added: &Element) -> Result<(), ResultCode> {
-    // Of an element that changed all attributes are listed, in the order that the digest is of; of
-    // one that is only on the way there may be fewer.
+    // A changed element lists all attributes, in the order used for the digest. An unchanged
+    // ancestor may list fewer.
     if target.attrs().all(|(name, _)| added.has(name)) {
         target.retain_attrs(|_, _| false);
     }

@@ -3,7 +3,7 @@ use std::sync::Arc;
 use super::*;
 use crate::diff::diff;
 
-/// A small generator of numbers: the same seed, the same documents.
+/// A seeded random generator, for reproducible documents.
 struct Dice(u64);
 
 impl Dice {

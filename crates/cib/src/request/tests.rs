@@ -1,9 +1,9 @@
 use super::*;
 
-/// The document and the expected versions are what 2.1.5's `cibadmin` did on a file.
+/// The expected versions were recorded with `cibadmin` 2.1.5 on a file with this document.
 const DOC: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="5" num_updates="3" admin_epoch="0"><configuration><crm_config/><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes><resources><primitive id="A" class="ocf" provider="heartbeat" type="Dummy"/></resources><constraints/></configuration><status/></cib>"#;
 
-/// As `crm_diff --no-version` makes them and crmsh sends them.
+/// A patch as `crm_diff --no-version` creates it and crmsh sends it.
 const PATCH: &str = "<diff format='2'><change operation='create' path='/cib/configuration/nodes' position='0'><node id='7' uname='n7'/></change></diff>";
 
 fn doc() -> Arc<Element> {
@@ -100,7 +100,7 @@ fn counters_rise_as_in_2_1_5() {
     }
 }
 
-/// What `cibadmin` of 3.0.0 did on a file, and its daemon on the live document.
+/// Recorded with Pacemaker 3.0.0, both on a file and on a live CIB.
 #[test]
 fn counters_rise_as_in_3_0_0() {
     let attempt = |op, section: &str, options, input: &str| {
@@ -143,7 +143,7 @@ fn counters_rise_as_in_3_0_0() {
     ] {
         assert_eq!(attempt(op, section, options, input), expected, "{op:?} {section} {input}");
     }
-    // Since 3.0.3 a document that is replaced by its like has changed, too; a copy from a peer not.
+    // Since 3.0.3, an identical replacement counts as a change, unless it is a peer's full copy.
     let outcome = run_as(FeatureSet::MAX, Op::Replace, "", 0, Some(DOC));
     assert_eq!(version(&outcome), "0.5.4");
     let (input, as_in) = (xml::parse(DOC).unwrap(), Some(FeatureSet::MAX));
@@ -155,7 +155,7 @@ fn counters_rise_as_in_3_0_0() {
     assert_eq!(document.find_id("3").unwrap().get("description"), Some("description++"));
 }
 
-/// On a file: Pacemaker 2 has to read what it gets back; new documents may have the newest schema.
+/// A file from Pacemaker 2 must stay readable by it. New documents may use the newest schema.
 #[test]
 fn an_upgraded_file_stays_readable_for_who_wrote_it() {
     for (feature_set, reached) in [
@@ -275,7 +275,7 @@ fn a_document_given_for_a_section_stands_for_that_section() {
     }
 }
 
-/// A transaction of `requests` on the document, and where it leads.
+/// Commits `requests` as one transaction.
 fn commit(cib: &Arc<Element>, user: &str, requests: &[&str]) -> Outcome {
     let text = format!("<cib_transaction>{}</cib_transaction>", requests.concat());
     let input = xml::parse(&text).unwrap();
@@ -375,12 +375,12 @@ fn rights_hold_in_a_transaction_and_for_the_whole() {
     let cib = Arc::new(xml::parse(&text).unwrap());
     let of_ann = |request: &str| request.replace("<cib_command", "<cib_command cib_user='ann'");
     let (status, configuration) = (status("1"), configuration("1"));
-    // Her daemon asks for her, or she asks herself.
+    // The request comes from a daemon on the user's behalf, or directly from the user.
     for (user, request) in [("hacluster", of_ann(&status)), ("ann", status.clone())] {
         let outcome = commit(&cib, user, &[&request]);
         assert_eq!(version(&outcome), "0.5.5", "{user}");
     }
-    // Somebody else's name in it does not help her.
+    // Naming another user in the request grants no extra rights.
     let of_root = configuration.replace("<cib_command", "<cib_command cib_user='root'");
     let epoch = "<cib_command cib_op='cib_modify'><cib_calldata><cib epoch='epoch++'/>\
                  </cib_calldata></cib_command>";

@@ -1,7 +1,7 @@
 //! Transactions: several requests that are applied as one, or not at all.
 //!
-//! Members compare their documents, so the version must rise as in Pacemaker: with each request
-//! that changes something, by the usual rule, and once more for the whole.
+//! Nodes compare their CIBs, so the version must increase as in Pacemaker: once for each request
+//! that changes something, and once more for the transaction.
 //!
 //! Source: `spec/versions.md` §3.2.
 
@@ -16,7 +16,6 @@ use crate::rc::ResultCode;
 use crate::schema;
 use crate::version::CibVersion;
 
-/// What a transaction may consist of.
 const ALLOWED: [Op; 8] =
     [Op::Patch, Op::Bump, Op::Create, Op::Delete, Op::Erase, Op::Modify, Op::Replace, Op::Upgrade];
 
@@ -27,7 +26,6 @@ fn operation(command: &Element) -> Result<Op, Outcome> {
     op.filter(|_| is_for_all).ok_or_else(|| Outcome::failed(ResultCode::EOPNOTSUPP))
 }
 
-/// Performs a transaction.
 pub(super) fn commit(cib: &Arc<Element>, request: &Request<'_>) -> Outcome {
     let was_valid = schema::is_known_valid(cib);
     attempt_all(cib, request).unwrap_or_else(|refused| {
@@ -43,7 +41,7 @@ fn attempt_all(cib: &Arc<Element>, request: &Request<'_>) -> Result<Outcome, Out
     let commands = commands.ok_or_else(|| Outcome::failed(ResultCode::EINVAL))?;
     let mut document = Arc::clone(cib);
     let mut upgrade_steps = Vec::new();
-    // A request set the version itself, instead of having its change counted.
+    // Whether a request set the version explicitly.
     let mut sets_version = false;
     for command in commands.children() {
         let op = operation(command)?;
@@ -65,7 +63,7 @@ fn attempt_all(cib: &Arc<Element>, request: &Request<'_>) -> Result<Outcome, Out
         return Ok(Outcome::answer(None));
     }
     let mut new = Element::clone(&document);
-    // Counting is the manager's business: it needs no right to change the version.
+    // Automatic increments need no permission to write the version.
     if !sets_version {
         CibVersion::of(cib).store(&mut new);
     }

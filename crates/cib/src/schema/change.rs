@@ -1,9 +1,8 @@
-//! Validation that costs what changed: of a document whose predecessor was valid, only the
-//! elements that it does not share with the predecessor are looked at.
+//! Incremental validation: if the previous document was valid, only the elements that the new one
+//! does not share with it are checked.
 //!
-//! Ids and references concern the whole document. As long as the changed elements have the ids and
-//! references that they had before, nothing can have become double or dangling; otherwise
-//! everything is looked at.
+//! Ids and references are document-wide. If the changed elements keep theirs, no duplicate id or
+//! dangling reference can have appeared. Otherwise the whole document is validated.
 
 use std::cell::RefCell;
 use std::collections::{HashMap, HashSet};
@@ -14,7 +13,7 @@ use xml::Element;
 use super::{Check, Problem, Type, Version, conditions, rule, validate, version_of};
 
 thread_local! {
-    /// The document that was valid last. It is only a memory of what [`validate`] would say.
+    /// The last document found valid. This only caches the result of [`validate`].
     static KNOWN_VALID: RefCell<Weak<Element>> = const { RefCell::new(Weak::new()) };
 }
 
@@ -28,8 +27,8 @@ pub fn is_known_valid(cib: &Arc<Element>) -> bool {
     KNOWN_VALID.with_borrow(|known| known.upgrade().is_some_and(|known| Arc::ptr_eq(&known, cib)))
 }
 
-/// As [`validate`] of the new document. What it shares with an old one that is
-/// [remembered](remember_valid) as valid is not looked at again.
+/// Like [`validate`], but skips subtrees shared with `old` if that is [known to be
+/// valid](remember_valid).
 ///
 /// # Errors
 /// All problems, in document order.
@@ -44,7 +43,7 @@ pub fn validate_after(old: &Arc<Element>, new: &Element) -> Result<(), Vec<Probl
     }
 }
 
-/// Whether a change of a valid document is certain to be valid; false means: look at everything.
+/// Whether a change to a valid document is certainly valid. If false, full validation is needed.
 fn is_change_valid(old: &Element, new: &Element, version: Version) -> bool {
     let mut change = Change { check: Check { version, ..Check::default() }, before: Vec::new() };
     if !change.pair(old, new, None) || !change.check.problems.is_empty() {
@@ -66,7 +65,7 @@ struct Change<'a> {
 }
 
 impl<'a> Change<'a> {
-    /// Compares two versions of an element; false if that is of no use.
+    /// Compares two versions of an element. Returns false if full validation is needed.
     fn pair(&mut self, old: &'a Element, new: &'a Element, parent: Option<&'a Element>) -> bool {
         if std::ptr::eq(old, new) || new.name() == "status" {
             return true;
@@ -88,7 +87,7 @@ impl<'a> Change<'a> {
             if !kept.contains(&Arc::as_ptr(child))
                 && gone.insert((child.name(), child.id()), child).is_some()
             {
-                // Two of a kind: which became which cannot be told.
+                // Siblings with the same name and id cannot be paired.
                 return false;
             }
         }
@@ -130,7 +129,7 @@ mod tests {
     use super::*;
     use crate::sample;
 
-    /// Makes a change and compares the quick answer with the thorough one.
+    /// Makes a change and compares incremental with full validation.
     fn agree(cib: &Arc<Element>, quick: bool, edit: impl FnOnce(&mut Element)) {
         let mut new = Element::clone(cib);
         edit(&mut new);

@@ -1,4 +1,4 @@
-//! What the grammar demands of several attributes or children together, and names it refuses.
+//! Schema rules that involve several attributes or children, and forbidden option names.
 //!
 //! Source: the notes in `spec/cib.md` §3.3, and §3.5.
 
@@ -8,7 +8,6 @@ use super::Version;
 
 type Fail<'f> = &'f mut dyn FnMut(String);
 
-/// Checks an element; `parent` is the one around it.
 pub(super) fn check(element: &Element, parent: Option<&Element>, version: Version, fail: Fail<'_>) {
     match element.name() {
         "cluster_property_set" | "meta_attributes" | "instance_attributes" | "utilization" => {
@@ -127,7 +126,7 @@ fn need(element: &Element, names: &[&str], fail: Fail<'_>) {
     }
 }
 
-/// Either the attributes, with those that say more, or resource sets.
+/// Requires either the attributes `names` (with optional `details`) or resource sets.
 fn pair_or_sets(element: &Element, names: &[&str], details: &[&str], fail: Fail<'_>) {
     if element.child("resource_set").is_none() {
         return need(element, names, fail);
@@ -170,12 +169,12 @@ fn nvset(element: &Element, parent: Option<&Element>, version: Version, fail: Fa
     }
 }
 
-/// Names of pairs that the grammar refuses in a set.
+/// The nvpair names that the schema forbids in a set.
 #[derive(Clone, Copy)]
 pub(super) struct Refused {
-    /// Refused with any value.
+    /// Forbidden with any value.
     pub(super) names: &'static [&'static str],
-    /// Refused with one of these values, or without value.
+    /// Forbidden with one of these values, or without a value.
     pub(super) values: Option<(&'static str, &'static [&'static str])>,
 }
 
@@ -211,7 +210,7 @@ const OLD_OPTIONS: &[&str] = &[
 const OLD_STACKS: &[&str] =
     &["heartbeat", "openais", "classic openais", "classic openais (with plugin)", "cman"];
 
-/// What a set in that parent refuses (§3.5).
+/// The names forbidden in a set with this parent (§3.5).
 pub(super) fn refused_names(set: &str, parent: &str, version: Version) -> Refused {
     let only = |names| Refused { names, values: None };
     let later = (300..=310).contains(&version);

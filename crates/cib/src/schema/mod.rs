@@ -1,9 +1,9 @@
-//! The grammar of the configuration, in all its versions: which elements and attributes there
-//! are, what their values may be, which ids must be unique and which must exist.
+//! Validates a CIB against any schema version: elements, attributes, value types, unique ids and
+//! references.
 //!
-//! One table holds every version ([`table`]); what depends on several attributes at once is code
-//! ([`conditions`]). Unlike upstream's RELAX NG messages, problems name the element, its id and
-//! line, and what would be right.
+//! One [`table`] covers all versions. Rules that involve several attributes are in [`conditions`].
+//! Unlike upstream's RELAX NG errors, each message gives the element, its id and line, and what was
+//! expected.
 //!
 //! Source: `spec/cib.md` §3, §11.
 
@@ -24,10 +24,10 @@ use crate::feature_set::FeatureSet;
 
 pub use change::{is_known_valid, remember_valid, validate_after};
 
-/// A version of the grammar as number: major times 100 plus minor.
+/// A schema version, encoded as major * 100 + minor.
 pub type Version = u16;
 
-/// Until the newest version.
+/// The upper bound of an open-ended version range.
 const UP: Version = Version::MAX;
 
 /// The schemas that 2.1.5 knows, oldest first. Later ones are accepted by name when a document
@@ -38,7 +38,7 @@ pub fn known() -> impl DoubleEndedIterator<Item = &'static str> {
     names.filter(move |name| *name != NEXT && is_known(name))
 }
 
-/// A name for the schema under development, which is none: the newest is meant.
+/// Upstream's name for the development schema. Treated as an alias of the newest one.
 const NEXT: &str = "pacemaker-next";
 
 /// All versions, oldest first.
@@ -47,14 +47,14 @@ pub const VERSIONS: [Version; 26] = [
     305, 306, 307, 308, 309, 310, 400,
 ];
 
-/// The newest version that Pacemaker 2.1.5 knows: what daemons and new documents use, because
-/// peers and the tools of other projects must be able to read it.
+/// The newest version that Pacemaker 2.1.5 supports. Daemons and new documents use it so that peers
+/// and third-party tools can read them.
 pub const LATEST: Version = 309;
 
-/// The newest version there is: what documents in files may be upgraded to.
+/// The newest supported version. Files may be upgraded to it.
 pub const NEWEST: Version = 400;
 
-/// The newest version that every member of a cluster knows, by the feature set of the oldest.
+/// The newest version that all nodes support, given the oldest node's feature set.
 pub fn newest_for(oldest: FeatureSet) -> Version {
     if oldest < FeatureSet::new(3, 19, 5) {
         LATEST
@@ -65,7 +65,7 @@ pub fn newest_for(oldest: FeatureSet) -> Version {
     }
 }
 
-/// The version a schema name stands for; `None` for `none` and unknown names.
+/// Parses a schema name; `None` for `none` and unknown names.
 pub fn version_of(name: &str) -> Option<Version> {
     if name == NEXT {
         return Some(LATEST);
@@ -80,12 +80,11 @@ pub fn version_of(name: &str) -> Option<Version> {
     VERSIONS.contains(&version).then_some(version)
 }
 
-/// The name of a version.
 pub fn name_of(version: Version) -> String {
     format!("pacemaker-{}.{}", version / 100, version % 100)
 }
 
-/// A number by which schema names compare: unknown names are lowest, `none` is highest.
+/// A sort key for schema names: unknown names are lowest, `none` is highest.
 pub fn index_of(name: &str) -> u16 {
     if name.eq_ignore_ascii_case("none") {
         return u16::MAX;
@@ -93,7 +92,7 @@ pub fn index_of(name: &str) -> u16 {
     version_of(name).unwrap_or(0)
 }
 
-/// What a value may be.
+/// The type of an attribute value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Type {
     Text,
@@ -140,7 +139,7 @@ struct Child {
     occurs: Occurs,
 }
 
-/// An element.
+/// The attributes and children allowed in an element.
 #[derive(Debug)]
 struct Rule {
     name: &'static str,
@@ -155,16 +154,14 @@ fn rule(name: &str) -> Option<&'static Rule> {
     by_name.get(name).copied()
 }
 
-/// One thing that is wrong with a document.
+/// A validation error.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
     /// Line of the element in the text it was read from.
     pub line: Option<u32>,
-    /// Column of the element in it.
     pub column: Option<u32>,
     /// The element's name.
     pub element: String,
-    /// Its id.
     pub id: Option<String>,
     /// What is wrong, and what is expected.
     pub what: String,
@@ -187,7 +184,7 @@ impl fmt::Display for Problem {
     }
 }
 
-/// Checks a document against the schema it names. `none` is always right.
+/// Validates a document against its `validate-with` schema. `none` accepts everything.
 ///
 /// # Errors
 /// All problems, in document order.
@@ -222,7 +219,6 @@ pub fn validate_as(cib: &Element, version: Version) -> Result<(), Vec<Problem>> 
     if check.problems.is_empty() { Ok(()) } else { Err(check.problems) }
 }
 
-/// Whether a document is valid in a version of the grammar.
 pub fn is_valid_as(cib: &Element, version: Version) -> bool {
     validate_as(cib, version).is_ok()
 }
@@ -255,7 +251,7 @@ impl<'a> Check<'a> {
     }
 
     fn element(&mut self, element: &'a Element, parent: Option<&'a Element>) {
-        // The status section is free, and reuses ids.
+        // The status section has no schema, and reuses ids.
         if element.name() == "status" {
             return;
         }

@@ -30,7 +30,7 @@ const fn many(name: &'static str, since: u16, until: u16) -> Child {
     Child { name, since, until, occurs: Occurs::Many }
 }
 
-/// What `validate-with` may say; not all of them can be validated with (§11.2).
+/// The allowed values of `validate-with`. Not all of them have a schema (§11.2).
 pub(super) const SCHEMA_NAMES: &[&str] = &[
     "none",
     "pacemaker-0.6",
@@ -66,7 +66,7 @@ pub(super) const SCHEMA_NAMES: &[&str] = &[
     "pacemaker-next",
 ];
 
-/// All elements but `status`, whose content is free.
+/// All elements except `status`, whose content is unrestricted.
 pub(super) static RULES: &[Rule] = &[
     Rule {
         name: "cib",

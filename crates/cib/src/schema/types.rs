@@ -1,4 +1,4 @@
-//! What values of attributes may look like.
+//! Validates attribute values by type.
 //!
 //! Source: `spec/cib.md` §2.
 

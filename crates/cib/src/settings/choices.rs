@@ -1,4 +1,4 @@
-//! Options with a few values to choose from.
+//! Enums for options with a fixed set of values.
 
 use super::Kind;
 use super::read::Value;
@@ -15,7 +15,7 @@ macro_rules! choices {
         pub enum $name { $($(#[$about])* $choice,)+ }
 
         impl $name {
-            /// The word for it in the configuration.
+            /// The value as written in the configuration.
             pub const fn word(self) -> &'static str {
                 match self { $($name::$choice => $word,)+ }
             }
@@ -34,16 +34,16 @@ macro_rules! choices {
 }
 
 choices! {
-    /// What a part of the cluster without quorum does.
+    /// What a partition without quorum does.
     NoQuorum {
         /// Stops everything.
         #[default]
         Stop "stop",
-        /// Keeps what runs and starts nothing else.
+        /// Keeps running resources and starts no others.
         Freeze "freeze",
-        /// Carries on.
+        /// Continues as if it had quorum.
         Ignore "ignore",
-        /// Demotes what is promoted and stops the rest.
+        /// Demotes promoted resources and stops the rest.
         Demote "demote",
         /// Fences its own nodes.
         Fence "fence" or "suicide",
@@ -56,49 +56,46 @@ choices! {
         Default "default",
         /// Nodes must have the capacity.
         Utilization "utilization",
-        /// And as few of them as possible are used.
+        /// Like `Utilization`, using as few nodes as possible.
         Minimal "minimal",
-        /// And all are used alike.
+        /// Like `Utilization`, spreading the load evenly.
         Balanced "balanced",
     }
 
-    /// What a node's health means.
+    /// How node health attributes affect placement.
     HealthStrategy {
-        /// Nothing.
+        /// They are ignored.
         #[default]
         None "none",
-        /// Nothing runs where an attribute is red.
+        /// Bans nodes with a red attribute.
         MigrateOnRed "migrate-on-red",
-        /// Nothing runs where one is not green.
+        /// Bans nodes with an attribute that is not green.
         OnlyGreen "only-green",
-        /// Scores of the administrator's, on top of a base.
+        /// Adds the configured colour scores to a base score.
         Progressive "progressive",
-        /// Scores of the administrator's.
+        /// Uses the configured colour scores.
         Custom "custom",
     }
 
-    /// What a node does that hears of its own fencing.
+    /// How a node reacts when notified of its own fencing.
     FencingReaction {
         /// Stops the cluster software.
         #[default]
         Stop "stop",
-        /// Has the host reset.
+        /// Resets the host.
         Panic "panic",
     }
 }
 
-/// What is asked of fence devices.
+/// The action requested from fence devices.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum FencingAction {
-    /// Off and on again.
     #[default]
     Reboot,
-    /// Off.
     Off,
 }
 
 impl FencingAction {
-    /// The name of the action.
     pub const fn word(self) -> &'static str {
         match self {
             FencingAction::Reboot => "reboot",
@@ -115,7 +112,7 @@ impl Value for FencingAction {
         if is("reboot") {
             Some(FencingAction::Reboot)
         } else if is("off") || is("poweroff") {
-            // `poweroff` is not offered any more, but understood.
+            // `poweroff` is deprecated but still accepted.
             Some(FencingAction::Off)
         } else {
             None

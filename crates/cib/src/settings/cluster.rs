@@ -1,13 +1,13 @@
-//! The cluster's own options (`crm_config`), a row each: this is the place to add one.
+//! The table of cluster options (`crm_config`). Add new options here, in this format:
 //!
 //! ```text
-//! KEY: type of its value = "name" formerly "listed alias" once "alias that still counts", default;
-//!     Daemon whose metadata lists it [who reads it] marks;
-//!     "what it is for, in a line", "and at length";
+//! KEY: value type = "name" formerly "listed alias" once "unlisted alias", default;
+//!     Daemon whose metadata lists it [readers] flags;
+//!     "short description", "long description";
 //! ```
 //!
-//! Whoever is to obey the option reads it by its key ([`super::Values::get`]). Names, types,
-//! defaults and descriptions are interface: front ends show them.
+//! Code reads an option by its key ([`super::Values::get`]). Names, types, defaults and
+//! descriptions are a public interface, since front ends display them.
 //! Source: `spec/cib.md` §15.2.
 
 use std::time::Duration;

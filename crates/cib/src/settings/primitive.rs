@@ -193,7 +193,7 @@ pub static PRIMITIVE: &[Setting] = &[
     ),
 ];
 
-/// What groups understand beside the primitives' meta-attributes, which their members inherit.
+/// Meta-attributes specific to groups. Groups also accept [`PRIMITIVE`], which members inherit.
 pub static GROUP: &[Setting] = &[
     setting(
         "ordered",
@@ -213,7 +213,7 @@ pub static GROUP: &[Setting] = &[
     .deprecated(),
 ];
 
-/// What clones understand beside the primitives' meta-attributes.
+/// Meta-attributes specific to clones. Clones also accept [`PRIMITIVE`].
 pub static CLONE: &[Setting] = &[
     setting(
         "clone-max",

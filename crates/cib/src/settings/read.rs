@@ -1,8 +1,8 @@
 //! Reading the cluster's options.
 //!
-//! A [`Key`] is the only way to a value, and only the table of options makes keys: so nobody reads
-//! what the table does not have, with another type, default or under half of its names.
-//! [`Reader::check`] is for tests: does a reader read what the table says?
+//! Values are read through a [`Key`], and only the option table creates keys. All code therefore
+//! uses the same type, default and aliases for an option. Tests use [`Reader::check`] to verify
+//! that a component reads exactly the options that the table lists for it.
 //!
 //! Source: `spec/cib.md` §4.5, §15.1.
 
@@ -17,12 +17,12 @@ use xml::Element;
 
 use super::{CLUSTER, Kind, Setting};
 
-/// What the value of an option can be read as.
+/// The type of an option's value.
 pub trait Value: Sized {
     /// The type that tools show.
     const KIND: Kind;
 
-    /// Reads it; `None` if it makes no sense, for then the default counts.
+    /// Parses a value. `None` if it is invalid, in which case the default applies.
     fn read(text: &str) -> Option<Self>;
 }
 
@@ -76,7 +76,7 @@ macro_rules! values {
     )+};
 }
 
-/// A whole number, or ±INFINITY, which is a million.
+/// Parses an integer or ±INFINITY (±1,000,000).
 fn integer(text: &str) -> Option<i64> {
     scan_int(text).or_else(|| Score::parse(text).map(|score| score.value().into()))
 }
@@ -84,11 +84,11 @@ fn integer(text: &str) -> Option<i64> {
 values! {
     /// A version of the software.
     Version(String) Version: |text| Some(text.to_owned());
-    /// A whole number, or ±INFINITY, which is a million.
+    /// An integer or ±INFINITY (±1,000,000).
     Integer(i64) Integer: |text| integer(text).filter(|_| Kind::Integer.accepts(text));
-    /// A whole number that is not negative.
+    /// A non-negative integer.
     Natural(u64) NonnegativeInteger: |text| u64::try_from(scan_int(text)?).ok();
-    /// Hundredths.
+    /// A value in percent.
     Percentage(u64) Percentage: |text| u64::try_from(scan_int(text)?).ok();
     /// Milliseconds; what a negative number means depends on the option.
     Timeout(i64) Timeout: |text| match parse_ms(text) {
@@ -111,38 +111,34 @@ impl<T> Key<T> {
         self.0
     }
 
-    /// Its name, to write it.
     pub const fn name(&self) -> &'static str {
         self.0.name
     }
 }
 
-/// Who reads options of the cluster.
+/// A component that reads cluster options.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Reader {
     /// Access control, wherever the document is changed.
     AccessControl,
-    /// The CIB manager.
     CibManager,
-    /// The controller.
     Controller,
-    /// The fencer.
     Fencer,
-    /// The scheduler, and with it all who show the cluster's state.
+    /// The scheduler, including the tools that use it to show the cluster's state.
     Scheduler,
-    /// The search for what breaks clusters.
+    /// `quorate doctor`.
     Doctor,
 }
 
 impl Reader {
-    /// The options that the table says it reads.
+    /// The options that the table lists for this component.
     pub fn settings(self) -> impl Iterator<Item = &'static Setting> {
         CLUSTER.iter().filter(move |setting| {
             setting.replaced_with.is_none() && setting.readers.contains(&self)
         })
     }
 
-    /// How what `read` reads differs from what the table says; nothing is as it should be.
+    /// Compares the options that `read` accesses with the table. Returns the differences.
     pub fn check(self, read: impl FnOnce(&Values<'_>)) -> Vec<String> {
         let values = Values::default();
         read(&values);
@@ -156,17 +152,17 @@ impl Reader {
     }
 }
 
-/// The options of a cluster, as they are set.
+/// The configured cluster options.
 #[derive(Clone, Debug, Default)]
 pub struct Values<'a> {
     set: BTreeMap<&'a str, &'a str>,
-    /// What was asked for.
+    /// The options accessed so far, for [`Reader::check`].
     asked: RefCell<BTreeSet<&'static str>>,
 }
 
 impl<'a> Values<'a> {
-    /// Takes the options out of a document, its configuration, its `crm_config`, or the result of a
-    /// query with it. `passes` says whether the rule of a set does.
+    /// Extracts the options from a CIB, its `configuration` or `crm_config`, or a query result.
+    /// `passes` evaluates the rule of an option set.
     pub fn of(found: &'a Element, mut passes: impl FnMut(&Element) -> bool) -> Values<'a> {
         let mut values = Values::default();
         let Some(section) = section(found) else { return values };
@@ -188,23 +184,23 @@ impl<'a> Values<'a> {
         values
     }
 
-    /// The options that count always, whatever the time: where every node has to decide alike.
+    /// Ignores sets with rules. For decisions that must be the same on all nodes at any time.
     pub fn without_rules(found: &'a Element) -> Values<'a> {
         Values::of(found, |_| false)
     }
 
-    /// All that is set, the options of others too.
+    /// All configured options, including unknown ones.
     pub fn iter(&self) -> impl Iterator<Item = (&'a str, &'a str)> {
         self.set.iter().map(|(name, value)| (*name, *value))
     }
 
-    /// What is set for an option, and under which of its names.
+    /// The name or alias under which an option is set, and its value.
     fn configured(&self, setting: &'static Setting) -> Option<(&'static str, &'a str)> {
         let mut names = std::iter::once(&setting.name).chain(setting.aliases);
         names.find_map(|name| Some((*name, *self.set.get(name)?)))
     }
 
-    /// The value of an option; if none is set that makes sense, its default, if it has one.
+    /// The option's value, or its default (if any) when it is unset or invalid.
     pub fn find<T: Value>(&self, key: &Key<T>) -> Option<T> {
         self.text(key).and_then(T::read)
     }
@@ -214,14 +210,14 @@ impl<'a> Values<'a> {
         self.find(key).unwrap_or_default()
     }
 
-    /// The same as it was written.
+    /// Like [`Self::find`], but returns the unparsed text.
     pub fn text<T: Value>(&self, key: &Key<T>) -> Option<&'a str> {
         self.asked.borrow_mut().insert(key.name());
         let set = self.configured(key.setting()).map(|(_, text)| text);
         set.filter(|text| T::read(text).is_some()).or(key.setting().default)
     }
 
-    /// What to tell of options of a reader whose values nobody can make sense of.
+    /// A warning for each option of `reader` that has an invalid value.
     pub fn complaints(&self, reader: Reader) -> impl Iterator<Item = String> {
         reader.settings().filter_map(|setting| {
             let (name, value) = self.configured(setting)?;
@@ -246,8 +242,8 @@ fn section(found: &Element) -> Option<&Element> {
     }
 }
 
-/// The sets of pairs of one name below `parent`, in the order in which they win: the one with the id
-/// `always_first`, then by score, of equal ones the last.
+/// The nvpair sets of one kind under `parent`, highest precedence first: `always_first`, then by
+/// score. With equal scores, the later set wins.
 pub fn sorted_sets<'a>(
     parent: &'a Element,
     name: &str,

@@ -1,4 +1,4 @@
-//! The tables as people and programs read them: lists in text and XML, and the daemons' metadata.
+//! Renders the option tables as text, XML and daemon metadata.
 //!
 //! Source: `spec/cli-pacemaker.md` §8.1, §10.3; `spec/cib.md` §15.3.
 
@@ -8,8 +8,7 @@ use xml::Element;
 
 use super::Setting;
 
-/// A list of options for people: those that everybody may set; with `all` also those for experts
-/// and those that will go.
+/// Lists options as text. `all` includes advanced and deprecated ones.
 pub fn list_text(title: &str, description: &str, table: &[Setting], all: bool) -> String {
     let mut out = format!("{title}\n\n{description}\n");
     for setting in table.iter().filter(|setting| !setting.advanced && !setting.deprecated) {
@@ -24,7 +23,7 @@ pub fn list_text(title: &str, description: &str, table: &[Setting], all: bool) -
         out.push_str("\n  * ADVANCED OPTIONS:\n");
         advanced.into_iter().for_each(|setting| item(&mut out, setting, 2));
     }
-    // Former names come after the options that go altogether.
+    // List renamed options after those that have no replacement.
     let mut deprecated: Vec<&Setting> = table.iter().filter(|setting| setting.deprecated).collect();
     deprecated.sort_by_key(|setting| setting.replaced_with.is_some());
     if !deprecated.is_empty() {
@@ -98,7 +97,7 @@ fn content(setting: &Setting, kind: &str) -> Element {
     content
 }
 
-/// A list of options for programs; it always has all of them.
+/// Lists all options as XML.
 pub fn list_xml(
     name: &str,
     version: &str,
@@ -128,8 +127,8 @@ pub fn list_xml(
     agent(name, version, title, description, parameters)
 }
 
-/// What a daemon prints when asked for its `metadata`: the options as a resource agent describes
-/// its parameters. Front ends of all ages read it.
+/// The output of a daemon's `metadata` command: its options in resource agent format. Both old and
+/// new front ends parse it.
 pub fn daemon_metadata<'a>(
     name: &str,
     version: &str,

@@ -1,5 +1,4 @@
-//! The calls that the store makes of a file system, so that tests can put a disk under it that
-//! fails, or stops, at any of them.
+//! The file system interface of the store. Tests implement it to inject a fault at any call.
 
 use std::fmt::Debug;
 use std::fs::{self, DirBuilder, File, OpenOptions};
@@ -7,39 +6,22 @@ use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, chown};
 use std::path::{Path, PathBuf};
 
-/// A file system, as far as the store needs one.
 pub trait Disk: Debug + Send + Sync {
-    /// Makes a directory and those above it, if they are not there.
-    ///
-    /// # Errors
-    /// What the system says.
+    /// Creates a directory and its parents, if missing.
     fn make_dir(&self, path: &Path) -> io::Result<()>;
 
-    /// Whether there is a file.
     fn exists(&self, path: &Path) -> bool;
 
-    /// Fails if there is a file that may not be written.
-    ///
-    /// # Errors
-    /// What the system says.
+    /// Fails if the file exists and is not writable.
     fn check_writable(&self, path: &Path) -> io::Result<()>;
 
-    /// The text of a file.
-    ///
-    /// # Errors
-    /// What the system says; [`io::ErrorKind::InvalidData`] for what is no text.
+    /// Reads a text file. Fails with [`io::ErrorKind::InvalidData`] if it cannot be decoded.
     fn read(&self, path: &Path) -> io::Result<String>;
 
-    /// The files of a directory, the last changed last.
-    ///
-    /// # Errors
-    /// What the system says.
+    /// Lists a directory's files by modification time, oldest first.
     fn list(&self, path: &Path) -> io::Result<Vec<PathBuf>>;
 
-    /// Makes a new file of this owner and mode, and has its content on the medium.
-    ///
-    /// # Errors
-    /// What the system says; the file may be there in part.
+    /// Creates a file with this owner and mode, and syncs it. A failure may leave a partial file.
     fn create(
         &self,
         path: &Path,
@@ -48,28 +30,15 @@ pub trait Disk: Debug + Send + Sync {
         mode: u32,
     ) -> io::Result<()>;
 
-    /// Gives a file another name, in place of what had that name.
-    ///
-    /// # Errors
-    /// What the system says.
+    /// Renames a file, replacing any existing target.
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
 
-    /// Gives a file a second name.
-    ///
-    /// # Errors
-    /// What the system says.
+    /// Creates a hard link.
     fn link(&self, from: &Path, to: &Path) -> io::Result<()>;
 
-    /// Removes a name.
-    ///
-    /// # Errors
-    /// What the system says.
     fn remove(&self, path: &Path) -> io::Result<()>;
 
-    /// Has the names of a directory on the medium.
-    ///
-    /// # Errors
-    /// What the system says.
+    /// Syncs a directory's entries to disk.
     fn sync(&self, dir: &Path) -> io::Result<()>;
 }
 
@@ -104,7 +73,7 @@ impl Disk for FileSystem {
         let mut files = Vec::new();
         for entry in fs::read_dir(path)? {
             let path = entry?.path();
-            // A name may vanish while we look.
+            // A file may be deleted during the listing.
             if let Ok(meta) = fs::metadata(&path)
                 && meta.is_file()
             {
@@ -124,8 +93,8 @@ impl Disk for FileSystem {
     ) -> io::Result<()> {
         let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(path)?;
         if let Some((uid, gid)) = owner {
-            // Without the right to give files away they stay ours, which is right for tests and
-            // single-user hosts.
+            // Without permission to chown, keep our own ownership. That suits tests and single-user
+            // hosts.
             let _ = chown(path, Some(uid), Some(gid));
         }
         file.write_all(text.as_bytes())?;

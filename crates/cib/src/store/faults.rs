@@ -1,5 +1,5 @@
-//! Nothing that was acknowledged is lost: the store on a disk that fails, stops, or loses power at
-//! every call in turn, and that wears out in other ways.
+//! Fault injection tests: no acknowledged write may be lost. Each file system call in turn suffers
+//! an error, a crash or a power failure. Other tests corrupt the stored files.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -14,23 +14,23 @@ use crate::document::empty;
 /// What happens at the chosen call.
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Fault {
-    /// The call, and all that change something after it, fail with this error number.
+    /// This call and all later modifying calls fail with this errno.
     Error(i32),
-    /// As above, but only this one call.
+    /// Only this call fails.
     Once(i32),
     /// The process is killed before the call.
     Kill,
-    /// The process is killed in the middle of it: a file is there in part.
+    /// The process is killed during the call, leaving a partial file.
     Torn,
-    /// The power goes: names that were not synchronised are lost (or not, with `true`).
+    /// Power fails. Unsynced directory entries survive only if the flag is true.
     Power(bool),
 }
 
 #[derive(Debug, Default)]
 struct State {
-    /// Names, their content, and when they last changed.
+    /// The content and modification time of each file.
     files: BTreeMap<PathBuf, (Arc<str>, u64)>,
-    /// The names as they are on the medium.
+    /// The files that survive a power failure.
     durable: BTreeMap<PathBuf, (Arc<str>, u64)>,
     clock: u64,
     calls: usize,
@@ -42,7 +42,7 @@ struct State {
 struct Faulty(Mutex<State>);
 
 impl Faulty {
-    /// Counts a call that changes something; what it comes to if it is not to be done.
+    /// Counts a modifying call and injects the fault if it is due. Returns true for a torn write.
     fn step(&self) -> Result<bool, io::Error> {
         let mut state = self.0.lock().unwrap();
         let died = || io::Error::other("killed");
@@ -78,7 +78,7 @@ impl Faulty {
         }
     }
 
-    /// The machine is up again, and the disk in order.
+    /// Simulates a restart with a healthy disk.
     fn restart(&self) {
         let mut state = self.0.lock().unwrap();
         state.dead = false;
@@ -152,7 +152,7 @@ impl Disk for Faulty {
     }
 
     fn create(&self, path: &Path, text: &str, _: Option<(u32, u32)>, _: u32) -> io::Result<()> {
-        // Making the file, writing it and synchronising it can each go wrong.
+        // Creating, writing and syncing can each fail.
         for part in [0, text.len() / 2, text.len()] {
             let torn = self.step()?;
             let mut state = self.0.lock().unwrap();
@@ -223,7 +223,7 @@ fn prepared(written: u32) -> (Arc<Faulty>, Store) {
     prepared_at(written, None)
 }
 
-/// As above, with the number of the next backup.
+/// Like [`prepared`], and sets the number of the next backup.
 fn prepared_at(written: u32, last: Option<&str>) -> (Arc<Faulty>, Store) {
     let disk = Arc::new(Faulty::default());
     let store = Store::on(disk.clone(), "/cib", None);
@@ -285,7 +285,7 @@ fn no_fault_at_any_call_loses_what_was_acknowledged() {
                     .collect();
                 assert_eq!(names.len(), usize::from(found > 0), "{what}");
 
-                // And life goes on.
+                // The store must still work afterwards.
                 store.write(&document(500), "then").unwrap_or_else(|rc| panic!("{what}: {rc}"));
                 assert_eq!(epoch(&store.load().unwrap()), 500, "{what}");
                 tried += 1;
@@ -324,7 +324,7 @@ fn a_wrong_signature_is_told_and_nothing_is_overwritten() {
         assert_eq!(epoch(&loaded), 2);
         assert!(!loaded.notes.is_empty());
     }
-    // A missing one is accepted.
+    // A missing signature is accepted.
     let (disk, store) = prepared(3);
     disk.damage("cib.xml.sig", None);
     assert_eq!(epoch(&store.load().unwrap()), 3);
@@ -342,7 +342,7 @@ fn broken_backups_are_passed_over_one_by_one() {
     for name in ["cib.xml", "cib-4.raw", "cib-3.raw"] {
         assert!(said.contains(name), "{said}");
     }
-    // Nothing at all is left.
+    // No usable file is left.
     let (disk, store) = prepared(1);
     disk.damage("cib.xml", Some("no xml"));
     let loaded = store.load().unwrap();

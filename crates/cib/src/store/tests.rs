@@ -59,20 +59,20 @@ fn a_broken_file_gives_way_to_its_backup() {
         store.write(&document(number), "then").unwrap();
     }
     assert!(dir.0.join("cib-2.raw").exists() && dir.0.join("cib-2.raw.sig").exists());
-    // Torn in the middle.
+    // Truncate the file.
     let text = fs::read_to_string(store.path()).unwrap();
     fs::write(store.path(), &text[..text.len() / 2]).unwrap();
     let (epoch_read, source) = epoch(&store);
     assert_eq!((epoch_read.as_str(), matches!(source, Source::Backup(_))), ("2", true));
     assert!(dir.0.join("cib.auto.000000").exists());
-    // Changed by hand: not overwritten either.
+    // A manually edited file is not overwritten.
     store.write(&document(9), "then").unwrap();
     let text = fs::read_to_string(store.path()).unwrap();
     fs::write(store.path(), text.replace("epoch=\"9\"", "epoch=\"10\"")).unwrap();
     assert!(matches!(store.write(&document(11), "then"), Err(Trouble::Modified)));
 }
 
-/// As the version before the characters of values were looked at wrote it: raw, and signed so.
+/// Writes and signs a file without escaping illegal characters, as older versions did.
 fn written_raw(dir: &Dir, value: &str) {
     let text = empty(5).with("description", "VALUE").to_pretty().replace("VALUE", value);
     let signature = digest::v1(&xml::parse_unmended(&text).unwrap(), Escaping::Old);
@@ -84,7 +84,7 @@ fn written_raw(dir: &Dir, value: &str) {
 fn characters_that_xml_cannot_hold_are_mended_once() {
     for (raw, mended) in [
         ("\x1b[31mred", "\\033[31mred"),
-        // Behind the first letter beyond ASCII digests have characters as they are.
+        // Digests do not escape anything after the first non-ASCII character.
         ("caf\u{e9} \x1b[31mred\u{ffff}", "caf\u{e9} \\033[31mred\\357\\277\\277"),
         ("&#27;", "\\033"),
     ] {
@@ -97,7 +97,7 @@ fn characters_that_xml_cannot_hold_are_mended_once() {
         assert!(loaded.notes.len() == 1 && loaded.notes[0].contains("octal"), "{:?}", loaded.notes);
         let text = fs::read_to_string(store.path()).unwrap();
         assert!(text.contains(mended) && text.chars().all(base::text::fits_xml), "{text:?}");
-        // It is in order now, and the former one is kept.
+        // The file is now valid, and the original is kept as a backup.
         let again = store.load().unwrap();
         assert_eq!((again.source, again.notes), (Source::File, Vec::new()));
         assert!(fs::read_to_string(dir.0.join("cib-0.raw")).unwrap().contains(raw));
@@ -119,7 +119,7 @@ fn what_is_wrong_is_told_in_the_words_of_who_found_it() {
         let notes = store.load().unwrap().notes.join("\n");
         assert!(parts.iter().all(|part| notes.contains(part)), "{notes}");
     }
-    // A directory where the file is to be cannot be replaced, whoever tries.
+    // A directory at the file's path makes the write fail, even for root.
     fs::create_dir(store.path()).unwrap();
     let error = store.write(&document(1), "then").unwrap_err();
     assert!(error.to_string().contains("Is a directory"), "{error}");

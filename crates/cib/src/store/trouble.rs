@@ -1,4 +1,4 @@
-//! What can go wrong between the document and its file.
+//! Errors from reading and writing the CIB file.
 
 use std::io;
 
@@ -6,35 +6,30 @@ use xml::{InputError, ParseError};
 
 use crate::rc::ResultCode;
 
-/// Why a document could not be read or written. The system's and the parser's own reasons are part
-/// of the text: whoever repairs the disk or the file needs them.
+/// Why the CIB could not be read or written. Messages include the underlying I/O or parse error,
+/// which the administrator needs for the repair.
 #[derive(Debug, thiserror::Error)]
 pub enum Trouble {
-    /// There is no such file.
     #[error("no such file")]
     Missing,
-    /// The system does not give it out.
     #[error("{0}")]
     System(io::Error),
-    /// Its bytes are no text.
     #[error("cannot be read as text: {0}")]
     NoText(io::Error),
-    /// Its text is no document.
     #[error("not well-formed: {0}")]
     NoDocument(#[from] ParseError),
-    /// Its signature is that of another document.
+    /// The signature does not match the document.
     #[error("{}", ResultCode::CIB_MODIFIED)]
     Modified,
-    /// The former document cannot be kept. Nothing was written.
+    /// The previous document could not be backed up. Nothing was written.
     #[error("{what}: {0}", what = ResultCode::CIB_BACKUP)]
     Backup(io::Error),
-    /// The new document cannot be written. The former one is in place.
+    /// The new document could not be written. The previous one is intact.
     #[error("{what}: {0}", what = ResultCode::CIB_SAVE)]
     Save(io::Error),
 }
 
 impl Trouble {
-    /// The result code that tools end with.
     pub fn rc(&self) -> ResultCode {
         match self {
             Trouble::Missing => ResultCode::ENOENT,
@@ -46,7 +41,7 @@ impl Trouble {
         }
     }
 
-    /// What a failed reading means.
+    /// Classifies a read error.
     pub(super) fn of_read(error: io::Error) -> Trouble {
         match error.kind() {
             io::ErrorKind::NotFound => Trouble::Missing,

@@ -1,10 +1,9 @@
-//! 1.3 → 2.0: access control lists in their new words.
+//! 1.3 → 2.0: converts access control lists to the new syntax.
 //!
 //! Source: `spec/cib.md` §12.1.
 
 use xml::Element;
 
-/// The document with 2.0's access control.
 pub(super) fn to_two(cib: &Element) -> Element {
     let mut cib = cib.clone();
     cib.set("validate-with", "pacemaker-2.0");

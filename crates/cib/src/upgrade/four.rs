@@ -1,9 +1,8 @@
 //! 3.10 → 4.0: constructs that 4.0 no longer has are rewritten, or dropped with a warning.
 //!
-//! The steps run one after the other over the whole configuration, as upstream's do, because
-//! their messages come in that order: references copied out ([`copies`]), values ([`values`]),
-//! constructs that have a successor ([`successors`]), lifetimes ([`lifetimes`]), what is gone
-//! ([`gone`]), references put back.
+//! Each step runs over the whole configuration, so that messages appear in upstream's order: expand
+//! references ([`copies`]), update [`values`], replace old constructs ([`successors`]), remove
+//! [`lifetimes`], drop [`unsupported`] constructs, and restore references.
 //!
 //! Source: `spec/cib.md` §12.5.
 
@@ -17,10 +16,9 @@ mod lifetimes;
 mod successors;
 mod values;
 
-/// What ids begin with that the upgrade makes.
+/// The prefix of generated ids.
 const PREFIX: &str = "pcmk__3_10_upgrade-";
 
-/// The document in 4.0's words.
 pub(super) fn to_four(cib: &Element, log: &mut Log) -> Element {
     let mut cib = cib.clone();
     cib.set("validate-with", "pacemaker-4.0");
@@ -37,7 +35,7 @@ pub(super) fn to_four(cib: &Element, log: &mut Log) -> Element {
     cib
 }
 
-/// Permissions that name what is gone match nothing; those by XPath deserve a second look.
+/// Makes permissions for dropped elements match nothing, and warns about those that use XPath.
 fn access(configuration: &mut Element, changed: bool, log: &mut Log) {
     let ids: std::collections::BTreeSet<String> =
         configuration.descendants().filter_map(|e| e.id().map(str::to_owned)).collect();
@@ -63,7 +61,7 @@ fn access(configuration: &mut Element, changed: bool, log: &mut Log) {
     }
 }
 
-/// Puts several children in the place of each, or none.
+/// Replaces each child with zero or more elements.
 fn replace_children(parent: &mut Element, mut by: impl FnMut(Element) -> Vec<Element>) {
     let nodes = std::mem::take(parent.nodes_mut());
     for node in nodes {

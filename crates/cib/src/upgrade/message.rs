@@ -1,27 +1,22 @@
-//! What a transformation tells about what it did: the texts that administrators (and scripts that
-//! grep for them) know, with their level in front.
+//! The messages that a schema upgrade reports, prefixed with their level. Scripts match them.
 //!
 //! Source: `spec/cib.md` §11.4; the texts are those that Pacemaker prints.
 
 use std::fmt;
 
-/// How important a message is.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Level {
-    /// Something that no longer works as it did.
+    /// The cluster's behaviour changes.
     Warning,
-    /// Something dropped that had no effect, or has a successor.
+    /// A dropped construct had no effect or has a replacement.
     Info,
-    /// A rewriting that changes nothing but words.
+    /// Only the syntax changes.
     Debug,
 }
 
-/// One line about one change.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Message {
-    /// Its level.
     pub level: Level,
-    /// Its text.
     pub text: String,
 }
 

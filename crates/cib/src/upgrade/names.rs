@@ -1,4 +1,4 @@
-//! 2.10 → 3.0: options, parameters and attributes under their present names.
+//! 2.10 → 3.0: renames options, parameters and attributes.
 //!
 //! Source: `spec/cib.md` §12.2–§12.4.
 
@@ -7,7 +7,7 @@ use xml::Element;
 use super::message::Log;
 use super::{operations, references};
 
-/// The document with 3.0's names; `None` if a reference leads nowhere or to several elements.
+/// Returns `None` if a reference is dangling or ambiguous.
 pub(super) fn to_three(cib: &Element, log: &mut Log) -> Option<Element> {
     let mut cib = references::expand(cib)?;
     cib.set("validate-with", "pacemaker-3.0");
@@ -39,7 +39,7 @@ fn colocation(constraint: &mut Element, log: &mut Log) {
     }
 }
 
-/// What becomes of a cluster option.
+/// How a cluster option is upgraded.
 enum Fate {
     Keep,
     Rename(&'static str),
@@ -48,7 +48,7 @@ enum Fate {
         name: &'static str,
         value: Option<&'static str>,
     },
-    /// With the values that made it so, if others would not have, and what to do instead.
+    /// For the message, `matching` lists the affected values and `hint` suggests a replacement.
     Drop {
         matching: &'static str,
         hint: &'static str,
@@ -165,7 +165,7 @@ fn options(configuration: &mut Element, log: &mut Log) {
     }
 }
 
-/// Puts a pair into the first set without rule of a defaults section, unless its name is there.
+/// Adds a pair to the first rule-free set of a defaults section, unless the name is already set.
 fn add_default(configuration: &mut Element, section: &str, pair: Element) {
     let section_element = configuration.child_or_new(section);
     let name = pair.get("name").unwrap_or("").to_owned();
@@ -256,7 +256,7 @@ fn agent(primitive: &mut Element, log: &mut Log) {
         primitive.push(Element::new("meta_attributes").with("id", id).with_child(pair));
         sets_from_ops.retain(|set| set.1.child("rule").is_some());
     }
-    // Of the sets without rule the last wins, and those from meta attributes over the others.
+    // Among sets without a rule, meta attributes take precedence, and then the last set wins.
     let is_plain = |set: &&(bool, Element)| set.1.child("rule").is_none();
     let winner = sets_from_ops
         .iter()
@@ -307,7 +307,7 @@ fn device_params(set: &mut Element, log: &mut Log) {
     set.retain_children(|pair| !drop(pair));
 }
 
-/// True if nothing is left of a set that had something.
+/// Upgrades a set of meta attributes. Returns true if that emptied it.
 fn meta(set: &mut Element, rsc: &str, log: &mut Log) -> bool {
     let had_content = !set.is_leaf();
     let about = "Resource meta_attributes:";

@@ -1,5 +1,5 @@
-//! 2.10 → 3.0, operations: `requires` belongs to the resource, and options of operations that were
-//! given as parameters are meta attributes.
+//! 2.10 → 3.0: moves `requires` from operations to their resource, and operation options from
+//! instance attributes to meta attributes.
 //!
 //! Source: `spec/cib.md` §12.3 (operations).
 
@@ -10,8 +10,7 @@ use super::message::Log;
 const OP_PARAMS: [&str; 7] =
     ["interval-origin", "start-delay", "enabled", "on-fail", "record-pending", "role", "timeout"];
 
-/// Says what will become of the pairs of operations: per operation its instance attributes, then
-/// its meta attributes.
+/// Logs the changes to each operation's instance attributes, then its meta attributes.
 pub(super) fn tell(operations: &Element, rsc: &str, log: &mut Log) {
     for op in operations.children_named("op") {
         let about = "Resources-operation instance_attributes";
@@ -37,7 +36,7 @@ pub(super) fn tell(operations: &Element, rsc: &str, log: &mut Log) {
     }
 }
 
-/// Says what will become of the attributes of operations, when all else of the resource is told.
+/// Logs the changes to the XML attributes of operations. These come last for each resource.
 pub(super) fn tell_attributes(operations: &Element, rsc: &str, log: &mut Log) {
     for op in operations.children_named("op").filter(|op| op.has("requires")) {
         requires(op, "Resources-operation", &whose(op, rsc, None), "meta_attributes", log);
@@ -68,13 +67,13 @@ fn is_requires(pair: &Element) -> bool {
     pair.get("name") == Some("requires")
 }
 
-/// What a resource requires is asked when it starts or is promoted.
+/// `requires` only applies to start and promote.
 fn counts(op: &Element) -> bool {
     matches!(op.get("name"), Some("start" | "promote"))
 }
 
-/// Takes out of an operation what belongs elsewhere. Sets that belong to the resource go to `sets`
-/// (true: from meta attributes).
+/// Moves misplaced options out of an operation. Sets for the resource are added to `sets`, flagged
+/// true if they came from meta attributes.
 pub(super) fn operation(
     op: &mut Element,
     requires: &mut Option<(String, String)>,
@@ -112,11 +111,11 @@ pub(super) fn operation(
             if is_requires && counts {
                 sets.push((!is_instance, shell.clone().with_child(pair)));
             } else if is_requires {
-                // Without meaning for other operations.
+                // It has no effect on other operations.
             } else if shell.child("rule").is_some() {
                 ruled.push(shell.clone().with_child(pair));
             } else {
-                // Of several values of a name the last wins.
+                // The last value of a name wins.
                 plain.retain(|other: &Element| other.get("name") != pair.get("name"));
                 plain.push(pair);
             }

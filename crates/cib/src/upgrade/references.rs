@@ -1,5 +1,5 @@
-//! 2.10 → 3.0, around the main step: references to attribute sets are copied out, so that each use
-//! can be rewritten for itself, and put back where nothing came of it.
+//! 2.10 → 3.0: expands references to attribute sets so that each use can be rewritten separately,
+//! then restores those that still match their original.
 //!
 //! Source: `spec/cib.md` §12.2, §12.4.
 
@@ -7,7 +7,7 @@ use xml::{Element, Node};
 
 use super::message::Log;
 
-/// What the ids of copied sets and of their content begin with.
+/// The id prefix of copied sets and their contents.
 const SET: &str = "_cibtr-2_";
 
 fn is_set(element: &Element) -> bool {
@@ -57,7 +57,7 @@ fn copy(target: &Element, id: &str) -> Element {
     copy
 }
 
-/// Makes references again of copies that are still like their originals.
+/// Turns copies that still equal their originals back into references.
 pub(super) fn collapse(cib: &mut Element, log: &mut Log) {
     fn walk(all: &Element, element: &mut Element, log: &mut Log) {
         for child in element.children_mut() {
@@ -87,7 +87,7 @@ pub(super) fn collapse(cib: &mut Element, log: &mut Log) {
     walk(&all, cib, log);
 }
 
-/// Equality that does not look at ids.
+/// Compares two elements, ignoring ids.
 fn same_content(a: &Element, b: &Element) -> bool {
     let attrs = |element: &Element| -> Vec<(String, String)> {
         let others = element.attrs().filter(|(name, _)| *name != "id");

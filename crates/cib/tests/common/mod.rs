@@ -1,10 +1,10 @@
-//! What the tests of documents share: files below a folder, and dice.
+//! Test helpers: file listing and a random generator.
 
 #![allow(dead_code, clippy::unwrap_used, reason = "each test takes what it needs")]
 
 use std::path::{Path, PathBuf};
 
-/// What a folder holds, sorted by name.
+/// The entries of a directory, sorted by name.
 pub fn files(folder: &Path) -> Vec<PathBuf> {
     let mut files: Vec<PathBuf> =
         std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
@@ -12,7 +12,7 @@ pub fn files(folder: &Path) -> Vec<PathBuf> {
     files
 }
 
-/// All files below a folder; those of a folder come before those of the folders in it.
+/// Lists files recursively, each directory's own files first.
 pub fn files_below(folder: PathBuf) -> Vec<PathBuf> {
     let (mut folders, mut found) = (vec![folder], Vec::new());
     while let Some(folder) = folders.pop() {
@@ -24,7 +24,7 @@ pub fn files_below(folder: PathBuf) -> Vec<PathBuf> {
     found
 }
 
-/// Random numbers that are the same in every run (xorshift); never seeded with 0.
+/// A deterministic random generator (xorshift). The seed must not be 0.
 pub struct Dice(pub u64);
 
 impl Dice {
@@ -36,7 +36,6 @@ impl Dice {
         (self.0 % bound.max(1) as u64) as usize
     }
 
-    /// One of several.
     pub fn pick<'a, T>(&mut self, from: &'a [T]) -> &'a T {
         &from[self.roll(from.len())]
     }

@@ -1,5 +1,5 @@
-//! What elements hold, where that is more than the table says: attributes that need or exclude
-//! each other, alternatives, names that are refused.
+//! RELAX NG patterns for rules that the table cannot express: dependent or mutually exclusive
+//! attributes, alternatives and forbidden names.
 //!
 //! Source: the notes in `spec/cib.md` §3.3, and §3.5.
 
@@ -11,7 +11,7 @@ use super::pattern::{
     all, attribute, choice, group, interleave, many, optional, some, text_but, value,
 };
 
-/// The parents that make a difference to what an element may hold; `""` stands for all others.
+/// The parents that affect an element's allowed content; `""` means any other parent.
 pub(super) fn variants(name: &str) -> &'static [&'static str] {
     match name {
         "meta_attributes" => &["", "agent", "op", "op_defaults", "rsc_defaults", "collective"],
@@ -31,7 +31,7 @@ pub(super) fn variants(name: &str) -> &'static [&'static str] {
     }
 }
 
-/// The kind of parent that an element is, as [`variants`] names them.
+/// Maps an element name to a parent kind as used by [`variants`].
 pub(super) fn kind(name: &'static str) -> &'static str {
     match name {
         "primitive" | "template" => "agent",
@@ -40,7 +40,7 @@ pub(super) fn kind(name: &'static str) -> &'static str {
     }
 }
 
-/// An element of that kind, for looking up which names are refused.
+/// A representative element of this kind, for looking up forbidden names.
 fn example_of(kind: &str) -> &str {
     match kind {
         "agent" => "primitive",
@@ -179,7 +179,7 @@ fn nvset(s: &Scope) -> Vec<Element> {
     choice([s.must("id-ref"), vec![group(own)]].concat())
 }
 
-/// A pair by reference, or with its own name and value, which may not be any.
+/// An nvpair is either a reference or has its own name and value, subject to the forbidden names.
 fn nvpair(s: &Scope) -> Vec<Element> {
     let (kind, set) = s.parent.split_once('.').unwrap_or(("", s.parent));
     let refused = refused_names(set, example_of(kind), s.version);
@@ -267,8 +267,8 @@ fn location(s: &Scope) -> Vec<Element> {
     [s.attributes_but(&own), interleave([targets, preference, lifetime].concat())].concat()
 }
 
-/// Attributes that name resources with those that say more of them, or sets; `exclusive` ones at
-/// most once.
+/// Either the resource attributes `pair` with optional `details`, or resource sets. At most one of
+/// the `exclusive` attributes is allowed.
 fn pair_or_sets(s: &Scope, pair: &[&str], details: &[&str], exclusive: &[&str]) -> Vec<Element> {
     let mut by_name: Vec<Element> = pair.iter().flat_map(|name| s.must(name)).collect();
     by_name.extend(details.iter().flat_map(|name| s.may(name)));

@@ -1,9 +1,8 @@
-//! The grammar as RELAX NG, one file a version: what `xmllint`, `crmsh`, `pcs` and others read
-//! under `/usr/share/pacemaker`.
+//! Generates one RELAX NG file per schema version. `xmllint`, `crmsh`, `pcs` and other tools read
+//! them from `/usr/share/pacemaker`.
 //!
-//! The files are generated from the table the validator works with; what the validator knows as
-//! conditions between attributes and children ([`super::conditions`]) is written a second time
-//! as patterns ([`content`]). A test lets `xmllint` and the validator judge the same documents.
+//! The files are generated from the validator's table. The rules in [`super::conditions`] are
+//! repeated as patterns in [`content`]. A test checks that `xmllint` and the validator agree.
 //!
 //! Source: `spec/cib.md` §3, §11.1.
 
@@ -18,21 +17,19 @@ use pattern::{
     some,
 };
 
-/// A schema file: its name and its text.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct File {
     /// Name without directory.
     pub name: String,
-    /// Content.
     pub text: String,
 }
 
-/// The file of one version. It includes no others.
+/// The self-contained schema file for one version.
 pub fn file(version: Version) -> File {
     File { name: format!("{}.rng", name_of(version)), text: text(&grammar(version)) }
 }
 
-/// The files for all versions up to `newest`: one a version, `pacemaker.rng` for the newest,
+/// The files for all versions up to `newest`: one per version, `pacemaker.rng` for the newest,
 /// `versions.rng` with the names that `validate-with` may have, and stylesheets for old libraries.
 pub fn files(newest: Version) -> Vec<File> {
     let mut files: Vec<File> = Vec::new();
@@ -48,11 +45,10 @@ pub fn files(newest: Version) -> Vec<File> {
     files
 }
 
-/// The files that suit programs of all releases: [`files`] up to the newest version of 2.1.5, and the
-/// later ones beside them.
+/// A file set that works with all Pacemaker releases: [`files`] for 2.1.5, plus the later schemas.
 ///
-/// Libraries since 2.1.8 cannot read a document whose version has no file. Those of 2.1.5 read no
-/// further than 3.10, as no stylesheet leads out of it, and `pacemaker.rng` is what they know.
+/// Libraries since 2.1.8 need a file for the document's version. Those of 2.1.5 stop at 3.10,
+/// because there is no upgrade stylesheet for it, and `pacemaker.rng` is a version they support.
 pub fn files_for_all() -> Vec<File> {
     let mut files = files(LATEST);
     files.retain(|file| file.name != VERSIONS_FILE);
@@ -67,9 +63,9 @@ fn versions_file(newest: Version) -> File {
     File { name: VERSIONS_FILE.to_owned(), text: text(&versions(newest)) }
 }
 
-/// Programs that bring Pacemaker's own library of 2.1.5 read no schema behind 1.3 when there is no
-/// stylesheet that leads out of it. This one changes nothing, so that what needs a rewriting is
-/// refused by the next schema; the rewriting is done by our commands.
+/// Pacemaker 2.1.5's library loads schemas after 1.3 only if an upgrade stylesheet exists. This one
+/// is the identity transform, so a document that needs rewriting fails the next schema. Quorate's
+/// commands do the real upgrade.
 const COPY_ALL: &str = r#"<?xml version="1.0" encoding="UTF-8"?>
 <!-- Documents are upgraded by `cibadmin --upgrade` of Quorate. This stylesheet changes nothing. -->
 <xsl:stylesheet version="1.0" xmlns:xsl="http://www.w3.org/1999/XSL/Transform">
@@ -83,7 +79,6 @@ fn text(grammar: &Element) -> String {
     format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{}", grammar.to_pretty())
 }
 
-/// The grammar of one version.
 pub fn grammar(version: Version) -> Element {
     let mut grammar =
         empty_grammar().with_child(Element::new("start").with_child(reference("element-cib")));
@@ -108,7 +103,7 @@ pub fn grammar(version: Version) -> Element {
     grammar
 }
 
-/// Whether a version has an element: only if some element may hold it.
+/// An element exists in a version if it is the root or an allowed child of some element.
 fn exists(rule: &Rule, version: Version) -> bool {
     rule.name == "cib"
         || table::RULES.iter().any(|parent| {
@@ -116,12 +111,12 @@ fn exists(rule: &Rule, version: Version) -> bool {
         })
 }
 
-/// Elements whose content depends on what they are in have a definition for each.
+/// Elements whose content depends on their parent have one definition per parent.
 fn definition(name: &str, parent: &str) -> String {
     if parent.is_empty() { format!("element-{name}") } else { format!("element-{parent}.{name}") }
 }
 
-/// What a pattern is made for.
+/// The element and version that a pattern is generated for.
 struct Scope {
     version: Version,
     rule: &'static Rule,
@@ -144,12 +139,12 @@ impl Scope {
         self.must(name).into_iter().map(optional).collect()
     }
 
-    /// The first of the attributes, or the second, …: exactly one of those that the version has.
+    /// Exactly one of the listed attributes that exist in this version.
     fn one_of(&self, names: &[&str]) -> Vec<Element> {
         choice(names.iter().flat_map(|name| self.must(name)).collect())
     }
 
-    /// All attributes but those, each optional or required as the table says.
+    /// All attributes except `names`, optional or required according to the table.
     fn attributes_but(&self, names: &[&str]) -> Vec<Element> {
         let attrs = self.rule.attrs.iter();
         attrs
@@ -176,7 +171,7 @@ impl Scope {
         vec![reference(&definition(name, variant))]
     }
 
-    /// All children but those, as often as the table says.
+    /// All children except `names`, with the cardinality from the table.
     fn children_but(&self, names: &[&str]) -> Vec<Element> {
         let children = self.rule.children.iter();
         children

@@ -1,8 +1,7 @@
-//! RELAX NG patterns, put together from smaller ones.
+//! Combinators for RELAX NG patterns.
 
 use xml::Element;
 
-/// A grammar without anything in it.
 pub fn empty_grammar() -> Element {
     Element::new("grammar")
         .with("xmlns", "http://relaxng.org/ns/structure/1.0")
@@ -26,12 +25,12 @@ pub fn all(container: &str, patterns: Vec<Element>) -> Element {
     all
 }
 
-/// One of several; nothing if there are none, no choice if there is one.
+/// Wraps two or more patterns in `<choice>`; returns fewer unchanged.
 pub fn choice(patterns: Vec<Element>) -> Vec<Element> {
     if patterns.len() < 2 { patterns } else { vec![all("choice", patterns)] }
 }
 
-/// Several together, in order; an empty pattern if there are none.
+/// A sequence of patterns, or an empty pattern if there are none.
 pub fn group(patterns: Vec<Element>) -> Element {
     match <[Element; 1]>::try_from(patterns) {
         Ok([only]) => only,
@@ -40,12 +39,11 @@ pub fn group(patterns: Vec<Element>) -> Element {
     }
 }
 
-/// Several together in any order.
+/// All patterns, in any order.
 pub fn interleave(patterns: Vec<Element>) -> Vec<Element> {
     if patterns.len() < 2 { patterns } else { vec![all("interleave", patterns)] }
 }
 
-/// A pattern that may be left out.
 pub fn optional(pattern: Element) -> Element {
     Element::new("optional").with_child(pattern)
 }
@@ -60,7 +58,6 @@ pub fn some(pattern: Element) -> Element {
     Element::new("oneOrMore").with_child(pattern)
 }
 
-/// An attribute and what its value may be.
 pub fn attribute(name: &str, value: Element) -> Element {
     Element::new("attribute").with("name", name).with_child(value)
 }
@@ -92,7 +89,7 @@ pub fn values(texts: &[&str]) -> Element {
     }
 }
 
-/// Any text but those.
+/// Any text except `texts`.
 pub fn text_but(texts: &[&str]) -> Element {
     if texts.is_empty() {
         return Element::new("text");
@@ -101,8 +98,7 @@ pub fn text_but(texts: &[&str]) -> Element {
     data("string").with_child(Element::new("except").with_child(all("choice", but)))
 }
 
-/// An element that may hold whatever there is; `any` is the name of the definition of
-/// [`any_element`].
+/// An element with arbitrary content. `any` names the definition that holds [`any_element`].
 pub fn anything(name: &str, any: &str) -> Element {
     let mut element = Element::new("element").with("name", name);
     element.push(open_content(any));
@@ -116,7 +112,7 @@ pub fn any_element(own: &str) -> Element {
     element
 }
 
-/// Any attribute but those.
+/// Any attribute except those listed.
 pub fn any_attribute(but: &[&str]) -> Element {
     let mut name = Element::new("anyName");
     if !but.is_empty() {

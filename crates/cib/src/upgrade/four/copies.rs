@@ -1,6 +1,6 @@
-//! References (`id-ref`) are copied out before the rewriting, so that every use is rewritten where
-//! it is, and put back afterwards: of several elements with one id the original stays, or the
-//! first copy where the original is gone.
+//! Expands references (`id-ref`) before the upgrade, so that each use is rewritten in its own
+//! context, and restores them afterwards. The original keeps its id; if it was dropped, the first
+//! copy replaces it.
 //!
 //! Source: `spec/cib.md` §12.5, steps 0 and 99.
 
@@ -13,10 +13,10 @@ use super::PREFIX;
 /// The attribute that marks elements which are not originals.
 const COPY: &str = "__copy";
 
-/// References may lead to elements with references; a circle ends here.
+/// Limits nested references, to break cycles.
 const DEPTH: usize = 16;
 
-/// Replaces every reference by a marked copy of the element it names. References to nothing stay.
+/// Replaces each reference with a marked copy of its target. Dangling references are kept.
 pub(super) fn make(configuration: &mut Element) {
     if !configuration.descendants().any(|element| element.has("id-ref")) {
         return;
@@ -60,12 +60,11 @@ pub(super) fn mark(element: &mut Element) {
     element.for_each_mut(&mut |element| element.set(COPY, "1"));
 }
 
-/// Whether an element is where its id was defined.
 pub(super) fn is_original(element: &Element) -> bool {
     !element.has(COPY)
 }
 
-/// Makes references again of copies whose id is defined elsewhere, and removes the marks.
+/// Turns copies back into references if their id is defined elsewhere, and removes the marks.
 pub(super) fn collapse(configuration: &mut Element) {
     let mut defined: BTreeSet<(String, String)> = configuration
         .descendants()
@@ -85,7 +84,7 @@ fn restore(at: &mut Element, defined: &mut BTreeSet<(String, String)>) {
         let Node::Element(shared) = node else { continue };
         if !is_original(shared)
             && let Some(key) = key(shared)
-            // What a set refers to is no definition.
+            // The id of a `resource_ref` is a reference, not a definition.
             && shared.name() != "resource_ref"
             && !defined.insert(key.clone())
         {

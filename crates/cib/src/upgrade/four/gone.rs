@@ -1,5 +1,5 @@
-//! What 4.0 has no successor for: agents of old classes, rkt bundles, some meta-attributes; and
-//! what only existed for them.
+//! Drops constructs that 4.0 does not support: obsolete agent classes, rkt bundles and some
+//! meta-attributes, along with elements that depend on them.
 //!
 //! Source: `spec/cib.md` §12.5, step 4.
 

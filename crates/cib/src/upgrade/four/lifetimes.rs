@@ -1,5 +1,5 @@
-//! `lifetime`: of location constraints it becomes part of the rule; elsewhere it is dropped, and
-//! only its rules survive if something else refers to them.
+//! Removes `lifetime` elements. In a location constraint, the lifetime becomes part of the rule.
+//! Elsewhere it is dropped, except for rules that other elements refer to.
 //!
 //! Source: `spec/cib.md` §12.5, step 3.
 

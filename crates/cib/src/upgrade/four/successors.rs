@@ -1,5 +1,5 @@
-//! Constructs that have a successor: several values of one name, ping nodes, promotable clones,
-//! location constraints with several rules.
+//! Rewrites constructs that have a replacement in 4.0: duplicate nvpairs, ping nodes, `master`
+//! resources and location constraints with several rules.
 //!
 //! Source: `spec/cib.md` §12.5, step 2.
 
@@ -50,8 +50,8 @@ pub(super) fn rewrite(configuration: &mut Element) {
     }
 }
 
-/// Of several pairs of a name one counts: the last if it restores the default, else the first
-/// behind the last that does.
+/// Keeps one nvpair per name: the last if it is `#default`, otherwise the first one after the last
+/// `#default`.
 fn first_values(set: &mut Element) {
     let is_default = |pair: &Element| pair.get("value") == Some("#default");
     let mut counts: BTreeMap<String, (usize, bool)> = BTreeMap::new();
@@ -85,7 +85,7 @@ fn promotable(master: &mut Element) {
     master.nodes_mut().insert(0, Node::Element(Arc::new(set.with_child(pair))));
 }
 
-/// Makes members of ping nodes; the result keeps resources away from them.
+/// Converts ping nodes to members. Returns constraints that ban resources from them.
 fn ping_nodes(configuration: &mut Element) -> Vec<Element> {
     let Some(nodes) = configuration.child_mut("nodes") else { return Vec::new() };
     let mut bans = Vec::new();

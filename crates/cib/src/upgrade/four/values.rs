@@ -1,4 +1,4 @@
-//! Attribute sets in the order in which they count, and values that have other names now.
+//! Sorts attribute sets by precedence and updates renamed values.
 //!
 //! Source: `spec/cib.md` §12.5, step 1.
 
@@ -67,7 +67,7 @@ fn options(set: &mut Element, log: &mut Log) {
     }
 }
 
-/// Everything else first, then the sets: cluster-wide options in front, then by score.
+/// Moves sets after all other children: `cib-bootstrap-options` first, then by score.
 fn sort_sets(parent: &mut Element) {
     if !parent.children().any(|child| is_set(child.name())) {
         return;
