@@ -35,23 +35,11 @@ pub enum Conflict {
         changed: Box<Element>,
     },
     /// Both sides created the same id with different contents.
-    MadeTwice {
-        place: String,
-        ours: Box<Element>,
-        theirs: Box<Element>,
-    },
+    MadeTwice { place: String, ours: Box<Element>, theirs: Box<Element> },
     /// The sides moved an element to different parents.
-    Moved {
-        place: String,
-        ours: String,
-        theirs: String,
-    },
+    Moved { place: String, ours: String, theirs: String },
     /// The sides reordered an element's children differently.
-    Order {
-        place: String,
-        ours: Vec<String>,
-        theirs: Vec<String>,
-    },
+    Order { place: String, ours: Vec<String>, theirs: Vec<String> },
     /// An element refers to one that was deleted.
     Dangling {
         place: String,
