@@ -268,12 +268,12 @@ fn judge(root: &OsStr) -> Result<(), String> {
         Some("") => return Ok(()),
         Some(root) if !root.starts_with('/') => "is not an absolute path".to_owned(),
         Some(root) if root.len() > ROOT_MAX => {
-            format!("has {} bytes, and paths of sockets leave room for {ROOT_MAX}", root.len())
+            format!("has {} bytes, but socket paths limit it to {ROOT_MAX}", root.len())
         }
         Some(root) if !Path::new(root).is_dir() => "is not a folder".to_owned(),
         Some(_) => return Ok(()),
     };
-    Err(format!("{VARIABLE}={shown} {what}: name the root folder of a node, or unset the variable"))
+    Err(format!("{VARIABLE}={shown} {what}: set it to a node's root folder, or unset it"))
 }
 
 #[cfg(test)]
