@@ -12,10 +12,10 @@ use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InputError {
     /// The input exceeds the size limit.
-    #[error("more than {}, which is the most that is read", megabytes(TEXT_MAX))]
+    #[error("input is too large: more than {}", megabytes(TEXT_MAX))]
     TooLong,
     /// The input starts with NUL bytes.
-    #[error("no text: it begins with bytes of zero")]
+    #[error("not a text file: it starts with zero bytes")]
     Binary,
     /// The XML declaration names an unknown encoding.
     #[error(
@@ -24,7 +24,9 @@ pub enum InputError {
     )]
     Unknown(String),
     /// A byte is invalid in the document's encoding.
-    #[error("line {line}, column {column}: the byte 0x{byte:02x} is no {encoding}; {advice}")]
+    #[error(
+        "line {line}, column {column}: the byte 0x{byte:02x} is not valid {encoding}; {advice}"
+    )]
     Foreign {
         /// 1-based line.
         line: usize,
@@ -208,7 +210,7 @@ mod tests {
             ("UTF-16BE", wide(&marked(&utf16), u16::to_be_bytes)),
             ("UTF-16LE without a mark", wide(&utf16, u16::to_le_bytes)),
             ("UTF-16BE without a mark", wide(&utf16, u16::to_be_bytes)),
-            ("converted, but not its declaration", utf16.clone().into_bytes()),
+            ("converted, with a stale declaration", utf16.clone().into_bytes()),
         ] {
             let text = decode(bytes).unwrap_or_else(|error| panic!("{what}: {error}"));
             assert!(!text.starts_with('\u{feff}'), "{what}");

@@ -254,7 +254,7 @@ impl Builder<'_> {
             return Err(format!("elements nest deeper than {DEPTH_MAX}").into());
         }
         if !begins_name(name) || *name_for_xml(name) != *name {
-            return Err(format!("`{name}` is no name of an element").into());
+            return Err(format!("`{name}` is not a valid element name").into());
         }
         self.end_text();
         let mut element = Element::new(name);
@@ -319,7 +319,7 @@ fn read_attrs(
         let attr = attr.map_err(|error| error.to_string())?;
         let key: &str = attr.key.as_ref();
         if !begins_name(key) {
-            return Err(format!("`{key}` is no name of an attribute"));
+            return Err(format!("`{key}` is not a valid attribute name"));
         }
         packer.push(key, &resolver.unescape_attr(&attr.value)?);
     }

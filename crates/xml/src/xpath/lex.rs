@@ -91,7 +91,7 @@ pub(super) fn lex(text: &str) -> Result<Vec<(Token, usize)>, XPathError> {
             (b'0'..=b'9', _) | (b'.', Some(b'0'..=b'9')) => number(text, at)?,
             (b'.', Some(b'.')) => (Token::DotDot, 2),
             (b'.', _) => (Token::Dot, 1),
-            (b'$', _) => return Err(XPathError::at(at, "variables are not defined here")),
+            (b'$', _) => return Err(XPathError::at(at, "variables are not supported")),
             _ => name(text, at, after_operand)?,
         };
         tokens.push((token, start));
@@ -143,7 +143,7 @@ fn name(text: &str, at: usize, after_operand: bool) -> Result<(Token, usize), XP
     if let Some(tail) = rest[len..].strip_prefix(':').filter(|tail| !tail.starts_with(':')) {
         let local = if tail.starts_with('*') { 1 } else { ncname_len(tail) };
         if local == 0 {
-            return Err(XPathError::at(at + len, "expected a name behind `:`"));
+            return Err(XPathError::at(at + len, "expected a name after `:`"));
         }
         end = len + 1 + local;
     }

@@ -142,7 +142,9 @@ pub(super) fn parse(text: &str) -> Result<Expr, XPathError> {
     let expr = parser.or_expr()?;
     match parser.tokens.get(parser.at) {
         None => Ok(expr),
-        Some((_, position)) => Err(XPathError::at(*position, "unexpected end of expression here")),
+        Some((_, position)) => {
+            Err(XPathError::at(*position, "unexpected text after the expression"))
+        }
     }
 }
 
@@ -431,7 +433,7 @@ impl Parser {
                     "text" => Test::Text,
                     "comment" => Test::Comment,
                     "processing-instruction" => Test::ProcessingInstruction,
-                    _ => return self.error(format!("`{name}` is no node type")),
+                    _ => return self.error(format!("`{name}` is not a valid node type")),
                 };
                 self.at += 2;
                 if test == Test::ProcessingInstruction
