@@ -8,7 +8,7 @@
 //! Source: `spec/cib.md` §5.2–§5.4, §6.
 #![expect(
     clippy::result_large_err,
-    reason = "an outcome is made once for a request, and is what the caller wants in either case"
+    reason = "each request creates one Outcome, which is returned on both success and failure"
 )]
 
 mod transaction;

@@ -115,12 +115,12 @@ impl Store {
         let (path, count) = (path.display(), read.mended);
         notes.push(match self.back_up().and_then(|()| self.save(&read.root)) {
             Ok(()) => format!(
-                "{path}: it held control characters, which XML cannot; wrote it again with octal \
-                 numbers (\\033) for these {count}"
+                "{path}: contained {count} control characters that are illegal in XML; replaced \
+                 them with octal escapes such as \\033"
             ),
             Err(error) => format!(
-                "{path}: it holds {count} control characters, which XML cannot, and other programs \
-                 will not read it whole; cannot write it again: {error}"
+                "{path}: cannot rewrite the file to escape {count} illegal control characters, so \
+                 other programs cannot read all of it: {error}"
             ),
         });
     }
@@ -267,7 +267,7 @@ impl Store {
         if !xml::parse(&reread).is_ok_and(|reread| digest::v1(&reread, escaping) == sum) {
             ignore_missing(self.disk.remove(&tmp))?;
             ignore_missing(self.disk.remove(&tmp_sum))?;
-            return Err(io::Error::other("the written document is not the one that was meant"));
+            return Err(io::Error::other("the file read back differs from what was written"));
         }
         self.disk.rename(&tmp, &path)?;
         self.disk.rename(&tmp_sum, &signature)?;

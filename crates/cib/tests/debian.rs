@@ -258,7 +258,7 @@ fn debian_says_the_same() {
     }
     println!(
         "{seen} documents, {valid} valid, {upgraded} upgraded, {old_format} patches of format 1 \
-         that their maker applies"
+         that Pacemaker can apply"
     );
     let count = wrong.len();
     wrong.truncate(8);

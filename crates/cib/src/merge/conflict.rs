@@ -69,29 +69,37 @@ impl fmt::Display for Conflict {
         match self {
             Conflict::Value { place, name, read, ours, theirs } => write!(
                 f,
-                "{place}: {name} is {} here and {} there (it was {})",
+                "{place}: {name} is {} in your edit but {} in the CIB (it was {})",
                 value(ours.as_ref()),
                 value(theirs.as_ref()),
                 value(read.as_ref())
             ),
             Conflict::Deleted { place, by: Deletion::Here, changed } => {
-                write!(f, "{place} is deleted here and was changed there: {}", changed.to_text())
+                write!(
+                    f,
+                    "{place} is deleted in your edit but was changed in the CIB: {}",
+                    changed.to_text()
+                )
             }
             Conflict::Deleted { place, by: Deletion::There, changed } => {
-                write!(f, "{place} is changed here and was deleted there: {}", changed.to_text())
+                write!(
+                    f,
+                    "{place} is changed in your edit but was deleted from the CIB: {}",
+                    changed.to_text()
+                )
             }
             Conflict::MadeTwice { place, ours, theirs } => write!(
                 f,
-                "{place} was made on both sides; here: {}; there: {}",
+                "{place} was created twice; in your edit: {}; in the CIB: {}",
                 ours.to_text(),
                 theirs.to_text()
             ),
             Conflict::Moved { place, ours, theirs } => {
-                write!(f, "{place} is in {ours} here and in {theirs} there")
+                write!(f, "{place} is in {ours} in your edit but in {theirs} in the CIB")
             }
             Conflict::Order { place, ours, theirs } => write!(
                 f,
-                "{place}: the order is `{}` here and `{}` there",
+                "{place}: the order is `{}` in your edit but `{}` in the CIB",
                 ours.join(" "),
                 theirs.join(" ")
             ),
@@ -99,12 +107,12 @@ impl fmt::Display for Conflict {
                 f,
                 "{place} refers to {missing}, which {}",
                 match deleted {
-                    Deletion::Here => "is deleted here",
-                    Deletion::There => "was deleted there",
+                    Deletion::Here => "is deleted in your edit",
+                    Deletion::There => "was deleted from the CIB",
                 }
             ),
             Conflict::Invalid(problem) => {
-                write!(f, "both changes together are not valid: {problem}")
+                write!(f, "the combined changes are not valid: {problem}")
             }
         }
     }

@@ -124,7 +124,7 @@ fn what_both_changed_is_told_with_both_versions() {
         (
             with(&[("'a' value='1'", "'a' value='2'")]),
             with(&[("'a' value='1'", "'a' value='3'")]),
-            "cluster_property_set cib-bootstrap-options: a is `2` here and `3` there (it was `1`)",
+            "cluster_property_set cib-bootstrap-options: a is `2` in your edit but `3` in the CIB (it was `1`)",
         ),
         (
             with(&[("name='x' value='1'", "name='x' value='2'")]),
@@ -132,30 +132,30 @@ fn what_both_changed_is_told_with_both_versions() {
                 "<nvpair id='p-i-x' name='x' value='1'/>",
                 "<nvpair id='p-i-y' name='y' value='1'/>",
             )]),
-            "primitive p: x is `2` here and not set there (it was `1`)",
+            "primitive p: x is `2` in your edit but not set in the CIB (it was `1`)",
         ),
         (
             with(&[("score='5'", "score='6'")]),
             with(&[("score='5'", "score='7'")]),
-            "rsc_location l: score is `6` here and `7` there (it was `5`)",
+            "rsc_location l: score is `6` in your edit but `7` in the CIB (it was `5`)",
         ),
         (
             with(&[(P, "")]),
             with(&[("score='5'", "score='7'")]),
-            "rsc_location l is deleted here and was changed there: \
+            "rsc_location l is deleted in your edit but was changed in the CIB: \
              <rsc_location id=\"l\" rsc=\"p\" node=\"n1\" score=\"7\"/>",
         ),
         (
             with(&[("score='5'", "score='7'")]),
             with(&[(P, "")]),
-            "rsc_location l is changed here and was deleted there: \
+            "rsc_location l is changed in your edit but was deleted from the CIB: \
              <rsc_location id=\"l\" rsc=\"p\" node=\"n1\" score=\"7\"/>",
         ),
         (
             with(&[("<resources>", &dummy)]),
             with(&[("<resources>", &stateful)]),
-            "primitive new was made on both sides; here: <primitive id=\"new\" class=\"ocf\" \
-             provider=\"pacemaker\" type=\"Dummy\"/>; there: <primitive id=\"new\" class=\"ocf\" \
+            "primitive new was created twice; in your edit: <primitive id=\"new\" class=\"ocf\" \
+             provider=\"pacemaker\" type=\"Dummy\"/>; in the CIB: <primitive id=\"new\" class=\"ocf\" \
              provider=\"pacemaker\" type=\"Stateful\"/>",
         ),
         (
@@ -164,7 +164,7 @@ fn what_both_changed_is_told_with_both_versions() {
                 "<constraints><rsc_location id='m' rsc='q' node='n1' score='1'/>",
             )]),
             with(&[(GROUP, "<primitive id='r' class='ocf' provider='pacemaker' type='Dummy'/>")]),
-            "rsc_location m refers to q, which was deleted there",
+            "rsc_location m refers to q, which was deleted from the CIB",
         ),
     ] {
         assert_eq!(told(&read, &ours, &theirs), message);
@@ -172,8 +172,8 @@ fn what_both_changed_is_told_with_both_versions() {
     assert!(merge(&read, &with(&[(GROUP, SWAPPED)]), &with(&[(GROUP, SWAPPED)])).is_ok());
     assert_eq!(
         told(&three("abc"), &three("cba"), &three("bac")),
-        "group g: the order is `primitive c primitive b primitive a` here and \
-         `primitive b primitive a primitive c` there"
+        "group g: the order is `primitive c primitive b primitive a` in your edit but \
+         `primitive b primitive a primitive c` in the CIB"
     );
 }
 

@@ -18,7 +18,7 @@ pub(super) fn check(element: &Element, parent: Option<&Element>, version: Versio
         "date_expression" => date_expression(element, version, fail),
         "primitive" | "template" => agent(element, version, fail),
         "operations" if element.has("id-ref") && !element.is_leaf() => {
-            fail("with `id-ref` it may hold nothing".into());
+            fail("with `id-ref` it must be empty".into());
         }
         "cib" => {
             let mut names = element.children().map(Element::name);
@@ -27,7 +27,7 @@ pub(super) fn check(element: &Element, parent: Option<&Element>, version: Versio
             }
         }
         "op" if element.has("start-delay") && element.has("interval-origin") => {
-            fail("`start-delay` and `interval-origin` exclude each other".into());
+            fail("`start-delay` and `interval-origin` are mutually exclusive".into());
         }
         "clone" | "master" => {
             let members = element
@@ -93,7 +93,7 @@ pub(super) fn check(element: &Element, parent: Option<&Element>, version: Versio
         "acl_user" => {
             let roles = element.children_named("role_ref").count();
             if roles > 0 && roles < element.children().count() {
-                fail("may hold either `role_ref` or permissions, not both".into());
+                fail("may contain either `role_ref` or permissions, not both".into());
             }
         }
         "alert" if version < 210 => {
@@ -134,7 +134,7 @@ fn pair_or_sets(element: &Element, names: &[&str], details: &[&str], fail: Fail<
     let given: Vec<&str> =
         names.iter().chain(details).copied().filter(|name| element.has(name)).collect();
     if !given.is_empty() {
-        fail(format!("`{}` and `resource_set` exclude each other", given.join("`, `")));
+        fail(format!("`{}` and `resource_set` are mutually exclusive", given.join("`, `")));
     }
 }
 
@@ -153,7 +153,7 @@ fn nvset(element: &Element, parent: Option<&Element>, version: Version, fail: Fa
         if refused.names.contains(&name) {
             let since = if version < 400 { "3.0" } else { "4.0" };
             fail(format!(
-                "`{name}` (nvpair `{}`) is not known any more since pacemaker-{since}",
+                "`{name}` (nvpair `{}`) was removed in pacemaker-{since}",
                 pair.id().unwrap_or("")
             ));
         }
@@ -344,16 +344,16 @@ fn location(element: &Element, version: Version, fail: Fail<'_>) {
         fail("needs exactly one of `rsc`, `rsc-pattern` and `resource_set`s".into());
     }
     if has_sets && element.has("role") {
-        fail("`role` belongs into the `resource_set`s".into());
+        fail("`role` must be set on the `resource_set`s".into());
     }
     let rules = element.children_named("rule").count();
     let plain = element.has("score") || element.has("node");
     if rules > 0 && plain {
-        fail("`rule` and `score` with `node` exclude each other".into());
+        fail("`rule` and `score` with `node` are mutually exclusive".into());
     } else if rules == 0 {
         need(element, &["score", "node"], fail);
     } else if version >= 400 && rules > 1 {
-        fail(format!("may hold one `rule`, has {rules}"));
+        fail(format!("may contain only one `rule`, has {rules}"));
     }
 }
 

@@ -197,7 +197,7 @@ pub fn validate(cib: &Element) -> Result<(), Vec<Problem>> {
         let what = if name.is_empty() {
             "attribute `validate-with` is missing; the newest schema is pacemaker-4.0".to_owned()
         } else {
-            format!("unknown schema `{name}`; known are pacemaker-1.0 to pacemaker-4.0 and none")
+            format!("unknown schema `{name}`; expected pacemaker-1.0 to pacemaker-4.0, or none")
         };
         return Err(vec![problem(cib, what)]);
     };
@@ -280,9 +280,12 @@ impl<'a> Check<'a> {
                     .map(|attr| attr.name)
                     .collect();
                 let what = if allowed.is_empty() {
-                    format!("attribute `{name}` is not allowed; there are none")
+                    format!("attribute `{name}` is not allowed; this element takes no attributes")
                 } else {
-                    format!("attribute `{name}` is not allowed; allowed are {}", allowed.join(", "))
+                    format!(
+                        "attribute `{name}` is not allowed; expected one of {}",
+                        allowed.join(", ")
+                    )
                 };
                 self.fail(element, what);
                 continue;
@@ -328,14 +331,18 @@ impl<'a> Check<'a> {
                         .map(|child| child.name)
                         .collect();
                     let what = if names.is_empty() {
-                        format!("may not hold `{}`, nor anything else", child.name())
+                        format!("must be empty, but contains `{}`", child.name())
                     } else {
-                        format!("may not hold `{}`; allowed are {}", child.name(), names.join(", "))
+                        format!(
+                            "must not contain `{}`; expected one of {}",
+                            child.name(),
+                            names.join(", ")
+                        )
                     };
                     self.fail(element, what);
                 }
                 Node::Text(text) if !text.trim().is_empty() => {
-                    self.fail(element, "may not hold text".to_owned());
+                    self.fail(element, "must not contain text".to_owned());
                 }
                 _ => {}
             }
@@ -351,7 +358,7 @@ impl<'a> Check<'a> {
                     self.fail(element, format!("needs exactly one `{name}`, has {count}"));
                 }
                 Occurs::Maybe if count > 1 => {
-                    self.fail(element, format!("may hold one `{name}`, has {count}"));
+                    self.fail(element, format!("may contain only one `{name}`, has {count}"));
                 }
                 Occurs::Many if count == 0 => {
                     self.fail(element, format!("needs at least one `{name}`"));
@@ -367,7 +374,7 @@ impl<'a> Check<'a> {
             if !self.ids.contains_key(value) {
                 self.fail(
                     element,
-                    format!("attribute `{attr}` names `{value}`, which no element is called"),
+                    format!("attribute `{attr}` refers to `{value}`, but no element has that id"),
                 );
             }
         }

@@ -38,7 +38,7 @@ fn what_is_wrong_is_named() {
     for (resources_text, expected) in [
         (
             "<primitive id='ip' class='ocf' provider='p' type='t' colour='red'/>",
-            "line 3, column 1: element primitive (id `ip`): attribute `colour` is not allowed; allowed are \
+            "line 3, column 1: element primitive (id `ip`): attribute `colour` is not allowed; expected one of \
              class, description, id, provider, template, type",
         ),
         (
@@ -61,13 +61,13 @@ fn what_is_wrong_is_named() {
         ),
         (
             "<bogus/>",
-            "line 2, column 37: element resources: may not hold `bogus`; allowed are bundle, clone, group, \
+            "line 2, column 37: element resources: must not contain `bogus`; expected one of bundle, clone, group, \
              master, primitive, template",
         ),
         (
             "<primitive id='a' template='t'/>",
-            "line 3, column 1: element primitive (id `a`): attribute `template` names `t`, which no element \
-             is called",
+            "line 3, column 1: element primitive (id `a`): attribute `template` refers to `t`, but no element \
+             has that id",
         ),
     ] {
         assert_eq!(first(resources(resources_text)), expected);

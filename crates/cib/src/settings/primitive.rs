@@ -219,8 +219,8 @@ pub static CLONE: &[Setting] = &[
         "clone-max",
         Kind::NonnegativeInteger,
         None,
-        "How many instances there may be",
-        "How many instances of the resource there may be in the cluster. The default is the \
+        "Maximum number of instances",
+        "Maximum number of instances of the resource in the cluster. The default is the \
          number of nodes.",
     ),
     setting(
@@ -234,21 +234,21 @@ pub static CLONE: &[Setting] = &[
         "clone-min",
         Kind::NonnegativeInteger,
         None,
-        "How many instances must run before what is ordered after the clone may start",
+        "How many instances must run before resources ordered after the clone may start",
         SAME,
     ),
     setting(
         "globally-unique",
         Kind::Boolean,
         Some("false"),
-        "Whether each instance does something of its own",
+        "Whether each instance performs a distinct function",
         SAME,
     ),
     setting(
         "notify",
         Kind::Boolean,
         Some("false"),
-        "Whether instances are told before and after others start or stop",
+        "Whether instances are notified before and after others start or stop",
         SAME,
     ),
     setting(
@@ -262,7 +262,7 @@ pub static CLONE: &[Setting] = &[
         "interleave",
         Kind::Boolean,
         Some("false"),
-        "Whether what is ordered after the clone waits for the instance on its node only",
+        "Whether ordering between clones applies only to instances on the same node",
         SAME,
     ),
     setting("promotable", Kind::Boolean, Some("false"), "Whether instances can be promoted", SAME),
@@ -284,7 +284,7 @@ pub static CLONE: &[Setting] = &[
 
 /// Attributes of an operation.
 pub static OPERATION: &[Setting] = &[
-    setting("name", Kind::String, None, "What to do", SAME),
+    setting("name", Kind::String, None, "The action to perform", SAME),
     setting(
         "interval",
         Kind::Duration,
@@ -315,7 +315,7 @@ pub static OPERATION: &[Setting] = &[
         "role",
         Kind::Select(&["Stopped", "Started", "Unpromoted", "Promoted"]),
         None,
-        "In which role of the resource a recurring action runs",
+        "The resource role in which a recurring action runs",
         SAME,
     ),
     setting("enabled", Kind::Boolean, Some("true"), "Whether a recurring action runs", SAME),
@@ -323,7 +323,7 @@ pub static OPERATION: &[Setting] = &[
         "record-pending",
         Kind::Boolean,
         Some("true"),
-        "Whether the action is recorded before it is done",
+        "Whether the action is recorded as pending while it runs",
         SAME,
     ),
     setting(

@@ -147,7 +147,7 @@ impl Reader {
         let idle = told.difference(&asked).map(|name| format!("{self:?} does not read {name}"));
         let strange = asked
             .difference(&told)
-            .map(|name| format!("{self:?} reads {name}: the table of options does not say so"));
+            .map(|name| format!("{self:?} reads {name}, but is not listed as its reader"));
         idle.chain(strange).collect()
     }
 }

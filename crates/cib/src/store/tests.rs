@@ -88,7 +88,7 @@ fn characters_that_xml_cannot_hold_are_mended_once() {
         ("caf\u{e9} \x1b[31mred\u{ffff}", "caf\u{e9} \\033[31mred\\357\\277\\277"),
         ("&#27;", "\\033"),
     ] {
-        let dir = Dir::new("mended");
+        let dir = Dir::new("escaped");
         written_raw(&dir, raw);
         let store = Store::new(&dir.0, None);
         let loaded = store.load().unwrap();
