@@ -531,7 +531,7 @@ mod tests {
     }
 
     #[test]
-    fn the_ways_to_type_an_option() {
+    fn all_option_forms_parse() {
         for (words, want) in [
             (vec!["-L1", "--node", "a", "x"], Ok("list one node=a|x")),
             (vec!["-La"], Err("crm_test: Unknown option -a")),
@@ -555,7 +555,7 @@ mod tests {
     }
 
     #[test]
-    fn no_words_make_it_panic() {
+    fn random_arguments_never_panic() {
         let pieces = [
             "-",
             "--",

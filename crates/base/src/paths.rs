@@ -20,13 +20,13 @@ const ROOT_MAX: usize = 80;
 
 /// A standard path that is resolved under `QUORATE_ROOT`, if set.
 pub struct Place {
-    usual: &'static str,
+    standard: &'static str,
     here: OnceLock<String>,
 }
 
 impl Place {
-    const fn new(usual: &'static str) -> Place {
-        Place { usual, here: OnceLock::new() }
+    const fn new(standard: &'static str) -> Place {
+        Place { standard, here: OnceLock::new() }
     }
 
     /// Its path on this host.
@@ -39,9 +39,9 @@ impl Deref for Place {
     type Target = str;
 
     fn deref(&self) -> &str {
-        match moved_root() {
-            None => self.usual,
-            Some(root) => self.here.get_or_init(|| under(root, self.usual)),
+        match relocated_root() {
+            None => self.standard,
+            Some(root) => self.here.get_or_init(|| under(root, self.standard)),
         }
     }
 }
@@ -70,7 +70,7 @@ impl fmt::Debug for Place {
     }
 }
 
-macro_rules! places {
+macro_rules! host_paths {
     ($($(#[$doc:meta])* $name:ident = $path:literal;)*) => {
         $($(#[$doc])* pub static $name: Place = Place::new($path);)*
         /// The whole table.
@@ -78,7 +78,7 @@ macro_rules! places {
     };
 }
 
-places! {
+host_paths! {
     /// The host name. Read only if the root is relocated.
     HOST_NAME = "/etc/hostname";
     /// Names and addresses of hosts.
@@ -171,7 +171,7 @@ places! {
 }
 
 /// The value of `QUORATE_ROOT`, without trailing slashes.
-fn moved_root() -> Option<&'static str> {
+fn relocated_root() -> Option<&'static str> {
     static ROOT: OnceLock<Option<String>> = OnceLock::new();
     let read = || {
         let root = std::env::var_os(VARIABLE)?.to_string_lossy().trim_end_matches('/').to_owned();
@@ -182,21 +182,21 @@ fn moved_root() -> Option<&'static str> {
 
 /// Whether `QUORATE_ROOT` relocates this host's files.
 pub fn is_moved() -> bool {
-    moved_root().is_some()
+    relocated_root().is_some()
 }
 
 /// The host's root directory: `/` unless relocated.
 pub fn root() -> &'static Path {
-    Path::new(moved_root().unwrap_or("/"))
+    Path::new(relocated_root().unwrap_or("/"))
 }
 
 /// Resolves a configured path, such as `logfile` in `corosync.conf`, under the host's root. Device
 /// paths are not relocated.
 pub fn named(path: &str) -> PathBuf {
-    moved_root().map_or_else(|| path.into(), |root| named_under(root, path))
+    relocated_root().map_or_else(|| path.into(), |root| resolve_under(root, path))
 }
 
-fn named_under(root: &str, path: &str) -> PathBuf {
+fn resolve_under(root: &str, path: &str) -> PathBuf {
     let is_device = path.starts_with("/dev/") || path.starts_with("/proc/");
     let is_below = path.strip_prefix(root).is_some_and(|rest| rest.starts_with('/'));
     if !path.starts_with('/') || is_device || is_below {
@@ -258,10 +258,10 @@ fn first_name(hosts: &str, address: IpAddr) -> Option<String> {
 /// # Errors
 /// Returns a message for the user if the value is invalid.
 pub fn check() -> Result<(), String> {
-    std::env::var_os(VARIABLE).map_or(Ok(()), |root| judge(&root))
+    std::env::var_os(VARIABLE).map_or(Ok(()), |root| validate_root(&root))
 }
 
-fn judge(root: &OsStr) -> Result<(), String> {
+fn validate_root(root: &OsStr) -> Result<(), String> {
     let shown = root.to_string_lossy();
     let what = match root.to_str() {
         None => "is not valid UTF-8".to_owned(),
@@ -284,7 +284,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_installed_host_has_everything_at_its_usual_place() {
+    fn default_paths_are_standard() {
         assert_eq!(&*COROSYNC_CONF, "/etc/corosync/corosync.conf");
         assert_eq!(CIB.path(), Path::new("/var/lib/pacemaker/cib"));
         assert_eq!(format!("{DETAIL_LOG}"), "/var/log/pacemaker/pacemaker.log");
@@ -296,13 +296,13 @@ mod tests {
 
     #[test]
     fn the_table_has_each_absolute_path_once() {
-        let paths: BTreeSet<&str> = ALL.iter().map(|place| place.usual).collect();
+        let paths: BTreeSet<&str> = ALL.iter().map(|place| place.standard).collect();
         assert_eq!(paths.len(), ALL.len());
         assert!(paths.iter().all(|path| path.starts_with('/') && !path.ends_with('/')));
     }
 
     #[test]
-    fn paths_in_a_node_s_files_lie_below_its_root() {
+    fn configured_paths_resolve_under_the_root() {
         for (path, there) in [
             ("/var/log/x", "/n1/var/log/x"),
             ("/n1/var/log/x", "/n1/var/log/x"),
@@ -311,12 +311,12 @@ mod tests {
             ("x/y", "x/y"),
             ("", ""),
         ] {
-            assert_eq!(named_under("/n1", path), Path::new(there), "{path}");
+            assert_eq!(resolve_under("/n1", path), Path::new(there), "{path}");
         }
     }
 
     #[test]
-    fn a_host_s_own_list_gives_addresses() {
+    fn hosts_file_resolves_names() {
         let text = "127.0.0.1 localhost\n127.0.0.2\tn2 n2.x # n3\n\nbad n2\n127.0.1.2 n2\n";
         let found =
             |name: &str| listed(text, name).iter().map(IpAddr::to_string).collect::<Vec<_>>();
@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn a_root_that_cannot_be_used_is_named() {
+    fn invalid_root_is_reported() {
         let long = format!("/{}", "x".repeat(ROOT_MAX));
         for (root, reason) in [
             (OsStr::new("/"), None),
@@ -337,9 +337,9 @@ mod tests {
             (OsStr::new(&long), Some("has 81 bytes")),
             (OsStr::from_bytes(b"/\xff"), Some("is not valid UTF-8")),
         ] {
-            let said = judge(root).err();
-            assert_eq!(said.is_some(), reason.is_some(), "{root:?}");
-            assert!(said.unwrap_or_default().contains(reason.unwrap_or("")), "{root:?}");
+            let message = validate_root(root).err();
+            assert_eq!(message.is_some(), reason.is_some(), "{root:?}");
+            assert!(message.unwrap_or_default().contains(reason.unwrap_or("")), "{root:?}");
         }
     }
 }

@@ -12,7 +12,7 @@ use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 use crate::paths;
 
 /// Killed first: without the ring, no other process can send a last message to the cluster.
-const ENGINE: &[u8] = b"corosync\n";
+const COROSYNC: &[u8] = b"corosync\n";
 
 /// The process ids of the host with this root directory, corosync first.
 pub fn of(root: &Path) -> Vec<u32> {
@@ -22,16 +22,16 @@ pub fn of(root: &Path) -> Vec<u32> {
         .flatten()
         .flatten()
         .filter_map(|entry| entry.file_name().to_str()?.parse().ok())
-        .filter(|pid| has(*pid, &own))
+        .filter(|pid| has_variable(*pid, &own))
         .collect();
     found.sort_by_key(|pid| {
-        (fs::read(format!("/proc/{pid}/comm")).ok().as_deref() != Some(ENGINE), *pid)
+        (fs::read(format!("/proc/{pid}/comm")).ok().as_deref() != Some(COROSYNC), *pid)
     });
     found
 }
 
 /// Whether a process has this `NAME=VALUE` in its environment. False if it has exited.
-fn has(pid: u32, variable: &[u8]) -> bool {
+fn has_variable(pid: u32, variable: &[u8]) -> bool {
     let environment = fs::read(format!("/proc/{pid}/environ")).unwrap_or_default();
     environment.split(|byte| *byte == 0).any(|entry| entry == variable)
 }
@@ -53,13 +53,13 @@ pub fn kill(root: &Path) {
 }
 
 fn kill_one(pid: u32, root: &Path) -> bool {
-    let Some(process) = handle(pid) else { return false };
+    let Some(process) = open_pidfd(pid) else { return false };
     // The pid may have been reused before the pidfd was opened.
     let own = [paths::VARIABLE.as_bytes(), b"=", root.as_os_str().as_bytes()].concat();
-    has(pid, &own) && pidfd_send_signal(&process, Signal::KILL).is_ok()
+    has_variable(pid, &own) && pidfd_send_signal(&process, Signal::KILL).is_ok()
 }
 
-fn handle(pid: u32) -> Option<OwnedFd> {
+fn open_pidfd(pid: u32) -> Option<OwnedFd> {
     pidfd_open(Pid::from_raw(i32::try_from(pid).ok()?)?, PidfdFlags::empty()).ok()
 }
 
@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_host_s_processes_are_found_and_killed_and_no_others() {
+    fn only_processes_of_the_host_are_killed() {
         let start = |root: &str| {
             let mut shell = Command::new("/bin/sh");
             // The child of the shell belongs to the host, too.

@@ -17,17 +17,17 @@ fn push_octal(out: &mut String, bytes: &[u8]) {
     }
 }
 
-/// Applies `escape` to each character for which `is_odd` is true.
+/// Applies `escape` to each character for which `needs_escape` is true.
 fn escaped(
     text: &str,
-    is_odd: impl Fn(char) -> bool,
+    needs_escape: impl Fn(char) -> bool,
     escape: impl Fn(&mut String, char),
 ) -> Cow<'_, str> {
-    let Some(first) = text.find(&is_odd) else { return Cow::Borrowed(text) };
+    let Some(first) = text.find(&needs_escape) else { return Cow::Borrowed(text) };
     let mut out = String::with_capacity(text.len() + 16);
     out.push_str(&text[..first]);
     for c in text[first..].chars() {
-        if is_odd(c) { escape(&mut out, c) } else { out.push(c) }
+        if needs_escape(c) { escape(&mut out, c) } else { out.push(c) }
     }
     Cow::Owned(out)
 }
@@ -43,7 +43,7 @@ pub const fn fits_xml(c: char) -> bool {
 
 /// A fast check, run on every document, for characters that are illegal in XML. It tests single
 /// bytes, so false positives are possible.
-fn is_suspect(text: &str) -> bool {
+fn may_need_escaping(text: &str) -> bool {
     // Fixed-size chunks with no early exit let the compiler vectorize the loop.
     text.as_bytes().chunks(256).any(|piece| {
         piece.iter().fold(false, |found, byte| {
@@ -55,7 +55,7 @@ fn is_suspect(text: &str) -> bool {
 
 /// Escapes characters that are illegal in XML. Tabs and newlines are legal and are kept.
 pub fn for_xml(text: &str) -> Cow<'_, str> {
-    if !is_suspect(text) {
+    if !may_need_escaping(text) {
         return Cow::Borrowed(text);
     }
     escaped(text, |c| !fits_xml(c), push_octal_char)
@@ -63,7 +63,7 @@ pub fn for_xml(text: &str) -> Cow<'_, str> {
 
 /// How many characters of a text [`for_xml`] replaces.
 pub fn count_beyond_xml(text: &str) -> usize {
-    if is_suspect(text) { text.chars().filter(|c| !fits_xml(*c)).count() } else { 0 }
+    if may_need_escaping(text) { text.chars().filter(|c| !fits_xml(*c)).count() } else { 0 }
 }
 
 /// Converts bytes to text, replacing invalid UTF-8 with octal escapes.
@@ -122,7 +122,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_xml_cannot_hold_is_written_in_octal() {
+    fn illegal_xml_characters_become_octal() {
         for (text, want) in [
             ("plain", "plain"),
             ("\x1b[31mred", "\\033[31mred"),
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn every_character_fits_afterwards() {
+    fn escaped_output_is_always_legal() {
         for c in '\0'..=char::MAX {
             let text = format!("{c}{c}");
             assert_eq!(for_xml(&text) == text, fits_xml(c), "{c:?}");
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_no_text_are_kept_as_numbers() {
+    fn invalid_utf8_becomes_octal() {
         for (bytes, want) in [
             (&b"caf\xc3\xa9"[..], "caf\u{e9}"),
             (b"caf\xe9!", "caf\\351!"),
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_shown_does_not_drive_a_terminal() {
+    fn terminal_controls_are_escaped() {
         for (text, value, lines) in [
             ("plain caf\u{e9}", "plain caf\u{e9}", "plain caf\u{e9}"),
             ("\x1b]0;x\x07", "\\033]0;x\\007", "\\033]0;x\\007"),

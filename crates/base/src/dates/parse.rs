@@ -57,11 +57,11 @@ fn compact(text: &str) -> Option<(u32, u32, u32)> {
 
 /// Parses the date at the start of `text` into days since 1970.
 fn date_days(text: &str) -> Result<i64, DateError> {
-    let wrong = |why: String| {
+    let invalid = |why: String| {
         DateError(format!("'{text}' is not a valid ISO 8601 date/time specification{why}"))
     };
     let because =
-        |value: u32, what: &str| wrong(format!(" because '{value}' is not a valid {what}"));
+        |value: u32, what: &str| invalid(format!(" because '{value}' is not a valid {what}"));
     let year_of = |year: u32| match i32::try_from(year) {
         Ok(year) if year > 0 => Ok(i64::from(year)),
         _ => Err(because(year, "year")),
@@ -76,8 +76,8 @@ fn date_days(text: &str) -> Result<i64, DateError> {
         }
         return Ok(days_from_civil(y, i64::from(month), i64::from(day)));
     }
-    let Some((year, rest)) = number(text, 11) else { return Err(wrong(String::new())) };
-    let Some(rest) = rest.strip_prefix('-') else { return Err(wrong(String::new())) };
+    let Some((year, rest)) = number(text, 11) else { return Err(invalid(String::new())) };
+    let Some(rest) = rest.strip_prefix('-') else { return Err(invalid(String::new())) };
     if let Some((day, _)) = number(rest, 11) {
         let y = year_of(year)?;
         let last = 365 + i64::from(is_leap(y));
@@ -90,7 +90,7 @@ fn date_days(text: &str) -> Result<i64, DateError> {
     let Some((week, Some((day, _)))) =
         week.map(|(week, rest)| (week, rest.strip_prefix('-').and_then(|rest| number(rest, 11))))
     else {
-        return Err(wrong(String::new()));
+        return Err(invalid(String::new()));
     };
     let y = year_of(year)?;
     let last = (first_monday(y + 1) - first_monday(y)) / 7;
@@ -105,7 +105,7 @@ fn date_days(text: &str) -> Result<i64, DateError> {
 
 /// Parses the time of day or UTC offset at the start of `text` into seconds.
 fn clock_seconds(text: &str) -> Result<i64, DateError> {
-    let wrong =
+    let invalid =
         |why: String| DateError(format!("{text} is not a valid ISO 8601 time specification{why}"));
     let colons = digits(text, 11).is_some_and(|(_, rest)| rest.starts_with(':'));
     let mut fields = [0; 3];
@@ -118,12 +118,13 @@ fn clock_seconds(text: &str) -> Result<i64, DateError> {
         };
         match next {
             Some((value, after)) => (*field, rest) = (value, after),
-            None if index == 0 => return Err(wrong(String::new())),
+            None if index == 0 => return Err(invalid(String::new())),
             None => break,
         }
     }
     let [hour, minute, second] = fields;
-    let because = |value: u32, what: &str| wrong(format!(" because {value} is not a valid {what}"));
+    let because =
+        |value: u32, what: &str| invalid(format!(" because {value} is not a valid {what}"));
     // 24:00:00 is valid: it means the end of the day.
     if hour > 24 || (hour == 24 && (minute, second) != (0, 0)) {
         return Err(because(hour, "hour"));
@@ -284,7 +285,7 @@ impl Period {
         if text.is_empty() {
             return Err(DateError("No ISO 8601 time period given".to_owned()));
         }
-        let wrong = |at: &str, why: &str| {
+        let invalid = |at: &str, why: &str| {
             Err(DateError(format!("'{at}' is not a valid ISO 8601 time period because {why}")))
         };
         let range = "(must be between 0001-01-01T00:00:00 and 9999-12-31T23:59:59)";
@@ -299,7 +300,7 @@ impl Period {
         if let Some((_, second)) = text.split_once('/') {
             if second.starts_with('P') {
                 if length.is_some() {
-                    return wrong(text, "it has two durations");
+                    return invalid(text, "it has two durations");
                 }
                 length = Some(Duration::read(second)?);
             } else {
@@ -310,19 +311,19 @@ impl Period {
             let current = DateTime { epoch: now, offset: local_offset };
             (start, end) = (Some(current), Some(length.after(current)));
         } else {
-            return wrong(text, "it has no duration or ending time");
+            return invalid(text, "it has no duration or ending time");
         }
         let (start, end) = match (start, end, length) {
             (Some(start), Some(end), _) => (start, end),
             (Some(start), None, Some(length)) => (start, length.after(start)),
             (None, Some(end), Some(length)) => (length.before(end), end),
-            _ => return wrong(text, "it has no duration or ending time"),
+            _ => return invalid(text, "it has no duration or ending time"),
         };
         if !start.is_in_range() {
-            return wrong(at, &format!("the start is invalid {range}"));
+            return invalid(at, &format!("the start is invalid {range}"));
         }
         if !end.is_in_range() {
-            return wrong(at, &format!("the end is invalid {range}"));
+            return invalid(at, &format!("the end is invalid {range}"));
         }
         Ok(Period { start, end })
     }
@@ -333,7 +334,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reasons_are_upstreams() {
+    fn errors_match_upstream() {
         for (text, reason) in [
             ("2019-13-01", "because '13' is not a valid month"),
             ("2019-W53-1", "because '53' is not a valid week of the year (max 52)"),
@@ -372,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn any_text_is_survived() {
+    fn random_input_never_panics() {
         let alphabet = ['0', '1', '9', '-', '+', ':', 'T', 'W', 'P', 'Z', '/', ' ', 'M', 'é'];
         let mut state = 0x9e37_79b9_u64;
         for _ in 0..20_000 {
