@@ -116,38 +116,38 @@ const KNOWN: &[&str] = &[
     "internal_operation_key",
 ];
 
-/// Log2 of the size of [`PLACES`], large enough to make collisions rare.
-const PLACES_BITS: u32 = 10;
+/// Log2 of the size of [`SLOTS`], large enough to make collisions rare.
+const SLOT_BITS: u32 = 10;
 
 /// A multiplicative hash of a name's length and three of its characters. Names over 255 bytes hash
 /// to an arbitrary slot, which is harmless because the caller compares the name.
-const fn place_of(name: &[u8], factor: u32) -> usize {
+const fn slot_of(name: &[u8], factor: u32) -> usize {
     let Some(last) = name.len().checked_sub(1) else { return 0 };
     let traits = u32::from_le_bytes([name.len() as u8, name[0], name[name.len() / 3], name[last]]);
-    (traits.wrapping_mul(factor) >> (u32::BITS - PLACES_BITS)) as usize
+    (traits.wrapping_mul(factor) >> (u32::BITS - SLOT_BITS)) as usize
 }
 
 /// A perfect hash: the first factor that gives each known name its own slot, and the resulting
 /// table of name codes. Empty slots are 0.
-const PLACED: (u32, [u8; 1 << PLACES_BITS]) = {
+const PERFECT_HASH: (u32, [u8; 1 << SLOT_BITS]) = {
     let mut factor = 0x9e37_79b1;
     'factors: loop {
-        let mut codes = [0; 1 << PLACES_BITS];
+        let mut codes = [0; 1 << SLOT_BITS];
         let mut at = 0;
         while at < KNOWN.len() {
-            let place = place_of(KNOWN[at].as_bytes(), factor);
-            if codes[place] != 0 {
+            let slot = slot_of(KNOWN[at].as_bytes(), factor);
+            if codes[slot] != 0 {
                 factor = factor.wrapping_add(0x6a09_e666);
                 continue 'factors;
             }
             at += 1;
-            codes[place] = at as u8;
+            codes[slot] = at as u8;
         }
         break (factor, codes);
     }
 };
-const FACTOR: u32 = PLACED.0;
-static PLACES: [u8; 1 << PLACES_BITS] = PLACED.1;
+const FACTOR: u32 = PERFECT_HASH.0;
+static SLOTS: [u8; 1 << SLOT_BITS] = PERFECT_HASH.1;
 
 /// For each name code, the usual text in a tag (` name="`) and its length.
 static IN_TAG: [([u8; IN_TAG_MAX], u8); KNOWN.len() + 1] = {
@@ -157,13 +157,13 @@ static IN_TAG: [([u8; IN_TAG_MAX], u8); KNOWN.len() + 1] = {
         let name = KNOWN[at].as_bytes();
         let (text, length) = &mut all[at + 1];
         text[0] = b' ';
-        let mut place = 0;
-        while place < name.len() {
-            text[place + 1] = name[place];
-            place += 1;
+        let mut slot = 0;
+        while slot < name.len() {
+            text[slot + 1] = name[slot];
+            slot += 1;
         }
-        text[place + 1] = b'=';
-        text[place + 2] = b'"';
+        text[slot + 1] = b'=';
+        text[slot + 2] = b'"';
         *length = name.len() as u8 + 3;
         at += 1;
     }
@@ -178,8 +178,8 @@ const LONG: u8 = 127;
 /// The code of a known name, or 0. Inlined so that it is evaluated at compile time for literals.
 #[inline(always)]
 pub(crate) fn code_of(name: &str) -> u8 {
-    let code = PLACES[place_of(name.as_bytes(), FACTOR)];
-    let known = usize::from(code).checked_sub(1).and_then(|place| KNOWN.get(place));
+    let code = SLOTS[slot_of(name.as_bytes(), FACTOR)];
+    let known = usize::from(code).checked_sub(1).and_then(|slot| KNOWN.get(slot));
     if known.is_some_and(|known| *known == name) { code } else { 0 }
 }
 
@@ -234,7 +234,7 @@ fn push_attr(packed: &mut String, code: u8, name: &str, value: &str) {
 
 /// Where one attribute is in the packed text.
 #[derive(Clone, Copy)]
-struct Spot {
+struct Span {
     from: usize,
     value: usize,
     end: usize,
@@ -253,12 +253,12 @@ impl Attrs {
     }
 
     #[inline]
-    fn find(&self, name: &str) -> Option<Spot> {
+    fn find(&self, name: &str) -> Option<Span> {
         self.find_coded(code_of(name), name)
     }
 
     #[inline(never)]
-    fn find_coded(&self, code: u8, name: &str) -> Option<Spot> {
+    fn find_coded(&self, code: u8, name: &str) -> Option<Span> {
         let bytes = self.packed.as_bytes();
         let mut at = 0;
         while let Some(found) = bytes.get(at) {
@@ -270,7 +270,7 @@ impl Attrs {
             {
                 at += 1 + usize::from(*length);
                 if *found == code {
-                    return Some(Spot { from, value: from + 2, end: at });
+                    return Some(Span { from, value: from + 2, end: at });
                 }
                 continue;
             }
@@ -283,7 +283,7 @@ impl Attrs {
             let (length, value) = read_length(&self.packed, at);
             at = value + length;
             if same {
-                return Some(Spot { from, value, end: at });
+                return Some(Span { from, value, end: at });
             }
         }
         None
@@ -291,8 +291,8 @@ impl Attrs {
 
     #[inline]
     pub(crate) fn get(&self, name: &str) -> Option<&str> {
-        let spot = self.find(name)?;
-        self.packed.get(spot.value..spot.end)
+        let span = self.find(name)?;
+        self.packed.get(span.value..span.end)
     }
 
     /// Updates an attribute in place or appends it. Name and value are sanitized for XML.
@@ -303,10 +303,10 @@ impl Attrs {
         let name = &*name;
         match self.find_coded(code, name) {
             None => self.push(name, value),
-            Some(spot) => {
+            Some(span) => {
                 let mut new = String::with_capacity(name.len() + value.len() + 8);
                 push_attr(&mut new, code, name, value);
-                self.packed.replace_range(spot.from..spot.end, &new);
+                self.packed.replace_range(span.from..span.end, &new);
             }
         }
     }
@@ -319,9 +319,9 @@ impl Attrs {
 
     /// Removes an attribute and returns its value.
     pub(crate) fn unset(&mut self, name: &str) -> Option<EcoString> {
-        let spot = self.find(name)?;
-        let value = self.packed.get(spot.value..spot.end).map(EcoString::from);
-        self.packed.replace_range(spot.from..spot.end, "");
+        let span = self.find(name)?;
+        let value = self.packed.get(span.value..span.end).map(EcoString::from);
+        self.packed.replace_range(span.from..span.end, "");
         self.count -= 1;
         value
     }
@@ -372,7 +372,7 @@ impl<'a> Iterator for Iter<'a> {
         let code = *self.packed.as_bytes().get(self.at)?;
         let mut at = self.at + 1;
         let name = match usize::from(code).checked_sub(1) {
-            Some(place) => *KNOWN.get(place)?,
+            Some(slot) => *KNOWN.get(slot)?,
             None => {
                 let (length, start) = read_length(self.packed, at);
                 at = start + length;
@@ -401,15 +401,15 @@ pub(crate) struct Packer {
     seen: [u64; 2],
     /// The latest known name in this tag. `next` maps each name to its most recent successor.
     last: u8,
-    next: Followers,
+    next: Successors,
 }
 
 /// See [`Packer::next`].
-struct Followers([u8; 128]);
+struct Successors([u8; 128]);
 
-impl Default for Followers {
-    fn default() -> Followers {
-        Followers([0; 128])
+impl Default for Successors {
+    fn default() -> Successors {
+        Successors([0; 128])
     }
 }
 
@@ -472,8 +472,8 @@ mod tests {
 
     #[test]
     fn known_names_have_codes_of_their_own() {
-        for (place, name) in KNOWN.iter().enumerate() {
-            assert_eq!(usize::from(code_of(name)), place + 1, "{name}");
+        for (slot, name) in KNOWN.iter().enumerate() {
+            assert_eq!(usize::from(code_of(name)), slot + 1, "{name}");
         }
         assert!(KNOWN.len() < usize::from(LONG));
         for name in ["", "x", "ids", "crm_feature_sey", "a name that is longer than any known one"]
@@ -498,10 +498,10 @@ mod tests {
         };
         for _ in 0..3000 {
             let (name, value) = (names[roll(names.len())], values[roll(values.len())]);
-            let place = plain.iter().position(|(other, _)| *other == name);
-            match (roll(8), place) {
+            let slot = plain.iter().position(|(other, _)| *other == name);
+            match (roll(8), slot) {
                 (0, _) => {
-                    let old = place.map(|place| plain.remove(place).1);
+                    let old = slot.map(|slot| plain.remove(slot).1);
                     assert_eq!(packed.unset(name).as_deref(), old);
                 }
                 (1, _) => {
@@ -512,9 +512,9 @@ mod tests {
                     packed.sort();
                     plain.sort();
                 }
-                (_, Some(place)) => {
+                (_, Some(slot)) => {
                     packed.set(name, value);
-                    plain[place].1 = value;
+                    plain[slot].1 = value;
                 }
                 (_, None) => {
                     packed.set(name, value);
@@ -532,7 +532,7 @@ mod tests {
     }
 
     #[test]
-    fn a_packer_refuses_what_it_has_seen_in_the_same_tag() {
+    fn packer_rejects_duplicate_attributes() {
         let mut packer = Packer::default();
         assert!(packer.push("id", "1") && packer.push("x", "2"));
         assert!(!packer.push("id", "3") && !packer.push("x", "4"));

@@ -30,34 +30,34 @@ pub struct Element {
     attrs: Attrs,
     children: Vec<Node>,
     /// Where the start tag was in the text it was parsed from.
-    place: Place,
+    location: Location,
 }
 
 /// 1-based line and column, or 0 if unknown. Ignored in comparisons.
 #[derive(Clone, Copy, Debug, Default)]
-struct Place {
+struct Location {
     line: u32,
     column: u32,
 }
 
-impl PartialEq for Place {
-    fn eq(&self, _: &Place) -> bool {
+impl PartialEq for Location {
+    fn eq(&self, _: &Location) -> bool {
         true
     }
 }
 
 /// Sanitizes a string, without copying in the common case that it is already valid.
-fn fit(text: EcoString, mend: impl Fn(&str) -> Cow<'_, str>) -> EcoString {
-    match mend(&text) {
+fn sanitize(text: EcoString, sanitizer: impl Fn(&str) -> Cow<'_, str>) -> EcoString {
+    match sanitizer(&text) {
         Cow::Borrowed(_) => text,
-        Cow::Owned(mended) => mended.into(),
+        Cow::Owned(sanitized) => sanitized.into(),
     }
 }
 
 impl Element {
     /// An element without attributes and children.
     pub fn new(name: impl Into<EcoString>) -> Element {
-        Element { name: fit(name.into(), name_for_xml), ..Element::default() }
+        Element { name: sanitize(name.into(), name_for_xml), ..Element::default() }
     }
 
     /// Adds or replaces an attribute, for building: `Element::new("node").with("id", "1")`.
@@ -81,21 +81,21 @@ impl Element {
 
     /// Changes the tag name.
     pub fn rename(&mut self, name: impl Into<EcoString>) {
-        self.name = fit(name.into(), name_for_xml);
+        self.name = sanitize(name.into(), name_for_xml);
     }
 
     /// Line of the start tag in the parsed text, if it came from one.
     pub fn line(&self) -> Option<u32> {
-        (self.place.line != 0).then_some(self.place.line)
+        (self.location.line != 0).then_some(self.location.line)
     }
 
     /// Column of the start tag in the parsed text (in bytes, from 1), if it came from one.
     pub fn column(&self) -> Option<u32> {
-        (self.place.line != 0).then_some(self.place.column)
+        (self.location.line != 0).then_some(self.location.column)
     }
 
-    pub(crate) fn set_place(&mut self, line: u32, column: u32) {
-        self.place = Place { line, column };
+    pub(crate) fn set_location(&mut self, line: u32, column: u32) {
+        self.location = Location { line, column };
     }
 
     // --- attributes -------------------------------------------------------------------------
@@ -259,7 +259,7 @@ impl Element {
 
     /// Appends text. Empty text is dropped.
     pub fn push_text(&mut self, text: impl Into<EcoString>) {
-        let text = fit(text.into(), base::text::for_xml);
+        let text = sanitize(text.into(), base::text::for_xml);
         if !text.is_empty() {
             self.children.push(Node::Text(text));
         }
@@ -267,7 +267,7 @@ impl Element {
 
     /// Appends a comment. `--` is illegal in comments, so a space is inserted between dashes.
     pub fn push_comment(&mut self, text: impl Into<EcoString>) {
-        let mut text = fit(text.into(), base::text::for_xml);
+        let mut text = sanitize(text.into(), base::text::for_xml);
         while text.contains("--") {
             text = text.replace("--", "- -");
         }
@@ -343,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn an_element_holds_only_what_xml_can() {
+    fn elements_sanitize_their_input() {
         let mut a = Element::new("a b")
             .with("id", "\u{1b}[1m\n\u{ffff}")
             .with("my \"own\" name", "1")

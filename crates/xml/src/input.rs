@@ -91,7 +91,12 @@ pub fn decode(bytes: Vec<u8>) -> Result<String, InputError> {
     // An odd trailing byte in UTF-16 means that the file is truncated.
     match encoding.decode_without_bom_handling_and_without_replacement(&bytes[mark..]) {
         Some(text) => Ok(text.into_owned()),
-        None => Err(foreign(&bytes, first_foreign(encoding, &bytes, mark), encoding, DECLARED)),
+        None => Err(invalid_byte(
+            &bytes,
+            first_invalid_offset(encoding, &bytes, mark),
+            encoding,
+            DECLARED,
+        )),
     }
 }
 
@@ -101,11 +106,11 @@ fn utf8(mut bytes: Vec<u8>, mark: usize) -> Result<String, InputError> {
     }
     String::from_utf8(bytes).map_err(|error| {
         let at = error.utf8_error().valid_up_to();
-        foreign(error.as_bytes(), at, UTF_8, UNDECLARED)
+        invalid_byte(error.as_bytes(), at, UTF_8, UNDECLARED)
     })
 }
 
-fn foreign(
+fn invalid_byte(
     bytes: &[u8],
     at: usize,
     encoding: &'static Encoding,
@@ -123,7 +128,7 @@ fn foreign(
 }
 
 /// The offset of the first byte that is invalid in the encoding.
-fn first_foreign(encoding: &'static Encoding, bytes: &[u8], mark: usize) -> usize {
+fn first_invalid_offset(encoding: &'static Encoding, bytes: &[u8], mark: usize) -> usize {
     let fits = |end: &usize| {
         let part = bytes.get(mark..*end).unwrap_or_default();
         encoding
@@ -219,21 +224,21 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_text_or_endless_is_refused_early() {
+    fn binary_and_endless_input_is_rejected() {
         let refusal = |bytes: &mut dyn Read| {
             let error = read(bytes).unwrap_err();
             (error.kind(), error.to_string())
         };
-        let (kind, said) = refusal(&mut io::repeat(0));
-        assert!(kind == io::ErrorKind::InvalidData && said.contains("zero"), "{said}");
-        let (kind, said) = refusal(&mut io::repeat(b' '));
-        assert!(kind == io::ErrorKind::InvalidData && said.contains("256 MB"), "{said}");
+        let (kind, message) = refusal(&mut io::repeat(0));
+        assert!(kind == io::ErrorKind::InvalidData && message.contains("zero"), "{message}");
+        let (kind, message) = refusal(&mut io::repeat(b' '));
+        assert!(kind == io::ErrorKind::InvalidData && message.contains("256 MB"), "{message}");
         assert_eq!(read(&b"<a/>"[..]).unwrap(), "<a/>");
         assert_eq!(read(&b""[..]).unwrap(), "");
     }
 
     #[test]
-    fn what_cannot_be_read_is_said_with_its_place_and_the_remedy() {
+    fn decoding_errors_give_position_and_advice() {
         for (bytes, parts) in [
             (
                 &b"<a>\n<b c='caf\xe9'/></a>"[..],
@@ -245,9 +250,9 @@ mod tests {
                 &["line 2, column 8", "Shift_JIS"],
             ),
         ] {
-            let said = decode(bytes.to_vec()).unwrap_err().to_string();
+            let message = decode(bytes.to_vec()).unwrap_err().to_string();
             for part in parts {
-                assert!(said.contains(part), "{part}: {said}");
+                assert!(message.contains(part), "{part}: {message}");
             }
         }
     }

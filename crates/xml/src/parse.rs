@@ -36,7 +36,7 @@ pub struct Parsed {
     pub root: Element,
     /// The number of illegal XML characters, literal or as references, that were replaced with
     /// octal escapes ([`base::text::for_xml`]).
-    pub mended: usize,
+    pub escaped_count: usize,
 }
 
 /// Parses a document: one root element, optionally preceded by a declaration and comments.
@@ -57,11 +57,11 @@ pub fn parse(text: &str) -> Result<Element, ParseError> {
 pub fn parse_mending(text: &str) -> Result<Parsed, ParseError> {
     // Do not sanitize input that is obviously not XML.
     if !text.trim_start_matches(['\u{feff}', ' ', '\t', '\n', '\r']).starts_with('<') {
-        return build(text, References::Mended);
+        return build(text, References::Escape);
     }
-    let mended = base::text::count_beyond_xml(text);
-    let mut parsed = build(&base::text::for_xml(text), References::Mended)?;
-    parsed.mended += mended;
+    let escaped_count = base::text::count_beyond_xml(text);
+    let mut parsed = build(&base::text::for_xml(text), References::Escape)?;
+    parsed.escaped_count += escaped_count;
     Ok(parsed)
 }
 
@@ -71,20 +71,20 @@ pub fn parse_mending(text: &str) -> Result<Parsed, ParseError> {
 /// # Errors
 /// As [`parse`].
 pub fn parse_unmended(text: &str) -> Result<Element, ParseError> {
-    build(text, References::AsTheyAre).map(|parsed| parsed.root)
+    build(text, References::Keep).map(|parsed| parsed.root)
 }
 
 /// How to handle references to characters that are illegal in XML.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum References {
-    Mended,
-    AsTheyAre,
+    Escape,
+    Keep,
 }
 
 fn build(text: &str, references: References) -> Result<Parsed, ParseError> {
     let mut builder = Builder {
         text,
-        resolver: Resolver { references, mended: 0 },
+        resolver: Resolver { references, escaped_count: 0 },
         at: 0,
         lines: LineCounter { text: text.as_bytes(), at: 0, line: 1, line_start: 0 },
         packer: Packer::default(),
@@ -103,7 +103,7 @@ fn build(text: &str, references: References) -> Result<Parsed, ParseError> {
         let what = format!("the document ends inside `<{}>`", unclosed.name());
         return Err(error_at(text, text.len(), what));
     }
-    let mended = builder.resolver.mended;
+    let escaped_count = builder.resolver.escaped_count;
     let root = builder.root;
     let root = root.ok_or_else(|| {
         let what = match text.trim().is_empty() {
@@ -112,23 +112,23 @@ fn build(text: &str, references: References) -> Result<Parsed, ParseError> {
         };
         error_at(text, text.len(), what.into())
     })?;
-    Ok(Parsed { root, mended })
+    Ok(Parsed { root, escaped_count })
 }
 
 /// An error in a token, with its offset from the token's start.
-struct Wrong {
+struct TokenError {
     what: String,
     at: Option<usize>,
 }
 
-impl<T: Into<String>> From<T> for Wrong {
-    fn from(what: T) -> Wrong {
-        Wrong { what: what.into(), at: None }
+impl<T: Into<String>> From<T> for TokenError {
+    fn from(what: T) -> TokenError {
+        TokenError { what: what.into(), at: None }
     }
 }
 
 /// The message of a `quick_xml` error, without its generic prefix.
-fn words(error: &Error) -> String {
+fn error_text(error: &Error) -> String {
     match error {
         Error::IllFormed(error) => error.to_string(),
         other => other.to_string(),
@@ -152,10 +152,10 @@ struct Builder<'a> {
 
 impl Builder<'_> {
     /// Consumes the next token.
-    fn step(&mut self) -> Result<(), Wrong> {
+    fn step(&mut self) -> Result<(), TokenError> {
         let position = self.at;
         if self.content.is_empty() {
-            self.at = plain::skip_layout(self.text, position);
+            self.at = plain::skip_space(self.text, position);
             if self.at > position {
                 return Ok(());
             }
@@ -175,24 +175,24 @@ impl Builder<'_> {
         }
         let rest = &self.text[position..];
         match rest.find(['<', '&']) {
-            Some(0) => self.odd_token(rest),
+            Some(0) => self.slow_path_token(rest),
             end => {
                 let length = end.unwrap_or(rest.len());
                 self.at += length;
-                self.add_text(&with_one_line_end(&rest[..length]))
+                self.add_text(&normalize_newlines(&rest[..length]))
             }
         }
     }
 
     /// Consumes a token that begins with `<` or `&` and that the fast path does not handle.
-    fn odd_token(&mut self, rest: &str) -> Result<(), Wrong> {
+    fn slow_path_token(&mut self, rest: &str) -> Result<(), TokenError> {
         let position = self.at;
         let mut reader = Reader::from_str(rest);
         // This reader sees a single token, so it cannot match end tags.
         reader.config_mut().check_end_names = false;
         reader.config_mut().allow_unmatched_ends = true;
-        let event = reader.read_event().map_err(|error| Wrong {
-            what: words(&error),
+        let event = reader.read_event().map_err(|error| TokenError {
+            what: error_text(&error),
             at: Some(reader.error_position() as usize),
         })?;
         self.at += reader.buffer_position() as usize;
@@ -217,10 +217,10 @@ impl Builder<'_> {
                     Some(expected) => IllFormedError::MismatchedEndTag { expected, found },
                     None => IllFormedError::UnmatchedEndTag(found),
                 };
-                Err(words(&Error::IllFormed(error)).into())
+                Err(error_text(&Error::IllFormed(error)).into())
             }
-            Event::Text(ref raw) => self.add_text(&with_one_line_end(raw)),
-            Event::CData(ref raw) => self.add_text(&with_one_line_end(raw)),
+            Event::Text(ref raw) => self.add_text(&normalize_newlines(raw)),
+            Event::CData(ref raw) => self.add_text(&normalize_newlines(raw)),
             Event::GeneralRef(ref name) => {
                 let name: &str = name;
                 let resolved = self.resolver.resolve(name)?;
@@ -246,7 +246,7 @@ impl Builder<'_> {
         name: &str,
         empty: bool,
         attrs: impl FnOnce(&mut Packer, &mut Resolver) -> Result<Attrs, String>,
-    ) -> Result<(), Wrong> {
+    ) -> Result<(), TokenError> {
         if self.root.is_some() && self.open.is_empty() {
             return Err("a second root element".into());
         }
@@ -259,8 +259,8 @@ impl Builder<'_> {
         self.end_text();
         let mut element = Element::new(name);
         element.set_attrs(attrs(&mut self.packer, &mut self.resolver)?);
-        let (line, column) = self.lines.place_of(position);
-        element.set_place(line, column);
+        let (line, column) = self.lines.location_of(position);
+        element.set_location(line, column);
         self.open.push(element);
         if empty {
             self.end();
@@ -278,7 +278,7 @@ impl Builder<'_> {
         }
     }
 
-    fn add_text(&mut self, text: &str) -> Result<(), Wrong> {
+    fn add_text(&mut self, text: &str) -> Result<(), TokenError> {
         if !self.open.is_empty() {
             self.content.push_str(text);
         } else if !text.trim_start_matches('\u{feff}').trim().is_empty() {
@@ -302,7 +302,7 @@ impl Builder<'_> {
 }
 
 /// Normalizes line endings to `\n` (XML 1.0 §2.11).
-fn with_one_line_end(raw: &str) -> Cow<'_, str> {
+fn normalize_newlines(raw: &str) -> Cow<'_, str> {
     if memchr::memchr(b'\r', raw.as_bytes()).is_none() {
         return Cow::Borrowed(raw);
     }
@@ -330,7 +330,7 @@ fn read_attrs(
 struct Resolver {
     references: References,
     /// The number of references to illegal characters.
-    mended: usize,
+    escaped_count: usize,
 }
 
 impl Resolver {
@@ -369,9 +369,9 @@ impl Resolver {
             "quot" => '"',
             "apos" => '\'',
             _ => match character(name) {
-                Some(c) if base::text::fits_xml(c) || self.references == References::AsTheyAre => c,
+                Some(c) if base::text::fits_xml(c) || self.references == References::Keep => c,
                 Some(c) => {
-                    self.mended += 1;
+                    self.escaped_count += 1;
                     return Ok(base::text::for_xml(c.encode_utf8(&mut [0; 4])).as_ref().into());
                 }
                 None => return Err(format!("unknown entity `&{name};`")),
@@ -403,7 +403,7 @@ struct LineCounter<'a> {
 
 impl LineCounter<'_> {
     /// Line and column of a position.
-    fn place_of(&mut self, position: usize) -> (u32, u32) {
+    fn location_of(&mut self, position: usize) -> (u32, u32) {
         let end = position.min(self.text.len());
         if let Some(passed) = self.text.get(self.at..end) {
             for end in memchr::memchr_iter(b'\n', passed) {
@@ -444,7 +444,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_document_is_refused() {
+    fn malformed_documents_are_rejected() {
         for text in [
             "",
             "  ",
@@ -468,8 +468,8 @@ mod tests {
     }
 
     #[test]
-    fn what_xml_cannot_hold_is_mended_wherever_it_stands() {
-        for (text, want, mended) in [
+    fn illegal_characters_are_escaped_everywhere() {
+        for (text, want, escaped_count) in [
             ("<a b='\u{1b}[31mred'/>", "<a b=\"\\033[31mred\"/>", 1),
             ("<a b='&#27;&#x1B;'/>", "<a b=\"\\033\\033\"/>", 2),
             ("<a>caf\u{e9}\u{1}&#0;</a>", "<a>caf\u{e9}\\001\\000</a>", 2),
@@ -477,7 +477,11 @@ mod tests {
             ("<a b='&#9;&#10;&#13;'/>", "<a b=\"&#9;&#10;&#13;\"/>", 0),
         ] {
             let parsed = parse_mending(text).unwrap();
-            assert_eq!((parsed.root.to_text().as_str(), parsed.mended), (want, mended), "{text:?}");
+            assert_eq!(
+                (parsed.root.to_text().as_str(), parsed.escaped_count),
+                (want, escaped_count),
+                "{text:?}"
+            );
             assert_eq!(parse(want).unwrap(), parsed.root, "{text:?}");
         }
         let kept = parse_unmended("<a b='\u{1b}&#27;'/>").unwrap();
@@ -485,7 +489,7 @@ mod tests {
     }
 
     #[test]
-    fn line_ends_of_windows_are_line_ends() {
+    fn crlf_is_normalized() {
         let text = "<?xml version=\"1.0\"?>\r\n<a\r\n  b='1\r\n2'>\r\n  x\r\ny&#13;\r</a>\r\n";
         let root = parse(text).unwrap();
         assert_eq!((root.get("b"), root.text().as_str()), (Some("1 2"), "\n  x\ny\r\n"));

@@ -15,7 +15,7 @@ const fn is_plain(byte: u8) -> bool {
 }
 
 /// White space of XML.
-const fn is_layout(byte: u8) -> bool {
+const fn is_space(byte: u8) -> bool {
     matches!(byte, b' ' | b'\t' | b'\n' | b'\r')
 }
 
@@ -110,7 +110,7 @@ pub(crate) fn start_tag<'a>(text: &'a str, at: usize, packer: &mut Packer) -> Op
             at = end + 1;
             continue;
         }
-        let from = at + bytes[at..].iter().position(|byte| !is_layout(*byte))?;
+        let from = at + bytes[at..].iter().position(|byte| !is_space(*byte))?;
         match bytes[from] {
             b'>' => return Some(Tag { name, empty: false, end: from + 1 }),
             b'/' if bytes.get(from + 1) == Some(&b'>') => {
@@ -145,10 +145,10 @@ pub(crate) fn end_tag(text: &str, at: usize, name: &str) -> Option<usize> {
 }
 
 /// Skips white space if a tag follows it; otherwise returns `at`.
-pub(crate) fn skip_layout(text: &str, at: usize) -> usize {
+pub(crate) fn skip_space(text: &str, at: usize) -> usize {
     let bytes = text.as_bytes();
     let Some(rest) = bytes.get(at..) else { return at };
-    let length = rest.iter().take_while(|byte| is_layout(**byte)).count();
+    let length = rest.iter().take_while(|byte| is_space(**byte)).count();
     match &rest[length..] {
         // Text content may continue after `<!` or `<?`.
         [b'<', next, ..] if !matches!(next, b'!' | b'?') => at + length,
@@ -215,14 +215,14 @@ mod tests {
     }
 
     #[test]
-    fn ends_and_layout() {
+    fn end_tags_and_white_space() {
         assert_eq!(end_tag("x</ab>", 1, "ab"), Some(6));
         for text in ["</abc>", "</a>", "</ab >", "<ab>", "</ab"] {
             assert_eq!(end_tag(text, 0, "ab"), None, "{text}");
         }
-        assert_eq!(skip_layout("> \n <a", 1), 4);
+        assert_eq!(skip_space("> \n <a", 1), 4);
         for text in [" <!--", " <?", " a", " &", "  ", "a"] {
-            assert_eq!(skip_layout(text, 0), 0, "{text}");
+            assert_eq!(skip_space(text, 0), 0, "{text}");
         }
     }
 }

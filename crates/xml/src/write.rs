@@ -29,9 +29,11 @@ fn escape(text: &str, out: &mut String, in_attr: bool) {
             // A continuation byte, or the first byte of a character that needs no escaping.
             0x80..=0xc1 | 0xc3..=0xe1 | 0xe3..=0xee | 0xf0.. => continue,
             0..b' ' | 0x7f | 0xc2 | 0xe2 | 0xef => {
-                let Some(c) = text[at..].chars().next().filter(|c| is_odd(*c)) else { continue };
+                let Some(c) = text[at..].chars().next().filter(|c| needs_escape(*c)) else {
+                    continue;
+                };
                 out.push_str(&text[plain_from..at]);
-                push_odd(c, out);
+                push_escaped(c, out);
                 plain_from = at + c.len_utf8();
                 continue;
             }
@@ -44,13 +46,13 @@ fn escape(text: &str, out: &mut String, in_attr: bool) {
 }
 
 /// Whether a character is a terminal control or illegal in XML.
-fn is_odd(c: char) -> bool {
+fn needs_escape(c: char) -> bool {
     base::text::drives_terminals(c) || !base::text::fits_xml(c)
 }
 
 /// Writes terminal controls as character references, since documents are shown on terminals.
 /// Illegal XML characters, which an [`Element`] never contains, become octal escapes.
-fn push_odd(c: char, out: &mut String) {
+fn push_escaped(c: char, out: &mut String) {
     if base::text::fits_xml(c) {
         // Writing to a String cannot fail.
         let _ = write!(out, "&#{};", u32::from(c));

@@ -1,7 +1,7 @@
 //! Evaluates expressions over an [`Index`], with the type conversions of XPath 1.0.
 
 use super::functions;
-use super::index::{Id, Index, What};
+use super::index::{Id, Index, NodeRef};
 use super::parse::{Arithmetic, Comparison, Expr, Function, Start, Step};
 use super::{Value, XPathError};
 
@@ -244,10 +244,10 @@ impl<'a> Eval<'a> {
                     .map(|id| super::Match {
                         path: self.index.path(id.0),
                         kind: match (id.1, self.index.what(id.0)) {
-                            (0, What::Document) => super::Kind::Document,
-                            (0, What::Element(_)) => super::Kind::Element,
-                            (0, What::Text(_)) => super::Kind::Text,
-                            (0, What::Comment(_)) => super::Kind::Comment,
+                            (0, NodeRef::Document) => super::Kind::Document,
+                            (0, NodeRef::Element(_)) => super::Kind::Element,
+                            (0, NodeRef::Text(_)) => super::Kind::Text,
+                            (0, NodeRef::Comment(_)) => super::Kind::Comment,
                             _ => super::Kind::Attribute(
                                 self.index.attr(id).map_or("", |(name, _)| name).into(),
                             ),

@@ -2,7 +2,7 @@
 
 use super::XPathError;
 use super::eval::{Context, Eval, Item, boolean, in_order, to_number};
-use super::index::{Id, What};
+use super::index::{Id, NodeRef};
 use super::parse::Function;
 
 type Result<T> = std::result::Result<T, XPathError>;
@@ -120,7 +120,7 @@ fn two(eval: &mut Eval<'_>, a: Option<Item>, b: Option<Item>) -> Result<(String,
 
 fn name_of<'a>(eval: &Eval<'a>, id: Id) -> &'a str {
     match (id.1, eval.index.what(id.0)) {
-        (0, What::Element(element)) => element.name(),
+        (0, NodeRef::Element(element)) => element.name(),
         (0, _) => "",
         _ => eval.index.attr(id).map_or("", |(name, _)| name),
     }
@@ -147,7 +147,7 @@ fn id(eval: &mut Eval<'_>, arg: Option<Item>) -> Result<Item> {
     )?;
     eval.spend(all.len().saturating_mul(1 + ids.len()))?;
     let found = all.into_iter().filter(|node| match eval.index.what(node.0) {
-        What::Element(element) => element.get("xml:id").is_some_and(|id| ids.contains(&id)),
+        NodeRef::Element(element) => element.get("xml:id").is_some_and(|id| ids.contains(&id)),
         _ => false,
     });
     Ok(Item::Nodes(in_order(found.collect())))
@@ -180,7 +180,7 @@ fn round(number: f64) -> f64 {
 fn lang(eval: &Eval<'_>, id: Id, wanted: &str) -> bool {
     let mut at = id.0;
     loop {
-        if let What::Element(element) = eval.index.what(at)
+        if let NodeRef::Element(element) = eval.index.what(at)
             && let Some(lang) = element.get("xml:lang")
         {
             let (lang, wanted) = (lang.to_ascii_lowercase(), wanted.to_ascii_lowercase());

@@ -510,21 +510,21 @@ fn is_positional(predicate: &Expr) -> bool {
                 _
             )
     );
-    may_be_number || asks_position(predicate)
+    may_be_number || uses_position(predicate)
 }
 
 /// Whether the expression calls position() or last() outside of nested predicates.
-fn asks_position(expr: &Expr) -> bool {
+fn uses_position(expr: &Expr) -> bool {
     match expr {
         Expr::Or(a, b)
         | Expr::And(a, b)
         | Expr::Compare(_, a, b)
         | Expr::Arithmetic(_, a, b)
-        | Expr::Union(a, b) => asks_position(a) || asks_position(b),
-        Expr::Negate(a) => asks_position(a),
+        | Expr::Union(a, b) => uses_position(a) || uses_position(b),
+        Expr::Negate(a) => uses_position(a),
         Expr::Call(Function::Position | Function::Last, _) => true,
-        Expr::Call(_, args) => args.iter().any(asks_position),
-        Expr::Path { start: Start::Expr(start), .. } => asks_position(start),
+        Expr::Call(_, args) => args.iter().any(uses_position),
+        Expr::Path { start: Start::Expr(start), .. } => uses_position(start),
         Expr::Path { .. } | Expr::Literal(_) | Expr::Number(_) => false,
     }
 }

@@ -71,7 +71,7 @@ fn paths_find_elements() {
 }
 
 #[test]
-fn values_convert_as_the_recommendation_says() {
+fn conversions_follow_the_standard() {
     for (expr, expected) in [
         ("1 + 2 * 3", "7"),
         ("6 div 4", "1.5"),
@@ -126,7 +126,7 @@ fn attributes_and_texts_are_addressed_too() {
 }
 
 #[test]
-fn what_is_no_xpath_is_refused() {
+fn invalid_expressions_are_rejected() {
     for expr in [
         "",
         "//",
@@ -234,7 +234,7 @@ fn random_expressions_never_panic() {
 }
 
 #[test]
-fn pacemaker_addresses_what_holds_a_match() {
+fn targets_are_the_containing_elements() {
     let root = crate::parse("<cib e='1'><!-- c --><a id='1' x='2'>text</a></cib>").unwrap();
     let targets = |xpath: &str| {
         let paths = XPath::parse(xpath).unwrap().targets(&root).unwrap();
@@ -254,7 +254,7 @@ fn pacemaker_addresses_what_holds_a_match() {
 }
 
 #[test]
-fn a_walk_finds_what_the_flat_view_finds() {
+fn fast_path_agrees_with_full_evaluation() {
     let root = crate::parse(
         "<cib x='1'><a id='1'><b x='1'/><a id='2' x='1'><b/>text<b x='2'><c x='1'/></b></a></a>\
          <!-- c --><b id='1'><a><a><b x='1'/></a></a></b><c/></cib>",

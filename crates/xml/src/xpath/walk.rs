@@ -6,20 +6,20 @@ use super::parse::{Axis, Comparison, Expr, Start, Step, Test};
 use crate::element::{Element, Node};
 use crate::path::NodePath;
 
-/// A bit set of indices into [`Walk::stops`].
-type Stops = u64;
+/// A bit set of indices into [`Walk::matchers`].
+type MatcherSet = u64;
 
 /// An expression compiled for the fast path.
 #[derive(Default)]
 pub(super) struct Walk<'x> {
     /// The steps of all paths of the union, concatenated.
-    stops: Vec<Stop<'x>>,
+    matchers: Vec<Matcher<'x>>,
     /// The index of each path's first step.
     starts: Vec<usize>,
 }
 
 /// Matches one step of a path.
-struct Stop<'x> {
+struct Matcher<'x> {
     /// True for the child axis, false for the descendant axis.
     is_child: bool,
     /// This is the last step of its path.
@@ -38,18 +38,18 @@ enum Condition<'x> {
 
 /// The steps that the current element may match.
 #[derive(Clone, Copy, Default)]
-struct Open {
+struct Candidates {
     /// At this depth only.
-    here: Stops,
+    here: MatcherSet,
     /// At any depth.
-    anywhere: Stops,
+    anywhere: MatcherSet,
 }
 
 impl<'x> Walk<'x> {
     pub(super) fn of(expr: &'x Expr) -> Option<Walk<'x>> {
         let mut walk = Walk::default();
         walk.add(expr)?;
-        (walk.stops.len() <= Stops::BITS as usize).then_some(walk)
+        (walk.matchers.len() <= MatcherSet::BITS as usize).then_some(walk)
     }
 
     fn add(&mut self, expr: &'x Expr) -> Option<()> {
@@ -59,11 +59,11 @@ impl<'x> Walk<'x> {
                 self.add(right)
             }
             Expr::Path { start: Start::Document, predicates, steps } if predicates.is_empty() => {
-                self.starts.push(self.stops.len());
+                self.starts.push(self.matchers.len());
                 for step in steps {
-                    self.stops.push(Stop::of(step)?);
+                    self.matchers.push(Matcher::of(step)?);
                 }
-                self.stops.last_mut().filter(|_| !steps.is_empty())?.is_last = true;
+                self.matchers.last_mut().filter(|_| !steps.is_empty())?.is_last = true;
                 Some(())
             }
             _ => None,
@@ -72,7 +72,7 @@ impl<'x> Walk<'x> {
 
     /// All matches, including the root, in document order.
     pub(super) fn paths(&self, root: &Element) -> Vec<NodePath> {
-        let mut open = Open::default();
+        let mut open = Candidates::default();
         for start in &self.starts {
             self.open(*start, &mut open);
         }
@@ -81,10 +81,10 @@ impl<'x> Walk<'x> {
         found
     }
 
-    fn open(&self, stop: usize, open: &mut Open) {
-        match self.stops.get(stop) {
-            Some(Stop { is_child: true, .. }) => open.here |= 1 << stop,
-            Some(_) => open.anywhere |= 1 << stop,
+    fn open(&self, matcher: usize, open: &mut Candidates) {
+        match self.matchers.get(matcher) {
+            Some(Matcher { is_child: true, .. }) => open.here |= 1 << matcher,
+            Some(_) => open.anywhere |= 1 << matcher,
             None => {}
         }
     }
@@ -92,15 +92,15 @@ impl<'x> Walk<'x> {
     fn descend(
         &self,
         element: &Element,
-        open: Open,
+        open: Candidates,
         path: &mut NodePath,
         found: &mut Vec<NodePath>,
     ) {
-        let mut below = Open { here: 0, anywhere: open.anywhere };
+        let mut below = Candidates { here: 0, anywhere: open.anywhere };
         let mut is_found = false;
-        for (at, stop) in self.stops.iter().enumerate() {
-            if (open.here | open.anywhere) & (1 << at) != 0 && stop.fits(element) {
-                if stop.is_last {
+        for (at, matcher) in self.matchers.iter().enumerate() {
+            if (open.here | open.anywhere) & (1 << at) != 0 && matcher.fits(element) {
+                if matcher.is_last {
                     is_found = true;
                 } else {
                     self.open(at + 1, &mut below);
@@ -123,8 +123,8 @@ impl<'x> Walk<'x> {
     }
 }
 
-impl<'x> Stop<'x> {
-    fn of(step: &'x Step) -> Option<Stop<'x>> {
+impl<'x> Matcher<'x> {
+    fn of(step: &'x Step) -> Option<Matcher<'x>> {
         let is_child = match step.axis {
             Axis::Child => true,
             Axis::Descendant => false,
@@ -136,7 +136,7 @@ impl<'x> Stop<'x> {
             _ => return None,
         };
         let conditions = step.predicates.iter().map(Condition::of).collect::<Option<_>>()?;
-        Some(Stop { is_child, is_last: false, name, conditions })
+        Some(Matcher { is_child, is_last: false, name, conditions })
     }
 
     fn fits(&self, element: &Element) -> bool {
