@@ -319,7 +319,7 @@ mod tests {
         </configuration><status/></cib>";
 
     #[test]
-    fn it_reads_the_options_that_the_table_says() {
+    fn options_read_match_the_table() {
         let differences = crate::settings::Reader::AccessControl.check(|options| {
             is_on(options);
         });
@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn users_see_what_they_may() {
+    fn read_permissions_are_enforced() {
         let cib = xml::parse(DOC).unwrap();
         assert!(applies(&cib, "ann") && !applies(&cib, "root") && !applies(&cib, ""));
         let seen = readable(&cib, "ann", &[]).unwrap();
@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn users_change_what_they_may() {
+    fn write_permissions_are_enforced() {
         let cib = xml::parse(DOC).unwrap();
         let attempt = |path: &[&str], child: &str| {
             let mut new = cib.clone();
@@ -375,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_created_for_free_below_acls_nor_removed_beside_its_like() {
+    fn creating_acls_and_deleting_duplicates_need_permission() {
         let text = DOC.replace("object-type='constraints'", "xpath=\"//rsc_location[@id='l']\"");
         let text = text.replace(
             "<constraints/>",
@@ -395,13 +395,13 @@ mod tests {
         );
         assert_eq!(attempt(&|c| c.child_mut("resources").unwrap().push(plain.clone())), Ok(()));
         // Delete the first of two siblings that differ only in position.
-        let first_goes = |place: &'static str| {
+        let delete_first = |place: &'static str| {
             attempt(&move |c| {
                 let constraint = c.at_mut(&["constraints", place]).unwrap();
                 constraint.nodes_mut().remove(0);
             })
         };
-        assert_eq!(first_goes("rsc_location"), Ok(()));
-        assert_eq!(first_goes("rsc_order"), Err(ResultCode::EACCES));
+        assert_eq!(delete_first("rsc_location"), Ok(()));
+        assert_eq!(delete_first("rsc_order"), Err(ResultCode::EACCES));
     }
 }

@@ -113,7 +113,7 @@ fn of_primitive(id: &str, primitive: &Element, template: Option<&Element>) -> Op
 mod tests {
     use super::*;
 
-    fn said(resources: &str) -> Vec<String> {
+    fn descriptions(resources: &str) -> Vec<String> {
         let text =
             format!("<cib><configuration><resources>{resources}</resources></configuration></cib>");
         wanted(&xml::parse(&text).unwrap()).iter().map(Connection::to_string).collect()
@@ -128,7 +128,7 @@ mod tests {
     const REMOTE: &str = "class='ocf' provider='pacemaker' type='remote'";
 
     #[test]
-    fn each_kind_is_found_wherever_it_stands() {
+    fn all_connection_kinds_are_found() {
         let remote = "remote node r1";
         let guest = "guest node g1 in vm";
         let bundle = "the containers of bundle b";
@@ -152,12 +152,12 @@ mod tests {
                 bundle,
             ),
         ] {
-            assert_eq!(said(&resources), [wanted], "{resources}");
+            assert_eq!(descriptions(&resources), [wanted], "{resources}");
         }
     }
 
     #[test]
-    fn what_needs_no_connection_is_not_named() {
+    fn ordinary_resources_need_no_connection() {
         for resources in [
             String::new(),
             vm("/>"),
@@ -167,7 +167,7 @@ mod tests {
             "<primitive id='remote' class='ocf' provider='lab' type='remote'/>".to_owned(),
             format!("<template id='t' {REMOTE}/>"),
         ] {
-            assert_eq!(said(&resources), [""; 0], "{resources}");
+            assert_eq!(descriptions(&resources), [""; 0], "{resources}");
         }
     }
 }

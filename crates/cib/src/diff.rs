@@ -128,7 +128,7 @@ impl Changes {
             return;
         }
         let Some(children) = match_children(old, new) else {
-            return self.exchange_children(old, new, path);
+            return self.recreate_children(old, new, path);
         };
         let mut survives = vec![false; old.nodes().len()];
         for old_at in children.iter().filter_map(|child| child.old) {
@@ -191,7 +191,7 @@ impl Changes {
     }
 
     /// Deletes and recreates all children. Used when name and id do not identify them.
-    fn exchange_children(&mut self, old: &Element, new: &Element, path: &str) {
+    fn recreate_children(&mut self, old: &Element, new: &Element, path: &str) {
         let mut comments = 0;
         for (position, node) in old.nodes().iter().enumerate() {
             if matches!(node, Node::Comment(_)) {
@@ -506,7 +506,7 @@ mod tests {
         assert!(diff(&old, &old.clone()).is_none());
     }
     #[test]
-    fn what_siblings_share_makes_no_difference_to_the_patch() {
+    fn subtree_sharing_does_not_affect_the_patch() {
         let text = |more: &str| {
             let many: String =
                 (0..50).map(|at| format!("<r id='{at}'><op id='{at}-a'/></r>")).collect();

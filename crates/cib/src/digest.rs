@@ -156,7 +156,7 @@ impl Form {
     fn sum(&self, element: &Element, escaping: Escaping) -> (String, bool) {
         let mut writer = Writer::new(self.without, escaping);
         writer.hasher = Some(Md5::new());
-        writer.text.reserve(2 * PIECE);
+        writer.text.reserve(2 * CHUNK_SIZE);
         writer.text.push_str(self.before);
         writer.element(element);
         writer.text.push_str(self.after);
@@ -186,7 +186,7 @@ fn digits(sum: &[u8]) -> String {
 }
 
 /// Text is hashed in pieces of about this size, so that it stays in the processor's cache.
-const PIECE: usize = 1 << 15;
+const CHUNK_SIZE: usize = 1 << 15;
 
 /// Writes the one-line form.
 struct Writer<'a> {
@@ -207,7 +207,7 @@ impl Writer<'_> {
 
     fn element(&mut self, element: &Element) {
         if let Some(hasher) = &mut self.hasher
-            && self.text.len() > PIECE
+            && self.text.len() > CHUNK_SIZE
         {
             hasher.update(self.text.as_bytes());
             self.text.clear();

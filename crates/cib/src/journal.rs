@@ -33,7 +33,7 @@ pub struct Change {
     /// The configuration's digest after the change; empty in journals of older releases.
     digest: String,
     /// The reverse patch.
-    back: Element,
+    reverse_patch: Element,
     size: usize,
 }
 
@@ -74,21 +74,21 @@ impl<'a> Iterator for Walk<'a> {
 
     fn next(&mut self) -> Option<Step<'a>> {
         let change = self.changes.next()?;
-        let before = patch::apply(&self.after, &change.back).ok()?;
+        let before = patch::apply(&self.after, &change.reverse_patch).ok()?;
         let after = std::mem::replace(&mut self.after, before.clone());
         Some(Step { change, before, after })
     }
 }
 
 /// The configuration without version counters, since a patch to an older version is rejected.
-fn plain(cib: &Element) -> Element {
-    let mut plain = Element::new("cib");
+fn unversioned(cib: &Element) -> Element {
+    let mut unversioned = Element::new("cib");
     if let Some(schema) = cib.get("validate-with") {
-        plain.set("validate-with", schema);
+        unversioned.set("validate-with", schema);
     }
-    plain
+    unversioned
         .push(cib.child("configuration").cloned().unwrap_or_else(|| Element::new("configuration")));
-    plain
+    unversioned
 }
 
 fn same_epoch(one: CibVersion, other: CibVersion) -> bool {
@@ -132,10 +132,10 @@ impl Journal {
         if is_same {
             return was_up_to != version;
         }
-        let after = plain(now);
-        let Some(mut back) = diff::diff(&after, &plain(before)) else { return true };
-        back.retain_children(|child| child.name() != "version");
-        hide_secrets(&mut back);
+        let after = unversioned(now);
+        let Some(mut reverse_patch) = diff::diff(&after, &unversioned(before)) else { return true };
+        reverse_patch.retain_children(|child| child.name() != "version");
+        hide_secrets(&mut reverse_patch);
         let text = |name: &str| now.get(name).unwrap_or_default().to_owned();
         let is_taken = self.changes.back().is_some_and(|last| same_epoch(last.version, version));
         self.changes.push_back(Change {
@@ -145,8 +145,8 @@ impl Journal {
             origin: text("update-origin"),
             client: text("update-client"),
             user: text("update-user"),
-            size: back.to_text().len(),
-            back,
+            size: reverse_patch.to_text().len(),
+            reverse_patch,
         });
         self.trim();
         true
@@ -167,7 +167,7 @@ impl Journal {
         if version > self.up_to {
             return None;
         }
-        let digest = digest::v2(&plain(cib));
+        let digest = digest::v2(&unversioned(cib));
         let is_later = |last: &Change| {
             last.version > version && !(same_epoch(last.version, version) && last.digest == digest)
         };
@@ -187,7 +187,7 @@ impl Journal {
     /// change that the journal does not record.
     pub fn has_all_of(&self, cib: &Element) -> bool {
         let is_last =
-            |last: &Change| last.digest.is_empty() || last.digest == digest::v2(&plain(cib));
+            |last: &Change| last.digest.is_empty() || last.digest == digest::v2(&unversioned(cib));
         self.is_up_to(cib) && self.changes.back().is_none_or(is_last)
     }
 
@@ -205,7 +205,7 @@ impl Journal {
         if !self.is_up_to(now) {
             return Err(Missing::Behind);
         }
-        Ok(Walk { changes: self.changes.iter().rev(), after: plain(now) })
+        Ok(Walk { changes: self.changes.iter().rev(), after: unversioned(now) })
     }
 
     /// The configuration before a change and after it.
@@ -231,7 +231,7 @@ impl Journal {
         let mut changes = VecDeque::new();
         let all: Vec<&Element> = xml.children_named("change").collect();
         for element in all.into_iter().rev() {
-            let Some(back) = element.child("diff") else {
+            let Some(reverse_patch) = element.child("diff") else {
                 break;
             };
             let text = |name: &str| element.get(name).unwrap_or_default().to_owned();
@@ -242,8 +242,8 @@ impl Journal {
                 client: text("client"),
                 user: text("user"),
                 digest: text("digest"),
-                size: back.to_text().len(),
-                back: back.clone(),
+                size: reverse_patch.to_text().len(),
+                reverse_patch: reverse_patch.clone(),
             });
         }
         Journal { changes, up_to: CibVersion::of(xml) }
@@ -269,7 +269,7 @@ impl Journal {
                     .with("client", change.client.as_str())
                     .with("user", change.user.as_str())
                     .with("digest", change.digest.as_str())
-                    .with_child(change.back.clone()),
+                    .with_child(change.reverse_patch.clone()),
             );
         }
         xml
@@ -294,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn each_change_is_found_with_what_was_before_and_after() {
+    fn earlier_configurations_are_reconstructed() {
         let states = [cib(1, ""), cib(2, &pair("a", "1")), cib(3, &pair("a", "2")), cib(5, "")];
         let mut journal = Journal::default();
         for two in states.windows(2) {
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn changes_of_one_epoch_are_told_apart() {
+    fn changes_within_one_epoch_are_distinct() {
         let at = |num_updates: u32, text: &str| {
             let mut cib = cib(4, text);
             cib.set("num_updates", num_updates.to_string());
@@ -366,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn it_does_not_grow_for_ever() {
+    fn journal_size_is_bounded() {
         let mut journal = Journal::default();
         for epoch in 0..100 {
             let value = |epoch: u32| pair("a", &format!("{epoch}{}", "x".repeat(50_000)));

@@ -73,7 +73,7 @@ pub fn patch(now: &Element, merged: &Element) -> Option<Element> {
 
 /// Whether an element is just a container. Creating it on both sides, or emptying it on one and
 /// filling it on the other, is not a conflict.
-fn only_holds(element: &Element) -> bool {
+fn is_container(element: &Element) -> bool {
     element.id().is_none()
         || matches!(
             element.name(),
@@ -82,7 +82,7 @@ fn only_holds(element: &Element) -> bool {
 }
 
 /// Whether the order of such children is significant.
-fn in_order(parent: &str, child: &Node) -> bool {
+fn order_matters(parent: &str, child: &Node) -> bool {
     let Node::Element(child) = child else { return false };
     match parent {
         "group" => child.name() == "primitive",
@@ -153,7 +153,7 @@ impl<'a> Merge<'a> {
         let mut placed = 0;
         self.build("", &mut root, &mut placed);
         if self.conflicts.is_empty() && placed != self.alive.len() {
-            self.name_ring();
+            self.report_cycle();
         }
         if self.conflicts.is_empty() { Ok(root) } else { Err(self.outermost()) }
     }
@@ -197,7 +197,7 @@ impl<'a> Merge<'a> {
                     (Node::Element(wanted), Node::Element(now)) => {
                         let read = read.and_then(Entry::element);
                         let made_twice = read.is_none()
-                            && !(only_holds(wanted) && only_holds(now))
+                            && !(is_container(wanted) && is_container(now))
                             && wanted.name() != "nvpair"
                             && !same_tree(wanted, now);
                         let merged = if made_twice {
@@ -235,7 +235,7 @@ impl<'a> Merge<'a> {
         let mut named = key.clone();
         let mut at = key.clone();
         while let Some(entry) = left.get(&at).filter(|_| without.get(&at).is_none()) {
-            if entry.element().is_some_and(|element| !only_holds(element)) {
+            if entry.element().is_some_and(|element| !is_container(element)) {
                 named.clone_from(&at);
             }
             at.clone_from(&entry.parent);
@@ -275,7 +275,7 @@ impl<'a> Merge<'a> {
                 // The parent has a conflict of its own.
                 _ => return,
             };
-            if left.element().is_none_or(|element| !only_holds(element)) {
+            if left.element().is_none_or(|element| !is_container(element)) {
                 return self.deleted(&parent, by);
             }
             let merged = Merged { node: bare(left.node.clone()), parent: left.parent.clone() };
@@ -303,7 +303,7 @@ impl<'a> Merge<'a> {
             let lives = |child: &&Key| {
                 self.alive.get(*child).is_some_and(|merged| {
                     merged.parent == key
-                        && strict.is_none_or(|strict| strict == in_order(name, &merged.node))
+                        && strict.is_none_or(|strict| strict == order_matters(name, &merged.node))
                 })
             };
             index.children(key).iter().filter(lives).cloned().collect()
@@ -338,7 +338,7 @@ impl<'a> Merge<'a> {
     }
 
     /// Reports a cycle: two containers were moved into each other.
-    fn name_ring(&mut self) {
+    fn report_cycle(&mut self) {
         let lost = self.alive.iter().find(|(key, _)| {
             let mut at = key.as_str();
             let mut steps = 0;

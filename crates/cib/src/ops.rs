@@ -197,11 +197,11 @@ pub fn modify_xpath(
 
 /// The first element with the pattern's name and id, depth first, as address below `top`.
 fn find_below(top: &Element, pattern: &Element, include_top: bool) -> Option<NodePath> {
-    fn walk(element: &Element, fits: &impl Fn(&Element) -> bool, path: &mut NodePath) -> bool {
+    fn walk(element: &Element, is_match: &impl Fn(&Element) -> bool, path: &mut NodePath) -> bool {
         for (position, node) in element.nodes().iter().enumerate() {
             if let Node::Element(child) = node {
                 path.push(position);
-                if fits(child) || walk(child, fits, path) {
+                if is_match(child) || walk(child, is_match, path) {
                     return true;
                 }
                 path.pop();
@@ -209,12 +209,13 @@ fn find_below(top: &Element, pattern: &Element, include_top: bool) -> Option<Nod
         }
         false
     }
-    let fits = |element: &Element| element.name() == pattern.name() && same_id(element, pattern);
-    if include_top && fits(top) {
+    let is_match =
+        |element: &Element| element.name() == pattern.name() && same_id(element, pattern);
+    if include_top && is_match(top) {
         return Some(NodePath::root());
     }
     let mut path = NodePath::root();
-    walk(top, &fits, &mut path).then_some(path)
+    walk(top, &is_match, &mut path).then_some(path)
 }
 
 /// Copies attributes and children of `from` into `to`, recursively. Nothing is removed, except
@@ -268,7 +269,7 @@ fn merge(to: &mut Element, from: &Element) {
 }
 
 fn merge_child(to: &mut Element, child: &Element) {
-    let fits = |other: &Element| {
+    let is_match = |other: &Element| {
         other.name() == child.name()
             && match (child.id(), child.get("id-ref")) {
                 (Some(id), _) => other.id() == Some(id),
@@ -277,7 +278,7 @@ fn merge_child(to: &mut Element, child: &Element) {
             }
     };
     let position = to.nodes().iter().position(|node| match node {
-        Node::Element(other) => fits(other),
+        Node::Element(other) => is_match(other),
         _ => false,
     });
     merge_at(to, position, child);
@@ -370,7 +371,7 @@ fn edit_unshared(old: Option<&Element>, new: &mut Element, edit: &mut impl FnMut
     edit(new);
     // A changed child usually keeps its position, shifted by any removals, and new children are
     // usually appended. Search all old children only if that guess fails.
-    let mut olds: Option<Olds<'_>> = None;
+    let mut old_children: Option<OldChildren<'_>> = None;
     let old_nodes = old.map_or(&[][..], Element::nodes);
     let (mut n_removed, mut all_found) = (0, true);
     for (at, node) in new.nodes_mut().iter_mut().enumerate() {
@@ -396,11 +397,11 @@ fn edit_unshared(old: Option<&Element>, new: &mut Element, edit: &mut impl FnMut
             None if is_added => None,
             None => {
                 all_found = false;
-                let olds = olds.get_or_insert_with(|| Olds::new(old));
-                if olds.shared.contains(&Arc::as_ptr(child)) {
+                let old_children = old_children.get_or_insert_with(|| OldChildren::new(old));
+                if old_children.shared.contains(&Arc::as_ptr(child)) {
                     continue;
                 }
-                olds.by_key.get(&(child.name(), child.id())).copied()
+                old_children.by_key.get(&(child.name(), child.id())).copied()
             }
         };
         edit_unshared(before, Arc::make_mut(child), edit);
@@ -408,21 +409,21 @@ fn edit_unshared(old: Option<&Element>, new: &mut Element, edit: &mut impl FnMut
 }
 
 /// The children of an element before a change.
-struct Olds<'a> {
+struct OldChildren<'a> {
     shared: BTreeSet<*const Element>,
     /// The first of each name and id, and of each name.
     by_key: BTreeMap<(&'a str, Option<&'a str>), &'a Element>,
 }
 
-impl<'a> Olds<'a> {
-    fn new(parent: Option<&'a Element>) -> Olds<'a> {
-        let mut olds = Olds { shared: BTreeSet::new(), by_key: BTreeMap::new() };
+impl<'a> OldChildren<'a> {
+    fn new(parent: Option<&'a Element>) -> OldChildren<'a> {
+        let mut old_children = OldChildren { shared: BTreeSet::new(), by_key: BTreeMap::new() };
         for child in parent.into_iter().flat_map(Element::shared_children) {
-            olds.shared.insert(Arc::as_ptr(child));
-            olds.by_key.entry((child.name(), None)).or_insert(child);
-            olds.by_key.entry((child.name(), child.id())).or_insert(child);
+            old_children.shared.insert(Arc::as_ptr(child));
+            old_children.by_key.entry((child.name(), None)).or_insert(child);
+            old_children.by_key.entry((child.name(), child.id())).or_insert(child);
         }
-        olds
+        old_children
     }
 }
 
@@ -448,7 +449,7 @@ pub fn delete(cib: &mut Element, section: &str, input: &Element) -> Result<Effec
 }
 
 /// Whether an element has the name, id and all attributes of a pattern.
-fn fits(element: &Element, pattern: &Element) -> bool {
+fn is_match(element: &Element, pattern: &Element) -> bool {
     element.name() == pattern.name()
         && pattern.attrs().all(|(name, value)| {
             element.get(name).is_some_and(|own| {
@@ -480,7 +481,7 @@ fn delete_many(top: &mut Element, patterns: &Element) -> bool {
             return false;
         }
         if let Some((at, child)) = children.get(&key)
-            && fits(child, pattern)
+            && is_match(child, pattern)
         {
             gone.insert(*at);
         }
@@ -495,7 +496,7 @@ fn delete_one(cib: &mut Element, top: &NodePath, pattern: &Element) {
         for (position, node) in element.nodes().iter().enumerate() {
             if let Node::Element(child) = node {
                 path.push(position);
-                if fits(child, pattern) || walk(child, pattern, path) {
+                if is_match(child, pattern) || walk(child, pattern, path) {
                     return true;
                 }
                 path.pop();

@@ -88,7 +88,7 @@ impl Request<'_> {
     }
 
     /// `name++` becomes 1 where there was no value (before 2.1.8).
-    fn settles_increments(&self) -> bool {
+    fn resolves_increments(&self) -> bool {
         self.as_in.is_none_or(|set| set < FeatureSet::new(3, 19, 5))
     }
 
@@ -177,17 +177,17 @@ fn query(cib: &Arc<Element>, request: &Request<'_>) -> Outcome {
         return Outcome::answer(Some(Arc::clone(cib)));
     }
     match cib.element_at(&path) {
-        Some(found) => Outcome::answer(Some(Arc::new(shown(found, request)))),
+        Some(found) => Outcome::answer(Some(Arc::new(query_result(found, request)))),
         None => Outcome::failed(ResultCode::ENXIO),
     }
 }
 
-fn shown(element: &Element, request: &Request<'_>) -> Element {
-    let mut shown = element.clone();
+fn query_result(element: &Element, request: &Request<'_>) -> Element {
+    let mut query_result = element.clone();
     if request.has(call::NO_CHILDREN) {
-        shown.clear_children();
+        query_result.clear_children();
     }
-    shown
+    query_result
 }
 
 fn query_xpath(cib: &Element, request: &Request<'_>) -> Outcome {
@@ -204,11 +204,13 @@ fn query_xpath(cib: &Element, request: &Request<'_>) -> Outcome {
     }
     let mut found = paths.iter().filter_map(|path| cib.element_at(path));
     if paths.len() == 1 {
-        return Outcome::answer(found.next().map(|element| Arc::new(shown(element, request))));
+        return Outcome::answer(
+            found.next().map(|element| Arc::new(query_result(element, request))),
+        );
     }
     let mut list = Element::new("xpath-query");
     for element in found {
-        list.push(shown(element, request));
+        list.push(query_result(element, request));
     }
     Outcome::answer(Some(Arc::new(list)))
 }
@@ -232,8 +234,8 @@ fn change(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Outcome {
             Ok(None) => return Outcome::answer(None),
             Err(refused) => return refused,
         };
-    let diff = conclude(cib, &mut new, counts, request);
-    match judge(cib, new, request.section != "status") {
+    let diff = finish_change(cib, &mut new, counts, request);
+    match validate_change(cib, new, request.section != "status") {
         Ok(document) => Outcome {
             document: Some(document),
             diff,
@@ -249,11 +251,11 @@ fn change(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Outcome {
 fn attempt(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Result<Option<Change>, Outcome> {
     let mut new = Element::clone(cib);
     let mut upgrade_steps = Vec::new();
-    let effect = contents(cib, &mut new, op, request, &mut upgrade_steps)
+    let effect = apply_operation(cib, &mut new, op, request, &mut upgrade_steps)
         .map_err(|(rc, output)| Outcome { output: output.map(Arc::new), ..Outcome::failed(rc) })?;
     request.check_rights(cib, &new).map_err(Outcome::failed)?;
-    acceptable(cib, &new).map_err(Outcome::failed)?;
-    if request.settles_increments() {
+    check_versions(cib, &new).map_err(Outcome::failed)?;
+    if request.resolves_increments() {
         ops::settle_increments(cib, &mut new);
     }
 
@@ -270,7 +272,7 @@ fn attempt(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Result<Option<C
 }
 
 /// Makes the patch, and stamps the new document.
-fn conclude(
+fn finish_change(
     cib: &Element,
     new: &mut Element,
     counts: bool,
@@ -289,18 +291,22 @@ fn conclude(
     patch
 }
 
-/// Validates a new document. Errors are ignored unless `is_judged`, which is false for status
+/// Validates a new document. Errors are ignored unless `must_be_valid`, which is false for status
 /// updates. Those are still validated when that is cheap, so that the next configuration change can
 /// be validated incrementally.
-fn judge(cib: &Arc<Element>, new: Element, is_judged: bool) -> Result<Arc<Element>, Outcome> {
-    let verdict = if is_judged || schema::is_known_valid(cib) {
+fn validate_change(
+    cib: &Arc<Element>,
+    new: Element,
+    must_be_valid: bool,
+) -> Result<Arc<Element>, Outcome> {
+    let verdict = if must_be_valid || schema::is_known_valid(cib) {
         schema::validate_after(cib, &new)
     } else {
         Err(Vec::new())
     };
     let is_valid = verdict.is_ok();
     let new = Arc::new(new);
-    if is_judged && let Err(problems) = verdict {
+    if must_be_valid && let Err(problems) = verdict {
         let output = Some(new);
         return Err(Outcome { output, problems, ..Outcome::failed(ResultCode::SCHEMA_VALIDATION) });
     }
@@ -318,7 +324,7 @@ fn replaces_document(request: &Request<'_>) -> bool {
 type Refused = (ResultCode, Option<Element>);
 
 /// Runs the operation itself on the copy.
-fn contents(
+fn apply_operation(
     old: &Element,
     new: &mut Element,
     op: Op,
@@ -451,7 +457,7 @@ fn replace_document(
 }
 
 /// Rejects an unsupported feature set and decreasing version counters.
-fn acceptable(old: &Element, new: &Element) -> Result<(), ResultCode> {
+fn check_versions(old: &Element, new: &Element) -> Result<(), ResultCode> {
     if new
         .get("crm_feature_set")
         .is_some_and(|set| compare_feature_sets(set, NEWEST_FEATURE_SET).is_gt())

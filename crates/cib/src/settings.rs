@@ -245,7 +245,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_are_judged_by_their_kind() {
+    fn values_are_validated_by_kind() {
         for (name, good, bad) in [
             ("no-quorum-policy", &["stop", "Freeze"][..], &["foo", ""][..]),
             ("fencing-enabled", &["true", "No", "1"], &["maybe"]),

@@ -4,7 +4,7 @@
 //! Source: `spec/cib.md` §8.
 
 mod disk;
-mod trouble;
+mod error;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,7 +13,7 @@ use std::sync::Arc;
 use xml::{Element, Parsed};
 
 pub use disk::{Disk, FileSystem};
-pub use trouble::Trouble;
+pub use error::Trouble;
 
 use crate::digest::{self, Escaping};
 use crate::document::empty;
@@ -96,13 +96,13 @@ impl Store {
             Err(Trouble::Modified) if self.finish_write(&mut notes) => {
                 match verified(disk, &self.path()) {
                     Ok(read) => (read, Source::File),
-                    Err(trouble) => self.replace_broken(&trouble, &mut notes),
+                    Err(error) => self.replace_broken(&error, &mut notes),
                 }
             }
-            Err(trouble) => self.replace_broken(&trouble, &mut notes),
+            Err(error) => self.replace_broken(&error, &mut notes),
         };
-        if read.mended > 0 && source == Source::File {
-            self.write_mended(&read, &mut notes);
+        if read.escaped_count > 0 && source == Source::File {
+            self.rewrite_escaped(&read, &mut notes);
         }
         settle(&mut read.root);
         Ok(Loaded { document: read.root, source, notes })
@@ -110,9 +110,9 @@ impl Store {
 
     /// Rewrites a file in which an older version stored illegal XML characters. Other programs stop
     /// reading at the first such character.
-    fn write_mended(&self, read: &Parsed, notes: &mut Vec<String>) {
+    fn rewrite_escaped(&self, read: &Parsed, notes: &mut Vec<String>) {
         let path = self.path();
-        let (path, count) = (path.display(), read.mended);
+        let (path, count) = (path.display(), read.escaped_count);
         notes.push(match self.back_up().and_then(|()| self.save(&read.root)) {
             Ok(()) => format!(
                 "{path}: contained {count} control characters that are illegal in XML; replaced \
@@ -125,9 +125,9 @@ impl Store {
         });
     }
 
-    fn replace_broken(&self, trouble: &Trouble, notes: &mut Vec<String>) -> (Parsed, Source) {
-        notes.push(format!("{}: {trouble}", self.path().display()));
-        self.put_aside(notes);
+    fn replace_broken(&self, error: &Trouble, notes: &mut Vec<String>) -> (Parsed, Source) {
+        notes.push(format!("{}: {error}", self.path().display()));
+        self.preserve_corrupt_file(notes);
         self.fall_back(notes)
     }
 
@@ -157,7 +157,7 @@ impl Store {
         }
     }
 
-    fn put_aside(&self, notes: &mut Vec<String>) {
+    fn preserve_corrupt_file(&self, notes: &mut Vec<String>) {
         let aside = (0..10_000)
             .map(|number| self.dir.join(format!("cib.auto.{number:06}")))
             .find(|path| !self.disk.exists(path));
@@ -187,17 +187,17 @@ impl Store {
             }
             match verified(self.disk.as_ref(), &path) {
                 Ok(read) => return (read, Source::Backup(path)),
-                Err(trouble) => notes.push(format!("{}: {trouble}", path.display())),
+                Err(error) => notes.push(format!("{}: {error}", path.display())),
             }
         }
-        (Parsed { root: empty(0), mended: 0 }, Source::Nothing)
+        (Parsed { root: empty(0), escaped_count: 0 }, Source::Nothing)
     }
 
     /// Writes the document, keeping the former one as a backup.
     ///
     /// # Errors
-    /// [`Trouble::Modified`] if the file was changed externally (nothing is written then).
-    /// [`Trouble::Backup`] or [`Trouble::Save`] on I/O errors.
+    /// [`StoreError::Modified`] if the file was changed externally (nothing is written then).
+    /// [`StoreError::Backup`] or [`StoreError::Save`] on I/O errors.
     pub fn write(&self, document: &Element, now: &str) -> Result<(), Trouble> {
         match verified(self.disk.as_ref(), &self.path()) {
             Ok(_) | Err(Trouble::Missing) => {}
@@ -206,7 +206,7 @@ impl Store {
             Err(Trouble::Modified | Trouble::NoText(_) | Trouble::NoDocument(_)) => {
                 return Err(Trouble::Modified);
             }
-            Err(trouble) => return Err(trouble),
+            Err(error) => return Err(error),
         }
         self.back_up().map_err(Trouble::Backup)?;
         let mut document = document.clone();
@@ -311,7 +311,8 @@ fn verified(disk: &dyn Disk, path: &Path) -> Result<Parsed, Trouble> {
     let is_of = |document: &Element| digest::is_v1(document, signature.trim());
     // Older versions included illegal XML characters in the digest.
     if is_of(&read.root)
-        || (read.mended > 0 && xml::parse_unmended(&text).is_ok_and(|document| is_of(&document)))
+        || (read.escaped_count > 0
+            && xml::parse_unmended(&text).is_ok_and(|document| is_of(&document)))
     {
         Ok(read)
     } else {

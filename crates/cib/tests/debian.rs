@@ -19,11 +19,11 @@ use cib::digest::Escaping;
 use cib::operation::call;
 use cib::request::{Request, perform};
 use cib::{Op, digest, schema, upgrade};
-use common::{Dice, files_below};
+use common::{Rng, files_below};
 use xml::{Element, Node, NodePath};
 
 /// Documents of the cases that 2.1.5 can read, in a random order.
-fn documents(cases: PathBuf, dice: &mut Dice) -> Vec<(String, Element)> {
+fn documents(cases: PathBuf, rng: &mut Rng) -> Vec<(String, Element)> {
     let mut found = Vec::new();
     for path in files_below(cases) {
         if let Ok(text) = fs::read_to_string(&path)
@@ -36,7 +36,7 @@ fn documents(cases: PathBuf, dice: &mut Dice) -> Vec<(String, Element)> {
         }
     }
     for at in (1..found.len()).rev() {
-        found.swap(at, dice.roll(at + 1));
+        found.swap(at, rng.below(at + 1));
     }
     found
 }
@@ -62,14 +62,14 @@ fn paths(element: &Element, at: NodePath, found: &mut Vec<NodePath>) {
 
 const VALUES: &[&str] = &["x", "1", "INFINITY", "a b", "<&>\"", "\u{e9}t\u{e9}", "ocf", "start"];
 
-fn edit(document: &mut Element, serial: usize, dice: &mut Dice) {
+fn edit(document: &mut Element, serial: usize, rng: &mut Rng) {
     let mut all = Vec::new();
     paths(document, NodePath::root(), &mut all);
     if all.is_empty() {
         return;
     }
-    let path = all[dice.roll(all.len())].clone();
-    let kind = dice.roll(7);
+    let path = all[rng.below(all.len())].clone();
+    let kind = rng.below(7);
     let (Some(parent), Some(position)) = (path.parent(), path.position()) else { return };
     let Some(parent) = document.element_at_mut(&parent) else { return };
     let count = parent.nodes().len();
@@ -77,7 +77,7 @@ fn edit(document: &mut Element, serial: usize, dice: &mut Dice) {
         0 => drop(parent.nodes_mut().remove(position)),
         1 => {
             let node = parent.nodes_mut().remove(position);
-            parent.nodes_mut().insert(dice.roll(count), node);
+            parent.nodes_mut().insert(rng.below(count), node);
         }
         2 => {
             let mut copy = parent.nodes()[position].clone();
@@ -88,11 +88,11 @@ fn edit(document: &mut Element, serial: usize, dice: &mut Dice) {
                     }
                 });
             }
-            parent.nodes_mut().insert(dice.roll(count + 1), copy);
+            parent.nodes_mut().insert(rng.below(count + 1), copy);
         }
         3 => {
             let comment = Node::Comment(format!(" c{serial} ").as_str().into());
-            parent.nodes_mut().insert(dice.roll(count + 1), comment);
+            parent.nodes_mut().insert(rng.below(count + 1), comment);
         }
         _ => {
             let Some(Node::Element(element)) = parent.nodes_mut().get_mut(position) else { return };
@@ -103,12 +103,12 @@ fn edit(document: &mut Element, serial: usize, dice: &mut Dice) {
                 .filter(|name| name != "id")
                 .collect();
             if kind == 4 && !names.is_empty() {
-                element.unset(&names[dice.roll(names.len())]);
+                element.unset(&names[rng.below(names.len())]);
             } else if kind == 5 && !names.is_empty() {
-                let name = &names[dice.roll(names.len())];
-                element.set(name, VALUES[dice.roll(VALUES.len())]);
+                let name = &names[rng.below(names.len())];
+                element.set(name, VALUES[rng.below(VALUES.len())]);
             } else {
-                element.set("description", VALUES[dice.roll(VALUES.len())]);
+                element.set("description", VALUES[rng.below(VALUES.len())]);
             }
         }
     }
@@ -162,34 +162,34 @@ fn unstamped(document: &Element) -> Element {
 
 #[test]
 #[ignore = "needs Debian's pacemaker-cli-utils; see the head of this file"]
-fn debian_says_the_same() {
+fn results_match_debian() {
     let Some(cases) = needs::cases("") else { return };
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("debian");
     let _ = fs::remove_dir_all(&folder);
     fs::create_dir_all(&folder).unwrap();
     let directory = std::env::var_os("QUORATE_DEBIAN").map_or("/usr/sbin".into(), PathBuf::from);
     let debian = Debian { directory, folder };
-    let mut dice = Dice(0x9e37_79b9_7f4a_7c15);
+    let mut rng = Rng(0x9e37_79b9_7f4a_7c15);
     let wanted =
         std::env::var("QUORATE_DOCUMENTS").ok().and_then(|n| n.parse().ok()).unwrap_or(100);
     let (mut seen, mut serial) = (0, 0);
     let (mut valid, mut upgraded, mut old_format) = (0, 0, 0);
     let mut wrong: Vec<String> = Vec::new();
-    for (name, mut a) in documents(cases, &mut dice) {
+    for (name, mut a) in documents(cases, &mut rng) {
         let known = a.get("validate-with").and_then(schema::version_of);
         if known.is_none_or(|version| version > schema::LATEST) {
             a.set("validate-with", "pacemaker-3.9");
         }
         let is_old = seen % 5 == 4;
         a.set("crm_feature_set", if is_old { "3.0.7" } else { "3.16.1" });
-        for _ in 0..[0, 0, 1, 2][dice.roll(4)] {
+        for _ in 0..[0, 0, 1, 2][rng.below(4)] {
             serial += 1;
-            edit(&mut a, serial, &mut dice);
+            edit(&mut a, serial, &mut rng);
         }
         let mut b = a.clone();
-        for _ in 0..1 + dice.roll(4) {
+        for _ in 0..1 + rng.below(4) {
             serial += 1;
-            edit(&mut b, serial, &mut dice);
+            edit(&mut b, serial, &mut rng);
         }
         b.set("epoch", (cib::CibVersion::of(&a).epoch + 1).to_string());
         if is_ambiguous(&a) || is_ambiguous(&b) {
@@ -209,12 +209,12 @@ fn debian_says_the_same() {
             expect(option, theirs == ours, &|| format!("{theirs} {ours}"));
         }
 
-        let said = debian.run("crm_verify", &["-V", "-x", "a.xml"]);
-        let said = String::from_utf8_lossy(&said.stderr).into_owned();
+        let diagnostics = debian.run("crm_verify", &["-V", "-x", "a.xml"]);
+        let diagnostics = String::from_utf8_lossy(&diagnostics.stderr).into_owned();
         let ours = schema::validate(&a);
         valid += usize::from(ours.is_ok());
-        let refused = said.contains("did not pass schema validation");
-        expect("validity", refused == ours.is_err(), &|| format!("{said}{ours:?}"));
+        let refused = diagnostics.contains("did not pass schema validation");
+        expect("validity", refused == ours.is_err(), &|| format!("{diagnostics}{ours:?}"));
 
         // Each implementation applies the other's patch.
         let mine = cib::diff::diff(&a, &b).unwrap();
@@ -293,58 +293,58 @@ const OLD_VALUES: &[&str] =
     &["1", "-INFINITY", "cman", "corosync", "port:a", "port:a,b:c", "quorum", "fencing", ""];
 
 /// Puts old constructs into a document of schema 2.10.
-fn age(document: &mut Element, serial: usize, dice: &mut Dice) {
+fn add_legacy_constructs(document: &mut Element, serial: usize, rng: &mut Rng) {
     let mut all = Vec::new();
     paths(document, NodePath::root(), &mut all);
-    let path = all[dice.roll(all.len())].clone();
+    let path = all[rng.below(all.len())].clone();
     let Some(element) = document.element_at_mut(&path) else { return };
-    let pair = |dice: &mut Dice| {
+    let pair = |rng: &mut Rng| {
         Element::new("nvpair")
             .with("id", format!("pair{serial}"))
-            .with("name", OLD_NAMES[dice.roll(OLD_NAMES.len())])
-            .with("value", OLD_VALUES[dice.roll(OLD_VALUES.len())])
+            .with("name", OLD_NAMES[rng.below(OLD_NAMES.len())])
+            .with("value", OLD_VALUES[rng.below(OLD_VALUES.len())])
     };
     match element.name() {
         "nvpair" => {
-            element.set("name", OLD_NAMES[dice.roll(OLD_NAMES.len())]);
-            element.set("value", OLD_VALUES[dice.roll(OLD_VALUES.len())]);
+            element.set("name", OLD_NAMES[rng.below(OLD_NAMES.len())]);
+            element.set("value", OLD_VALUES[rng.below(OLD_VALUES.len())]);
         }
         "meta_attributes" | "instance_attributes" | "cluster_property_set"
             if !element.has("id-ref") =>
         {
-            element.push(pair(dice));
+            element.push(pair(rng));
         }
-        "op" => match dice.roll(4) {
-            0 => element.set("requires", ["fencing", "nothing", "quorum"][dice.roll(3)]),
-            1 => element.set("name", ["start", "promote", "stop", "demote"][dice.roll(4)]),
+        "op" => match rng.below(4) {
+            0 => element.set("requires", ["fencing", "nothing", "quorum"][rng.below(3)]),
+            1 => element.set("name", ["start", "promote", "stop", "demote"][rng.below(4)]),
             other => {
                 let name = ["meta_attributes", "instance_attributes"][other % 2];
                 let set = Element::new(name).with("id", format!("set{serial}"));
-                element.push(set.with_child(pair(dice)));
+                element.push(set.with_child(pair(rng)));
             }
         },
         "primitive" => {
             let set = Element::new("meta_attributes").with("id", format!("set{serial}"));
-            element.push(set.with_child(pair(dice)));
+            element.push(set.with_child(pair(rng)));
         }
-        "node" => element.set("type", ["normal", "member"][dice.roll(2)]),
+        "node" => element.set("type", ["normal", "member"][rng.below(2)]),
         "configuration" | "rsc_defaults" | "op_defaults" => {
             let defaults = if element.name() == "configuration" {
-                element.child_or_new(["rsc_defaults", "op_defaults"][dice.roll(2)])
+                element.child_or_new(["rsc_defaults", "op_defaults"][rng.below(2)])
             } else {
                 element
             };
             let set = Element::new("meta_attributes").with("id", format!("set{serial}"));
-            defaults.push(set.with_child(pair(dice)));
+            defaults.push(set.with_child(pair(rng)));
         }
         "crm_config" => {
             let set = Element::new("cluster_property_set").with("id", format!("set{serial}"));
-            element.push(set.with_child(pair(dice)));
+            element.push(set.with_child(pair(rng)));
         }
         "operations" => element.push(
             Element::new("op")
                 .with("id", format!("op{serial}"))
-                .with("name", ["start", "promote", "monitor"][dice.roll(3)])
+                .with("name", ["start", "promote", "monitor"][rng.below(3)])
                 .with("interval", "0"),
         ),
         _ => {}
@@ -353,22 +353,22 @@ fn age(document: &mut Element, serial: usize, dice: &mut Dice) {
 
 #[test]
 #[ignore = "needs Debian's pacemaker-cli-utils; see the head of this file"]
-fn debian_upgrades_alike() {
+fn upgrades_match_debian() {
     let Some(cases) = needs::cases("schemas/2.10-to-3.0/input") else { return };
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("debian-upgrade");
     let _ = fs::remove_dir_all(&folder);
     fs::create_dir_all(&folder).unwrap();
     let directory = std::env::var_os("QUORATE_DEBIAN").map_or("/usr/sbin".into(), PathBuf::from);
     let debian = Debian { directory, folder };
-    let mut dice = Dice(0x1357_9bdf_0246_8ace);
+    let mut rng = Rng(0x1357_9bdf_0246_8ace);
     let inputs = common::files(&cases);
-    let (mut rewritten, mut told) = (0, 0);
+    let (mut rewritten, mut message_count) = (0, 0);
     let mut wrong: Vec<String> = Vec::new();
     for round in 0..100 {
         let input = &inputs[round % inputs.len()];
         let mut document = xml::parse(&fs::read_to_string(input).unwrap()).unwrap();
-        for edit in 0..dice.roll(6) {
-            age(&mut document, round * 10 + edit, &mut dice);
+        for edit in 0..rng.below(6) {
+            add_legacy_constructs(&mut document, round * 10 + edit, &mut rng);
         }
         // Debian's tools reject invalid documents.
         if schema::validate(&document).is_err() {
@@ -395,30 +395,30 @@ fn debian_upgrades_alike() {
             wrong.push(format!("{round} {}:\n{document}\n{theirs}\n{mine}", input.display()));
         }
         rewritten += ours.steps.len();
-        let said = String::from_utf8_lossy(&output.stderr).into_owned();
+        let diagnostics = String::from_utf8_lossy(&output.stderr).into_owned();
         let levels = ["WARNING: ", "INFO: ", "DEBUG: "];
-        let said: Vec<&str> =
-            said.lines().filter(|line| levels.iter().any(|l| line.starts_with(l))).collect();
+        let diagnostics: Vec<&str> =
+            diagnostics.lines().filter(|line| levels.iter().any(|l| line.starts_with(l))).collect();
         let mine: Vec<String> = ours
             .steps
             .iter()
             .flat_map(|step| step.messages.iter().map(ToString::to_string))
             .collect();
-        told += mine.len();
-        if said != mine {
-            wrong.push(format!("{round} {}: {said:#?} {mine:#?}", input.display()));
+        message_count += mine.len();
+        if diagnostics != mine {
+            wrong.push(format!("{round} {}: {diagnostics:#?} {mine:#?}", input.display()));
         }
     }
-    println!("{rewritten} rewritten, {told} messages");
+    println!("{rewritten} rewritten, {message_count} messages");
     let count = wrong.len();
     wrong.truncate(4);
     assert!(wrong.is_empty(), "{count} differences:\n{}", wrong.join("\n"));
-    assert!(rewritten > 50 && told > 200);
+    assert!(rewritten > 50 && message_count > 200);
 }
 
 /// A random permission on an element of the sample documents.
-fn permission(dice: &mut Dice, number: usize) -> String {
-    let kind = ["read", "write", "deny"][dice.roll(3)];
+fn permission(rng: &mut Rng, number: usize) -> String {
+    let kind = ["read", "write", "deny"][rng.below(3)];
     let ids = ["rsc0", "rsc1", "rsc1-meta_attributes", "group0", "loc0", "rsc2", "loc0-rule"];
     let tags = ["primitive", "nvpair", "op", "node_state", "resources", "rule", "lrm_resource"];
     let xpaths = [
@@ -435,11 +435,11 @@ fn permission(dice: &mut Dice, number: usize) -> String {
         "//nvpair/@value",
         "configuration",
     ];
-    let target = match dice.roll(4) {
-        0 => format!("reference='{}'", ids[dice.roll(ids.len())]),
-        1 => format!("object-type='{}'", tags[dice.roll(tags.len())]),
-        2 => format!("object-type='{}' attribute='name'", tags[dice.roll(tags.len())]),
-        _ => format!("xpath=\"{}\"", xpaths[dice.roll(xpaths.len())]),
+    let target = match rng.below(4) {
+        0 => format!("reference='{}'", ids[rng.below(ids.len())]),
+        1 => format!("object-type='{}'", tags[rng.below(tags.len())]),
+        2 => format!("object-type='{}' attribute='name'", tags[rng.below(tags.len())]),
+        _ => format!("xpath=\"{}\"", xpaths[rng.below(xpaths.len())]),
     };
     format!("<acl_permission id='p{number}' kind='{kind}' {target}/>")
 }
@@ -462,18 +462,18 @@ const CHANGES: &[(&str, &str, &str)] = &[
 
 #[test]
 #[ignore = "needs Debian's pacemaker-cli-utils; see the head of this file"]
-fn debian_lets_users_see_and_change_the_same() {
+fn acls_match_debian() {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("debian-acls");
     let _ = fs::remove_dir_all(&folder);
     fs::create_dir_all(&folder).unwrap();
     let directory = std::env::var_os("QUORATE_DEBIAN").map_or("/usr/sbin".into(), PathBuf::from);
     let debian = Debian { directory, folder };
-    let mut dice = Dice(0x2468_ace0_1357_9bdf);
+    let mut rng = Rng(0x2468_ace0_1357_9bdf);
     let (mut shown, mut nothing, mut changed, mut wrong) = (0, 0, 0, Vec::new());
     for _ in 0..120 {
         let mut document = cib::sample::document(3, 2);
         let entries: String =
-            (0..1 + dice.roll(5)).map(|number| permission(&mut dice, number)).collect();
+            (0..1 + rng.below(5)).map(|number| permission(&mut rng, number)).collect();
         let acls = format!(
             "<acls><acl_target id='ann'><role id='r'/></acl_target><acl_role id='r'>{entries}\
              </acl_role></acls>"
@@ -502,7 +502,7 @@ fn debian_lets_users_see_and_change_the_same() {
             let text = |document: &Option<Element>| document.as_ref().map(Element::to_text);
             wrong.push(format!("{entries}\n{:?}\n{:?}", text(&theirs), text(&ours)));
         }
-        let (command, section, data) = CHANGES[dice.roll(CHANGES.len())];
+        let (command, section, data) = CHANGES[rng.below(CHANGES.len())];
         let output = Command::new(debian.directory.join("cibadmin"))
             .args([command, "-o", section, "-X", data])
             .env("CIB_file", debian.path("work.xml"))
@@ -529,8 +529,11 @@ fn debian_lets_users_see_and_change_the_same() {
         changed += usize::from(outcome.rc.is_ok());
         let ours = outcome.document.unwrap_or(document);
         if output.status.success() != outcome.rc.is_ok() || unstamped(&theirs) != unstamped(&ours) {
-            let said = String::from_utf8_lossy(&output.stderr).into_owned();
-            wrong.push(format!("{entries}\n{command} {section} {data}\n{said}{}", outcome.rc));
+            let diagnostics = String::from_utf8_lossy(&output.stderr).into_owned();
+            wrong.push(format!(
+                "{entries}\n{command} {section} {data}\n{diagnostics}{}",
+                outcome.rc
+            ));
         }
     }
     println!("{shown} shown, {nothing} times nothing, {changed} changed");

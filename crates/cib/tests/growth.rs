@@ -37,7 +37,7 @@ fn request<'a>(input: &'a Element, section: &'a str) -> Request<'a> {
 }
 
 /// This thread's CPU time, which depends less on machine load than wall time does.
-fn spent() -> Duration {
+fn cpu_time() -> Duration {
     let time = clock_gettime(ClockId::ThreadCPUTime);
     Duration::try_from(time).unwrap()
 }
@@ -53,13 +53,13 @@ fn run(count: usize) -> Vec<(String, Duration)> {
         (Op::Modify, nodes(count, "blue")),
     ];
     for (op, input) in steps {
-        let began = spent();
+        let began = cpu_time();
         let outcome = perform(&cib, op, &request(&input, "nodes"));
-        times.push((format!("{op:?}"), spent() - began));
+        times.push((format!("{op:?}"), cpu_time() - began));
         assert!(outcome.rc.is_ok(), "{op:?}: {:?}", outcome.rc);
-        let began = spent();
+        let began = cpu_time();
         let patched = patch::apply(&cib, outcome.diff.as_ref().unwrap()).unwrap();
-        times.push((format!("patch of {op:?}"), spent() - began));
+        times.push((format!("patch of {op:?}"), cpu_time() - began));
         let new = outcome.document.unwrap();
         let part = ["configuration", "nodes"];
         assert_eq!(patched.at(&part), new.at(&part), "{op:?}");
@@ -69,7 +69,7 @@ fn run(count: usize) -> Vec<(String, Duration)> {
 }
 
 #[test]
-fn many_objects_take_time_by_their_number() {
+fn update_time_is_linear() {
     // Take the minimum of several runs to reduce noise.
     let least = |count: usize| {
         let mut least = run(count);

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use cib::operation::call;
 use cib::request::{Outcome, Request, perform};
 use cib::{Op, ResultCode, digest, sample};
-use common::Dice;
+use common::Rng;
 use xml::{Element, Node, NodePath, XPath};
 
 fn paths(element: &Element) -> Vec<NodePath> {
@@ -32,13 +32,13 @@ const TEXTS: &[&str] =
     &["", "x", "<&>\"'", "two  blanks", "a\nb\tc", "\u{e9}\u{2028}\u{1f600}", "]]>", "--", "1"];
 
 /// Makes a random change. Siblings stay unique by name and id, as the schema requires.
-fn edit(document: &mut Element, serial: &mut usize, dice: &mut Dice) {
+fn edit(document: &mut Element, serial: &mut usize, rng: &mut Rng) {
     let all = paths(document);
-    let path = all[dice.roll(all.len())].clone();
+    let path = all[rng.below(all.len())].clone();
     let Some(element) = document.element_at_mut(&path) else { return };
     *serial += 1;
-    match dice.roll(8) {
-        0 => element.set(&format!("a{}", dice.roll(3)), TEXTS[dice.roll(TEXTS.len())]),
+    match rng.below(8) {
+        0 => element.set(&format!("a{}", rng.below(3)), TEXTS[rng.below(TEXTS.len())]),
         1 => {
             let names: Vec<String> = element
                 .attrs()
@@ -46,34 +46,34 @@ fn edit(document: &mut Element, serial: &mut usize, dice: &mut Dice) {
                 .filter(|name| name != "id" && !path.is_root())
                 .collect();
             if !names.is_empty() {
-                element.unset(&names[dice.roll(names.len())]);
+                element.unset(&names[rng.below(names.len())]);
             }
         }
         2 | 3 => {
-            let at = dice.roll(element.nodes().len() + 1);
-            let child = Element::new(["nvpair", "op", "x"][dice.roll(3)])
+            let at = rng.below(element.nodes().len() + 1);
+            let child = Element::new(["nvpair", "op", "x"][rng.below(3)])
                 .with("id", format!("new{serial}"))
-                .with("name", TEXTS[dice.roll(TEXTS.len())])
+                .with("name", TEXTS[rng.below(TEXTS.len())])
                 .with_child(Element::new("y").with("id", format!("y{serial}")));
             element.nodes_mut().insert(at, Node::Element(child.into()));
         }
         4 => {
             let count = element.nodes().len();
             if count > 0 && path.steps().len() > 1 {
-                let at = dice.roll(count);
+                let at = rng.below(count);
                 element.nodes_mut().remove(at);
             }
         }
         5 => {
             let count = element.nodes().len();
             if count > 1 {
-                let node = element.nodes_mut().remove(dice.roll(count));
-                let at = dice.roll(count);
+                let node = element.nodes_mut().remove(rng.below(count));
+                let at = rng.below(count);
                 element.nodes_mut().insert(at, node);
             }
         }
         6 => {
-            let at = dice.roll(element.nodes().len() + 1);
+            let at = rng.below(element.nodes().len() + 1);
             element.nodes_mut().insert(at, Node::Comment(format!("c{serial}").as_str().into()));
         }
         _ => element.sort_attrs(),
@@ -82,18 +82,18 @@ fn edit(document: &mut Element, serial: &mut usize, dice: &mut Dice) {
 
 #[test]
 fn a_patch_leads_from_one_document_to_the_other() {
-    let mut dice = Dice(0x1234_5678_9abc_def1);
+    let mut rng = Rng(0x1234_5678_9abc_def1);
     let mut serial = 0;
     let (mut moved, mut created) = (0, 0);
     for round in 0..700 {
         let mut a = sample::document(3, 2);
         a.retain_children(|child| round % 2 == 0 || child.name() != "status");
-        for _ in 0..dice.roll(6) {
-            edit(&mut a, &mut serial, &mut dice);
+        for _ in 0..rng.below(6) {
+            edit(&mut a, &mut serial, &mut rng);
         }
         let mut b = a.clone();
-        for _ in 0..1 + dice.roll(6) {
-            edit(&mut b, &mut serial, &mut dice);
+        for _ in 0..1 + rng.below(6) {
+            edit(&mut b, &mut serial, &mut rng);
         }
         let version = cib::CibVersion::of(&a);
         b.set("epoch", (version.epoch + 1).to_string());
@@ -115,13 +115,13 @@ fn a_patch_leads_from_one_document_to_the_other() {
 }
 
 #[test]
-fn canonical_text_says_all() {
-    let mut dice = Dice(0xfeed_beef_1234_5671);
+fn canonical_text_is_lossless() {
+    let mut rng = Rng(0xfeed_beef_1234_5671);
     let mut serial = 0;
     for _ in 0..700 {
         let mut document = sample::document(2, 2);
-        for _ in 0..dice.roll(8) {
-            edit(&mut document, &mut serial, &mut dice);
+        for _ in 0..rng.below(8) {
+            edit(&mut document, &mut serial, &mut rng);
         }
         let text = document.to_text();
         let again = xml::parse(&text).unwrap();
@@ -151,8 +151,8 @@ fn marked(document: &mut Element) {
     });
 }
 
-fn rule(dice: &mut Dice, number: usize) -> (String, &'static str, String) {
-    let kind = ["read", "write", "deny"][dice.roll(3)];
+fn rule(rng: &mut Rng, number: usize) -> (String, &'static str, String) {
+    let kind = ["read", "write", "deny"][rng.below(3)];
     let ids = ["rsc0", "rsc1", "rsc1-meta_attributes", "group0", "1", "loc0", "rsc2"];
     let tags = ["primitive", "nvpair", "op", "node_state", "resources", "rule", "lrm_resource"];
     let paths = [
@@ -166,21 +166,21 @@ fn rule(dice: &mut Dice, number: usize) -> (String, &'static str, String) {
         "//nvpair[@name='fake' or @name='state']",
         "/cib/configuration/acls",
     ];
-    let (target, xpath) = match dice.roll(4) {
+    let (target, xpath) = match rng.below(4) {
         0 => {
-            let id = ids[dice.roll(ids.len())];
+            let id = ids[rng.below(ids.len())];
             (format!("reference='{id}'"), format!("//*[@id='{id}']"))
         }
         1 => {
-            let tag = tags[dice.roll(tags.len())];
+            let tag = tags[rng.below(tags.len())];
             (format!("object-type='{tag}'"), format!("//{tag}"))
         }
         2 => {
-            let tag = tags[dice.roll(tags.len())];
+            let tag = tags[rng.below(tags.len())];
             (format!("object-type='{tag}' attribute='name'"), format!("//{tag}[@name]"))
         }
         _ => {
-            let path = paths[dice.roll(paths.len())];
+            let path = paths[rng.below(paths.len())];
             (format!("xpath=\"{path}\""), path.to_owned())
         }
     };
@@ -242,15 +242,15 @@ fn attempt(
 }
 
 #[test]
-fn nobody_sees_or_changes_what_he_may_not() {
-    let mut dice = Dice(0x0bad_cafe_dead_beef);
+fn acls_prevent_unauthorized_access() {
+    let mut rng = Rng(0x0bad_cafe_dead_beef);
     let (mut seen, mut hidden, mut changed, mut refused) = (0, 0, 0, 0);
     for _ in 0..200 {
         let mut document = sample::document(3, 2);
         document.set("validate-with", "none");
-        let count = 1 + dice.roll(5);
+        let count = 1 + rng.below(5);
         let rules: Vec<(String, &str, String)> =
-            (0..count).map(|number| rule(&mut dice, number)).collect();
+            (0..count).map(|number| rule(&mut rng, number)).collect();
         let entries: String = rules.iter().map(|rule| rule.0.as_str()).collect();
         let configuration = document.child_mut("configuration").unwrap();
         configuration.push(
@@ -271,7 +271,7 @@ fn nobody_sees_or_changes_what_he_may_not() {
         let rights = rights(&cib, &rules);
 
         // Try every kind of query.
-        let questions = [
+        let queries = [
             ("", 0),
             ("resources", 0),
             ("status", 0),
@@ -282,7 +282,7 @@ fn nobody_sees_or_changes_what_he_may_not() {
             ("//nvpair/..", call::XPATH),
             ("//lrm_rsc_op", call::XPATH),
         ];
-        for (section, options) in questions {
+        for (section, options) in queries {
             let outcome = attempt(&cib, Op::Query, section, options, None);
             let Some(output) = outcome.output else { continue };
             assert_eq!(outcome.rc, ResultCode::OK);
@@ -310,21 +310,21 @@ fn nobody_sees_or_changes_what_he_may_not() {
         // Try every kind of change.
         for _ in 0..12 {
             let all = paths(&cib);
-            let path = &all[dice.roll(all.len())];
+            let path = &all[rng.below(all.len())];
             let element = cib.element_at(path).unwrap();
             let xpath = format!("//*[@mark='{}']", element.get("mark").unwrap());
             let mut wanted = Element::new(element.name());
             if let Some(id) = element.id() {
                 wanted.set("id", id);
             }
-            let outcome = match dice.roll(8) {
+            let outcome = match rng.below(8) {
                 6 => {
                     let new = Element::new("acl_target").with("id", "bob");
                     attempt(&cib, Op::Create, "acls", 0, Some(&new))
                 }
                 7 => {
                     let new = Element::new("primitive").with("id", "new");
-                    let new = if dice.roll(2) == 0 { new } else { new.with("class", "x") };
+                    let new = if rng.below(2) == 0 { new } else { new.with("class", "x") };
                     attempt(&cib, Op::Create, "resources", 0, Some(&new))
                 }
                 0 => {
@@ -340,12 +340,12 @@ fn nobody_sees_or_changes_what_he_may_not() {
                 }
                 4 => {
                     let mut new = Element::clone(&cib);
-                    edit(&mut new, &mut 0, &mut dice);
+                    edit(&mut new, &mut 0, &mut rng);
                     attempt(&cib, Op::Replace, "", 0, Some(&new))
                 }
                 _ => {
                     let mut new = Element::clone(&cib);
-                    edit(&mut new, &mut 0, &mut dice);
+                    edit(&mut new, &mut 0, &mut rng);
                     match cib::diff::diff(&cib, &new) {
                         Some(patch) => attempt(&cib, Op::Patch, "", 0, Some(&patch)),
                         None => continue,
@@ -357,7 +357,7 @@ fn nobody_sees_or_changes_what_he_may_not() {
                 continue;
             };
             changed += 1;
-            judge(&cib, &new, &rights, &rules);
+            assert_authorized(&cib, &new, &rights, &rules);
         }
     }
     assert!(seen > 1_000 && hidden > 500, "{seen} seen, {hidden} hidden");
@@ -365,7 +365,12 @@ fn nobody_sees_or_changes_what_he_may_not() {
 }
 
 /// Each changed element must be writable, or have been deleted with a writable ancestor.
-fn judge(old: &Element, new: &Element, rights: &BTreeMap<String, Right>, rules: &[(&str, String)]) {
+fn assert_authorized(
+    old: &Element,
+    new: &Element,
+    rights: &BTreeMap<String, Right>,
+    rules: &[(&str, String)],
+) {
     let mut now: BTreeMap<&str, &Element> = BTreeMap::new();
     for element in new.descendants() {
         if let Some(mark) = element.get("mark") {

@@ -12,7 +12,7 @@ use std::process::Command;
 use std::sync::Arc;
 
 use cib::schema::{self, Version};
-use common::{Dice, files_below};
+use common::{Rng, files_below};
 use xml::{Element, Node, NodePath};
 
 /// All CIBs of the cases, without their status.
@@ -89,54 +89,54 @@ fn mutate(
     document: &mut Element,
     vocabulary: &[(String, String)],
     donors: &[Arc<Element>],
-    dice: &mut Dice,
+    rng: &mut Rng,
 ) {
     let mut paths = Vec::new();
     collect(document, NodePath::root(), &mut paths);
-    let path = dice.pick(&paths).clone();
-    let donor = Arc::clone(dice.pick(donors));
+    let path = rng.pick(&paths).clone();
+    let donor = Arc::clone(rng.pick(donors));
     let Some(element) = document.element_at_mut(&path) else { return };
-    match dice.roll(9) {
+    match rng.below(9) {
         0 => {
             let names: Vec<String> = element.attrs().map(|(name, _)| name.to_owned()).collect();
             if !names.is_empty() {
-                element.unset(&names[dice.roll(names.len())]);
+                element.unset(&names[rng.below(names.len())]);
             }
         }
         1 | 2 => {
             let names: Vec<String> = element.attrs().map(|(name, _)| name.to_owned()).collect();
             if !names.is_empty() {
-                element.set(&names[dice.roll(names.len())], *dice.pick(VALUES));
+                element.set(&names[rng.below(names.len())], *rng.pick(VALUES));
             }
         }
         3 | 4 => {
             // Prefer an attribute that occurs on this kind of element.
             let own: Vec<&(String, String)> =
                 vocabulary.iter().filter(|(name, _)| name == element.name()).collect();
-            let name = match dice.roll(4) {
-                0 => dice.pick(vocabulary).1.clone(),
+            let name = match rng.below(4) {
+                0 => rng.pick(vocabulary).1.clone(),
                 _ if own.is_empty() => return,
-                _ => dice.pick(&own).1.clone(),
+                _ => rng.pick(&own).1.clone(),
             };
-            element.set(&name, *dice.pick(VALUES));
+            element.set(&name, *rng.pick(VALUES));
         }
         5 => {
             let count = element.nodes().len();
             if count > 0 {
-                let at = dice.roll(count);
+                let at = rng.below(count);
                 element.nodes_mut().remove(at);
             }
         }
         6 => {
             let count = element.nodes().len();
             if count > 0 {
-                let copy = element.nodes()[dice.roll(count)].clone();
-                let at = dice.roll(count + 1);
+                let copy = element.nodes()[rng.below(count)].clone();
+                let at = rng.below(count + 1);
                 element.nodes_mut().insert(at, copy);
             }
         }
         7 => {
-            let at = dice.roll(element.nodes().len() + 1);
+            let at = rng.below(element.nodes().len() + 1);
             element.nodes_mut().insert(at, Node::Element(donor));
         }
         _ => {
@@ -172,15 +172,15 @@ fn xmllint(schema: &Path, folder: &Path, names: &[String]) -> BTreeMap<String, (
             .current_dir(folder)
             .output()
             .expect("xmllint (libxml2-utils) runs");
-        let mut said = String::new();
+        let mut diagnostics = String::new();
         for line in String::from_utf8_lossy(&run.stderr).lines() {
             if let Some(name) = line.strip_suffix(" validates") {
-                verdicts.insert(name.to_owned(), (true, std::mem::take(&mut said)));
+                verdicts.insert(name.to_owned(), (true, std::mem::take(&mut diagnostics)));
             } else if let Some(name) = line.strip_suffix(" fails to validate") {
-                verdicts.insert(name.to_owned(), (false, std::mem::take(&mut said)));
+                verdicts.insert(name.to_owned(), (false, std::mem::take(&mut diagnostics)));
             } else {
-                said.push_str(line);
-                said.push('\n');
+                diagnostics.push_str(line);
+                diagnostics.push('\n');
             }
         }
     }
@@ -236,7 +236,7 @@ fn xmllint_and_the_validator_agree() {
         .map(|element| Arc::new(element.clone()))
         .collect();
 
-    let mut dice = Dice(0x2545_f491_4f6c_dd1d);
+    let mut rng = Rng(0x2545_f491_4f6c_dd1d);
     let mut by_version: BTreeMap<Version, Vec<(String, Element)>> = BTreeMap::new();
     for (number, (name, document)) in originals.iter().enumerate() {
         let named = document.get("validate-with").and_then(schema::version_of);
@@ -249,18 +249,18 @@ fn xmllint_and_the_validator_agree() {
     }
     let rounds = std::env::var("ROUNDS").ok().and_then(|n| n.parse().ok()).unwrap_or(3_000);
     for round in 0..rounds {
-        let (name, document) = *dice.pick(&small);
-        let version = *dice.pick(&schema::VERSIONS);
+        let (name, document) = *rng.pick(&small);
+        let version = *rng.pick(&schema::VERSIONS);
         let mut document = document.clone();
         document.set("validate-with", schema::name_of(version));
         // Many documents are valid in only a few versions, so leave some unmodified.
-        for _ in 0..dice.roll(3) {
-            mutate(&mut document, &vocabulary, &donors, &mut dice);
+        for _ in 0..rng.below(3) {
+            mutate(&mut document, &vocabulary, &donors, &mut rng);
         }
         by_version.entry(version).or_default().push((format!("m{round}-{name}"), document));
     }
 
-    let (mut judged, mut valid, mut wrong) = (0, 0, Vec::new());
+    let (mut checked, mut valid, mut wrong) = (0, 0, Vec::new());
     for (version, documents) in by_version {
         for (name, document) in &documents {
             fs::write(folder.join(name), document.to_text()).unwrap();
@@ -275,22 +275,22 @@ fn xmllint_and_the_validator_agree() {
         let verdicts = xmllint(&schema_file, &folder, &names);
         for (name, document) in &documents {
             let ours = schema::validate_as(document, version);
-            let Some((theirs, said)) = verdicts.get(name) else {
+            let Some((theirs, diagnostics)) = verdicts.get(name) else {
                 wrong.push(format!("{name} ({version}): xmllint said nothing"));
                 continue;
             };
-            judged += 1;
+            checked += 1;
             valid += usize::from(*theirs);
             if ours.is_ok() != *theirs {
                 wrong.push(format!(
-                    "{name} ({version}): xmllint: {theirs}\n{said}  validator: {:?}",
+                    "{name} ({version}): xmllint: {theirs}\n{diagnostics}  validator: {:?}",
                     ours.err().map(|problems| problems[0].to_string())
                 ));
             }
         }
     }
-    println!("{judged} documents, {valid} of them valid");
-    assert!(valid > judged / 10 && valid < judged * 9 / 10, "{valid} of {judged} valid");
+    println!("{checked} documents, {valid} of them valid");
+    assert!(valid > checked / 10 && valid < checked * 9 / 10, "{valid} of {checked} valid");
     wrong.truncate(25);
     assert!(wrong.is_empty(), "{} disagreements:\n{}", wrong.len(), wrong.join("\n"));
     let _ = fs::remove_dir_all(&folder);

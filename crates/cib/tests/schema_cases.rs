@@ -10,7 +10,7 @@ use std::path::Path;
 
 use cib::schema::Version;
 use cib::upgrade;
-use common::{Dice, files, files_below};
+use common::{Rng, files, files_below};
 use xml::{Element, Node};
 
 fn document(path: &Path) -> Element {
@@ -124,8 +124,8 @@ fn the_configurations_of_the_cases_are_valid() {
 #[test]
 fn damaged_documents_are_upgraded_or_refused() {
     let Some(cases) = needs::cases("schemas") else { return };
-    let mut dice = Dice(0x2545_f491_4f6c_dd1d);
-    let mut roll = |bound: usize| dice.roll(bound);
+    let mut rng = Rng(0x2545_f491_4f6c_dd1d);
+    let mut below = |bound: usize| rng.below(bound);
     let inputs: Vec<Element> = ["2.10-to-3.0", "3.10-to-4.0"]
         .iter()
         .flat_map(|folder| files(&cases.join(folder).join("input")))
@@ -140,11 +140,11 @@ fn damaged_documents_are_upgraded_or_refused() {
     let (mut upgraded, mut refused) = (0, 0);
     for round in 0..900 {
         let mut input = inputs[round % inputs.len()].clone();
-        for _ in 0..1 + roll(4) {
+        for _ in 0..1 + below(4) {
             let count = input.descendants().count();
-            let (wanted, what) = (roll(count), roll(5));
-            let part = parts[roll(parts.len())].clone();
-            let id = ["", "a", "rsc1", "a b", "../x"][roll(5)];
+            let (wanted, what) = (below(count), below(5));
+            let part = parts[below(parts.len())].clone();
+            let id = ["", "a", "rsc1", "a b", "../x"][below(5)];
             let mut at = 0;
             input.for_each_mut(&mut |element| {
                 if at == wanted {

@@ -46,10 +46,10 @@ impl<'a> Index<'a> {
             let wanted = key_of(node, parent_key);
             let mut key = wanted.clone();
             // Duplicates are numbered in document order.
-            let mut twin = 1;
+            let mut occurrence = 1;
             while self.entries.contains_key(&key) {
-                twin += 1;
-                key = format!("{wanted} {twin}");
+                occurrence += 1;
+                key = format!("{wanted} {occurrence}");
             }
             let entry = Entry { node, parent: parent_key.to_owned(), children: Vec::new() };
             self.entries.insert(key.clone(), entry);

@@ -63,7 +63,7 @@ mod tests {
     use super::merge;
 
     #[test]
-    fn members_stand_behind_those_they_were_put_behind() {
+    fn new_members_follow_their_predecessors() {
         for (read, wanted, now, merged) in [
             ("a b", "a b x", "a b y", Some("a b y x")),
             ("a b", "a x b", "y a b", Some("y a x b")),

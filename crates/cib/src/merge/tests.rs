@@ -36,7 +36,7 @@ fn with(edits: &[(&str, &str)]) -> Element {
 }
 
 #[test]
-fn changes_of_both_sides_come_together() {
+fn independent_changes_merge() {
     const NEW: &str = "<primitive id='new' class='ocf' provider='pacemaker' type='Dummy'/>";
     let in_group = format!("<group id='g'>{NEW}");
     let defaults = |name: &str| {
@@ -81,7 +81,7 @@ fn changes_of_both_sides_come_together() {
 }
 
 #[test]
-fn a_resource_keeps_its_changes_where_it_is_put() {
+fn moved_resource_keeps_its_changes() {
     let read = cib(READ);
     let mut ours = read.clone();
     let resources = ours.at_mut(&["configuration", "resources"]).unwrap();
@@ -96,7 +96,7 @@ fn a_resource_keeps_its_changes_where_it_is_put() {
 }
 
 #[test]
-fn what_both_changed_is_told_with_both_versions() {
+fn conflicts_show_both_versions() {
     const P: &str = "<rsc_location id='l' rsc='p' node='n1' score='5'/>";
     const GROUP: &str = "<primitive id='q' class='ocf' provider='pacemaker' type='Dummy'/>\
         <primitive id='r' class='ocf' provider='pacemaker' type='Dummy'/>";
@@ -115,7 +115,7 @@ fn what_both_changed_is_told_with_both_versions() {
             .collect();
         cib(&READ.replacen(GROUP, &members, 1))
     };
-    let told = |read: &Element, ours: &Element, theirs: &Element| -> String {
+    let conflict_text = |read: &Element, ours: &Element, theirs: &Element| -> String {
         let conflicts = merge(read, ours, theirs).unwrap_err();
         conflicts.iter().map(Conflict::to_string).collect::<Vec<_>>().join("\n")
     };
@@ -167,11 +167,11 @@ fn what_both_changed_is_told_with_both_versions() {
             "rsc_location m refers to q, which was deleted from the CIB",
         ),
     ] {
-        assert_eq!(told(&read, &ours, &theirs), message);
+        assert_eq!(conflict_text(&read, &ours, &theirs), message);
     }
     assert!(merge(&read, &with(&[(GROUP, SWAPPED)]), &with(&[(GROUP, SWAPPED)])).is_ok());
     assert_eq!(
-        told(&three("abc"), &three("cba"), &three("bac")),
+        conflict_text(&three("abc"), &three("cba"), &three("bac")),
         "group g: the order is `primitive c primitive b primitive a` in your edit but \
          `primitive b primitive a primitive c` in the CIB"
     );
@@ -209,10 +209,10 @@ fn expected(read: &Element, wanted: &Element, now: &Element) -> BTreeSet<String>
     stays.chain(wanted.difference(&read).cloned()).collect()
 }
 
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
-    fn roll(&mut self, bound: usize) -> usize {
+impl Rng {
+    fn below(&mut self, bound: usize) -> usize {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
         self.0 ^= self.0 << 17;
@@ -221,14 +221,14 @@ impl Dice {
 }
 
 /// Makes a random, realistic change.
-fn edit(cib: &mut Element, dice: &mut Dice) {
-    let value = dice.roll(3).to_string();
-    let at = dice.roll(6);
+fn edit(cib: &mut Element, rng: &mut Rng) {
+    let value = rng.below(3).to_string();
+    let at = rng.below(6);
     let resources = cib.at_mut(&["configuration", "resources"]).unwrap();
-    match dice.roll(8) {
+    match rng.below(8) {
         0 | 1 => {
             // A parameter, new or old.
-            let name = ["state", "fake", "more"][dice.roll(3)];
+            let name = ["state", "fake", "more"][rng.below(3)];
             resources.for_each_mut(&mut |element| {
                 let Some(id) = element.id().map(str::to_owned) else { return };
                 if element.name() != "instance_attributes"
@@ -242,12 +242,12 @@ fn edit(cib: &mut Element, dice: &mut Dice) {
             });
         }
         2 => {
-            let id = format!("new{}", dice.roll(3));
+            let id = format!("new{}", rng.below(3));
             if resources.find_id(&id).is_none() {
                 let new = Element::new("primitive").with("id", id).with("class", "ocf");
                 resources.push(
                     new.with("provider", "pacemaker")
-                        .with("type", ["Dummy", "Stateful"][dice.roll(2)]),
+                        .with("type", ["Dummy", "Stateful"][rng.below(2)]),
                 );
             }
         }
@@ -273,14 +273,14 @@ fn edit(cib: &mut Element, dice: &mut Dice) {
             if let Some(group) = resources.child_with_id_mut("group", "group0") {
                 let nodes = group.nodes_mut();
                 if !nodes.is_empty() {
-                    let member = nodes.remove(dice.roll(nodes.len()));
-                    nodes.insert(dice.roll(nodes.len() + 1), member);
+                    let member = nodes.remove(rng.below(nodes.len()));
+                    nodes.insert(rng.below(nodes.len() + 1), member);
                 }
             }
         }
         6 => {
             let comment = Node::Comment(format!("# {value}").into());
-            let place = dice.roll(resources.nodes().len());
+            let place = rng.below(resources.nodes().len());
             if !resources.nodes().contains(&comment) {
                 resources.nodes_mut().insert(place, comment);
             }
@@ -288,14 +288,14 @@ fn edit(cib: &mut Element, dice: &mut Dice) {
         _ => {
             let options =
                 cib.at_mut(&["configuration", "crm_config", "cluster_property_set"]).unwrap();
-            let name = ["stonith-enabled", "symmetric-cluster"][dice.roll(2)];
+            let name = ["stonith-enabled", "symmetric-cluster"][rng.below(2)];
             let old = options.children().any(|pair| pair.get("name") == Some(name));
             options.retain_children(|pair| pair.get("name") != Some(name));
-            if !old || dice.roll(3) > 0 {
+            if !old || rng.below(3) > 0 {
                 let pair =
                     Element::new("nvpair").with("id", format!("cib-bootstrap-options-{name}"));
                 options
-                    .push(pair.with("name", name).with("value", ["true", "false"][dice.roll(2)]));
+                    .push(pair.with("name", name).with("value", ["true", "false"][rng.below(2)]));
             }
         }
     }
@@ -306,13 +306,13 @@ fn nothing_that_either_side_did_is_lost() {
     let read = crate::sample::document(6, 1);
     let (mut merged, mut disputed) = (0, 0);
     for seed in 1..250_u64 {
-        let mut dice = Dice(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+        let mut rng = Rng(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
         let (mut ours, mut theirs) = (read.clone(), read.clone());
-        for _ in 0..=dice.roll(6) {
-            edit(&mut ours, &mut dice);
+        for _ in 0..=rng.below(6) {
+            edit(&mut ours, &mut rng);
         }
-        for _ in 0..=dice.roll(6) {
-            edit(&mut theirs, &mut dice);
+        for _ in 0..=rng.below(6) {
+            edit(&mut theirs, &mut rng);
         }
         assert!(merge(&read, &ours, &read).as_ref() == Ok(&ours), "seed {seed}");
         assert!(merge(&read, &read, &theirs).as_ref() == Ok(&theirs), "seed {seed}");
@@ -327,13 +327,13 @@ fn nothing_that_either_side_did_is_lost() {
             continue;
         };
         merged += 1;
-        let (said, right) = (facts(&result), expected(&read, &ours, &theirs));
-        let wrong: Vec<_> = said.symmetric_difference(&right).collect();
+        let (actual, right) = (facts(&result), expected(&read, &ours, &theirs));
+        let wrong: Vec<_> = actual.symmetric_difference(&right).collect();
         assert!(wrong.is_empty(), "seed {seed}: {wrong:?}");
         // The patch must produce the result, and must not apply to any other version.
         if let Some(patch) = super::patch(&theirs, &result) {
             let there = patch::apply(&theirs, &patch).unwrap();
-            assert!(facts(&there) == said, "seed {seed}");
+            assert!(facts(&there) == actual, "seed {seed}");
             let mut other = theirs.clone();
             other.set("num_updates", "1");
             assert!(patch::apply(&other, &patch).is_err(), "seed {seed}");

@@ -85,7 +85,7 @@ fn an_xpath_modify_stops_at_its_first_match() {
 }
 
 #[test]
-fn delete_takes_the_first_that_fits() {
+fn delete_removes_the_first_match() {
     let mut cib = doc();
     delete(&mut cib, "nodes", &el("<node uname='B'/>")).unwrap();
     assert_eq!(nodes(&cib), "<nodes><node id=\"1\" uname=\"a\"/></nodes>");

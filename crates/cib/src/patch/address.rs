@@ -33,7 +33,7 @@ impl Finder {
         path: &str,
         position: Option<i64>,
     ) -> Option<NodePath> {
-        let mut steps = StepsOf { rest: path };
+        let mut steps = PathSteps { rest: path };
         let root = steps.next()??;
         if root.name != cib.name() || root.id.is_some_and(|id| cib.id() != Some(id)) {
             return None;
@@ -46,9 +46,11 @@ impl Finder {
             let step = step?;
             let is_last = steps.peek().is_none();
             let at = match step.id {
-                Some(_) if element.nodes().len() >= MANY => self.look_on(depth, element, &step)?,
+                Some(_) if element.nodes().len() >= MANY => {
+                    self.resume_search(depth, element, &step)?
+                }
                 _ => element.nodes().iter().enumerate().position(|(at, node)| match node {
-                    Node::Element(child) => step.fits(child),
+                    Node::Element(child) => step.matches(child),
                     Node::Comment(_) => {
                         is_last
                             && step.name == "comment"
@@ -58,7 +60,7 @@ impl Finder {
                     Node::Text(_) => false,
                 })?,
             };
-            self.went_through(depth, at);
+            self.remember(depth, at);
             depth += 1;
             found.push(at);
             match element.nodes().get(at) {
@@ -78,20 +80,25 @@ impl Finder {
     }
 
     /// Finds the matching child, starting at the previous match.
-    fn look_on(&mut self, depth: usize, parent: &Element, step: &StepText<'_>) -> Option<usize> {
+    fn resume_search(
+        &mut self,
+        depth: usize,
+        parent: &Element,
+        step: &StepText<'_>,
+    ) -> Option<usize> {
         let nodes = parent.nodes();
-        let fits = |node: &Node| matches!(node, Node::Element(child) if step.fits(child));
+        let matches = |node: &Node| matches!(node, Node::Element(child) if step.matches(child));
         let last = self.levels.get_mut(depth).and_then(|level| {
             let is_unique = *level.is_unique.get_or_insert_with(|| is_unique(parent));
             is_unique.then_some(level.position)
         });
         let from = last.unwrap_or(0).min(nodes.len());
         let (before, behind) = nodes.split_at(from);
-        let ahead = behind.iter().position(&fits).map(|at| from + at);
-        ahead.or_else(|| before.iter().position(fits))
+        let ahead = behind.iter().position(&matches).map(|at| from + at);
+        ahead.or_else(|| before.iter().position(matches))
     }
 
-    fn went_through(&mut self, depth: usize, position: usize) {
+    fn remember(&mut self, depth: usize, position: usize) {
         match self.levels.get_mut(depth) {
             Some(level) if level.position == position => {}
             Some(level) => {
@@ -116,17 +123,17 @@ struct StepText<'a> {
 }
 
 impl StepText<'_> {
-    fn fits(&self, element: &Element) -> bool {
+    fn matches(&self, element: &Element) -> bool {
         element.name() == self.name && self.id.is_none_or(|id| element.id() == Some(id))
     }
 }
 
 /// Iterates over the steps of a path. Yields `Some(None)` for a malformed step.
-struct StepsOf<'a> {
+struct PathSteps<'a> {
     rest: &'a str,
 }
 
-impl<'a> Iterator for StepsOf<'a> {
+impl<'a> Iterator for PathSteps<'a> {
     type Item = Option<StepText<'a>>;
 
     fn next(&mut self) -> Option<Option<StepText<'a>>> {
@@ -141,7 +148,7 @@ impl<'a> Iterator for StepsOf<'a> {
     }
 }
 
-impl<'a> StepsOf<'a> {
+impl<'a> PathSteps<'a> {
     fn step(&mut self) -> Option<StepText<'a>> {
         let rest = self.rest.strip_prefix('/')?;
         let end = rest.find(['/', '[']).unwrap_or(rest.len());

@@ -4,10 +4,10 @@ use super::*;
 use crate::diff::diff;
 
 /// A seeded random generator, for reproducible documents.
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
-    fn roll(&mut self, bound: usize) -> usize {
+impl Rng {
+    fn below(&mut self, bound: usize) -> usize {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
         self.0 ^= self.0 << 17;
@@ -15,48 +15,48 @@ impl Dice {
     }
 }
 
-fn tree(dice: &mut Dice, depth: usize) -> Element {
-    let mut element = Element::new(["a", "b", "c"][dice.roll(3)]);
-    if dice.roll(4) > 0 {
-        element.set("id", dice.roll(5).to_string());
+fn tree(rng: &mut Rng, depth: usize) -> Element {
+    let mut element = Element::new(["a", "b", "c"][rng.below(3)]);
+    if rng.below(4) > 0 {
+        element.set("id", rng.below(5).to_string());
     }
     for name in ["x", "y"] {
-        if dice.roll(2) == 0 {
-            element.set(name, ["1", "it's", "<&>"][dice.roll(3)]);
+        if rng.below(2) == 0 {
+            element.set(name, ["1", "it's", "<&>"][rng.below(3)]);
         }
     }
     if depth > 0 {
-        for _ in 0..dice.roll(5) {
-            if dice.roll(8) == 0 {
-                element.nodes_mut().push(Node::Comment(["k", "l"][dice.roll(2)].into()));
+        for _ in 0..rng.below(5) {
+            if rng.below(8) == 0 {
+                element.nodes_mut().push(Node::Comment(["k", "l"][rng.below(2)].into()));
             } else {
-                element.push(tree(dice, depth - 1));
+                element.push(tree(rng, depth - 1));
             }
         }
     }
     element
 }
 
-fn edit(element: &mut Element, dice: &mut Dice) {
-    for _ in 0..1 + dice.roll(3) {
+fn edit(element: &mut Element, rng: &mut Rng) {
+    for _ in 0..1 + rng.below(3) {
         let len = element.nodes().len();
-        match dice.roll(6) {
-            0 => element.set("x", dice.roll(3).to_string()),
+        match rng.below(6) {
+            0 => element.set("x", rng.below(3).to_string()),
             1 => {
                 element.unset("y");
             }
             2 if len > 0 => {
-                element.nodes_mut().remove(dice.roll(len));
+                element.nodes_mut().remove(rng.below(len));
             }
             3 => {
-                let new = tree(dice, 1);
-                element.nodes_mut().insert(dice.roll(len + 1), Node::Element(new.into()));
+                let new = tree(rng, 1);
+                element.nodes_mut().insert(rng.below(len + 1), Node::Element(new.into()));
             }
-            4 if len > 1 => element.nodes_mut().swap(dice.roll(len), dice.roll(len)),
+            4 if len > 1 => element.nodes_mut().swap(rng.below(len), rng.below(len)),
             _ if len > 0 => {
-                let at = dice.roll(len);
+                let at = rng.below(len);
                 if let Some(Node::Element(child)) = element.nodes_mut().get_mut(at) {
-                    edit(Arc::make_mut(child), dice);
+                    edit(Arc::make_mut(child), rng);
                 }
             }
             _ => {}
@@ -64,8 +64,8 @@ fn edit(element: &mut Element, dice: &mut Dice) {
     }
 }
 
-fn root(dice: &mut Dice) -> Element {
-    let mut root = tree(dice, 3);
+fn root(rng: &mut Rng) -> Element {
+    let mut root = tree(rng, 3);
     root.rename("cib");
     root.unset("id");
     root.set("epoch", "1");
@@ -74,12 +74,12 @@ fn root(dice: &mut Dice) -> Element {
 
 #[test]
 fn a_patch_leads_from_old_to_new() {
-    let mut dice = Dice(0x9e37_79b9_7f4a_7c15);
+    let mut rng = Rng(0x9e37_79b9_7f4a_7c15);
     let (mut patched, mut moves) = (0, 0);
     for round in 0..4000 {
-        let old = root(&mut dice);
-        let mut new = if round % 2 == 0 { old.clone() } else { root(&mut dice) };
-        edit(&mut new, &mut dice);
+        let old = root(&mut rng);
+        let mut new = if round % 2 == 0 { old.clone() } else { root(&mut rng) };
+        edit(&mut new, &mut rng);
         new.set("epoch", "2");
         let Some(patch) = diff(&old, &new) else { panic!("epochs differ") };
         // The patch must survive its text form, too.
@@ -119,7 +119,7 @@ fn a_patch_is_only_for_its_version() {
 }
 
 #[test]
-fn addresses_are_read_with_care() {
+fn malformed_paths_are_rejected() {
     let cib = xml::parse("<cib><a id=\"x']/b[@id='y\"/><a id='z'/><!--c--></cib>").unwrap();
     let locate = |path: &str, position: Option<i64>| Finder::default().locate(&cib, path, position);
     let at = |path: &str| locate(path, None).map(|path| path.steps().collect::<Vec<_>>());
@@ -156,20 +156,20 @@ fn a_wrong_digest_or_address_fails_the_patch() {
 
 #[test]
 fn random_patches_never_panic() {
-    let mut dice = Dice(77);
+    let mut rng = Rng(77);
     let paths = ["/cib", "/cib/a", "/cib/a[@id='1']", "/cib/comment", "/x", "", "/cib/b/c", "//"];
     for _ in 0..20_000 {
-        let cib = root(&mut dice);
+        let cib = root(&mut rng);
         let mut patch = Element::new("diff").with("format", "2");
-        for _ in 0..dice.roll(6) {
+        for _ in 0..rng.below(6) {
             let mut change = Element::new("change")
-                .with("operation", ["create", "delete", "modify", "move", "x"][dice.roll(5)])
-                .with("path", paths[dice.roll(paths.len())]);
-            if dice.roll(3) > 0 {
-                change.set("position", ["0", "1", "99", "-1", "x"][dice.roll(5)]);
+                .with("operation", ["create", "delete", "modify", "move", "x"][rng.below(5)])
+                .with("path", paths[rng.below(paths.len())]);
+            if rng.below(3) > 0 {
+                change.set("position", ["0", "1", "99", "-1", "x"][rng.below(5)]);
             }
-            if dice.roll(2) == 0 {
-                change.push(tree(&mut dice, 1));
+            if rng.below(2) == 0 {
+                change.push(tree(&mut rng, 1));
             }
             patch.push(change);
         }

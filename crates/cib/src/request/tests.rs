@@ -157,7 +157,7 @@ fn counters_rise_as_in_3_0_0() {
 
 /// A file from Pacemaker 2 must stay readable by it. New documents may use the newest schema.
 #[test]
-fn an_upgraded_file_stays_readable_for_who_wrote_it() {
+fn upgrade_respects_the_feature_set_of_the_file() {
     for (feature_set, reached) in [
         ("crm_feature_set='3.0.14'", "pacemaker-3.9"),
         ("crm_feature_set='3.16.1'", "pacemaker-3.9"),
@@ -187,7 +187,7 @@ fn an_upgrade_resets_the_epoch() {
 }
 
 #[test]
-fn a_change_is_stamped_and_its_patch_leads_there() {
+fn a_change_is_stamped_and_its_patch_applies() {
     let input = xml::parse("<node id='1' uname='n9'/>").unwrap();
     let request = Request {
         input: Some(&input),
@@ -208,7 +208,7 @@ fn a_change_is_stamped_and_its_patch_leads_there() {
 }
 
 #[test]
-fn a_refused_change_changes_nothing_and_shows_what_it_was() {
+fn rejected_change_only_returns_its_diff() {
     let outcome = run(Op::Create, "resources", 0, Some("<primitive id='B' colour='red'/>"));
     assert_eq!(outcome.rc, ResultCode::SCHEMA_VALIDATION);
     assert!(outcome.document.is_none() && !outcome.persist);
@@ -361,7 +361,7 @@ fn a_transaction_is_applied_as_a_whole_or_not_at_all() {
 }
 
 #[test]
-fn rights_hold_in_a_transaction_and_for_the_whole() {
+fn acls_apply_to_transactions() {
     let text = DOC.replace(
         "<crm_config/>",
         "<crm_config><cluster_property_set id='o'><nvpair id='e' name='enable-acl' value='true'/>\

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use xml::Element;
 
-use super::{Outcome, Request, attempt, conclude, judge, raise_counters};
+use super::{Outcome, Request, attempt, finish_change, raise_counters, validate_change};
 use crate::diff::configuration_changed;
 use crate::operation::Op;
 use crate::rc::ResultCode;
@@ -57,7 +57,7 @@ fn attempt_all(cib: &Arc<Element>, request: &Request<'_>) -> Result<Outcome, Out
         let Some(change) = attempt(&document, op, &part)? else { continue };
         sets_version |= change.asked != CibVersion::of(&document);
         upgrade_steps.extend(change.upgrade_steps);
-        document = judge(&document, change.new, part.section != "status")?;
+        document = validate_change(&document, change.new, part.section != "status")?;
     }
     if Arc::ptr_eq(&document, cib) {
         return Ok(Outcome::answer(None));
@@ -71,9 +71,9 @@ fn attempt_all(cib: &Arc<Element>, request: &Request<'_>) -> Result<Outcome, Out
     CibVersion::of(&document).store(&mut new);
     let configuration = configuration_changed(cib, &new);
     raise_counters(&mut new, configuration);
-    let diff = conclude(cib, &mut new, configuration, request);
+    let diff = finish_change(cib, &mut new, configuration, request);
     Ok(Outcome {
-        document: Some(judge(&document, new, false)?),
+        document: Some(validate_change(&document, new, false)?),
         diff,
         persist: configuration,
         upgrade_steps,

@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn what_changed_is_judged_as_if_all_were() {
+    fn incremental_validation_agrees_with_full() {
         let cib = Arc::new(sample::document(30, 3));
         validate(&cib).unwrap();
         agree(&cib, true, |cib| {

@@ -147,7 +147,7 @@ fn nvset(element: &Element, parent: Option<&Element>, version: Version, fail: Fa
         need(element, &["id"], fail);
     }
     let parent = parent.map_or("", Element::name);
-    let refused = refused_names(element.name(), parent, version);
+    let refused = forbidden_names(element.name(), parent, version);
     for pair in element.children_named("nvpair") {
         let name = pair.get("name").unwrap_or("");
         if refused.names.contains(&name) {
@@ -171,7 +171,7 @@ fn nvset(element: &Element, parent: Option<&Element>, version: Version, fail: Fa
 
 /// The nvpair names that the schema forbids in a set.
 #[derive(Clone, Copy)]
-pub(super) struct Refused {
+pub(super) struct Forbidden {
     /// Forbidden with any value.
     pub(super) names: &'static [&'static str],
     /// Forbidden with one of these values, or without a value.
@@ -211,16 +211,16 @@ const OLD_STACKS: &[&str] =
     &["heartbeat", "openais", "classic openais", "classic openais (with plugin)", "cman"];
 
 /// The names forbidden in a set with this parent (§3.5).
-pub(super) fn refused_names(set: &str, parent: &str, version: Version) -> Refused {
-    let only = |names| Refused { names, values: None };
+pub(super) fn forbidden_names(set: &str, parent: &str, version: Version) -> Forbidden {
+    let only = |names| Forbidden { names, values: None };
     let later = (300..=310).contains(&version);
     let is_agent = matches!(parent, "primitive" | "template");
     let is_resource = is_agent || matches!(parent, "group" | "clone" | "bundle" | "rsc_defaults");
     match set {
         "cluster_property_set" if later => {
-            Refused { names: OLD_OPTIONS, values: Some(("cluster-infrastructure", OLD_STACKS)) }
+            Forbidden { names: OLD_OPTIONS, values: Some(("cluster-infrastructure", OLD_STACKS)) }
         }
-        "cluster_property_set" if version >= 400 => Refused {
+        "cluster_property_set" if version >= 400 => Forbidden {
             names: &[
                 "crmd-finalization-timeout",
                 "crmd-integration-timeout",

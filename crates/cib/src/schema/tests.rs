@@ -20,7 +20,7 @@ fn first(result: Result<(), Vec<Problem>>) -> String {
 }
 
 #[test]
-fn what_is_right_passes() {
+fn valid_documents_pass() {
     let document = crate::empty(0);
     assert_eq!(validate(&document), Ok(()));
     resources(
@@ -34,7 +34,7 @@ fn what_is_right_passes() {
 }
 
 #[test]
-fn what_is_wrong_is_named() {
+fn errors_describe_the_problem() {
     for (resources_text, expected) in [
         (
             "<primitive id='ip' class='ocf' provider='p' type='t' colour='red'/>",

@@ -142,13 +142,14 @@ impl Reader {
     pub fn check(self, read: impl FnOnce(&Values<'_>)) -> Vec<String> {
         let values = Values::default();
         read(&values);
-        let asked = values.asked.into_inner();
-        let told: BTreeSet<&str> = self.settings().map(|setting| setting.name).collect();
-        let idle = told.difference(&asked).map(|name| format!("{self:?} does not read {name}"));
-        let strange = asked
-            .difference(&told)
+        let accessed = values.accessed.into_inner();
+        let listed: BTreeSet<&str> = self.settings().map(|setting| setting.name).collect();
+        let unread =
+            listed.difference(&accessed).map(|name| format!("{self:?} does not read {name}"));
+        let strange = accessed
+            .difference(&listed)
             .map(|name| format!("{self:?} reads {name}, but is not listed as its reader"));
-        idle.chain(strange).collect()
+        unread.chain(strange).collect()
     }
 }
 
@@ -157,7 +158,7 @@ impl Reader {
 pub struct Values<'a> {
     set: BTreeMap<&'a str, &'a str>,
     /// The options accessed so far, for [`Reader::check`].
-    asked: RefCell<BTreeSet<&'static str>>,
+    accessed: RefCell<BTreeSet<&'static str>>,
 }
 
 impl<'a> Values<'a> {
@@ -212,7 +213,7 @@ impl<'a> Values<'a> {
 
     /// Like [`Self::find`], but returns the unparsed text.
     pub fn text<T: Value>(&self, key: &Key<T>) -> Option<&'a str> {
-        self.asked.borrow_mut().insert(key.name());
+        self.accessed.borrow_mut().insert(key.name());
         let set = self.configured(key.setting()).map(|(_, text)| text);
         set.filter(|text| T::read(text).is_some()).or(key.setting().default)
     }
@@ -275,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn an_option_counts_under_each_of_its_names() {
+    fn aliases_are_accepted() {
         for name in ["transition-delay", "crmd-transition-delay"] {
             let delay = with(name, "2s", |values| values.get(&TRANSITION_DELAY));
             assert_eq!(delay, Duration::from_secs(2), "{name}");
@@ -294,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_told_under_the_name_that_was_used() {
+    fn warnings_use_the_configured_name() {
         let complaints = |reader| {
             with("stonith-action", "burn", |values| values.complaints(reader).collect::<Vec<_>>())
         };
@@ -306,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn values_have_their_types_and_nonsense_is_the_default() {
+    fn invalid_values_fall_back_to_the_default() {
         for (value, policy) in
             [("suicide", NoQuorum::Fence), ("Fence", NoQuorum::Fence), ("x", NoQuorum::Stop)]
         {
@@ -352,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_accepted_can_be_read() {
+    fn accepted_values_parse() {
         macro_rules! check {
             ($($key:ident)+) => {$(
                 for text in ["true", "10", "-1", "INFINITY", "5min", "PT1H", "80%", "off", "x", "red"] {

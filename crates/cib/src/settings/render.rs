@@ -165,12 +165,12 @@ pub fn daemon_metadata<'a>(
     }
     let agent = agent(name, version, title, description, parameters);
     let mut out = String::new();
-    spread(&mut out, &agent, 0);
+    write_expanded(&mut out, &agent, 0);
     out
 }
 
 /// Writes an element with each text on a line of its own.
-fn spread(out: &mut String, element: &Element, level: usize) {
+fn write_expanded(out: &mut String, element: &Element, level: usize) {
     let indent = "  ".repeat(level);
     let mut start = Element::new(element.name());
     for (name, value) in element.attrs() {
@@ -189,7 +189,7 @@ fn spread(out: &mut String, element: &Element, level: usize) {
         let _ = writeln!(out, "{indent}  {escaped}");
     }
     for child in element.children() {
-        spread(out, child, level + 1);
+        write_expanded(out, child, level + 1);
     }
     let _ = writeln!(out, "{indent}</{}>", element.name());
 }

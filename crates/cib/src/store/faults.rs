@@ -39,9 +39,9 @@ struct State {
 }
 
 #[derive(Debug, Default)]
-struct Faulty(Mutex<State>);
+struct FaultyDisk(Mutex<State>);
 
-impl Faulty {
+impl FaultyDisk {
     /// Counts a modifying call and injects the fault if it is due. Returns true for a torn write.
     fn step(&self) -> Result<bool, io::Error> {
         let mut state = self.0.lock().unwrap();
@@ -119,7 +119,7 @@ fn missing() -> io::Error {
     io::Error::from_raw_os_error(2)
 }
 
-impl Disk for Faulty {
+impl Disk for FaultyDisk {
     fn make_dir(&self, _: &Path) -> io::Result<()> {
         Ok(())
     }
@@ -219,13 +219,13 @@ fn epoch(loaded: &Loaded) -> u32 {
 }
 
 /// A store in which the given number of documents were written and acknowledged.
-fn prepared(written: u32) -> (Arc<Faulty>, Store) {
+fn prepared(written: u32) -> (Arc<FaultyDisk>, Store) {
     prepared_at(written, None)
 }
 
 /// Like [`prepared`], and sets the number of the next backup.
-fn prepared_at(written: u32, last: Option<&str>) -> (Arc<Faulty>, Store) {
-    let disk = Arc::new(Faulty::default());
+fn prepared_at(written: u32, last: Option<&str>) -> (Arc<FaultyDisk>, Store) {
+    let disk = Arc::new(FaultyDisk::default());
     let store = Store::on(disk.clone(), "/cib", None);
     for number in 1..=written {
         store.write(&document(number), "then").unwrap();
@@ -296,7 +296,7 @@ fn no_fault_at_any_call_loses_what_was_acknowledged() {
 }
 
 #[test]
-fn a_torn_file_at_any_byte_gives_way_to_the_backup() {
+fn truncated_file_falls_back_to_backup() {
     let (disk, store) = prepared(3);
     let text = disk.text("cib.xml").unwrap();
     for length in (0..text.len()).step_by(7) {
@@ -306,14 +306,14 @@ fn a_torn_file_at_any_byte_gives_way_to_the_backup() {
         let loaded = store.load().unwrap();
         assert_eq!(epoch(&loaded), 2, "torn at {length}");
         assert!(matches!(&loaded.source, Source::Backup(path) if path.ends_with("cib-2.raw")));
-        let said = loaded.notes.join("\n");
-        assert!(said.contains("cib.xml") && said.contains("kept"), "{said}");
+        let notes = loaded.notes.join("\n");
+        assert!(notes.contains("cib.xml") && notes.contains("kept"), "{notes}");
         assert_eq!(disk.text("cib.auto.000000").as_deref(), Some(&text[..length]));
     }
 }
 
 #[test]
-fn a_wrong_signature_is_told_and_nothing_is_overwritten() {
+fn wrong_signature_is_reported_and_file_preserved() {
     for signature in ["", "0", "00000000000000000000000000000000"] {
         let (disk, store) = prepared(3);
         disk.damage("cib.xml.sig", Some(signature));
@@ -331,16 +331,16 @@ fn a_wrong_signature_is_told_and_nothing_is_overwritten() {
 }
 
 #[test]
-fn broken_backups_are_passed_over_one_by_one() {
+fn corrupt_backups_are_skipped() {
     let (disk, store) = prepared(5);
     disk.damage("cib.xml", Some("<cib"));
     disk.damage("cib-4.raw", Some(""));
     disk.damage("cib-3.raw.sig", Some("wrong"));
     let loaded = store.load().unwrap();
     assert_eq!(epoch(&loaded), 2);
-    let said = loaded.notes.join("\n");
+    let notes = loaded.notes.join("\n");
     for name in ["cib.xml", "cib-4.raw", "cib-3.raw"] {
-        assert!(said.contains(name), "{said}");
+        assert!(notes.contains(name), "{notes}");
     }
     // No usable file is left.
     let (disk, store) = prepared(1);
@@ -351,7 +351,7 @@ fn broken_backups_are_passed_over_one_by_one() {
 }
 
 #[test]
-fn a_read_only_disk_is_said_at_start() {
+fn read_only_disk_fails_on_load() {
     let (disk, store) = prepared(2);
     disk.0.lock().unwrap().fault = Some((0, Fault::Error(30)));
     assert_eq!(store.load().unwrap_err().raw_os_error(), Some(30));

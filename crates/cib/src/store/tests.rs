@@ -35,7 +35,7 @@ fn epoch(store: &Store) -> (String, Source) {
 }
 
 #[test]
-fn what_is_written_is_read_without_its_status() {
+fn round_trip_drops_the_status() {
     let dir = Dir::new("round");
     let store = Store::new(&dir.0, None);
     assert_eq!(epoch(&store), ("0".into(), Source::Nothing));
@@ -52,7 +52,7 @@ fn what_is_written_is_read_without_its_status() {
 }
 
 #[test]
-fn a_broken_file_gives_way_to_its_backup() {
+fn corrupt_file_falls_back_to_backup() {
     let dir = Dir::new("backup");
     let store = Store::new(&dir.0, None);
     for number in 1..=3 {
@@ -81,8 +81,8 @@ fn written_raw(dir: &Dir, value: &str) {
 }
 
 #[test]
-fn characters_that_xml_cannot_hold_are_mended_once() {
-    for (raw, mended) in [
+fn illegal_characters_are_escaped_once() {
+    for (raw, escaped) in [
         ("\x1b[31mred", "\\033[31mred"),
         // Digests do not escape anything after the first non-ASCII character.
         ("caf\u{e9} \x1b[31mred\u{ffff}", "caf\u{e9} \\033[31mred\\357\\277\\277"),
@@ -93,10 +93,10 @@ fn characters_that_xml_cannot_hold_are_mended_once() {
         let store = Store::new(&dir.0, None);
         let loaded = store.load().unwrap();
         assert_eq!(loaded.source, Source::File, "{raw:?}: {:?}", loaded.notes);
-        assert_eq!(loaded.document.get("description"), Some(mended));
+        assert_eq!(loaded.document.get("description"), Some(escaped));
         assert!(loaded.notes.len() == 1 && loaded.notes[0].contains("octal"), "{:?}", loaded.notes);
         let text = fs::read_to_string(store.path()).unwrap();
-        assert!(text.contains(mended) && text.chars().all(base::text::fits_xml), "{text:?}");
+        assert!(text.contains(escaped) && text.chars().all(base::text::fits_xml), "{text:?}");
         // The file is now valid, and the original is kept as a backup.
         let again = store.load().unwrap();
         assert_eq!((again.source, again.notes), (Source::File, Vec::new()));
@@ -106,7 +106,7 @@ fn characters_that_xml_cannot_hold_are_mended_once() {
 }
 
 #[test]
-fn what_is_wrong_is_told_in_the_words_of_who_found_it() {
+fn errors_include_their_cause() {
     let dir = Dir::new("reasons");
     let store = Store::new(&dir.0, None);
     let cases: [(&[u8], &[&str]); 3] = [
@@ -138,7 +138,7 @@ fn a_file_in_another_encoding_is_read_as_declared() {
 }
 
 #[test]
-fn numbers_start_over() {
+fn backup_numbers_wrap() {
     let dir = Dir::new("series");
     let store = Store::new(&dir.0, None);
     store.write(&document(1), "then").unwrap();

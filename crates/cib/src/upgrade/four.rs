@@ -11,9 +11,9 @@ use xml::Element;
 use super::message::Log;
 
 mod copies;
-mod gone;
 mod lifetimes;
 mod successors;
+mod unsupported;
 mod values;
 
 /// The prefix of generated ids.
@@ -28,7 +28,7 @@ pub(super) fn to_four(cib: &Element, log: &mut Log) -> Element {
     values::rewrite(configuration, log);
     successors::rewrite(configuration);
     lifetimes::fold(configuration, log);
-    gone::remove(configuration, log);
+    unsupported::remove(configuration, log);
     let changed = *configuration != before;
     copies::collapse(configuration);
     access(configuration, changed, log);

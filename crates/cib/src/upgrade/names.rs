@@ -40,7 +40,7 @@ fn colocation(constraint: &mut Element, log: &mut Log) {
 }
 
 /// How a cluster option is upgraded.
-enum Fate {
+enum OptionUpgrade {
     Keep,
     Rename(&'static str),
     Move {
@@ -58,37 +58,37 @@ enum Fate {
 const OTHER_STACKS: &str =
     " for matching heartbeat|openais|classic openais|classic openais (with plugin)|cman";
 
-fn fate(name: &str, value: &str) -> Fate {
-    let rsc = |name, value| Fate::Move { section: "rsc_defaults", name, value };
-    let drop = |hint| Fate::Drop { matching: "", hint };
+fn option_upgrade(name: &str, value: &str) -> OptionUpgrade {
+    let rsc = |name, value| OptionUpgrade::Move { section: "rsc_defaults", name, value };
+    let drop = |hint| OptionUpgrade::Drop { matching: "", hint };
     match name {
         "cluster-infrastructure" => match value {
             "heartbeat"
             | "openais"
             | "classic openais"
             | "classic openais (with plugin)"
-            | "cman" => Fate::Drop {
+            | "cman" => OptionUpgrade::Drop {
                 matching: OTHER_STACKS,
                 hint: "corosync (2+) infrastructure can be used instead, though the value is not \
                        of significance",
             },
-            _ => Fate::Keep,
+            _ => OptionUpgrade::Keep,
         },
-        "cluster_recheck_interval" => Fate::Rename("cluster-recheck-interval"),
-        "dc_deadtime" => Fate::Rename("dc-deadtime"),
-        "election_timeout" => Fate::Rename("election-timeout"),
-        "no_quorum_policy" => Fate::Rename("no-quorum-policy"),
-        "remove_after_stop" => Fate::Rename("remove-after-stop"),
-        "shutdown_escalation" => Fate::Rename("shutdown-escalation"),
-        "startup_fencing" => Fate::Rename("startup-fencing"),
-        "stonith_action" => Fate::Rename("stonith-action"),
-        "stonith_enabled" => Fate::Rename("stonith-enabled"),
-        "stop_orphan_actions" => Fate::Rename("stop-orphan-actions"),
-        "stop_orphan_resources" => Fate::Rename("stop-orphan-resources"),
-        "symmetric_cluster" => Fate::Rename("symmetric-cluster"),
-        "transition_idle_timeout" => Fate::Rename("cluster-delay"),
+        "cluster_recheck_interval" => OptionUpgrade::Rename("cluster-recheck-interval"),
+        "dc_deadtime" => OptionUpgrade::Rename("dc-deadtime"),
+        "election_timeout" => OptionUpgrade::Rename("election-timeout"),
+        "no_quorum_policy" => OptionUpgrade::Rename("no-quorum-policy"),
+        "remove_after_stop" => OptionUpgrade::Rename("remove-after-stop"),
+        "shutdown_escalation" => OptionUpgrade::Rename("shutdown-escalation"),
+        "startup_fencing" => OptionUpgrade::Rename("startup-fencing"),
+        "stonith_action" => OptionUpgrade::Rename("stonith-action"),
+        "stonith_enabled" => OptionUpgrade::Rename("stonith-enabled"),
+        "stop_orphan_actions" => OptionUpgrade::Rename("stop-orphan-actions"),
+        "stop_orphan_resources" => OptionUpgrade::Rename("stop-orphan-resources"),
+        "symmetric_cluster" => OptionUpgrade::Rename("symmetric-cluster"),
+        "transition_idle_timeout" => OptionUpgrade::Rename("cluster-delay"),
         "default-action-timeout" | "default_action_timeout" => {
-            Fate::Move { section: "op_defaults", name: "timeout", value: None }
+            OptionUpgrade::Move { section: "op_defaults", name: "timeout", value: None }
         }
         "default-resource-stickiness" | "default_resource_stickiness" => {
             rsc("resource-stickiness", None)
@@ -108,7 +108,7 @@ fn fate(name: &str, value: &str) -> Fate {
         "notification-agent" | "notification-recipient" => {
             drop("standalone alerts can be configured instead")
         }
-        _ => Fate::Keep,
+        _ => OptionUpgrade::Keep,
     }
 }
 
@@ -128,15 +128,15 @@ fn options(configuration: &mut Element, log: &mut Log) {
             }
             let old = pair.get("name").unwrap_or("");
             let about = format!("Cluster properties: {}:", pair.id().unwrap_or(""));
-            match fate(old, pair.get("value").unwrap_or("")) {
-                Fate::Keep => kept.push(node),
-                Fate::Rename(name) => {
+            match option_upgrade(old, pair.get("value").unwrap_or("")) {
+                OptionUpgrade::Keep => kept.push(node),
+                OptionUpgrade::Rename(name) => {
                     log.debug(format!("{about} renaming {old} as {name}"));
                     let mut pair = Element::clone(pair);
                     pair.set("name", name);
                     kept.push(xml::Node::Element(pair.into()));
                 }
-                Fate::Move { section, name, value } => {
+                OptionUpgrade::Move { section, name, value } => {
                     let redefined = value.map_or_else(String::new, |value| {
                         format!(", redefined as {value}, for matching -INFINITY")
                     });
@@ -151,7 +151,7 @@ fn options(configuration: &mut Element, log: &mut Log) {
                     }
                     moved.push((section, pair));
                 }
-                Fate::Drop { matching, hint } => {
+                OptionUpgrade::Drop { matching, hint } => {
                     log.info(format!("{about} dropping {old}{matching}"));
                     log.info(format!("Cluster properties: ... {hint}"));
                 }
@@ -226,8 +226,8 @@ fn agent(primitive: &mut Element, log: &mut Log) {
                 }
             }
             "operations" => {
-                operations::tell(child, &rsc_id, log);
-                operations::tell_attributes(child, &rsc_id, &mut of_operations);
+                operations::log_pairs(child, &rsc_id, log);
+                operations::log_attributes(child, &rsc_id, &mut of_operations);
                 for op in child.children_mut() {
                     operations::operation(op, &mut requires, &mut sets_from_ops);
                 }
@@ -238,7 +238,9 @@ fn agent(primitive: &mut Element, log: &mut Log) {
     log.0.append(&mut of_operations.0);
     primitive.retain_children(|child| match child.name() {
         "instance_attributes" => child.has("id-ref") || !child.is_leaf(),
-        "meta_attributes" => !child.id().is_some_and(|id| emptied.iter().any(|gone| gone == id)),
+        "meta_attributes" => {
+            !child.id().is_some_and(|id| emptied.iter().any(|unsupported| unsupported == id))
+        }
         _ => true,
     });
     let defined = primitive
@@ -311,13 +313,13 @@ fn device_params(set: &mut Element, log: &mut Log) {
 fn meta(set: &mut Element, rsc: &str, log: &mut Log) -> bool {
     let had_content = !set.is_leaf();
     let about = "Resource meta_attributes:";
-    let whose = format!("{rsc} (meta={})", set.id().unwrap_or(""));
+    let owner = format!("{rsc} (meta={})", set.id().unwrap_or(""));
     for pair in set.children_named("nvpair") {
         match pair.get("name").unwrap_or("") {
             name
             @ ("isolation" | "isolation-host" | "isolation-instance" | "isolation-wrapper") => {
                 log.warn(format!(
-                    "{about} {whose}: renaming {name} as target-role, redefined as Stopped"
+                    "{about} {owner}: renaming {name} as target-role, redefined as Stopped"
                 ));
                 log.warn(format!(
                     "{about} ... i.e. resource at hand disabled; isolation wrappers obsoleted with \
@@ -327,11 +329,11 @@ fn meta(set: &mut Element, rsc: &str, log: &mut Log) -> bool {
             name @ ("resource-failure-stickiness" | "resource_failure_stickiness") => {
                 if pair.get("value") == Some("-INFINITY") {
                     log.debug(format!(
-                        "{about} {whose}: renaming {name} as migration-threshold, redefined as 1, \
+                        "{about} {owner}: renaming {name} as migration-threshold, redefined as 1, \
                          for matching -INFINITY"
                     ));
                 } else {
-                    log.info(format!("{about} {whose}: dropping {name}"));
+                    log.info(format!("{about} {owner}: dropping {name}"));
                     log.info(format!("{about} ... migration-threshold can be configured instead"));
                 }
             }

@@ -11,39 +11,39 @@ const OP_PARAMS: [&str; 7] =
     ["interval-origin", "start-delay", "enabled", "on-fail", "record-pending", "role", "timeout"];
 
 /// Logs the changes to each operation's instance attributes, then its meta attributes.
-pub(super) fn tell(operations: &Element, rsc: &str, log: &mut Log) {
+pub(super) fn log_pairs(operations: &Element, rsc: &str, log: &mut Log) {
     for op in operations.children_named("op") {
         let about = "Resources-operation instance_attributes";
         for set in op.children_named("instance_attributes") {
-            let whose = whose(op, rsc, set.id());
+            let owner = owner(op, rsc, set.id());
             for name in set.children_named("nvpair").filter_map(|pair| pair.get("name")) {
                 if name == "requires" {
-                    requires(op, about, &whose, "per-resource-meta_attributes", log);
+                    requires(op, about, &owner, "per-resource-meta_attributes", log);
                 } else if OP_PARAMS.contains(&name) {
                     log.debug(format!(
-                        "{about}: {whose}: moving {name} under meta_attributes as {name} unless \
+                        "{about}: {owner}: moving {name} under meta_attributes as {name} unless \
                          already defined there"
                     ));
                 }
             }
         }
         for set in op.children_named("meta_attributes") {
-            let whose = whose(op, rsc, set.id());
+            let owner = owner(op, rsc, set.id());
             for _ in set.children_named("nvpair").filter(|pair| is_requires(pair)) {
-                requires(op, "Resources-operation", &whose, "meta_attributes", log);
+                requires(op, "Resources-operation", &owner, "meta_attributes", log);
             }
         }
     }
 }
 
 /// Logs the changes to the XML attributes of operations. These come last for each resource.
-pub(super) fn tell_attributes(operations: &Element, rsc: &str, log: &mut Log) {
+pub(super) fn log_attributes(operations: &Element, rsc: &str, log: &mut Log) {
     for op in operations.children_named("op").filter(|op| op.has("requires")) {
-        requires(op, "Resources-operation", &whose(op, rsc, None), "meta_attributes", log);
+        requires(op, "Resources-operation", &owner(op, rsc, None), "meta_attributes", log);
     }
 }
 
-fn whose(op: &Element, rsc: &str, set: Option<&str>) -> String {
+fn owner(op: &Element, rsc: &str, set: Option<&str>) -> String {
     let id = op.id().unwrap_or("");
     match set {
         Some(set) => format!("{id} (rsc={rsc}, meta={set})"),
@@ -51,14 +51,14 @@ fn whose(op: &Element, rsc: &str, set: Option<&str>) -> String {
     }
 }
 
-fn requires(op: &Element, about: &str, whose: &str, target: &str, log: &mut Log) {
-    if counts(op) {
+fn requires(op: &Element, about: &str, owner: &str, target: &str, log: &mut Log) {
+    if uses_requires(op) {
         log.debug(format!(
-            "{about}: {whose}: moving requires under {target} as requires unless already defined \
+            "{about}: {owner}: moving requires under {target} as requires unless already defined \
              there for matching start|promote"
         ));
     } else {
-        log.info(format!("{about}: {whose}: dropping requires"));
+        log.info(format!("{about}: {owner}: dropping requires"));
         log.info(format!("{about}: ... only start/promote operation taken into account"));
     }
 }
@@ -68,7 +68,7 @@ fn is_requires(pair: &Element) -> bool {
 }
 
 /// `requires` only applies to start and promote.
-fn counts(op: &Element) -> bool {
+fn uses_requires(op: &Element) -> bool {
     matches!(op.get("name"), Some("start" | "promote"))
 }
 
@@ -80,9 +80,9 @@ pub(super) fn operation(
     sets: &mut Vec<(bool, Element)>,
 ) {
     let op_id = op.id().unwrap_or("").to_owned();
-    let counts = counts(op);
+    let uses_requires = uses_requires(op);
     if let Some(value) = op.unset("requires")
-        && counts
+        && uses_requires
     {
         *requires = Some((op_id.clone(), value.to_string()));
     }
@@ -108,7 +108,7 @@ pub(super) fn operation(
         shell.set("id", format!("_2TO3_{}", set.id().unwrap_or("")));
         for pair in taken {
             let is_requires = pair.get("name") == Some("requires");
-            if is_requires && counts {
+            if is_requires && uses_requires {
                 sets.push((!is_instance, shell.clone().with_child(pair)));
             } else if is_requires {
                 // It has no effect on other operations.

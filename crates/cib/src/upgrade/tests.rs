@@ -47,7 +47,7 @@ fn old_options_get_their_new_names_and_places() {
 }
 
 #[test]
-fn access_control_gets_its_new_words() {
+fn acls_are_converted() {
     let old = cib(
         "pacemaker-1.3",
         "<crm_config/><nodes/><resources/><constraints/><acls><acl_user id='ann'>\
@@ -63,7 +63,7 @@ fn access_control_gets_its_new_words() {
 }
 
 #[test]
-fn what_is_valid_nowhere_is_refused() {
+fn invalid_documents_are_rejected() {
     let old = cib("pacemaker-2.0", "<bogus/>");
     assert_eq!(upgrade(&old, None), Err(ResultCode::SCHEMA_VALIDATION));
 }

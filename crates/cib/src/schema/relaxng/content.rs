@@ -5,7 +5,7 @@
 
 use xml::Element;
 
-use super::super::conditions::refused_names;
+use super::super::conditions::forbidden_names;
 use super::Scope;
 use super::pattern::{
     all, attribute, choice, group, interleave, many, optional, some, text_but, value,
@@ -60,7 +60,7 @@ pub(super) fn of(s: &Scope) -> Vec<Element> {
         "date_expression" => date_expression(s),
         "primitive" | "template" => agent(s),
         "cib" => {
-            let mut parts = s.attributes_but(&[]);
+            let mut parts = s.attributes_except(&[]);
             parts.extend(s.child("configuration"));
             parts.push(optional(super::reference("element-status")));
             parts
@@ -73,16 +73,16 @@ pub(super) fn of(s: &Scope) -> Vec<Element> {
             parts
         }
         "op" => {
-            let mut parts = s.attributes_but(&["start-delay", "interval-origin"]);
+            let mut parts = s.attributes_except(&["start-delay", "interval-origin"]);
             let delay = s.one_of(&["start-delay", "interval-origin"]);
             parts.extend(delay.into_iter().map(optional));
-            parts.extend(interleave(s.children_but(&[])));
+            parts.extend(interleave(s.children_except(&[])));
             parts
         }
         "clone" | "master" => {
             let members = [s.child("primitive"), s.child("group")].concat();
-            let mut parts = s.attributes_but(&[]);
-            let mut content = s.children_but(&["primitive", "group"]);
+            let mut parts = s.attributes_except(&[]);
+            let mut content = s.children_except(&["primitive", "group"]);
             content.extend(choice(members));
             parts.extend(interleave(content));
             parts
@@ -90,14 +90,14 @@ pub(super) fn of(s: &Scope) -> Vec<Element> {
         "bundle" => {
             let names = ["docker", "rkt", "podman"];
             let containers = names.iter().flat_map(|name| s.child(name)).collect();
-            let mut parts = s.attributes_but(&[]);
-            let mut content = s.children_but(&names);
+            let mut parts = s.attributes_except(&[]);
+            let mut content = s.children_except(&names);
             content.extend(choice(containers));
             parts.extend(interleave(content));
             parts
         }
         "docker" | "podman" | "rkt" => {
-            let mut parts = s.attributes_but(&["masters", "promoted-max"]);
+            let mut parts = s.attributes_except(&["masters", "promoted-max"]);
             parts.extend(s.one_of(&["masters", "promoted-max"]).into_iter().map(optional));
             parts
         }
@@ -108,7 +108,7 @@ pub(super) fn of(s: &Scope) -> Vec<Element> {
             parts
         }
         "storage-mapping" => {
-            let mut parts = s.attributes_but(&["source-dir", "source-dir-root"]);
+            let mut parts = s.attributes_except(&["source-dir", "source-dir-root"]);
             parts.extend(s.one_of(&["source-dir", "source-dir-root"]));
             parts
         }
@@ -124,7 +124,7 @@ pub(super) fn of(s: &Scope) -> Vec<Element> {
         }
         "rsc_ticket" => pair_or_sets(s, &["rsc"], &["rsc-role"], &[]),
         "resource_set" => {
-            let mut own = s.attributes_but(&["id", "id-ref", "score", "kind"]);
+            let mut own = s.attributes_except(&["id", "id-ref", "score", "kind"]);
             own.extend(s.must("id"));
             own.extend(s.one_of(&["score", "kind"]).into_iter().map(optional));
             own.extend(s.child("resource_ref").into_iter().map(some));
@@ -137,31 +137,31 @@ pub(super) fn of(s: &Scope) -> Vec<Element> {
                 let names = ["target-attribute", "target-value"];
                 targets.push(group(names.iter().flat_map(|name| s.must(name)).collect()));
             }
-            [s.attributes_but(&ways), choice(targets)].concat()
+            [s.attributes_except(&ways), choice(targets)].concat()
         }
         "acl_permission" => {
             let ways = ["xpath", "reference", "object-type", "attribute"];
             let by_type = group([s.must("object-type"), s.may("attribute")].concat());
             let targets = [s.must("xpath"), s.must("reference"), vec![by_type]].concat();
-            [s.attributes_but(&ways), choice(targets)].concat()
+            [s.attributes_except(&ways), choice(targets)].concat()
         }
         "read" | "write" | "deny" => {
             let by_tag = group([s.must("tag"), s.may("ref")].concat());
             let targets = [s.must("xpath"), s.must("ref"), vec![by_tag]].concat();
-            [s.attributes_but(&["xpath", "ref", "tag"]), choice(targets)].concat()
+            [s.attributes_except(&["xpath", "ref", "tag"]), choice(targets)].concat()
         }
         "acl_user" => {
             let entries = ["read", "write", "deny"].iter().flat_map(|name| s.child(name)).collect();
             let entries = choice(entries).into_iter().map(many);
             let roles = s.child("role_ref").into_iter().map(many);
-            [s.attributes_but(&[]), choice(roles.chain(entries).collect())].concat()
+            [s.attributes_except(&[]), choice(roles.chain(entries).collect())].concat()
         }
         "alert" if v < 210 => {
-            let sets = interleave(s.children_but(&["recipient"]));
+            let sets = interleave(s.children_except(&["recipient"]));
             let recipients = s.child("recipient").into_iter().map(many).collect();
-            [s.attributes_but(&[]), sets, recipients].concat()
+            [s.attributes_except(&[]), sets, recipients].concat()
         }
-        _ => [s.attributes_but(&[]), interleave(s.children_but(&[]))].concat(),
+        _ => [s.attributes_except(&[]), interleave(s.children_except(&[]))].concat(),
     }
 }
 
@@ -182,7 +182,7 @@ fn nvset(s: &Scope) -> Vec<Element> {
 /// An nvpair is either a reference or has its own name and value, subject to the forbidden names.
 fn nvpair(s: &Scope) -> Vec<Element> {
     let (kind, set) = s.parent.split_once('.').unwrap_or(("", s.parent));
-    let refused = refused_names(set, example_of(kind), s.version);
+    let refused = forbidden_names(set, example_of(kind), s.version);
     let mut names: Vec<&str> = refused.names.to_vec();
     names.extend(refused.values.map(|(name, _)| name));
     let name = || attribute("name", text_but(&names));
@@ -249,8 +249,8 @@ fn agent(s: &Scope) -> Vec<Element> {
     let class = choice(vec![ocf, attribute("class", all("choice", others))]);
     let named = group([class, s.must("type")].concat());
     let ways = choice([vec![named], s.must("template")].concat());
-    let attributes = s.attributes_but(&["class", "type", "provider", "template"]);
-    [attributes, ways, interleave(s.children_but(&[]))].concat()
+    let attributes = s.attributes_except(&["class", "type", "provider", "template"]);
+    [attributes, ways, interleave(s.children_except(&[]))].concat()
 }
 
 fn location(s: &Scope) -> Vec<Element> {
@@ -264,7 +264,7 @@ fn location(s: &Scope) -> Vec<Element> {
     let preference = choice([vec![plain], rules].concat());
     let lifetime = s.child("lifetime").into_iter().map(optional).collect();
     let own = ["rsc", "rsc-pattern", "role", "score", "node"];
-    [s.attributes_but(&own), interleave([targets, preference, lifetime].concat())].concat()
+    [s.attributes_except(&own), interleave([targets, preference, lifetime].concat())].concat()
 }
 
 /// Either the resource attributes `pair` with optional `details`, or resource sets. At most one of
@@ -275,7 +275,7 @@ fn pair_or_sets(s: &Scope, pair: &[&str], details: &[&str], exclusive: &[&str]) 
     let sets: Vec<Element> = s.child("resource_set").into_iter().map(some).collect();
     let members = choice([vec![group(by_name)], sets].concat());
     let lifetime = s.child("lifetime").into_iter().map(optional).collect();
-    let mut parts = s.attributes_but(&[pair, details, exclusive].concat());
+    let mut parts = s.attributes_except(&[pair, details, exclusive].concat());
     parts.extend(s.one_of(exclusive).into_iter().map(optional));
     parts.extend(interleave([members, lifetime].concat()));
     parts

@@ -145,7 +145,7 @@ impl Scope {
     }
 
     /// All attributes except `names`, optional or required according to the table.
-    fn attributes_but(&self, names: &[&str]) -> Vec<Element> {
+    fn attributes_except(&self, names: &[&str]) -> Vec<Element> {
         let attrs = self.rule.attrs.iter();
         attrs
             .filter(|attr| attr.in_version(self.version) && !names.contains(&attr.name))
@@ -172,7 +172,7 @@ impl Scope {
     }
 
     /// All children except `names`, with the cardinality from the table.
-    fn children_but(&self, names: &[&str]) -> Vec<Element> {
+    fn children_except(&self, names: &[&str]) -> Vec<Element> {
         let children = self.rule.children.iter();
         children
             .filter(|child| child.in_version(self.version) && !names.contains(&child.name))

@@ -54,14 +54,14 @@ pub(super) fn rewrite(configuration: &mut Element) {
 /// `#default`.
 fn first_values(set: &mut Element) {
     let is_default = |pair: &Element| pair.get("value") == Some("#default");
-    let mut counts: BTreeMap<String, (usize, bool)> = BTreeMap::new();
+    let mut uses_requires: BTreeMap<String, (usize, bool)> = BTreeMap::new();
     for (at, pair) in set.children().enumerate().filter(|(_, pair)| pair.name() == "nvpair") {
         let Some(name) = pair.get("name") else { continue };
-        match counts.get_mut(name) {
+        match uses_requires.get_mut(name) {
             Some(kept) if is_default(pair) || kept.1 => *kept = (at, is_default(pair)),
             Some(_) => {}
             None => {
-                counts.insert(name.to_owned(), (at, is_default(pair)));
+                uses_requires.insert(name.to_owned(), (at, is_default(pair)));
             }
         }
     }
@@ -70,7 +70,7 @@ fn first_values(set: &mut Element) {
         let here = at;
         at += 1;
         let name = pair.get("name").filter(|_| pair.name() == "nvpair");
-        name.is_none_or(|name| counts.get(name).is_none_or(|kept| kept.0 == here))
+        name.is_none_or(|name| uses_requires.get(name).is_none_or(|kept| kept.0 == here))
     });
 }
 

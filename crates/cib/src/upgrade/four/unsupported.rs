@@ -17,7 +17,7 @@ pub(super) fn remove(configuration: &mut Element, log: &mut Log) {
             .children_named("template")
             .filter_map(|template| Some((template.id()?.to_owned(), old_class(template)?)))
             .collect();
-        Gone { templates, ids: &mut ids }.resources(resources, log);
+        Dropped { templates, ids: &mut ids }.resources(resources, log);
         resource_options(resources, log);
     }
     if let Some(constraints) = configuration.child_mut("constraints")
@@ -63,12 +63,12 @@ fn old_class(agent: &Element) -> Option<&'static str> {
     ["nagios", "upstart"].into_iter().find(|old| class.eq_ignore_ascii_case(old))
 }
 
-struct Gone<'a> {
+struct Dropped<'a> {
     templates: BTreeMap<String, &'static str>,
     ids: &'a mut BTreeSet<String>,
 }
 
-impl Gone<'_> {
+impl Dropped<'_> {
     fn class(&self, agent: &Element) -> Option<&'static str> {
         old_class(agent).or_else(|| self.templates.get(agent.get("template")?).copied())
     }
@@ -162,10 +162,10 @@ fn drop_pairs(set: &mut Element, names: &[&str], instead: &str, log: &mut Log) {
         return;
     }
     let id = set.id().unwrap_or("").to_owned();
-    let tell = is_original(set);
+    let should_log = is_original(set);
     set.retain_children(|pair| {
         let Some(name) = pair.get("name").filter(|name| names.contains(name)) else { return true };
-        if tell {
+        if should_log {
             log.warn(format!(
                 "Dropping {name} meta-attribute from {id} because it is no longer supported. \
                  Consider setting the \"{instead}"
