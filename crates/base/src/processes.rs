@@ -1,5 +1,5 @@
-//! The processes of a host that is a folder of the machine (see [`paths`]): known by the setting in
-//! their environment, and killed together. This is what a power cut is for such a host.
+//! Finds and kills the processes of a host with a relocated root (see [`paths`]), to simulate a
+//! power failure. They are identified by `QUORATE_ROOT` in their environment.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -12,9 +12,9 @@ use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 use crate::paths;
 
 /// Killed first: without the ring, no other process can send a last message to the cluster.
-const ENGINE: &[u8] = b"corosync\n";
+const COROSYNC: &[u8] = b"corosync\n";
 
-/// Process ids of the host whose root folder is `root`, the ring's engine first.
+/// The process ids of the host with this root directory, corosync first.
 pub fn of(root: &Path) -> Vec<u32> {
     let own = [paths::VARIABLE.as_bytes(), b"=", root.as_os_str().as_bytes()].concat();
     let mut found: Vec<u32> = fs::read_dir("/proc")
@@ -22,16 +22,16 @@ pub fn of(root: &Path) -> Vec<u32> {
         .flatten()
         .flatten()
         .filter_map(|entry| entry.file_name().to_str()?.parse().ok())
-        .filter(|pid| has(*pid, &own))
+        .filter(|pid| has_variable(*pid, &own))
         .collect();
     found.sort_by_key(|pid| {
-        (fs::read(format!("/proc/{pid}/comm")).ok().as_deref() != Some(ENGINE), *pid)
+        (fs::read(format!("/proc/{pid}/comm")).ok().as_deref() != Some(COROSYNC), *pid)
     });
     found
 }
 
-/// Whether a process has this `NAME=VALUE` in its environment. One that ended has none.
-fn has(pid: u32, variable: &[u8]) -> bool {
+/// Whether a process has this `NAME=VALUE` in its environment. False if it has exited.
+fn has_variable(pid: u32, variable: &[u8]) -> bool {
     let environment = fs::read(format!("/proc/{pid}/environ")).unwrap_or_default();
     environment.split(|byte| *byte == 0).any(|entry| entry == variable)
 }
@@ -53,17 +53,17 @@ pub fn kill(root: &Path) {
 }
 
 fn kill_one(pid: u32, root: &Path) -> bool {
-    let Some(process) = handle(pid) else { return false };
-    // The id could have gone to another process before there was a handle on it.
+    let Some(process) = open_pidfd(pid) else { return false };
+    // The pid may have been reused before the pidfd was opened.
     let own = [paths::VARIABLE.as_bytes(), b"=", root.as_os_str().as_bytes()].concat();
-    has(pid, &own) && pidfd_send_signal(&process, Signal::KILL).is_ok()
+    has_variable(pid, &own) && pidfd_send_signal(&process, Signal::KILL).is_ok()
 }
 
-fn handle(pid: u32) -> Option<OwnedFd> {
+fn open_pidfd(pid: u32) -> Option<OwnedFd> {
     pidfd_open(Pid::from_raw(i32::try_from(pid).ok()?)?, PidfdFlags::empty()).ok()
 }
 
-/// Switches this host off, which must have a root folder of its own.
+/// Simulates powering off this host. Does nothing unless the root is relocated.
 pub fn switch_off() {
     if paths::is_moved() {
         kill(Path::new(OsStr::new(paths::root())));
@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_host_s_processes_are_found_and_killed_and_no_others() {
+    fn only_processes_of_the_host_are_killed() {
         let start = |root: &str| {
             let mut shell = Command::new("/bin/sh");
             // The child of the shell belongs to the host, too.

@@ -1,9 +1,7 @@
-//! The last changes of the configuration: who made them, and what was there before, so that each can
-//! be told and taken back.
+//! A journal of recent configuration changes and their authors, for listing and undoing them.
 //!
-//! A change is kept as the patch that leads back. From the present document the one before and the
-//! one after any kept change are found by going back step by step. Passwords are not kept: where one
-//! was changed or deleted, [`HIDDEN`] stands for what it was.
+//! Each change is stored as a reverse patch. Applying these in turn to the current document gives
+//! the earlier configurations. Passwords are replaced with [`HIDDEN`].
 
 use std::collections::VecDeque;
 
@@ -12,43 +10,41 @@ use xml::Element;
 use crate::version::CibVersion;
 use crate::{diff, digest, patch};
 
-/// As many changes are kept.
 const CHANGES_MAX: usize = 500;
-/// As much text of patches in all; the oldest go first.
+/// The limit on the total size of the patches, in bytes. The oldest are dropped first.
 const TEXT_MAX: usize = 4 << 20;
 
-/// Stands for a password.
+/// The placeholder for a password.
 pub const HIDDEN: &str = "******";
 
 /// A change of the configuration.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Change {
-    /// The configuration's version since then. Not every change raises the epoch (`spec/cib.md`
-    /// §8.1): one that did not has `num_updates`, too, so that no two have the same version.
+    /// The version after the change. If the change did not raise the epoch (`spec/cib.md` §8.1),
+    /// `num_updates` is included to keep versions unique.
     pub version: CibVersion,
-    /// When, as the document says.
+    /// The time of the change, from `cib-last-written`.
     pub written: String,
     /// The node where it was made.
     pub origin: String,
     /// The program that made it.
     pub client: String,
-    /// The user who ran that.
     pub user: String,
-    /// The digest of the configuration since then; empty in journals of older releases.
+    /// The configuration's digest after the change; empty in journals of older releases.
     digest: String,
-    /// The patch back.
-    back: Element,
+    /// The reverse patch.
+    reverse_patch: Element,
     size: usize,
 }
 
-/// Why a change cannot be looked at.
+/// Why a change cannot be retrieved.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Missing {
-    /// No such change is kept.
+    /// The change is not in the journal.
     Unknown,
-    /// The journal does not go up to the present document: it is written a moment later.
+    /// The journal has not caught up with the current document yet.
     Behind,
-    /// Something in between does not fit.
+    /// A reverse patch does not apply.
     Broken,
 }
 
@@ -56,21 +52,18 @@ pub enum Missing {
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Journal {
     changes: VecDeque<Change>,
-    /// The version up to which it goes.
+    /// The latest version that the journal covers.
     up_to: CibVersion,
 }
 
-/// A change with what it changed.
+/// A change with the configurations before and after it.
 pub struct Step<'a> {
-    /// The change.
     pub change: &'a Change,
-    /// The configuration before it …
     pub before: Element,
-    /// … and after it.
     pub after: Element,
 }
 
-/// The way back from the present document. It ends where a patch does not fit.
+/// Iterates backwards from the current document. Stops at a patch that does not apply.
 pub struct Walk<'a> {
     changes: std::iter::Rev<std::collections::vec_deque::Iter<'a, Change>>,
     after: Element,
@@ -81,21 +74,21 @@ impl<'a> Iterator for Walk<'a> {
 
     fn next(&mut self) -> Option<Step<'a>> {
         let change = self.changes.next()?;
-        let before = patch::apply(&self.after, &change.back).ok()?;
+        let before = patch::apply(&self.after, &change.reverse_patch).ok()?;
         let after = std::mem::replace(&mut self.after, before.clone());
         Some(Step { change, before, after })
     }
 }
 
-/// The configuration alone, without a version: a patch is refused that leads back to an older one.
-fn plain(cib: &Element) -> Element {
-    let mut plain = Element::new("cib");
+/// The configuration without version counters, since a patch to an older version is rejected.
+fn unversioned(cib: &Element) -> Element {
+    let mut unversioned = Element::new("cib");
     if let Some(schema) = cib.get("validate-with") {
-        plain.set("validate-with", schema);
+        unversioned.set("validate-with", schema);
     }
-    plain
+    unversioned
         .push(cib.child("configuration").cloned().unwrap_or_else(|| Element::new("configuration")));
-    plain
+    unversioned
 }
 
 fn same_epoch(one: CibVersion, other: CibVersion) -> bool {
@@ -108,7 +101,7 @@ pub fn is_secret(name: &str) -> bool {
     name.contains("passw") || name.contains("secret")
 }
 
-/// Puts [`HIDDEN`] in the place of passwords.
+/// Replaces passwords with [`HIDDEN`].
 fn hide_secrets(element: &mut Element) {
     if element.name() == "nvpair"
         && element.get("name").is_some_and(is_secret)
@@ -130,7 +123,7 @@ fn hide_secrets(element: &mut Element) {
 }
 
 impl Journal {
-    /// The document was `before` and is `now`. Returns whether there is anything new to keep.
+    /// Records the change from `before` to `now`. Returns whether the journal needs saving.
     pub fn record(&mut self, before: &Element, now: &Element) -> bool {
         let version = CibVersion { num_updates: 0, ..CibVersion::of(now) };
         let was_up_to = std::mem::replace(&mut self.up_to, version);
@@ -139,10 +132,10 @@ impl Journal {
         if is_same {
             return was_up_to != version;
         }
-        let after = plain(now);
-        let Some(mut back) = diff::diff(&after, &plain(before)) else { return true };
-        back.retain_children(|child| child.name() != "version");
-        hide_secrets(&mut back);
+        let after = unversioned(now);
+        let Some(mut reverse_patch) = diff::diff(&after, &unversioned(before)) else { return true };
+        reverse_patch.retain_children(|child| child.name() != "version");
+        hide_secrets(&mut reverse_patch);
         let text = |name: &str| now.get(name).unwrap_or_default().to_owned();
         let is_taken = self.changes.back().is_some_and(|last| same_epoch(last.version, version));
         self.changes.push_back(Change {
@@ -152,8 +145,8 @@ impl Journal {
             origin: text("update-origin"),
             client: text("update-client"),
             user: text("update-user"),
-            size: back.to_text().len(),
-            back,
+            size: reverse_patch.to_text().len(),
+            reverse_patch,
         });
         self.trim();
         true
@@ -167,15 +160,14 @@ impl Journal {
         }
     }
 
-    /// The journal up to this document, which was loaded from the disk: what came after it is not in
-    /// the configuration. `None` if the document is newer than the journal, so that something is
-    /// missing between them.
+    /// Drops the changes that are newer than `cib`, which was loaded from disk. Returns `None` if
+    /// the document is newer than the journal, which would leave a gap.
     pub fn back_to(mut self, cib: &Element) -> Option<Journal> {
         let version = CibVersion { num_updates: 0, ..CibVersion::of(cib) };
         if version > self.up_to {
             return None;
         }
-        let digest = digest::v2(&plain(cib));
+        let digest = digest::v2(&unversioned(cib));
         let is_later = |last: &Change| {
             last.version > version && !(same_epoch(last.version, version) && last.digest == digest)
         };
@@ -191,22 +183,21 @@ impl Journal {
         self.changes.iter().rev()
     }
 
-    /// Whether the last change in it is the last one of this document. `false` may also mean that
-    /// something changed which is not worth keeping.
+    /// Whether the journal ends with this document's latest change. May also be false after a
+    /// change that the journal does not record.
     pub fn has_all_of(&self, cib: &Element) -> bool {
         let is_last =
-            |last: &Change| last.digest.is_empty() || last.digest == digest::v2(&plain(cib));
+            |last: &Change| last.digest.is_empty() || last.digest == digest::v2(&unversioned(cib));
         self.is_up_to(cib) && self.changes.back().is_none_or(is_last)
     }
 
-    /// Whether it goes up to the epoch of this document.
+    /// Whether the journal has reached this document's epoch.
     pub fn is_up_to(&self, cib: &Element) -> bool {
         let version = CibVersion::of(cib);
         (self.up_to.admin_epoch, self.up_to.epoch) == (version.admin_epoch, version.epoch)
     }
 
-    /// The changes, newest first, each with the configuration before it and after it, found from the
-    /// present document.
+    /// Iterates over the changes, newest first, reconstructing each configuration from `now`.
     ///
     /// # Errors
     /// [`Missing::Behind`].
@@ -214,7 +205,7 @@ impl Journal {
         if !self.is_up_to(now) {
             return Err(Missing::Behind);
         }
-        Ok(Walk { changes: self.changes.iter().rev(), after: plain(now) })
+        Ok(Walk { changes: self.changes.iter().rev(), after: unversioned(now) })
     }
 
     /// The configuration before a change and after it.
@@ -235,12 +226,12 @@ impl Journal {
         }
     }
 
-    /// Reads what [`Journal::to_xml`] wrote; what is none is left out with all that is older.
+    /// Parses the output of [`Journal::to_xml`]. An invalid entry is dropped with all older ones.
     pub fn read(xml: &Element) -> Journal {
         let mut changes = VecDeque::new();
         let all: Vec<&Element> = xml.children_named("change").collect();
         for element in all.into_iter().rev() {
-            let Some(back) = element.child("diff") else {
+            let Some(reverse_patch) = element.child("diff") else {
                 break;
             };
             let text = |name: &str| element.get(name).unwrap_or_default().to_owned();
@@ -251,14 +242,14 @@ impl Journal {
                 client: text("client"),
                 user: text("user"),
                 digest: text("digest"),
-                size: back.to_text().len(),
-                back: back.clone(),
+                size: reverse_patch.to_text().len(),
+                reverse_patch: reverse_patch.clone(),
             });
         }
         Journal { changes, up_to: CibVersion::of(xml) }
     }
 
-    /// As it is kept on disk.
+    /// The on-disk format.
     pub fn to_xml(&self) -> Element {
         let versioned = |name: &str, version: CibVersion| {
             let mut element = Element::new(name)
@@ -278,7 +269,7 @@ impl Journal {
                     .with("client", change.client.as_str())
                     .with("user", change.user.as_str())
                     .with("digest", change.digest.as_str())
-                    .with_child(change.back.clone()),
+                    .with_child(change.reverse_patch.clone()),
             );
         }
         xml
@@ -303,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn each_change_is_found_with_what_was_before_and_after() {
+    fn earlier_configurations_are_reconstructed() {
         let states = [cib(1, ""), cib(2, &pair("a", "1")), cib(3, &pair("a", "2")), cib(5, "")];
         let mut journal = Journal::default();
         for two in states.windows(2) {
@@ -334,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn changes_of_one_epoch_are_told_apart() {
+    fn changes_within_one_epoch_are_distinct() {
         let at = |num_updates: u32, text: &str| {
             let mut cib = cib(4, text);
             cib.set("num_updates", num_updates.to_string());
@@ -355,7 +346,7 @@ mod tests {
             let (_, after) = journal.around(&states[3], change.version).unwrap();
             assert_eq!(after.child("configuration"), state.child("configuration"));
         }
-        // A document on disk has no updates: what it says tells which change was the last.
+        // `num_updates` is 0 on disk, so the last change is identified by content.
         let mut loaded = states[2].clone();
         loaded.set("num_updates", "0");
         assert_eq!(journal.back_to(&loaded).unwrap().changes().count(), 2);
@@ -375,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn it_does_not_grow_for_ever() {
+    fn journal_size_is_bounded() {
         let mut journal = Journal::default();
         for epoch in 0..100 {
             let value = |epoch: u32| pair("a", &format!("{epoch}{}", "x".repeat(50_000)));

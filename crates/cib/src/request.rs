@@ -1,13 +1,14 @@
-//! Performing a request: contents, then checks, counters, patch, stamps and validation.
+//! Performs a CIB request: edits the document, checks permissions, updates the version, creates the
+//! patch and validates the result.
 //!
-//! [`perform`] is a pure function from a document and a request to an outcome. Every node of the
-//! cluster runs it on the same requests in the same order, so all that it decides, above all
-//! whether the epoch rises, must not depend on anything else.
+//! [`perform`] is a pure function of the document and the request. Every node runs it on the same
+//! requests in the same order, so its result, especially the new epoch, must depend on nothing
+//! else.
 //!
 //! Source: `spec/cib.md` §5.2–§5.4, §6.
 #![expect(
     clippy::result_large_err,
-    reason = "an outcome is made once for a request, and is what the caller wants in either case"
+    reason = "each request creates one Outcome, which is returned on both success and failure"
 )]
 
 mod transaction;
@@ -29,27 +30,26 @@ use crate::schema;
 use crate::upgrade::{self, Step, Upgraded};
 use crate::version::{CibVersion, NEWEST_FEATURE_SET, compare_feature_sets};
 
-/// A request, free of how it travelled.
+/// A request, independent of its transport.
 #[derive(Debug, Clone, Default)]
 pub struct Request<'a> {
     /// The section, or an XPath with [`call::XPATH`]; empty for the document.
     pub section: &'a str,
-    /// The data.
     pub input: Option<&'a Element>,
     /// Bits of [`call`].
     pub options: u32,
-    /// Whose permissions apply; empty for the cluster itself.
+    /// The user for ACL checks; empty for the cluster itself.
     pub user: &'a str,
     /// Finds the groups of a user. Without it users have none.
     pub groups_of: Option<fn(&str) -> Vec<String>>,
-    /// Highest schema an upgrade may lead to; `None` for the newest that all members know.
+    /// The highest schema to upgrade to; `None` for the newest that all nodes support.
     pub schema_max: Option<&'a str>,
     /// Digest that a replacing document must have.
     pub digest: Option<&'a str>,
     /// Counters come with the data (a full copy from a peer) and are not raised here.
     pub counters_given: bool,
-    /// Do as members of this feature set where releases differ. Managers must do as the DC, because
-    /// their copies have to equal those of their peers; whoever works on a file need not.
+    /// The feature set to emulate where releases differ. CIB managers must use the DC's so that all
+    /// copies stay equal. Tools that work on a file can pass `None`.
     pub as_in: Option<FeatureSet>,
     /// Node the request came from (`update-origin`).
     pub origin: Option<&'a str>,
@@ -71,12 +71,12 @@ impl Request<'_> {
         self.as_in.is_some_and(|set| !set.is_pacemaker_3())
     }
 
-    /// Replacing something by its like counts as a change (3.0.0).
+    /// Replacing an element with an identical one counts as a change (3.0.0).
     fn counts_replacing(&self) -> bool {
         self.as_in.is_some_and(FeatureSet::is_pacemaker_3)
     }
 
-    /// Replacing the whole document by its like counts as a change (3.0.3).
+    /// Replacing the whole document with an identical one counts as a change (3.0.3).
     fn counts_replacing_all(&self) -> bool {
         !self.counters_given && self.as_in.is_some_and(|set| set >= FeatureSet::new(3, 20, 5))
     }
@@ -88,7 +88,7 @@ impl Request<'_> {
     }
 
     /// `name++` becomes 1 where there was no value (before 2.1.8).
-    fn settles_increments(&self) -> bool {
+    fn resolves_increments(&self) -> bool {
         self.as_in.is_none_or(|set| set < FeatureSet::new(3, 19, 5))
     }
 
@@ -105,21 +105,20 @@ impl Request<'_> {
     }
 }
 
-/// What became of a request.
+/// The result of a request.
 #[derive(Debug, Clone)]
 pub struct Outcome {
-    /// How it ended.
     pub rc: ResultCode,
     /// Data for the requester.
     pub output: Option<Arc<Element>>,
     /// The new document, if it changed.
     pub document: Option<Arc<Element>>,
-    /// The patch from the old to the new document, if they differ. Also for refused changes:
-    /// those who follow attempts see what was tried.
+    /// The patch from the old to the new document, if they differ. Also set for rejected changes,
+    /// so that subscribers see what was attempted.
     pub diff: Option<Element>,
-    /// The document on disk is out of date now.
+    /// The document must be written to disk.
     pub persist: bool,
-    /// What is wrong with the document, if the grammar refused it.
+    /// The validation errors, if the schema rejected the document.
     pub problems: Vec<schema::Problem>,
     /// The transformations of an upgrade.
     pub upgrade_steps: Vec<Step>,
@@ -143,8 +142,8 @@ impl Outcome {
     }
 }
 
-/// Performs an operation on a document. Operations that concern the manager and not the document
-/// (sync, ping, primary, …) are the manager's business and end with [`Rc::EINVAL`] here.
+/// Performs an operation on a document. Operations on the CIB manager itself (sync, ping, primary,
+/// …) fail with [`ResultCode::EINVAL`].
 pub fn perform(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Outcome {
     match op {
         Op::Query => query(cib, request),
@@ -178,17 +177,17 @@ fn query(cib: &Arc<Element>, request: &Request<'_>) -> Outcome {
         return Outcome::answer(Some(Arc::clone(cib)));
     }
     match cib.element_at(&path) {
-        Some(found) => Outcome::answer(Some(Arc::new(shown(found, request)))),
+        Some(found) => Outcome::answer(Some(Arc::new(query_result(found, request)))),
         None => Outcome::failed(ResultCode::ENXIO),
     }
 }
 
-fn shown(element: &Element, request: &Request<'_>) -> Element {
-    let mut shown = element.clone();
+fn query_result(element: &Element, request: &Request<'_>) -> Element {
+    let mut query_result = element.clone();
     if request.has(call::NO_CHILDREN) {
-        shown.clear_children();
+        query_result.clear_children();
     }
-    shown
+    query_result
 }
 
 fn query_xpath(cib: &Element, request: &Request<'_>) -> Outcome {
@@ -205,23 +204,25 @@ fn query_xpath(cib: &Element, request: &Request<'_>) -> Outcome {
     }
     let mut found = paths.iter().filter_map(|path| cib.element_at(path));
     if paths.len() == 1 {
-        return Outcome::answer(found.next().map(|element| Arc::new(shown(element, request))));
+        return Outcome::answer(
+            found.next().map(|element| Arc::new(query_result(element, request))),
+        );
     }
     let mut list = Element::new("xpath-query");
     for element in found {
-        list.push(shown(element, request));
+        list.push(query_result(element, request));
     }
     Outcome::answer(Some(Arc::new(list)))
 }
 
-/// What a request made of the document, with its counters, but not checked against the grammar yet.
+/// The edited document with updated counters, before validation.
 struct Change {
     new: Element,
     /// Something in `configuration` changed.
     configuration: bool,
     /// It counts as a change of the configuration.
     counts: bool,
-    /// The version before this change was counted: as it was, unless the request set it.
+    /// The version before the automatic increment: the old one, unless the request set it.
     asked: CibVersion,
     upgrade_steps: Vec<Step>,
 }
@@ -233,8 +234,8 @@ fn change(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Outcome {
             Ok(None) => return Outcome::answer(None),
             Err(refused) => return refused,
         };
-    let diff = conclude(cib, &mut new, counts, request);
-    match judge(cib, new, request.section != "status") {
+    let diff = finish_change(cib, &mut new, counts, request);
+    match validate_change(cib, new, request.section != "status") {
         Ok(document) => Outcome {
             document: Some(document),
             diff,
@@ -250,11 +251,11 @@ fn change(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Outcome {
 fn attempt(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Result<Option<Change>, Outcome> {
     let mut new = Element::clone(cib);
     let mut upgrade_steps = Vec::new();
-    let effect = contents(cib, &mut new, op, request, &mut upgrade_steps)
+    let effect = apply_operation(cib, &mut new, op, request, &mut upgrade_steps)
         .map_err(|(rc, output)| Outcome { output: output.map(Arc::new), ..Outcome::failed(rc) })?;
     request.check_rights(cib, &new).map_err(Outcome::failed)?;
-    acceptable(cib, &new).map_err(Outcome::failed)?;
-    if request.settles_increments() {
+    check_versions(cib, &new).map_err(Outcome::failed)?;
+    if request.resolves_increments() {
         ops::settle_increments(cib, &mut new);
     }
 
@@ -271,7 +272,7 @@ fn attempt(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Result<Option<C
 }
 
 /// Makes the patch, and stamps the new document.
-fn conclude(
+fn finish_change(
     cib: &Element,
     new: &mut Element,
     counts: bool,
@@ -290,18 +291,22 @@ fn conclude(
     patch
 }
 
-/// Checks a new document against the grammar. What is written to the status is not judged
-/// (`is_judged`). Where it costs nothing it is looked at all the same, because the next change of
-/// the configuration can then be judged by itself.
-fn judge(cib: &Arc<Element>, new: Element, is_judged: bool) -> Result<Arc<Element>, Outcome> {
-    let verdict = if is_judged || schema::is_known_valid(cib) {
+/// Validates a new document. Errors are ignored unless `must_be_valid`, which is false for status
+/// updates. Those are still validated when that is cheap, so that the next configuration change can
+/// be validated incrementally.
+fn validate_change(
+    cib: &Arc<Element>,
+    new: Element,
+    must_be_valid: bool,
+) -> Result<Arc<Element>, Outcome> {
+    let verdict = if must_be_valid || schema::is_known_valid(cib) {
         schema::validate_after(cib, &new)
     } else {
         Err(Vec::new())
     };
     let is_valid = verdict.is_ok();
     let new = Arc::new(new);
-    if is_judged && let Err(problems) = verdict {
+    if must_be_valid && let Err(problems) = verdict {
         let output = Some(new);
         return Err(Outcome { output, problems, ..Outcome::failed(ResultCode::SCHEMA_VALIDATION) });
     }
@@ -319,7 +324,7 @@ fn replaces_document(request: &Request<'_>) -> bool {
 type Refused = (ResultCode, Option<Element>);
 
 /// Runs the operation itself on the copy.
-fn contents(
+fn apply_operation(
     old: &Element,
     new: &mut Element,
     op: Op,
@@ -395,7 +400,7 @@ fn contents(
     }
 }
 
-/// A whole document given for one section stands for that section of it, which must be there.
+/// If the input for a section is a whole CIB, extracts that section, which must exist.
 fn section_of_input<'a>(input: &'a Element, section: &str) -> Option<&'a Element> {
     if input.name() != "cib" || matches!(section, "" | "cib" | "all") {
         return Some(input);
@@ -415,8 +420,8 @@ fn erase(cib: &mut Element) {
 }
 
 fn upgrade_document(cib: &mut Element, request: &Request<'_>) -> Result<Vec<Step>, ResultCode> {
-    // The set of a document is that of the oldest member: all can go on reading it. A file goes back
-    // to the cluster it came from.
+    // A document has the feature set of the oldest node, which must still be able to read it. This
+    // also applies to files, which are usually loaded back into their cluster.
     let oldest = FeatureSet::of(cib).or(request.as_in);
     let limit = oldest.map_or(schema::NEWEST, schema::newest_for);
     let max = request.schema_max.and_then(schema::version_of).unwrap_or(limit);
@@ -451,8 +456,8 @@ fn replace_document(
     Ok(Effect { forced: request.counts_replacing_all(), ..Effect::default() })
 }
 
-/// A newer feature set than ours, or counters that went back, are refused.
-fn acceptable(old: &Element, new: &Element) -> Result<(), ResultCode> {
+/// Rejects an unsupported feature set and decreasing version counters.
+fn check_versions(old: &Element, new: &Element) -> Result<(), ResultCode> {
     if new
         .get("crm_feature_set")
         .is_some_and(|set| compare_feature_sets(set, NEWEST_FEATURE_SET).is_gt())

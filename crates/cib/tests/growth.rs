@@ -1,4 +1,4 @@
-//! Updates with many objects take as much longer as they are larger, not the square of it.
+//! Checks that update time grows linearly, not quadratically, with the number of objects.
 
 #![allow(clippy::unwrap_used)]
 use std::sync::Arc;
@@ -36,13 +36,13 @@ fn request<'a>(input: &'a Element, section: &'a str) -> Request<'a> {
     }
 }
 
-/// This thread's processor time: others use the machine, too.
-fn spent() -> Duration {
+/// This thread's CPU time, which depends less on machine load than wall time does.
+fn cpu_time() -> Duration {
     let time = clock_gettime(ClockId::ThreadCPUTime);
     Duration::try_from(time).unwrap()
 }
 
-/// Each operation on so many nodes, and the patch that it makes; returns the names and times.
+/// Times each operation and its patch on `count` nodes.
 fn run(count: usize) -> Vec<(String, Duration)> {
     let mut cib = Arc::new(cib::empty(0));
     let mut times = Vec::new();
@@ -53,13 +53,13 @@ fn run(count: usize) -> Vec<(String, Duration)> {
         (Op::Modify, nodes(count, "blue")),
     ];
     for (op, input) in steps {
-        let began = spent();
+        let began = cpu_time();
         let outcome = perform(&cib, op, &request(&input, "nodes"));
-        times.push((format!("{op:?}"), spent() - began));
+        times.push((format!("{op:?}"), cpu_time() - began));
         assert!(outcome.rc.is_ok(), "{op:?}: {:?}", outcome.rc);
-        let began = spent();
+        let began = cpu_time();
         let patched = patch::apply(&cib, outcome.diff.as_ref().unwrap()).unwrap();
-        times.push((format!("patch of {op:?}"), spent() - began));
+        times.push((format!("patch of {op:?}"), cpu_time() - began));
         let new = outcome.document.unwrap();
         let part = ["configuration", "nodes"];
         assert_eq!(patched.at(&part), new.at(&part), "{op:?}");
@@ -69,8 +69,8 @@ fn run(count: usize) -> Vec<(String, Duration)> {
 }
 
 #[test]
-fn many_objects_take_time_by_their_number() {
-    // The least of some runs: others use the machine, too.
+fn update_time_is_linear() {
+    // Take the minimum of several runs to reduce noise.
     let least = |count: usize| {
         let mut least = run(count);
         for _ in 0..2 {

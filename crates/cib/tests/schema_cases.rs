@@ -10,14 +10,14 @@ use std::path::Path;
 
 use cib::schema::Version;
 use cib::upgrade;
-use common::{Dice, files, files_below};
+use common::{Rng, files, files_below};
 use xml::{Element, Node};
 
 fn document(path: &Path) -> Element {
     xml::parse(&fs::read_to_string(path).unwrap()).unwrap()
 }
 
-/// White space, comments and the order of attributes do not count.
+/// Normalizes white space, comments and attribute order.
 fn comparable(document: &Element) -> String {
     let mut document = document.clone();
     document.for_each_mut(&mut |element| {
@@ -120,12 +120,12 @@ fn the_configurations_of_the_cases_are_valid() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// Whatever the input is, an upgrade ends, and what it makes is valid and not upgraded again.
+/// An upgrade terminates on any input, and its result is valid and needs no further upgrade.
 #[test]
 fn damaged_documents_are_upgraded_or_refused() {
     let Some(cases) = needs::cases("schemas") else { return };
-    let mut dice = Dice(0x2545_f491_4f6c_dd1d);
-    let mut roll = |bound: usize| dice.roll(bound);
+    let mut rng = Rng(0x2545_f491_4f6c_dd1d);
+    let mut below = |bound: usize| rng.below(bound);
     let inputs: Vec<Element> = ["2.10-to-3.0", "3.10-to-4.0"]
         .iter()
         .flat_map(|folder| files(&cases.join(folder).join("input")))
@@ -140,11 +140,11 @@ fn damaged_documents_are_upgraded_or_refused() {
     let (mut upgraded, mut refused) = (0, 0);
     for round in 0..900 {
         let mut input = inputs[round % inputs.len()].clone();
-        for _ in 0..1 + roll(4) {
+        for _ in 0..1 + below(4) {
             let count = input.descendants().count();
-            let (wanted, what) = (roll(count), roll(5));
-            let part = parts[roll(parts.len())].clone();
-            let id = ["", "a", "rsc1", "a b", "../x"][roll(5)];
+            let (wanted, what) = (below(count), below(5));
+            let part = parts[below(parts.len())].clone();
+            let id = ["", "a", "rsc1", "a b", "../x"][below(5)];
             let mut at = 0;
             input.for_each_mut(&mut |element| {
                 if at == wanted {
@@ -160,7 +160,7 @@ fn damaged_documents_are_upgraded_or_refused() {
             });
         }
         for from in [103, 210, 310] {
-            // Needed or not, and whatever comes out: it ends.
+            // Only check that the transformation terminates.
             let _ = upgrade::transform(&input, from);
         }
         match upgrade::upgrade_to(&input, cib::schema::NEWEST) {

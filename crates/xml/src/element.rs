@@ -1,4 +1,4 @@
-//! The tree itself.
+//! The element tree and its accessors.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -15,49 +15,49 @@ pub enum Node {
     Element(Arc<Element>),
     /// Text, unescaped; never only white space next to elements.
     Text(EcoString),
-    /// A comment, without its marks.
+    /// A comment, without `<!--` and `-->`.
     Comment(EcoString),
 }
 
 /// An XML element. Equality is by content and order, including the order of attributes.
 ///
-/// It holds only what XML can: characters beyond that become octal numbers as they come in
-/// ([`base::text::for_xml`]), and what may not be in a name becomes `_`. So what is in memory, what is
-/// written and what other programs read of it are the same.
+/// Input is sanitized: characters that are illegal in XML become octal escapes
+/// ([`base::text::for_xml`]), and illegal characters in names become `_`. The tree in memory
+/// therefore equals what other programs parse from its text.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Element {
     name: EcoString,
     attrs: Attrs,
     children: Vec<Node>,
     /// Where the start tag was in the text it was parsed from.
-    place: Place,
+    location: Location,
 }
 
-/// 1-based line and column that do not take part in equality; 0 if there are none.
+/// 1-based line and column, or 0 if unknown. Ignored in comparisons.
 #[derive(Clone, Copy, Debug, Default)]
-struct Place {
+struct Location {
     line: u32,
     column: u32,
 }
 
-impl PartialEq for Place {
-    fn eq(&self, _: &Place) -> bool {
+impl PartialEq for Location {
+    fn eq(&self, _: &Location) -> bool {
         true
     }
 }
 
-/// A text made fit; nearly always it is already.
-fn fit(text: EcoString, mend: impl Fn(&str) -> Cow<'_, str>) -> EcoString {
-    match mend(&text) {
+/// Sanitizes a string, without copying in the common case that it is already valid.
+fn sanitize(text: EcoString, sanitizer: impl Fn(&str) -> Cow<'_, str>) -> EcoString {
+    match sanitizer(&text) {
         Cow::Borrowed(_) => text,
-        Cow::Owned(mended) => mended.into(),
+        Cow::Owned(sanitized) => sanitized.into(),
     }
 }
 
 impl Element {
     /// An element without attributes and children.
     pub fn new(name: impl Into<EcoString>) -> Element {
-        Element { name: fit(name.into(), name_for_xml), ..Element::default() }
+        Element { name: sanitize(name.into(), name_for_xml), ..Element::default() }
     }
 
     /// Adds or replaces an attribute, for building: `Element::new("node").with("id", "1")`.
@@ -79,23 +79,23 @@ impl Element {
         &self.name
     }
 
-    /// Gives it another tag name.
+    /// Changes the tag name.
     pub fn rename(&mut self, name: impl Into<EcoString>) {
-        self.name = fit(name.into(), name_for_xml);
+        self.name = sanitize(name.into(), name_for_xml);
     }
 
     /// Line of the start tag in the parsed text, if it came from one.
     pub fn line(&self) -> Option<u32> {
-        (self.place.line != 0).then_some(self.place.line)
+        (self.location.line != 0).then_some(self.location.line)
     }
 
     /// Column of the start tag in the parsed text (in bytes, from 1), if it came from one.
     pub fn column(&self) -> Option<u32> {
-        (self.place.line != 0).then_some(self.place.column)
+        (self.location.line != 0).then_some(self.location.column)
     }
 
-    pub(crate) fn set_place(&mut self, line: u32, column: u32) {
-        self.place = Place { line, column };
+    pub(crate) fn set_location(&mut self, line: u32, column: u32) {
+        self.location = Location { line, column };
     }
 
     // --- attributes -------------------------------------------------------------------------
@@ -122,7 +122,7 @@ impl Element {
         self.attrs.iter()
     }
 
-    /// Sets an attribute: in place if it exists, else behind the last one.
+    /// Updates an attribute in place or appends it.
     pub fn set(&mut self, name: &str, value: impl AsRef<str>) {
         self.attrs.set(name, value.as_ref());
     }
@@ -141,7 +141,7 @@ impl Element {
         self.attrs.retain(keep);
     }
 
-    /// Sorts the attributes by name (bytewise), as digests of operations want them.
+    /// Sorts the attributes by name (bytewise), as operation digests require.
     pub fn sort_attrs(&mut self) {
         self.attrs.sort();
     }
@@ -153,9 +153,8 @@ impl Element {
         &self.children
     }
 
-    /// All children to edit. Elements in it are shared: use [`Arc::make_mut`]. Text is added
-    /// with [`push_text`](Self::push_text) and [`push_comment`](Self::push_comment), which make it
-    /// fit.
+    /// Mutable access to all children. Elements are shared: use [`Arc::make_mut`]. Add text with
+    /// [`push_text`](Self::push_text) and [`push_comment`](Self::push_comment), which sanitize it.
     pub fn nodes_mut(&mut self) -> &mut Vec<Node> {
         &mut self.children
     }
@@ -252,7 +251,7 @@ impl Element {
     /// Appends a child element.
     pub fn push(&mut self, child: impl Into<Arc<Element>>) {
         if self.children.is_empty() {
-            // Most parents of one child have no other.
+            // Most elements never get a second child.
             self.children.reserve_exact(1);
         }
         self.children.push(Node::Element(child.into()));
@@ -260,15 +259,15 @@ impl Element {
 
     /// Appends text. Empty text is dropped.
     pub fn push_text(&mut self, text: impl Into<EcoString>) {
-        let text = fit(text.into(), base::text::for_xml);
+        let text = sanitize(text.into(), base::text::for_xml);
         if !text.is_empty() {
             self.children.push(Node::Text(text));
         }
     }
 
-    /// Appends a comment. Two dashes in a row would end it, so there is a blank between them.
+    /// Appends a comment. `--` is illegal in comments, so a space is inserted between dashes.
     pub fn push_comment(&mut self, text: impl Into<EcoString>) {
-        let mut text = fit(text.into(), base::text::for_xml);
+        let mut text = sanitize(text.into(), base::text::for_xml);
         while text.contains("--") {
             text = text.replace("--", "- -");
         }
@@ -312,7 +311,7 @@ impl Element {
         })
     }
 
-    /// The first element (this one included, in document order) whose `id` is that.
+    /// The first element with this `id`, in document order, including this element.
     pub fn find_id(&self, id: &str) -> Option<&Element> {
         self.descendants().find(|element| element.id() == Some(id))
     }
@@ -344,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn an_element_holds_only_what_xml_can() {
+    fn elements_sanitize_their_input() {
         let mut a = Element::new("a b")
             .with("id", "\u{1b}[1m\n\u{ffff}")
             .with("my \"own\" name", "1")
@@ -356,7 +355,7 @@ mod tests {
              caf\u{e9}\\007</a_b>"
         );
         assert_eq!(crate::parse(&a.to_text()).unwrap(), a);
-        // Set again by the name that was given, not a second time.
+        // Setting the unsanitized name again updates the same attribute.
         a.set("my \"own\" name", "3");
         assert_eq!((a.attrs().len(), a.get("my__own__name")), (3, Some("3")));
         a.push_comment("a---b-");

@@ -1,8 +1,8 @@
-//! Text to tree.
+//! The XML parser.
 //!
-//! Documents consist of start tags as everybody writes them, their end tags, and white space:
-//! [`plain`](crate::plain) reads those, in one pass. For every other token [`quick_xml`] is asked
-//! (this is the only module that knows it), which also knows what to say of a wrong one.
+//! Most of a document is simple tags and white space, which [`plain`](crate::plain) reads in one
+//! pass. All other tokens, including malformed ones, go to [`quick_xml`]. No other module uses that
+//! crate.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use crate::attrs::{Attrs, Packer};
 use crate::element::{Element, Node};
 use crate::plain::{self, begins_name, name_for_xml};
 
-/// Why a text is not a document we accept.
+/// A malformed or unsupported document.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}, column {column}: {what}")]
 pub struct ParseError {
@@ -29,62 +29,62 @@ pub struct ParseError {
     pub what: String,
 }
 
-/// A document, and what had to be done to have it.
+/// A parsed document and the number of characters that had to be escaped.
 #[derive(Debug)]
 pub struct Parsed {
     /// The root element.
     pub root: Element,
-    /// How many characters were in it that XML cannot hold, raw or as references. They are written
-    /// as octal numbers now ([`base::text::for_xml`]).
-    pub mended: usize,
+    /// The number of illegal XML characters, literal or as references, that were replaced with
+    /// octal escapes ([`base::text::for_xml`]).
+    pub escaped_count: usize,
 }
 
-/// Parses a document: one root element, optionally behind an XML declaration and comments.
+/// Parses a document: one root element, optionally preceded by a declaration and comments.
 ///
 /// White space between elements is dropped; text inside elements without child elements is kept.
 ///
 /// # Errors
 /// Malformed XML, a DTD, an unknown entity, nesting deeper than
-/// [`DEPTH_MAX`](base::limits::DEPTH_MAX), nothing at all.
+/// [`DEPTH_MAX`](base::limits::DEPTH_MAX), or empty input.
 pub fn parse(text: &str) -> Result<Element, ParseError> {
     parse_mending(text).map(|parsed| parsed.root)
 }
 
-/// Parses as [`parse`], and tells whether the text held what XML cannot.
+/// Like [`parse`], but also counts the illegal characters that were escaped.
 ///
 /// # Errors
 /// As [`parse`].
 pub fn parse_mending(text: &str) -> Result<Parsed, ParseError> {
-    // What does not even begin as a document need not be mended.
+    // Do not sanitize input that is obviously not XML.
     if !text.trim_start_matches(['\u{feff}', ' ', '\t', '\n', '\r']).starts_with('<') {
-        return build(text, References::Mended);
+        return build(text, References::Escape);
     }
-    let mended = base::text::count_beyond_xml(text);
-    let mut parsed = build(&base::text::for_xml(text), References::Mended)?;
-    parsed.mended += mended;
+    let escaped_count = base::text::count_beyond_xml(text);
+    let mut parsed = build(&base::text::for_xml(text), References::Escape)?;
+    parsed.escaped_count += escaped_count;
     Ok(parsed)
 }
 
-/// Parses a document with the characters that XML cannot hold in it, as older versions of Quorate
-/// kept and signed it. Only for taking its digest: what is done with a document wants [`parse`].
+/// Parses a document and keeps illegal XML characters, which older versions of Quorate stored and
+/// signed. Use this only to verify a digest; otherwise use [`parse`].
 ///
 /// # Errors
 /// As [`parse`].
 pub fn parse_unmended(text: &str) -> Result<Element, ParseError> {
-    build(text, References::AsTheyAre).map(|parsed| parsed.root)
+    build(text, References::Keep).map(|parsed| parsed.root)
 }
 
-/// What becomes of references to characters that XML cannot hold.
+/// How to handle references to characters that are illegal in XML.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum References {
-    Mended,
-    AsTheyAre,
+    Escape,
+    Keep,
 }
 
 fn build(text: &str, references: References) -> Result<Parsed, ParseError> {
     let mut builder = Builder {
         text,
-        resolver: Resolver { references, mended: 0 },
+        resolver: Resolver { references, escaped_count: 0 },
         at: 0,
         lines: LineCounter { text: text.as_bytes(), at: 0, line: 1, line_start: 0 },
         packer: Packer::default(),
@@ -103,7 +103,7 @@ fn build(text: &str, references: References) -> Result<Parsed, ParseError> {
         let what = format!("the document ends inside `<{}>`", unclosed.name());
         return Err(error_at(text, text.len(), what));
     }
-    let mended = builder.resolver.mended;
+    let escaped_count = builder.resolver.escaped_count;
     let root = builder.root;
     let root = root.ok_or_else(|| {
         let what = match text.trim().is_empty() {
@@ -112,30 +112,30 @@ fn build(text: &str, references: References) -> Result<Parsed, ParseError> {
         };
         error_at(text, text.len(), what.into())
     })?;
-    Ok(Parsed { root, mended })
+    Ok(Parsed { root, escaped_count })
 }
 
-/// What is wrong with a token, and where in it if not at its begin.
-struct Wrong {
+/// An error in a token, with its offset from the token's start.
+struct TokenError {
     what: String,
     at: Option<usize>,
 }
 
-impl<T: Into<String>> From<T> for Wrong {
-    fn from(what: T) -> Wrong {
-        Wrong { what: what.into(), at: None }
+impl<T: Into<String>> From<T> for TokenError {
+    fn from(what: T) -> TokenError {
+        TokenError { what: what.into(), at: None }
     }
 }
 
-/// What the library says is wrong, without saying that something is.
-fn words(error: &Error) -> String {
+/// The message of a `quick_xml` error, without its generic prefix.
+fn error_text(error: &Error) -> String {
     match error {
         Error::IllFormed(error) => error.to_string(),
         other => other.to_string(),
     }
 }
 
-/// The tree so far.
+/// The parser's state.
 struct Builder<'a> {
     text: &'a str,
     resolver: Resolver,
@@ -143,7 +143,7 @@ struct Builder<'a> {
     at: usize,
     lines: LineCounter<'a>,
     packer: Packer,
-    /// Elements whose end tag has not come, outermost first.
+    /// Unclosed elements, outermost first.
     open: Vec<Element>,
     /// Text since the last tag or comment.
     content: String,
@@ -151,11 +151,11 @@ struct Builder<'a> {
 }
 
 impl Builder<'_> {
-    /// Takes the next token.
-    fn step(&mut self) -> Result<(), Wrong> {
+    /// Consumes the next token.
+    fn step(&mut self) -> Result<(), TokenError> {
         let position = self.at;
         if self.content.is_empty() {
-            self.at = plain::skip_layout(self.text, position);
+            self.at = plain::skip_space(self.text, position);
             if self.at > position {
                 return Ok(());
             }
@@ -175,24 +175,24 @@ impl Builder<'_> {
         }
         let rest = &self.text[position..];
         match rest.find(['<', '&']) {
-            Some(0) => self.odd_token(rest),
+            Some(0) => self.slow_path_token(rest),
             end => {
                 let length = end.unwrap_or(rest.len());
                 self.at += length;
-                self.add_text(&with_one_line_end(&rest[..length]))
+                self.add_text(&normalize_newlines(&rest[..length]))
             }
         }
     }
 
-    /// Takes a token that begins with `<` or `&` and is not of the plain ones.
-    fn odd_token(&mut self, rest: &str) -> Result<(), Wrong> {
+    /// Consumes a token that begins with `<` or `&` and that the fast path does not handle.
+    fn slow_path_token(&mut self, rest: &str) -> Result<(), TokenError> {
         let position = self.at;
         let mut reader = Reader::from_str(rest);
-        // Which tags are open only we know.
+        // This reader sees a single token, so it cannot match end tags.
         reader.config_mut().check_end_names = false;
         reader.config_mut().allow_unmatched_ends = true;
-        let event = reader.read_event().map_err(|error| Wrong {
-            what: words(&error),
+        let event = reader.read_event().map_err(|error| TokenError {
+            what: error_text(&error),
             at: Some(reader.error_position() as usize),
         })?;
         self.at += reader.buffer_position() as usize;
@@ -217,10 +217,10 @@ impl Builder<'_> {
                     Some(expected) => IllFormedError::MismatchedEndTag { expected, found },
                     None => IllFormedError::UnmatchedEndTag(found),
                 };
-                Err(words(&Error::IllFormed(error)).into())
+                Err(error_text(&Error::IllFormed(error)).into())
             }
-            Event::Text(ref raw) => self.add_text(&with_one_line_end(raw)),
-            Event::CData(ref raw) => self.add_text(&with_one_line_end(raw)),
+            Event::Text(ref raw) => self.add_text(&normalize_newlines(raw)),
+            Event::CData(ref raw) => self.add_text(&normalize_newlines(raw)),
             Event::GeneralRef(ref name) => {
                 let name: &str = name;
                 let resolved = self.resolver.resolve(name)?;
@@ -239,14 +239,14 @@ impl Builder<'_> {
         }
     }
 
-    /// Takes a start tag, or an empty element, that begins at `position`.
+    /// Handles the start tag or empty element at `position`.
     fn start(
         &mut self,
         position: usize,
         name: &str,
         empty: bool,
         attrs: impl FnOnce(&mut Packer, &mut Resolver) -> Result<Attrs, String>,
-    ) -> Result<(), Wrong> {
+    ) -> Result<(), TokenError> {
         if self.root.is_some() && self.open.is_empty() {
             return Err("a second root element".into());
         }
@@ -254,13 +254,13 @@ impl Builder<'_> {
             return Err(format!("elements nest deeper than {DEPTH_MAX}").into());
         }
         if !begins_name(name) || *name_for_xml(name) != *name {
-            return Err(format!("`{name}` is no name of an element").into());
+            return Err(format!("`{name}` is not a valid element name").into());
         }
         self.end_text();
         let mut element = Element::new(name);
         element.set_attrs(attrs(&mut self.packer, &mut self.resolver)?);
-        let (line, column) = self.lines.place_of(position);
-        element.set_place(line, column);
+        let (line, column) = self.lines.location_of(position);
+        element.set_location(line, column);
         self.open.push(element);
         if empty {
             self.end();
@@ -278,7 +278,7 @@ impl Builder<'_> {
         }
     }
 
-    fn add_text(&mut self, text: &str) -> Result<(), Wrong> {
+    fn add_text(&mut self, text: &str) -> Result<(), TokenError> {
         if !self.open.is_empty() {
             self.content.push_str(text);
         } else if !text.trim_start_matches('\u{feff}').trim().is_empty() {
@@ -301,15 +301,15 @@ impl Builder<'_> {
     }
 }
 
-/// Text as it is written, with every kind of line end as `\n` (XML 1.0 §2.11).
-fn with_one_line_end(raw: &str) -> Cow<'_, str> {
+/// Normalizes line endings to `\n` (XML 1.0 §2.11).
+fn normalize_newlines(raw: &str) -> Cow<'_, str> {
     if memchr::memchr(b'\r', raw.as_bytes()).is_none() {
         return Cow::Borrowed(raw);
     }
     Cow::Owned(raw.replace("\r\n", "\n").replace('\r', "\n"))
 }
 
-/// Reads the attributes of a tag that is not a plain one.
+/// Reads the attributes of a tag that the fast path does not handle.
 fn read_attrs(
     tag: &BytesStart<'_>,
     packer: &mut Packer,
@@ -319,23 +319,23 @@ fn read_attrs(
         let attr = attr.map_err(|error| error.to_string())?;
         let key: &str = attr.key.as_ref();
         if !begins_name(key) {
-            return Err(format!("`{key}` is no name of an attribute"));
+            return Err(format!("`{key}` is not a valid attribute name"));
         }
         packer.push(key, &resolver.unescape_attr(&attr.value)?);
     }
     Ok(packer.take())
 }
 
-/// Replaces references by what they stand for.
+/// Expands entity and character references.
 struct Resolver {
     references: References,
-    /// How many stood for what XML cannot hold.
-    mended: usize,
+    /// The number of references to illegal characters.
+    escaped_count: usize,
 }
 
 impl Resolver {
-    /// Unescapes and normalises an attribute value: literal tabs and line ends become blanks
-    /// (XML 1.0 §3.3.3), written ones (`&#10;`) stay.
+    /// Unescapes and normalizes an attribute value. Literal tabs and newlines become spaces (XML
+    /// 1.0 §3.3.3); references such as `&#10;` keep their character.
     fn unescape_attr(&mut self, raw: &str) -> Result<EcoString, String> {
         if !raw.bytes().any(|b| matches!(b, b'&' | b'\t' | b'\n' | b'\r')) {
             return Ok(raw.into());
@@ -347,7 +347,7 @@ impl Resolver {
             let found = rest.as_bytes()[at];
             rest = &rest[at + 1..];
             if found == b'\r' && rest.starts_with('\n') {
-                // A Windows line end is one line end.
+                // CRLF counts as one newline.
             } else if found != b'&' {
                 value.push(' ');
             } else {
@@ -369,9 +369,9 @@ impl Resolver {
             "quot" => '"',
             "apos" => '\'',
             _ => match character(name) {
-                Some(c) if base::text::fits_xml(c) || self.references == References::AsTheyAre => c,
+                Some(c) if base::text::fits_xml(c) || self.references == References::Keep => c,
                 Some(c) => {
-                    self.mended += 1;
+                    self.escaped_count += 1;
                     return Ok(base::text::for_xml(c.encode_utf8(&mut [0; 4])).as_ref().into());
                 }
                 None => return Err(format!("unknown entity `&{name};`")),
@@ -381,19 +381,19 @@ impl Resolver {
     }
 }
 
-/// What `#27` and `#x1b` stand for.
+/// Decodes a character reference such as `#27` or `#x1b`.
 fn character(reference: &str) -> Option<char> {
     let number = reference.strip_prefix('#')?;
     let (digits, radix) = match number.strip_prefix('x') {
         Some(hex) => (hex, 16),
         None => (number, 10),
     };
-    // A sign is no digit, though the library takes it.
+    // `from_str_radix` accepts a sign, but XML does not.
     let code = digits.bytes().all(|byte| byte.is_ascii_alphanumeric()).then_some(digits)?;
     char::from_u32(u32::from_str_radix(code, radix).ok()?)
 }
 
-/// Counts lines while positions only grow.
+/// Converts increasing byte offsets to lines and columns.
 struct LineCounter<'a> {
     text: &'a [u8],
     at: usize,
@@ -403,7 +403,7 @@ struct LineCounter<'a> {
 
 impl LineCounter<'_> {
     /// Line and column of a position.
-    fn place_of(&mut self, position: usize) -> (u32, u32) {
+    fn location_of(&mut self, position: usize) -> (u32, u32) {
         let end = position.min(self.text.len());
         if let Some(passed) = self.text.get(self.at..end) {
             for end in memchr::memchr_iter(b'\n', passed) {
@@ -444,7 +444,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_document_is_refused() {
+    fn malformed_documents_are_rejected() {
         for text in [
             "",
             "  ",
@@ -468,8 +468,8 @@ mod tests {
     }
 
     #[test]
-    fn what_xml_cannot_hold_is_mended_wherever_it_stands() {
-        for (text, want, mended) in [
+    fn illegal_characters_are_escaped_everywhere() {
+        for (text, want, escaped_count) in [
             ("<a b='\u{1b}[31mred'/>", "<a b=\"\\033[31mred\"/>", 1),
             ("<a b='&#27;&#x1B;'/>", "<a b=\"\\033\\033\"/>", 2),
             ("<a>caf\u{e9}\u{1}&#0;</a>", "<a>caf\u{e9}\\001\\000</a>", 2),
@@ -477,7 +477,11 @@ mod tests {
             ("<a b='&#9;&#10;&#13;'/>", "<a b=\"&#9;&#10;&#13;\"/>", 0),
         ] {
             let parsed = parse_mending(text).unwrap();
-            assert_eq!((parsed.root.to_text().as_str(), parsed.mended), (want, mended), "{text:?}");
+            assert_eq!(
+                (parsed.root.to_text().as_str(), parsed.escaped_count),
+                (want, escaped_count),
+                "{text:?}"
+            );
             assert_eq!(parse(want).unwrap(), parsed.root, "{text:?}");
         }
         let kept = parse_unmended("<a b='\u{1b}&#27;'/>").unwrap();
@@ -485,7 +489,7 @@ mod tests {
     }
 
     #[test]
-    fn line_ends_of_windows_are_line_ends() {
+    fn crlf_is_normalized() {
         let text = "<?xml version=\"1.0\"?>\r\n<a\r\n  b='1\r\n2'>\r\n  x\r\ny&#13;\r</a>\r\n";
         let root = parse(text).unwrap();
         assert_eq!((root.get("b"), root.text().as_str()), (Some("1 2"), "\n  x\ny\r\n"));
@@ -540,7 +544,7 @@ mod tests {
             let len = 1 + roll(12);
             let text: String = (0..len).map(|_| words[roll(words.len())]).collect();
             if let Ok(element) = parse(&text) {
-                // What was read can be written and read again.
+                // Every accepted document must round-trip.
                 assert_eq!(parse(&element.to_text()).as_ref(), Ok(&element), "{text:?}");
                 read += 1;
             }

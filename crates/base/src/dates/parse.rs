@@ -1,13 +1,13 @@
-//! Reading dates, durations and periods, with upstream's reasons for those that cannot be read.
+//! Parsers for dates, durations and periods, with upstream's error messages.
 //!
-//! The readers are as lenient as upstream's: what follows a complete date is ignored, and fields
-//! may have fewer digits. Source: `spec/cib.md` §13.6–13.7, `spec/cli-pacemaker.md` §8.7.
+//! The parsers are as lenient as upstream's: text after a complete date is ignored, and fields may
+//! have fewer digits. Source: `spec/cib.md` §13.6–13.7, `spec/cli-pacemaker.md` §8.7.
 
 use super::{
     DateTime, Duration, civil_from_days, days_from_civil, first_monday, is_leap, month_days,
 };
 
-/// Why a text is no date, duration or period.
+/// An invalid date, duration or period.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DateError(String);
 
@@ -55,13 +55,13 @@ fn compact(text: &str) -> Option<(u32, u32, u32)> {
     Some((year, month, day))
 }
 
-/// The days since 1970 of the date a text begins with.
+/// Parses the date at the start of `text` into days since 1970.
 fn date_days(text: &str) -> Result<i64, DateError> {
-    let wrong = |why: String| {
+    let invalid = |why: String| {
         DateError(format!("'{text}' is not a valid ISO 8601 date/time specification{why}"))
     };
     let because =
-        |value: u32, what: &str| wrong(format!(" because '{value}' is not a valid {what}"));
+        |value: u32, what: &str| invalid(format!(" because '{value}' is not a valid {what}"));
     let year_of = |year: u32| match i32::try_from(year) {
         Ok(year) if year > 0 => Ok(i64::from(year)),
         _ => Err(because(year, "year")),
@@ -76,8 +76,8 @@ fn date_days(text: &str) -> Result<i64, DateError> {
         }
         return Ok(days_from_civil(y, i64::from(month), i64::from(day)));
     }
-    let Some((year, rest)) = number(text, 11) else { return Err(wrong(String::new())) };
-    let Some(rest) = rest.strip_prefix('-') else { return Err(wrong(String::new())) };
+    let Some((year, rest)) = number(text, 11) else { return Err(invalid(String::new())) };
+    let Some(rest) = rest.strip_prefix('-') else { return Err(invalid(String::new())) };
     if let Some((day, _)) = number(rest, 11) {
         let y = year_of(year)?;
         let last = 365 + i64::from(is_leap(y));
@@ -90,7 +90,7 @@ fn date_days(text: &str) -> Result<i64, DateError> {
     let Some((week, Some((day, _)))) =
         week.map(|(week, rest)| (week, rest.strip_prefix('-').and_then(|rest| number(rest, 11))))
     else {
-        return Err(wrong(String::new()));
+        return Err(invalid(String::new()));
     };
     let y = year_of(year)?;
     let last = (first_monday(y + 1) - first_monday(y)) / 7;
@@ -103,9 +103,9 @@ fn date_days(text: &str) -> Result<i64, DateError> {
     Ok(first_monday(y) + (i64::from(week) - 1) * 7 + i64::from(day) - 1)
 }
 
-/// The seconds of the time of day (or of the offset) a text begins with.
+/// Parses the time of day or UTC offset at the start of `text` into seconds.
 fn clock_seconds(text: &str) -> Result<i64, DateError> {
-    let wrong =
+    let invalid =
         |why: String| DateError(format!("{text} is not a valid ISO 8601 time specification{why}"));
     let colons = digits(text, 11).is_some_and(|(_, rest)| rest.starts_with(':'));
     let mut fields = [0; 3];
@@ -118,13 +118,14 @@ fn clock_seconds(text: &str) -> Result<i64, DateError> {
         };
         match next {
             Some((value, after)) => (*field, rest) = (value, after),
-            None if index == 0 => return Err(wrong(String::new())),
+            None if index == 0 => return Err(invalid(String::new())),
             None => break,
         }
     }
     let [hour, minute, second] = fields;
-    let because = |value: u32, what: &str| wrong(format!(" because {value} is not a valid {what}"));
-    // Midnight may be called the end of the day before.
+    let because =
+        |value: u32, what: &str| invalid(format!(" because {value} is not a valid {what}"));
+    // 24:00:00 is valid: it means the end of the day.
     if hour > 24 || (hour == 24 && (minute, second) != (0, 0)) {
         return Err(because(hour, "hour"));
     }
@@ -137,20 +138,20 @@ fn clock_seconds(text: &str) -> Result<i64, DateError> {
     Ok(i64::from(hour) * 3600 + i64::from(minute) * 60 + i64::from(second))
 }
 
-/// The offset that follows a time of day; `own` holds up to where it may be looked for.
+/// Parses the UTC offset after a time of day. Only `own`, a prefix of `text`, is searched.
 fn offset_seconds(text: &str, own: &str, local: i32) -> Result<i32, DateError> {
     if own.contains(['Z', 'z']) {
         return Ok(0);
     }
-    // `text` goes on where `own` ends, so that a message shows all of it.
+    // Parse from `text`, so that an error message shows the full remainder.
     let Some(at) = own.find(['+', '-']) else { return Ok(local) };
     let seconds = i32::try_from(clock_seconds(&text[at + 1..])?).unwrap_or(0);
     Ok(if own[at..].starts_with('-') { -seconds } else { seconds })
 }
 
 impl DateTime {
-    /// Reads a date with or without time; nothing at all is now. `local_offset` is that of times
-    /// without one.
+    /// Parses a date with an optional time. Empty text means now. `local_offset` applies to times
+    /// without an offset.
     pub fn parse(text: &str, now: i64, local_offset: i32) -> Option<DateTime> {
         if text.trim().is_empty() {
             return Some(DateTime { epoch: now, offset: local_offset });
@@ -158,10 +159,10 @@ impl DateTime {
         DateTime::read(text, now, local_offset).ok()
     }
 
-    /// Reads a date with or without time.
+    /// Parses a date with an optional time.
     ///
     /// # Errors
-    /// What is wrong with it, in upstream's words.
+    /// The date is invalid.
     pub fn read(text: &str, now: i64, local_offset: i32) -> Result<DateTime, DateError> {
         if text.is_empty() {
             return Err(DateError("No ISO 8601 date/time specification given".to_owned()));
@@ -174,7 +175,7 @@ impl DateTime {
             return Ok(DateTime::utc(0));
         }
         let today = (now + i64::from(local_offset)).div_euclid(86_400);
-        // A period's other half is not this date's business.
+        // Ignore the second half of a period.
         let own = text.split('/').next().unwrap_or(text);
         let (days, time) = if text.starts_with('T') {
             (today, 1)
@@ -197,7 +198,7 @@ impl DateTime {
         Ok(DateTime { epoch: days * 86_400 + seconds - i64::from(offset), offset })
     }
 
-    /// Whether the year has four digits, which periods ask for.
+    /// Whether the year fits in four digits, as periods require.
     fn is_in_range(self) -> bool {
         let year = civil_from_days(self.epoch.div_euclid(86_400)).0;
         (1..=9999).contains(&year)
@@ -210,10 +211,10 @@ impl Duration {
         Duration::read(text).ok()
     }
 
-    /// Reads `P1Y2M3DT4H5M6S`, up to the end, a blank or a slash.
+    /// Parses `P1Y2M3DT4H5M6S`, stopping at a space or slash.
     ///
     /// # Errors
-    /// What is wrong with it, in upstream's words.
+    /// The duration is invalid.
     pub fn read(text: &str) -> Result<Duration, DateError> {
         let whole = |why: String| {
             DateError(format!("'{text}' is not a valid ISO 8601 time duration because {why}"))
@@ -279,12 +280,12 @@ impl Period {
     /// Reads `START/END`, `START/DURATION`, `DURATION/END`, or a duration that begins now.
     ///
     /// # Errors
-    /// What is wrong with it, in upstream's words.
+    /// The period is invalid.
     pub fn read(text: &str, now: i64, local_offset: i32) -> Result<Period, DateError> {
         if text.is_empty() {
             return Err(DateError("No ISO 8601 time period given".to_owned()));
         }
-        let wrong = |at: &str, why: &str| {
+        let invalid = |at: &str, why: &str| {
             Err(DateError(format!("'{at}' is not a valid ISO 8601 time period because {why}")))
         };
         let range = "(must be between 0001-01-01T00:00:00 and 9999-12-31T23:59:59)";
@@ -299,7 +300,7 @@ impl Period {
         if let Some((_, second)) = text.split_once('/') {
             if second.starts_with('P') {
                 if length.is_some() {
-                    return wrong(text, "it has two durations");
+                    return invalid(text, "it has two durations");
                 }
                 length = Some(Duration::read(second)?);
             } else {
@@ -310,19 +311,19 @@ impl Period {
             let current = DateTime { epoch: now, offset: local_offset };
             (start, end) = (Some(current), Some(length.after(current)));
         } else {
-            return wrong(text, "it has no duration or ending time");
+            return invalid(text, "it has no duration or ending time");
         }
         let (start, end) = match (start, end, length) {
             (Some(start), Some(end), _) => (start, end),
             (Some(start), None, Some(length)) => (start, length.after(start)),
             (None, Some(end), Some(length)) => (length.before(end), end),
-            _ => return wrong(text, "it has no duration or ending time"),
+            _ => return invalid(text, "it has no duration or ending time"),
         };
         if !start.is_in_range() {
-            return wrong(at, &format!("the start is invalid {range}"));
+            return invalid(at, &format!("the start is invalid {range}"));
         }
         if !end.is_in_range() {
-            return wrong(at, &format!("the end is invalid {range}"));
+            return invalid(at, &format!("the end is invalid {range}"));
         }
         Ok(Period { start, end })
     }
@@ -333,7 +334,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reasons_are_upstreams() {
+    fn errors_match_upstream() {
         for (text, reason) in [
             ("2019-13-01", "because '13' is not a valid month"),
             ("2019-W53-1", "because '53' is not a valid week of the year (max 52)"),
@@ -372,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn any_text_is_survived() {
+    fn random_input_never_panics() {
         let alphabet = ['0', '1', '9', '-', '+', ':', 'T', 'W', 'P', 'Z', '/', ' ', 'M', 'é'];
         let mut state = 0x9e37_79b9_u64;
         for _ in 0..20_000 {

@@ -1,4 +1,4 @@
-//! What two administrators did to the same thing.
+//! Merge conflicts and their messages.
 
 use std::fmt;
 
@@ -6,81 +6,52 @@ use xml::Element;
 
 use crate::schema::Problem;
 
-/// Which side deleted something: the one that merges, or the other one, meanwhile.
+/// Which side deleted an element.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Deletion {
-    /// Ours.
     Here,
-    /// Theirs.
     There,
 }
 
-/// One place that both sides changed, each in its own way.
+/// Incompatible changes by the two sides.
+///
+/// `place` describes the element for messages. `read` is the common ancestor, `ours` the change
+/// being merged, and `theirs` the current state.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Conflict {
     /// An option or attribute got two values; `None` is "not set".
     Value {
-        /// The element, for people.
         place: String,
-        /// The option's or attribute's name.
         name: String,
-        /// Before.
         read: Option<String>,
-        /// As it is wanted.
         ours: Option<String>,
-        /// As it is now.
         theirs: Option<String>,
     },
     /// An element was deleted on one side and changed on the other.
     Deleted {
-        /// The element, for people.
         place: String,
-        /// Who deleted it.
         by: Deletion,
-        /// What the other side made of it.
+        /// The element as the other side changed it.
         changed: Box<Element>,
     },
-    /// The same id was made twice, with different contents.
-    MadeTwice {
-        /// The element, for people.
-        place: String,
-        /// As it is wanted.
-        ours: Box<Element>,
-        /// As it is now.
-        theirs: Box<Element>,
-    },
-    /// An element was put into two places.
-    Moved {
-        /// The element, for people.
-        place: String,
-        /// The element it is wanted in.
-        ours: String,
-        /// The element it is in now.
-        theirs: String,
-    },
-    /// The members of an element were put into two orders.
-    Order {
-        /// The element, for people.
-        place: String,
-        /// As it is wanted.
-        ours: Vec<String>,
-        /// As it is now.
-        theirs: Vec<String>,
-    },
-    /// An element names another one that is no longer there.
+    /// Both sides created the same id with different contents.
+    MadeTwice { place: String, ours: Box<Element>, theirs: Box<Element> },
+    /// The sides moved an element to different parents.
+    Moved { place: String, ours: String, theirs: String },
+    /// The sides reordered an element's children differently.
+    Order { place: String, ours: Vec<String>, theirs: Vec<String> },
+    /// An element refers to one that was deleted.
     Dangling {
-        /// The element that names it, for people.
         place: String,
         /// The id that is missing.
         missing: String,
-        /// Who deleted it.
         deleted: Deletion,
     },
-    /// Each side is right by itself, both together break a rule of the schema.
+    /// Each side is valid alone, but the merged result violates the schema.
     Invalid(Problem),
 }
 
-/// `primitive web`, `node n1`: an element as people call it.
+/// Describes an element for messages, such as `primitive web` or `node n1`.
 pub(super) fn describe(element: &Element) -> String {
     let name = element.get("uname").filter(|_| element.name() == "node").or(element.id());
     match name {
@@ -98,29 +69,37 @@ impl fmt::Display for Conflict {
         match self {
             Conflict::Value { place, name, read, ours, theirs } => write!(
                 f,
-                "{place}: {name} is {} here and {} there (it was {})",
+                "{place}: {name} is {} in your edit but {} in the CIB (it was {})",
                 value(ours.as_ref()),
                 value(theirs.as_ref()),
                 value(read.as_ref())
             ),
             Conflict::Deleted { place, by: Deletion::Here, changed } => {
-                write!(f, "{place} is deleted here and was changed there: {}", changed.to_text())
+                write!(
+                    f,
+                    "{place} is deleted in your edit but was changed in the CIB: {}",
+                    changed.to_text()
+                )
             }
             Conflict::Deleted { place, by: Deletion::There, changed } => {
-                write!(f, "{place} is changed here and was deleted there: {}", changed.to_text())
+                write!(
+                    f,
+                    "{place} is changed in your edit but was deleted from the CIB: {}",
+                    changed.to_text()
+                )
             }
             Conflict::MadeTwice { place, ours, theirs } => write!(
                 f,
-                "{place} was made on both sides; here: {}; there: {}",
+                "{place} was created twice; in your edit: {}; in the CIB: {}",
                 ours.to_text(),
                 theirs.to_text()
             ),
             Conflict::Moved { place, ours, theirs } => {
-                write!(f, "{place} is in {ours} here and in {theirs} there")
+                write!(f, "{place} is in {ours} in your edit but in {theirs} in the CIB")
             }
             Conflict::Order { place, ours, theirs } => write!(
                 f,
-                "{place}: the order is `{}` here and `{}` there",
+                "{place}: the order is `{}` in your edit but `{}` in the CIB",
                 ours.join(" "),
                 theirs.join(" ")
             ),
@@ -128,12 +107,12 @@ impl fmt::Display for Conflict {
                 f,
                 "{place} refers to {missing}, which {}",
                 match deleted {
-                    Deletion::Here => "is deleted here",
-                    Deletion::There => "was deleted there",
+                    Deletion::Here => "is deleted in your edit",
+                    Deletion::There => "was deleted from the CIB",
                 }
             ),
             Conflict::Invalid(problem) => {
-                write!(f, "both changes together are not valid: {problem}")
+                write!(f, "the combined changes are not valid: {problem}")
             }
         }
     }

@@ -25,7 +25,7 @@ fn cib(configuration: &str) -> Element {
     .unwrap()
 }
 
-/// [`READ`] with every `(old, new)` done.
+/// [`READ`] with each `(old, new)` replacement applied.
 fn with(edits: &[(&str, &str)]) -> Element {
     let mut text = READ.to_owned();
     for (old, new) in edits {
@@ -36,7 +36,7 @@ fn with(edits: &[(&str, &str)]) -> Element {
 }
 
 #[test]
-fn changes_of_both_sides_come_together() {
+fn independent_changes_merge() {
     const NEW: &str = "<primitive id='new' class='ocf' provider='pacemaker' type='Dummy'/>";
     let in_group = format!("<group id='g'>{NEW}");
     let defaults = |name: &str| {
@@ -81,7 +81,7 @@ fn changes_of_both_sides_come_together() {
 }
 
 #[test]
-fn a_resource_keeps_its_changes_where_it_is_put() {
+fn moved_resource_keeps_its_changes() {
     let read = cib(READ);
     let mut ours = read.clone();
     let resources = ours.at_mut(&["configuration", "resources"]).unwrap();
@@ -96,7 +96,7 @@ fn a_resource_keeps_its_changes_where_it_is_put() {
 }
 
 #[test]
-fn what_both_changed_is_told_with_both_versions() {
+fn conflicts_show_both_versions() {
     const P: &str = "<rsc_location id='l' rsc='p' node='n1' score='5'/>";
     const GROUP: &str = "<primitive id='q' class='ocf' provider='pacemaker' type='Dummy'/>\
         <primitive id='r' class='ocf' provider='pacemaker' type='Dummy'/>";
@@ -115,7 +115,7 @@ fn what_both_changed_is_told_with_both_versions() {
             .collect();
         cib(&READ.replacen(GROUP, &members, 1))
     };
-    let told = |read: &Element, ours: &Element, theirs: &Element| -> String {
+    let conflict_text = |read: &Element, ours: &Element, theirs: &Element| -> String {
         let conflicts = merge(read, ours, theirs).unwrap_err();
         conflicts.iter().map(Conflict::to_string).collect::<Vec<_>>().join("\n")
     };
@@ -124,7 +124,7 @@ fn what_both_changed_is_told_with_both_versions() {
         (
             with(&[("'a' value='1'", "'a' value='2'")]),
             with(&[("'a' value='1'", "'a' value='3'")]),
-            "cluster_property_set cib-bootstrap-options: a is `2` here and `3` there (it was `1`)",
+            "cluster_property_set cib-bootstrap-options: a is `2` in your edit but `3` in the CIB (it was `1`)",
         ),
         (
             with(&[("name='x' value='1'", "name='x' value='2'")]),
@@ -132,30 +132,30 @@ fn what_both_changed_is_told_with_both_versions() {
                 "<nvpair id='p-i-x' name='x' value='1'/>",
                 "<nvpair id='p-i-y' name='y' value='1'/>",
             )]),
-            "primitive p: x is `2` here and not set there (it was `1`)",
+            "primitive p: x is `2` in your edit but not set in the CIB (it was `1`)",
         ),
         (
             with(&[("score='5'", "score='6'")]),
             with(&[("score='5'", "score='7'")]),
-            "rsc_location l: score is `6` here and `7` there (it was `5`)",
+            "rsc_location l: score is `6` in your edit but `7` in the CIB (it was `5`)",
         ),
         (
             with(&[(P, "")]),
             with(&[("score='5'", "score='7'")]),
-            "rsc_location l is deleted here and was changed there: \
+            "rsc_location l is deleted in your edit but was changed in the CIB: \
              <rsc_location id=\"l\" rsc=\"p\" node=\"n1\" score=\"7\"/>",
         ),
         (
             with(&[("score='5'", "score='7'")]),
             with(&[(P, "")]),
-            "rsc_location l is changed here and was deleted there: \
+            "rsc_location l is changed in your edit but was deleted from the CIB: \
              <rsc_location id=\"l\" rsc=\"p\" node=\"n1\" score=\"7\"/>",
         ),
         (
             with(&[("<resources>", &dummy)]),
             with(&[("<resources>", &stateful)]),
-            "primitive new was made on both sides; here: <primitive id=\"new\" class=\"ocf\" \
-             provider=\"pacemaker\" type=\"Dummy\"/>; there: <primitive id=\"new\" class=\"ocf\" \
+            "primitive new was created twice; in your edit: <primitive id=\"new\" class=\"ocf\" \
+             provider=\"pacemaker\" type=\"Dummy\"/>; in the CIB: <primitive id=\"new\" class=\"ocf\" \
              provider=\"pacemaker\" type=\"Stateful\"/>",
         ),
         (
@@ -164,21 +164,21 @@ fn what_both_changed_is_told_with_both_versions() {
                 "<constraints><rsc_location id='m' rsc='q' node='n1' score='1'/>",
             )]),
             with(&[(GROUP, "<primitive id='r' class='ocf' provider='pacemaker' type='Dummy'/>")]),
-            "rsc_location m refers to q, which was deleted there",
+            "rsc_location m refers to q, which was deleted from the CIB",
         ),
     ] {
-        assert_eq!(told(&read, &ours, &theirs), message);
+        assert_eq!(conflict_text(&read, &ours, &theirs), message);
     }
     assert!(merge(&read, &with(&[(GROUP, SWAPPED)]), &with(&[(GROUP, SWAPPED)])).is_ok());
     assert_eq!(
-        told(&three("abc"), &three("cba"), &three("bac")),
-        "group g: the order is `primitive c primitive b primitive a` here and \
-         `primitive b primitive a primitive c` there"
+        conflict_text(&three("abc"), &three("cba"), &three("bac")),
+        "group g: the order is `primitive c primitive b primitive a` in your edit but \
+         `primitive b primitive a primitive c` in the CIB"
     );
 }
 
-/// Everything a document says, as a set: what an element is, its attributes and where it is. Sets
-/// of options count only by the options in them.
+/// Flattens a document into a set of facts: each element's name, attributes and location. Option
+/// sets contribute only their options.
 fn facts(cib: &Element) -> BTreeSet<String> {
     fn walk(element: &Element, path: &str, facts: &mut BTreeSet<String>) {
         let option = element.get("name").filter(|_| element.name() == "nvpair");
@@ -202,18 +202,17 @@ fn facts(cib: &Element) -> BTreeSet<String> {
     all
 }
 
-/// What must be said after the merge: what is there now, without what one side took back, with what
-/// it added.
+/// The expected facts after a merge: `now`, minus our removals, plus our additions.
 fn expected(read: &Element, wanted: &Element, now: &Element) -> BTreeSet<String> {
     let (read, wanted, now) = (facts(read), facts(wanted), facts(now));
     let stays = now.into_iter().filter(|fact| !read.contains(fact) || wanted.contains(fact));
     stays.chain(wanted.difference(&read).cloned()).collect()
 }
 
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
-    fn roll(&mut self, bound: usize) -> usize {
+impl Rng {
+    fn below(&mut self, bound: usize) -> usize {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
         self.0 ^= self.0 << 17;
@@ -221,15 +220,15 @@ impl Dice {
     }
 }
 
-/// Some change that an administrator could make.
-fn edit(cib: &mut Element, dice: &mut Dice) {
-    let value = dice.roll(3).to_string();
-    let at = dice.roll(6);
+/// Makes a random, realistic change.
+fn edit(cib: &mut Element, rng: &mut Rng) {
+    let value = rng.below(3).to_string();
+    let at = rng.below(6);
     let resources = cib.at_mut(&["configuration", "resources"]).unwrap();
-    match dice.roll(8) {
+    match rng.below(8) {
         0 | 1 => {
             // A parameter, new or old.
-            let name = ["state", "fake", "more"][dice.roll(3)];
+            let name = ["state", "fake", "more"][rng.below(3)];
             resources.for_each_mut(&mut |element| {
                 let Some(id) = element.id().map(str::to_owned) else { return };
                 if element.name() != "instance_attributes"
@@ -243,12 +242,12 @@ fn edit(cib: &mut Element, dice: &mut Dice) {
             });
         }
         2 => {
-            let id = format!("new{}", dice.roll(3));
+            let id = format!("new{}", rng.below(3));
             if resources.find_id(&id).is_none() {
                 let new = Element::new("primitive").with("id", id).with("class", "ocf");
                 resources.push(
                     new.with("provider", "pacemaker")
-                        .with("type", ["Dummy", "Stateful"][dice.roll(2)]),
+                        .with("type", ["Dummy", "Stateful"][rng.below(2)]),
                 );
             }
         }
@@ -274,14 +273,14 @@ fn edit(cib: &mut Element, dice: &mut Dice) {
             if let Some(group) = resources.child_with_id_mut("group", "group0") {
                 let nodes = group.nodes_mut();
                 if !nodes.is_empty() {
-                    let member = nodes.remove(dice.roll(nodes.len()));
-                    nodes.insert(dice.roll(nodes.len() + 1), member);
+                    let member = nodes.remove(rng.below(nodes.len()));
+                    nodes.insert(rng.below(nodes.len() + 1), member);
                 }
             }
         }
         6 => {
             let comment = Node::Comment(format!("# {value}").into());
-            let place = dice.roll(resources.nodes().len());
+            let place = rng.below(resources.nodes().len());
             if !resources.nodes().contains(&comment) {
                 resources.nodes_mut().insert(place, comment);
             }
@@ -289,14 +288,14 @@ fn edit(cib: &mut Element, dice: &mut Dice) {
         _ => {
             let options =
                 cib.at_mut(&["configuration", "crm_config", "cluster_property_set"]).unwrap();
-            let name = ["stonith-enabled", "symmetric-cluster"][dice.roll(2)];
+            let name = ["stonith-enabled", "symmetric-cluster"][rng.below(2)];
             let old = options.children().any(|pair| pair.get("name") == Some(name));
             options.retain_children(|pair| pair.get("name") != Some(name));
-            if !old || dice.roll(3) > 0 {
+            if !old || rng.below(3) > 0 {
                 let pair =
                     Element::new("nvpair").with("id", format!("cib-bootstrap-options-{name}"));
                 options
-                    .push(pair.with("name", name).with("value", ["true", "false"][dice.roll(2)]));
+                    .push(pair.with("name", name).with("value", ["true", "false"][rng.below(2)]));
             }
         }
     }
@@ -307,13 +306,13 @@ fn nothing_that_either_side_did_is_lost() {
     let read = crate::sample::document(6, 1);
     let (mut merged, mut disputed) = (0, 0);
     for seed in 1..250_u64 {
-        let mut dice = Dice(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+        let mut rng = Rng(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
         let (mut ours, mut theirs) = (read.clone(), read.clone());
-        for _ in 0..=dice.roll(6) {
-            edit(&mut ours, &mut dice);
+        for _ in 0..=rng.below(6) {
+            edit(&mut ours, &mut rng);
         }
-        for _ in 0..=dice.roll(6) {
-            edit(&mut theirs, &mut dice);
+        for _ in 0..=rng.below(6) {
+            edit(&mut theirs, &mut rng);
         }
         assert!(merge(&read, &ours, &read).as_ref() == Ok(&ours), "seed {seed}");
         assert!(merge(&read, &read, &theirs).as_ref() == Ok(&theirs), "seed {seed}");
@@ -328,13 +327,13 @@ fn nothing_that_either_side_did_is_lost() {
             continue;
         };
         merged += 1;
-        let (said, right) = (facts(&result), expected(&read, &ours, &theirs));
-        let wrong: Vec<_> = said.symmetric_difference(&right).collect();
+        let (actual, right) = (facts(&result), expected(&read, &ours, &theirs));
+        let wrong: Vec<_> = actual.symmetric_difference(&right).collect();
         assert!(wrong.is_empty(), "seed {seed}: {wrong:?}");
-        // What travels is a patch. It leads there, and from nowhere else.
+        // The patch must produce the result, and must not apply to any other version.
         if let Some(patch) = super::patch(&theirs, &result) {
             let there = patch::apply(&theirs, &patch).unwrap();
-            assert!(facts(&there) == said, "seed {seed}");
+            assert!(facts(&there) == actual, "seed {seed}");
             let mut other = theirs.clone();
             other.set("num_updates", "1");
             assert!(patch::apply(&other, &patch).is_err(), "seed {seed}");

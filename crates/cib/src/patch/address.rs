@@ -1,40 +1,39 @@
-//! Addresses as patches write them: `/cib/configuration/nodes/node[@id='1']`.
+//! Resolves the paths in patches, such as `/cib/configuration/nodes/node[@id='1']`.
 //!
-//! A large patch names thousands of siblings one after the other. A [`Finder`] remembers where the
-//! last address led to and looks on from there.
+//! A large patch addresses thousands of consecutive siblings, so a [`Finder`] resumes each search
+//! at the previous match.
 
 use std::collections::BTreeSet;
 
 use xml::{Element, Node, NodePath};
 
-/// With fewer children than this, looking from the first one on is quickest.
+/// With fewer children, searching from the start is fastest.
 const MANY: usize = 32;
 
-/// Finds addresses in a document that is only changed by [`Finder::remove`] and below the elements
-/// found.
+/// Resolves paths. Between lookups, the document may change only through [`Finder::remove`] or
+/// below a found element.
 #[derive(Debug, Default)]
 pub(super) struct Finder {
     levels: Vec<Level>,
 }
 
-/// The child that the last address went through.
+/// The child that the previous path matched at one depth.
 #[derive(Debug)]
 struct Level {
     position: usize,
-    /// No two siblings have the same name and id, so any that fits is the first that does. Known
-    /// once somebody wanted to know.
+    /// Whether all siblings differ in name or id, so any match is the first. Computed lazily.
     is_unique: Option<bool>,
 }
 
 impl Finder {
-    /// The node of an address. For a comment with a position only a comment there will do.
+    /// Resolves a path. If a comment's position is given, the comment must be at that position.
     pub(super) fn locate(
         &mut self,
         cib: &Element,
         path: &str,
         position: Option<i64>,
     ) -> Option<NodePath> {
-        let mut steps = StepsOf { rest: path };
+        let mut steps = PathSteps { rest: path };
         let root = steps.next()??;
         if root.name != cib.name() || root.id.is_some_and(|id| cib.id() != Some(id)) {
             return None;
@@ -47,9 +46,11 @@ impl Finder {
             let step = step?;
             let is_last = steps.peek().is_none();
             let at = match step.id {
-                Some(_) if element.nodes().len() >= MANY => self.look_on(depth, element, &step)?,
+                Some(_) if element.nodes().len() >= MANY => {
+                    self.resume_search(depth, element, &step)?
+                }
                 _ => element.nodes().iter().enumerate().position(|(at, node)| match node {
-                    Node::Element(child) => step.fits(child),
+                    Node::Element(child) => step.matches(child),
                     Node::Comment(_) => {
                         is_last
                             && step.name == "comment"
@@ -59,7 +60,7 @@ impl Finder {
                     Node::Text(_) => false,
                 })?,
             };
-            self.went_through(depth, at);
+            self.remember(depth, at);
             depth += 1;
             found.push(at);
             match element.nodes().get(at) {
@@ -71,33 +72,38 @@ impl Finder {
         Some(found)
     }
 
-    /// Takes out what the last address led to.
+    /// Removes the node that the last lookup found.
     pub(super) fn remove(&mut self, cib: &mut Element, found: &NodePath) {
         cib.remove_at(found);
-        // What was below it is gone; its next sibling has its place.
+        // Its descendants are gone, and its next sibling now has its position.
         self.levels.truncate(found.steps().len());
     }
 
-    /// The child that fits, looked for from the last one on.
-    fn look_on(&mut self, depth: usize, parent: &Element, step: &StepText<'_>) -> Option<usize> {
+    /// Finds the matching child, starting at the previous match.
+    fn resume_search(
+        &mut self,
+        depth: usize,
+        parent: &Element,
+        step: &StepText<'_>,
+    ) -> Option<usize> {
         let nodes = parent.nodes();
-        let fits = |node: &Node| matches!(node, Node::Element(child) if step.fits(child));
+        let matches = |node: &Node| matches!(node, Node::Element(child) if step.matches(child));
         let last = self.levels.get_mut(depth).and_then(|level| {
             let is_unique = *level.is_unique.get_or_insert_with(|| is_unique(parent));
             is_unique.then_some(level.position)
         });
         let from = last.unwrap_or(0).min(nodes.len());
         let (before, behind) = nodes.split_at(from);
-        let ahead = behind.iter().position(&fits).map(|at| from + at);
-        ahead.or_else(|| before.iter().position(fits))
+        let ahead = behind.iter().position(&matches).map(|at| from + at);
+        ahead.or_else(|| before.iter().position(matches))
     }
 
-    fn went_through(&mut self, depth: usize, position: usize) {
+    fn remember(&mut self, depth: usize, position: usize) {
         match self.levels.get_mut(depth) {
             Some(level) if level.position == position => {}
             Some(level) => {
                 level.position = position;
-                // Those were children of another one.
+                // The deeper levels belong to a different parent.
                 self.levels.truncate(depth + 1);
             }
             None => self.levels.push(Level { position, is_unique: None }),
@@ -117,17 +123,17 @@ struct StepText<'a> {
 }
 
 impl StepText<'_> {
-    fn fits(&self, element: &Element) -> bool {
+    fn matches(&self, element: &Element) -> bool {
         element.name() == self.name && self.id.is_none_or(|id| element.id() == Some(id))
     }
 }
 
-/// The levels of an address; `Some(None)` for what is none.
-struct StepsOf<'a> {
+/// Iterates over the steps of a path. Yields `Some(None)` for a malformed step.
+struct PathSteps<'a> {
     rest: &'a str,
 }
 
-impl<'a> Iterator for StepsOf<'a> {
+impl<'a> Iterator for PathSteps<'a> {
     type Item = Option<StepText<'a>>;
 
     fn next(&mut self) -> Option<Option<StepText<'a>>> {
@@ -142,7 +148,7 @@ impl<'a> Iterator for StepsOf<'a> {
     }
 }
 
-impl<'a> StepsOf<'a> {
+impl<'a> PathSteps<'a> {
     fn step(&mut self) -> Option<StepText<'a>> {
         let rest = self.rest.strip_prefix('/')?;
         let end = rest.find(['/', '[']).unwrap_or(rest.len());

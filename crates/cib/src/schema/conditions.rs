@@ -1,4 +1,4 @@
-//! What the grammar demands of several attributes or children together, and names it refuses.
+//! Schema rules that involve several attributes or children, and forbidden option names.
 //!
 //! Source: the notes in `spec/cib.md` §3.3, and §3.5.
 
@@ -8,7 +8,6 @@ use super::Version;
 
 type Fail<'f> = &'f mut dyn FnMut(String);
 
-/// Checks an element; `parent` is the one around it.
 pub(super) fn check(element: &Element, parent: Option<&Element>, version: Version, fail: Fail<'_>) {
     match element.name() {
         "cluster_property_set" | "meta_attributes" | "instance_attributes" | "utilization" => {
@@ -19,7 +18,7 @@ pub(super) fn check(element: &Element, parent: Option<&Element>, version: Versio
         "date_expression" => date_expression(element, version, fail),
         "primitive" | "template" => agent(element, version, fail),
         "operations" if element.has("id-ref") && !element.is_leaf() => {
-            fail("with `id-ref` it may hold nothing".into());
+            fail("with `id-ref` it must be empty".into());
         }
         "cib" => {
             let mut names = element.children().map(Element::name);
@@ -28,7 +27,7 @@ pub(super) fn check(element: &Element, parent: Option<&Element>, version: Versio
             }
         }
         "op" if element.has("start-delay") && element.has("interval-origin") => {
-            fail("`start-delay` and `interval-origin` exclude each other".into());
+            fail("`start-delay` and `interval-origin` are mutually exclusive".into());
         }
         "clone" | "master" => {
             let members = element
@@ -94,7 +93,7 @@ pub(super) fn check(element: &Element, parent: Option<&Element>, version: Versio
         "acl_user" => {
             let roles = element.children_named("role_ref").count();
             if roles > 0 && roles < element.children().count() {
-                fail("may hold either `role_ref` or permissions, not both".into());
+                fail("may contain either `role_ref` or permissions, not both".into());
             }
         }
         "alert" if version < 210 => {
@@ -127,7 +126,7 @@ fn need(element: &Element, names: &[&str], fail: Fail<'_>) {
     }
 }
 
-/// Either the attributes, with those that say more, or resource sets.
+/// Requires either the attributes `names` (with optional `details`) or resource sets.
 fn pair_or_sets(element: &Element, names: &[&str], details: &[&str], fail: Fail<'_>) {
     if element.child("resource_set").is_none() {
         return need(element, names, fail);
@@ -135,7 +134,7 @@ fn pair_or_sets(element: &Element, names: &[&str], details: &[&str], fail: Fail<
     let given: Vec<&str> =
         names.iter().chain(details).copied().filter(|name| element.has(name)).collect();
     if !given.is_empty() {
-        fail(format!("`{}` and `resource_set` exclude each other", given.join("`, `")));
+        fail(format!("`{}` and `resource_set` are mutually exclusive", given.join("`, `")));
     }
 }
 
@@ -148,13 +147,13 @@ fn nvset(element: &Element, parent: Option<&Element>, version: Version, fail: Fa
         need(element, &["id"], fail);
     }
     let parent = parent.map_or("", Element::name);
-    let refused = refused_names(element.name(), parent, version);
+    let refused = forbidden_names(element.name(), parent, version);
     for pair in element.children_named("nvpair") {
         let name = pair.get("name").unwrap_or("");
         if refused.names.contains(&name) {
             let since = if version < 400 { "3.0" } else { "4.0" };
             fail(format!(
-                "`{name}` (nvpair `{}`) is not known any more since pacemaker-{since}",
+                "`{name}` (nvpair `{}`) was removed in pacemaker-{since}",
                 pair.id().unwrap_or("")
             ));
         }
@@ -170,12 +169,12 @@ fn nvset(element: &Element, parent: Option<&Element>, version: Version, fail: Fa
     }
 }
 
-/// Names of pairs that the grammar refuses in a set.
+/// The nvpair names that the schema forbids in a set.
 #[derive(Clone, Copy)]
-pub(super) struct Refused {
-    /// Refused with any value.
+pub(super) struct Forbidden {
+    /// Forbidden with any value.
     pub(super) names: &'static [&'static str],
-    /// Refused with one of these values, or without value.
+    /// Forbidden with one of these values, or without a value.
     pub(super) values: Option<(&'static str, &'static [&'static str])>,
 }
 
@@ -211,17 +210,17 @@ const OLD_OPTIONS: &[&str] = &[
 const OLD_STACKS: &[&str] =
     &["heartbeat", "openais", "classic openais", "classic openais (with plugin)", "cman"];
 
-/// What a set in that parent refuses (§3.5).
-pub(super) fn refused_names(set: &str, parent: &str, version: Version) -> Refused {
-    let only = |names| Refused { names, values: None };
+/// The names forbidden in a set with this parent (§3.5).
+pub(super) fn forbidden_names(set: &str, parent: &str, version: Version) -> Forbidden {
+    let only = |names| Forbidden { names, values: None };
     let later = (300..=310).contains(&version);
     let is_agent = matches!(parent, "primitive" | "template");
     let is_resource = is_agent || matches!(parent, "group" | "clone" | "bundle" | "rsc_defaults");
     match set {
         "cluster_property_set" if later => {
-            Refused { names: OLD_OPTIONS, values: Some(("cluster-infrastructure", OLD_STACKS)) }
+            Forbidden { names: OLD_OPTIONS, values: Some(("cluster-infrastructure", OLD_STACKS)) }
         }
-        "cluster_property_set" if version >= 400 => Refused {
+        "cluster_property_set" if version >= 400 => Forbidden {
             names: &[
                 "crmd-finalization-timeout",
                 "crmd-integration-timeout",
@@ -345,16 +344,16 @@ fn location(element: &Element, version: Version, fail: Fail<'_>) {
         fail("needs exactly one of `rsc`, `rsc-pattern` and `resource_set`s".into());
     }
     if has_sets && element.has("role") {
-        fail("`role` belongs into the `resource_set`s".into());
+        fail("`role` must be set on the `resource_set`s".into());
     }
     let rules = element.children_named("rule").count();
     let plain = element.has("score") || element.has("node");
     if rules > 0 && plain {
-        fail("`rule` and `score` with `node` exclude each other".into());
+        fail("`rule` and `score` with `node` are mutually exclusive".into());
     } else if rules == 0 {
         need(element, &["score", "node"], fail);
     } else if version >= 400 && rules > 1 {
-        fail(format!("may hold one `rule`, has {rules}"));
+        fail(format!("may contain only one `rule`, has {rules}"));
     }
 }
 

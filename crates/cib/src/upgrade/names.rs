@@ -1,4 +1,4 @@
-//! 2.10 → 3.0: options, parameters and attributes under their present names.
+//! 2.10 → 3.0: renames options, parameters and attributes.
 //!
 //! Source: `spec/cib.md` §12.2–§12.4.
 
@@ -7,7 +7,7 @@ use xml::Element;
 use super::message::Log;
 use super::{operations, references};
 
-/// The document with 3.0's names; `None` if a reference leads nowhere or to several elements.
+/// Returns `None` if a reference is dangling or ambiguous.
 pub(super) fn to_three(cib: &Element, log: &mut Log) -> Option<Element> {
     let mut cib = references::expand(cib)?;
     cib.set("validate-with", "pacemaker-3.0");
@@ -39,8 +39,8 @@ fn colocation(constraint: &mut Element, log: &mut Log) {
     }
 }
 
-/// What becomes of a cluster option.
-enum Fate {
+/// How a cluster option is upgraded.
+enum OptionUpgrade {
     Keep,
     Rename(&'static str),
     Move {
@@ -48,7 +48,7 @@ enum Fate {
         name: &'static str,
         value: Option<&'static str>,
     },
-    /// With the values that made it so, if others would not have, and what to do instead.
+    /// For the message, `matching` lists the affected values and `hint` suggests a replacement.
     Drop {
         matching: &'static str,
         hint: &'static str,
@@ -58,37 +58,37 @@ enum Fate {
 const OTHER_STACKS: &str =
     " for matching heartbeat|openais|classic openais|classic openais (with plugin)|cman";
 
-fn fate(name: &str, value: &str) -> Fate {
-    let rsc = |name, value| Fate::Move { section: "rsc_defaults", name, value };
-    let drop = |hint| Fate::Drop { matching: "", hint };
+fn option_upgrade(name: &str, value: &str) -> OptionUpgrade {
+    let rsc = |name, value| OptionUpgrade::Move { section: "rsc_defaults", name, value };
+    let drop = |hint| OptionUpgrade::Drop { matching: "", hint };
     match name {
         "cluster-infrastructure" => match value {
             "heartbeat"
             | "openais"
             | "classic openais"
             | "classic openais (with plugin)"
-            | "cman" => Fate::Drop {
+            | "cman" => OptionUpgrade::Drop {
                 matching: OTHER_STACKS,
                 hint: "corosync (2+) infrastructure can be used instead, though the value is not \
                        of significance",
             },
-            _ => Fate::Keep,
+            _ => OptionUpgrade::Keep,
         },
-        "cluster_recheck_interval" => Fate::Rename("cluster-recheck-interval"),
-        "dc_deadtime" => Fate::Rename("dc-deadtime"),
-        "election_timeout" => Fate::Rename("election-timeout"),
-        "no_quorum_policy" => Fate::Rename("no-quorum-policy"),
-        "remove_after_stop" => Fate::Rename("remove-after-stop"),
-        "shutdown_escalation" => Fate::Rename("shutdown-escalation"),
-        "startup_fencing" => Fate::Rename("startup-fencing"),
-        "stonith_action" => Fate::Rename("stonith-action"),
-        "stonith_enabled" => Fate::Rename("stonith-enabled"),
-        "stop_orphan_actions" => Fate::Rename("stop-orphan-actions"),
-        "stop_orphan_resources" => Fate::Rename("stop-orphan-resources"),
-        "symmetric_cluster" => Fate::Rename("symmetric-cluster"),
-        "transition_idle_timeout" => Fate::Rename("cluster-delay"),
+        "cluster_recheck_interval" => OptionUpgrade::Rename("cluster-recheck-interval"),
+        "dc_deadtime" => OptionUpgrade::Rename("dc-deadtime"),
+        "election_timeout" => OptionUpgrade::Rename("election-timeout"),
+        "no_quorum_policy" => OptionUpgrade::Rename("no-quorum-policy"),
+        "remove_after_stop" => OptionUpgrade::Rename("remove-after-stop"),
+        "shutdown_escalation" => OptionUpgrade::Rename("shutdown-escalation"),
+        "startup_fencing" => OptionUpgrade::Rename("startup-fencing"),
+        "stonith_action" => OptionUpgrade::Rename("stonith-action"),
+        "stonith_enabled" => OptionUpgrade::Rename("stonith-enabled"),
+        "stop_orphan_actions" => OptionUpgrade::Rename("stop-orphan-actions"),
+        "stop_orphan_resources" => OptionUpgrade::Rename("stop-orphan-resources"),
+        "symmetric_cluster" => OptionUpgrade::Rename("symmetric-cluster"),
+        "transition_idle_timeout" => OptionUpgrade::Rename("cluster-delay"),
         "default-action-timeout" | "default_action_timeout" => {
-            Fate::Move { section: "op_defaults", name: "timeout", value: None }
+            OptionUpgrade::Move { section: "op_defaults", name: "timeout", value: None }
         }
         "default-resource-stickiness" | "default_resource_stickiness" => {
             rsc("resource-stickiness", None)
@@ -108,7 +108,7 @@ fn fate(name: &str, value: &str) -> Fate {
         "notification-agent" | "notification-recipient" => {
             drop("standalone alerts can be configured instead")
         }
-        _ => Fate::Keep,
+        _ => OptionUpgrade::Keep,
     }
 }
 
@@ -128,15 +128,15 @@ fn options(configuration: &mut Element, log: &mut Log) {
             }
             let old = pair.get("name").unwrap_or("");
             let about = format!("Cluster properties: {}:", pair.id().unwrap_or(""));
-            match fate(old, pair.get("value").unwrap_or("")) {
-                Fate::Keep => kept.push(node),
-                Fate::Rename(name) => {
+            match option_upgrade(old, pair.get("value").unwrap_or("")) {
+                OptionUpgrade::Keep => kept.push(node),
+                OptionUpgrade::Rename(name) => {
                     log.debug(format!("{about} renaming {old} as {name}"));
                     let mut pair = Element::clone(pair);
                     pair.set("name", name);
                     kept.push(xml::Node::Element(pair.into()));
                 }
-                Fate::Move { section, name, value } => {
+                OptionUpgrade::Move { section, name, value } => {
                     let redefined = value.map_or_else(String::new, |value| {
                         format!(", redefined as {value}, for matching -INFINITY")
                     });
@@ -151,7 +151,7 @@ fn options(configuration: &mut Element, log: &mut Log) {
                     }
                     moved.push((section, pair));
                 }
-                Fate::Drop { matching, hint } => {
+                OptionUpgrade::Drop { matching, hint } => {
                     log.info(format!("{about} dropping {old}{matching}"));
                     log.info(format!("Cluster properties: ... {hint}"));
                 }
@@ -165,7 +165,7 @@ fn options(configuration: &mut Element, log: &mut Log) {
     }
 }
 
-/// Puts a pair into the first set without rule of a defaults section, unless its name is there.
+/// Adds a pair to the first rule-free set of a defaults section, unless the name is already set.
 fn add_default(configuration: &mut Element, section: &str, pair: Element) {
     let section_element = configuration.child_or_new(section);
     let name = pair.get("name").unwrap_or("").to_owned();
@@ -226,8 +226,8 @@ fn agent(primitive: &mut Element, log: &mut Log) {
                 }
             }
             "operations" => {
-                operations::tell(child, &rsc_id, log);
-                operations::tell_attributes(child, &rsc_id, &mut of_operations);
+                operations::log_pairs(child, &rsc_id, log);
+                operations::log_attributes(child, &rsc_id, &mut of_operations);
                 for op in child.children_mut() {
                     operations::operation(op, &mut requires, &mut sets_from_ops);
                 }
@@ -238,7 +238,9 @@ fn agent(primitive: &mut Element, log: &mut Log) {
     log.0.append(&mut of_operations.0);
     primitive.retain_children(|child| match child.name() {
         "instance_attributes" => child.has("id-ref") || !child.is_leaf(),
-        "meta_attributes" => !child.id().is_some_and(|id| emptied.iter().any(|gone| gone == id)),
+        "meta_attributes" => {
+            !child.id().is_some_and(|id| emptied.iter().any(|unsupported| unsupported == id))
+        }
         _ => true,
     });
     let defined = primitive
@@ -256,7 +258,7 @@ fn agent(primitive: &mut Element, log: &mut Log) {
         primitive.push(Element::new("meta_attributes").with("id", id).with_child(pair));
         sets_from_ops.retain(|set| set.1.child("rule").is_some());
     }
-    // Of the sets without rule the last wins, and those from meta attributes over the others.
+    // Among sets without a rule, meta attributes take precedence, and then the last set wins.
     let is_plain = |set: &&(bool, Element)| set.1.child("rule").is_none();
     let winner = sets_from_ops
         .iter()
@@ -307,17 +309,17 @@ fn device_params(set: &mut Element, log: &mut Log) {
     set.retain_children(|pair| !drop(pair));
 }
 
-/// True if nothing is left of a set that had something.
+/// Upgrades a set of meta attributes. Returns true if that emptied it.
 fn meta(set: &mut Element, rsc: &str, log: &mut Log) -> bool {
     let had_content = !set.is_leaf();
     let about = "Resource meta_attributes:";
-    let whose = format!("{rsc} (meta={})", set.id().unwrap_or(""));
+    let owner = format!("{rsc} (meta={})", set.id().unwrap_or(""));
     for pair in set.children_named("nvpair") {
         match pair.get("name").unwrap_or("") {
             name
             @ ("isolation" | "isolation-host" | "isolation-instance" | "isolation-wrapper") => {
                 log.warn(format!(
-                    "{about} {whose}: renaming {name} as target-role, redefined as Stopped"
+                    "{about} {owner}: renaming {name} as target-role, redefined as Stopped"
                 ));
                 log.warn(format!(
                     "{about} ... i.e. resource at hand disabled; isolation wrappers obsoleted with \
@@ -327,11 +329,11 @@ fn meta(set: &mut Element, rsc: &str, log: &mut Log) -> bool {
             name @ ("resource-failure-stickiness" | "resource_failure_stickiness") => {
                 if pair.get("value") == Some("-INFINITY") {
                     log.debug(format!(
-                        "{about} {whose}: renaming {name} as migration-threshold, redefined as 1, \
+                        "{about} {owner}: renaming {name} as migration-threshold, redefined as 1, \
                          for matching -INFINITY"
                     ));
                 } else {
-                    log.info(format!("{about} {whose}: dropping {name}"));
+                    log.info(format!("{about} {owner}: dropping {name}"));
                     log.info(format!("{about} ... migration-threshold can be configured instead"));
                 }
             }

@@ -1,5 +1,5 @@
-//! 2.10 → 3.0, operations: `requires` belongs to the resource, and options of operations that were
-//! given as parameters are meta attributes.
+//! 2.10 → 3.0: moves `requires` from operations to their resource, and operation options from
+//! instance attributes to meta attributes.
 //!
 //! Source: `spec/cib.md` §12.3 (operations).
 
@@ -10,41 +10,40 @@ use super::message::Log;
 const OP_PARAMS: [&str; 7] =
     ["interval-origin", "start-delay", "enabled", "on-fail", "record-pending", "role", "timeout"];
 
-/// Says what will become of the pairs of operations: per operation its instance attributes, then
-/// its meta attributes.
-pub(super) fn tell(operations: &Element, rsc: &str, log: &mut Log) {
+/// Logs the changes to each operation's instance attributes, then its meta attributes.
+pub(super) fn log_pairs(operations: &Element, rsc: &str, log: &mut Log) {
     for op in operations.children_named("op") {
         let about = "Resources-operation instance_attributes";
         for set in op.children_named("instance_attributes") {
-            let whose = whose(op, rsc, set.id());
+            let owner = owner(op, rsc, set.id());
             for name in set.children_named("nvpair").filter_map(|pair| pair.get("name")) {
                 if name == "requires" {
-                    requires(op, about, &whose, "per-resource-meta_attributes", log);
+                    requires(op, about, &owner, "per-resource-meta_attributes", log);
                 } else if OP_PARAMS.contains(&name) {
                     log.debug(format!(
-                        "{about}: {whose}: moving {name} under meta_attributes as {name} unless \
+                        "{about}: {owner}: moving {name} under meta_attributes as {name} unless \
                          already defined there"
                     ));
                 }
             }
         }
         for set in op.children_named("meta_attributes") {
-            let whose = whose(op, rsc, set.id());
+            let owner = owner(op, rsc, set.id());
             for _ in set.children_named("nvpair").filter(|pair| is_requires(pair)) {
-                requires(op, "Resources-operation", &whose, "meta_attributes", log);
+                requires(op, "Resources-operation", &owner, "meta_attributes", log);
             }
         }
     }
 }
 
-/// Says what will become of the attributes of operations, when all else of the resource is told.
-pub(super) fn tell_attributes(operations: &Element, rsc: &str, log: &mut Log) {
+/// Logs the changes to the XML attributes of operations. These come last for each resource.
+pub(super) fn log_attributes(operations: &Element, rsc: &str, log: &mut Log) {
     for op in operations.children_named("op").filter(|op| op.has("requires")) {
-        requires(op, "Resources-operation", &whose(op, rsc, None), "meta_attributes", log);
+        requires(op, "Resources-operation", &owner(op, rsc, None), "meta_attributes", log);
     }
 }
 
-fn whose(op: &Element, rsc: &str, set: Option<&str>) -> String {
+fn owner(op: &Element, rsc: &str, set: Option<&str>) -> String {
     let id = op.id().unwrap_or("");
     match set {
         Some(set) => format!("{id} (rsc={rsc}, meta={set})"),
@@ -52,14 +51,14 @@ fn whose(op: &Element, rsc: &str, set: Option<&str>) -> String {
     }
 }
 
-fn requires(op: &Element, about: &str, whose: &str, target: &str, log: &mut Log) {
-    if counts(op) {
+fn requires(op: &Element, about: &str, owner: &str, target: &str, log: &mut Log) {
+    if uses_requires(op) {
         log.debug(format!(
-            "{about}: {whose}: moving requires under {target} as requires unless already defined \
+            "{about}: {owner}: moving requires under {target} as requires unless already defined \
              there for matching start|promote"
         ));
     } else {
-        log.info(format!("{about}: {whose}: dropping requires"));
+        log.info(format!("{about}: {owner}: dropping requires"));
         log.info(format!("{about}: ... only start/promote operation taken into account"));
     }
 }
@@ -68,22 +67,22 @@ fn is_requires(pair: &Element) -> bool {
     pair.get("name") == Some("requires")
 }
 
-/// What a resource requires is asked when it starts or is promoted.
-fn counts(op: &Element) -> bool {
+/// `requires` only applies to start and promote.
+fn uses_requires(op: &Element) -> bool {
     matches!(op.get("name"), Some("start" | "promote"))
 }
 
-/// Takes out of an operation what belongs elsewhere. Sets that belong to the resource go to `sets`
-/// (true: from meta attributes).
+/// Moves misplaced options out of an operation. Sets for the resource are added to `sets`, flagged
+/// true if they came from meta attributes.
 pub(super) fn operation(
     op: &mut Element,
     requires: &mut Option<(String, String)>,
     sets: &mut Vec<(bool, Element)>,
 ) {
     let op_id = op.id().unwrap_or("").to_owned();
-    let counts = counts(op);
+    let uses_requires = uses_requires(op);
     if let Some(value) = op.unset("requires")
-        && counts
+        && uses_requires
     {
         *requires = Some((op_id.clone(), value.to_string()));
     }
@@ -109,14 +108,14 @@ pub(super) fn operation(
         shell.set("id", format!("_2TO3_{}", set.id().unwrap_or("")));
         for pair in taken {
             let is_requires = pair.get("name") == Some("requires");
-            if is_requires && counts {
+            if is_requires && uses_requires {
                 sets.push((!is_instance, shell.clone().with_child(pair)));
             } else if is_requires {
-                // Without meaning for other operations.
+                // It has no effect on other operations.
             } else if shell.child("rule").is_some() {
                 ruled.push(shell.clone().with_child(pair));
             } else {
-                // Of several values of a name the last wins.
+                // The last value of a name wins.
                 plain.retain(|other: &Element| other.get("name") != pair.get("name"));
                 plain.push(pair);
             }

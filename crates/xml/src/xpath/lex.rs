@@ -1,9 +1,8 @@
-//! XPath's words, with the two rules of the recommendation (§3.7) that make `*`, `and`, `or`,
-//! `mod` and `div` operators or names depending on what stands before them.
+//! The XPath lexer. Whether `*`, `and`, `or`, `mod` and `div` are operators or names depends on the
+//! preceding token (XPath 1.0 §3.7).
 
 use super::XPathError;
 
-/// One word.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Token {
     Name(String),
@@ -54,7 +53,7 @@ impl Token {
     }
 }
 
-/// Splits an expression into words, each with its byte position.
+/// Splits an expression into tokens, each with its byte position.
 pub(super) fn lex(text: &str) -> Result<Vec<(Token, usize)>, XPathError> {
     let bytes = text.as_bytes();
     let mut tokens: Vec<(Token, usize)> = Vec::new();
@@ -92,7 +91,7 @@ pub(super) fn lex(text: &str) -> Result<Vec<(Token, usize)>, XPathError> {
             (b'0'..=b'9', _) | (b'.', Some(b'0'..=b'9')) => number(text, at)?,
             (b'.', Some(b'.')) => (Token::DotDot, 2),
             (b'.', _) => (Token::Dot, 1),
-            (b'$', _) => return Err(XPathError::at(at, "variables are not defined here")),
+            (b'$', _) => return Err(XPathError::at(at, "variables are not supported")),
             _ => name(text, at, after_operand)?,
         };
         tokens.push((token, start));
@@ -144,7 +143,7 @@ fn name(text: &str, at: usize, after_operand: bool) -> Result<(Token, usize), XP
     if let Some(tail) = rest[len..].strip_prefix(':').filter(|tail| !tail.starts_with(':')) {
         let local = if tail.starts_with('*') { 1 } else { ncname_len(tail) };
         if local == 0 {
-            return Err(XPathError::at(at + len, "expected a name behind `:`"));
+            return Err(XPathError::at(at + len, "expected a name after `:`"));
         }
         end = len + 1 + local;
     }

@@ -1,30 +1,30 @@
-//! Location paths that one walk down the tree answers, without the flat view of the whole document
-//! that other expressions need: child and descendant steps by name, with conditions on attributes,
-//! and unions of such. Daemons ask for little else, all day, in documents of any size.
+//! The fast path: evaluates simple location paths in one tree walk, without indexing the document.
+//! It handles child and descendant steps by name, conditions on attributes, and unions of these.
+//! That covers nearly all queries that daemons make.
 
 use super::parse::{Axis, Comparison, Expr, Start, Step, Test};
 use crate::element::{Element, Node};
 use crate::path::NodePath;
 
-/// A set of stops: a bit for each.
-type Stops = u64;
+/// A bit set of indices into [`Walk::matchers`].
+type MatcherSet = u64;
 
-/// The expression, as far as a walk can answer it.
+/// An expression compiled for the fast path.
 #[derive(Default)]
 pub(super) struct Walk<'x> {
-    /// The stops of all ways, one way behind the other.
-    stops: Vec<Stop<'x>>,
-    /// Where the ways begin.
+    /// The steps of all paths of the union, concatenated.
+    matchers: Vec<Matcher<'x>>,
+    /// The index of each path's first step.
     starts: Vec<usize>,
 }
 
-/// An element on a way.
-struct Stop<'x> {
-    /// A child of the stop before, not something anywhere below it.
+/// Matches one step of a path.
+struct Matcher<'x> {
+    /// True for the child axis, false for the descendant axis.
     is_child: bool,
-    /// The way ends here.
+    /// This is the last step of its path.
     is_last: bool,
-    /// Any, if there is none.
+    /// `None` matches any name.
     name: Option<&'x str>,
     conditions: Vec<Condition<'x>>,
 }
@@ -36,20 +36,20 @@ enum Condition<'x> {
     Either(Box<Condition<'x>>, Box<Condition<'x>>),
 }
 
-/// The stops that an element may be.
+/// The steps that the current element may match.
 #[derive(Clone, Copy, Default)]
-struct Open {
-    /// As a child of the element above.
-    here: Stops,
+struct Candidates {
+    /// At this depth only.
+    here: MatcherSet,
     /// At any depth.
-    anywhere: Stops,
+    anywhere: MatcherSet,
 }
 
 impl<'x> Walk<'x> {
     pub(super) fn of(expr: &'x Expr) -> Option<Walk<'x>> {
         let mut walk = Walk::default();
         walk.add(expr)?;
-        (walk.stops.len() <= Stops::BITS as usize).then_some(walk)
+        (walk.matchers.len() <= MatcherSet::BITS as usize).then_some(walk)
     }
 
     fn add(&mut self, expr: &'x Expr) -> Option<()> {
@@ -59,20 +59,20 @@ impl<'x> Walk<'x> {
                 self.add(right)
             }
             Expr::Path { start: Start::Document, predicates, steps } if predicates.is_empty() => {
-                self.starts.push(self.stops.len());
+                self.starts.push(self.matchers.len());
                 for step in steps {
-                    self.stops.push(Stop::of(step)?);
+                    self.matchers.push(Matcher::of(step)?);
                 }
-                self.stops.last_mut().filter(|_| !steps.is_empty())?.is_last = true;
+                self.matchers.last_mut().filter(|_| !steps.is_empty())?.is_last = true;
                 Some(())
             }
             _ => None,
         }
     }
 
-    /// What matches below and at the root, in document order.
+    /// All matches, including the root, in document order.
     pub(super) fn paths(&self, root: &Element) -> Vec<NodePath> {
-        let mut open = Open::default();
+        let mut open = Candidates::default();
         for start in &self.starts {
             self.open(*start, &mut open);
         }
@@ -81,10 +81,10 @@ impl<'x> Walk<'x> {
         found
     }
 
-    fn open(&self, stop: usize, open: &mut Open) {
-        match self.stops.get(stop) {
-            Some(Stop { is_child: true, .. }) => open.here |= 1 << stop,
-            Some(_) => open.anywhere |= 1 << stop,
+    fn open(&self, matcher: usize, open: &mut Candidates) {
+        match self.matchers.get(matcher) {
+            Some(Matcher { is_child: true, .. }) => open.here |= 1 << matcher,
+            Some(_) => open.anywhere |= 1 << matcher,
             None => {}
         }
     }
@@ -92,15 +92,15 @@ impl<'x> Walk<'x> {
     fn descend(
         &self,
         element: &Element,
-        open: Open,
+        open: Candidates,
         path: &mut NodePath,
         found: &mut Vec<NodePath>,
     ) {
-        let mut below = Open { here: 0, anywhere: open.anywhere };
+        let mut below = Candidates { here: 0, anywhere: open.anywhere };
         let mut is_found = false;
-        for (at, stop) in self.stops.iter().enumerate() {
-            if (open.here | open.anywhere) & (1 << at) != 0 && stop.fits(element) {
-                if stop.is_last {
+        for (at, matcher) in self.matchers.iter().enumerate() {
+            if (open.here | open.anywhere) & (1 << at) != 0 && matcher.fits(element) {
+                if matcher.is_last {
                     is_found = true;
                 } else {
                     self.open(at + 1, &mut below);
@@ -123,8 +123,8 @@ impl<'x> Walk<'x> {
     }
 }
 
-impl<'x> Stop<'x> {
-    fn of(step: &'x Step) -> Option<Stop<'x>> {
+impl<'x> Matcher<'x> {
+    fn of(step: &'x Step) -> Option<Matcher<'x>> {
         let is_child = match step.axis {
             Axis::Child => true,
             Axis::Descendant => false,
@@ -136,7 +136,7 @@ impl<'x> Stop<'x> {
             _ => return None,
         };
         let conditions = step.predicates.iter().map(Condition::of).collect::<Option<_>>()?;
-        Some(Stop { is_child, is_last: false, name, conditions })
+        Some(Matcher { is_child, is_last: false, name, conditions })
     }
 
     fn fits(&self, element: &Element) -> bool {
