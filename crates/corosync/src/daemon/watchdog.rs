@@ -170,7 +170,7 @@ mod tests {
     #[test]
     fn the_ioctl_number_matches_the_architecture() {
         let expected = if cfg!(target_arch = "powerpc64") { 0x4004_5705 } else { 0x8004_5705 };
-        assert_eq!(WDIOC_KEEPALIVE, expected);
+        assert_eq!(super::WDIOC_KEEPALIVE, expected);
     }
 
     #[test]

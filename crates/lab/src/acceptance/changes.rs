@@ -91,7 +91,7 @@ fn conflicts(runner: &mut Runner) {
     let line = slow_shell("property cluster-delay=70s", "crm_attribute -n cluster-delay -v 80s");
     runner
         .step("two values for one option are refused", 2, &line)
-        .has(&["cluster-delay is `70s` here and `80s` there", "nothing was written"])
+        .has(&["cluster-delay is `70s` in your edit but `80s` in the CIB", "nothing was written"])
         .fails()
         .check();
     runner
@@ -104,7 +104,7 @@ fn conflicts(runner: &mut Runner) {
     );
     runner
         .step("a constraint on what was deleted is refused", 2, &line)
-        .has(&["on-gone refers to makes-1, which was deleted there"])
+        .has(&["on-gone refers to makes-1, which was deleted from the CIB"])
         .fails()
         .check();
     let line = slow_shell("property cluster-delay=90s", "crm_attribute -n batch-limit -v 17");

@@ -191,6 +191,6 @@ fn reasons(runner: &mut Runner) {
             "truncate -s 300M /tmp/nothing.xml; CIB_file=/tmp/nothing.xml timeout 5 crm_mon -1",
         )
         .fails()
-        .has(&["*no text*"])
+        .has(&["*not a text file*"])
         .check();
 }

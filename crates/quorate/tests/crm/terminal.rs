@@ -175,7 +175,7 @@ fn concurrent_changes_merge_or_conflict() {
     );
     terminal.send("property batch-limit=6\n").wait_for("configure# ");
     assert_eq!(fixture.configure("property batch-limit=7").0, 0);
-    terminal.send("commit\n").wait_for("batch-limit is `6` here and `7` there");
+    terminal.send("commit\n").wait_for("batch-limit is `6` in your edit but `7` in the CIB");
     terminal.wait_for("configure# ");
     terminal.send("refresh\n").wait_for("proceed (y/n)? ");
     terminal.send("y\n").wait_for("configure# ");

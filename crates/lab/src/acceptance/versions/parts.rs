@@ -231,5 +231,5 @@ fn fence(cluster: &mut Cluster<'_>, target: usize, requester: Option<usize>) -> 
         None => "kill -9 $(pidof corosync)".to_owned(),
         Some(_) => format!("stonith_admin --reboot {} --timeout 60", name(target)),
     };
-    fence_by(cluster, target, requester.unwrap_or(target), &line)
+    super::fence_by(cluster, target, requester.unwrap_or(target), &line)
 }
