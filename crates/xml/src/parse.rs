@@ -94,9 +94,9 @@ fn build(text: &str, references: References) -> Result<Parsed, ParseError> {
     };
     while builder.at < text.len() {
         let position = builder.at;
-        builder.step().map_err(|wrong| {
-            let at = wrong.at.map_or(position, |at| position + at);
-            error_at(text, at, wrong.what)
+        builder.step().map_err(|error| {
+            let at = error.at.map_or(position, |at| position + at);
+            error_at(text, at, error.what)
         })?;
     }
     if let Some(unclosed) = builder.open.last() {
@@ -115,7 +115,7 @@ fn build(text: &str, references: References) -> Result<Parsed, ParseError> {
     Ok(Parsed { root, escaped_count })
 }
 
-/// An error in a token, with its offset from the token's start.
+/// An error in a token, with an optional offset from the token's start.
 struct TokenError {
     what: String,
     at: Option<usize>,
