@@ -7,11 +7,11 @@
 use std::sync::atomic::{AtomicU8, Ordering};
 
 use base::log::{Priority, Record, Sink, set_sink};
-use base::text::shown_lines;
+use base::text::escape_lines;
 
 /// Prints a message to stderr, with terminal control characters escaped.
 pub fn print_error(text: &str) {
-    eprintln!("{}", shown_lines(text));
+    eprintln!("{}", escape_lines(text));
 }
 
 /// Set by each command, because the crm shell runs several in one process.

@@ -4,7 +4,7 @@
 //! Source: `spec/cli-pacemaker.md` §7.2.
 
 use base::CrmExit;
-use base::text::shown;
+use base::text::escape_for_terminal;
 use cib::ResultCode;
 use regex_lite::Regex;
 use xml::Element;
@@ -154,7 +154,12 @@ impl Section {
 impl Section {
     /// Formats a pair. Scripts have relied on the two spaces after the scope since Pacemaker 1.x.
     pub fn line(&self, name: &str, value: &str) -> String {
-        format!("scope={}  name={} value={}", self.name(), shown(name), shown(value))
+        format!(
+            "scope={}  name={} value={}",
+            self.name(),
+            escape_for_terminal(name),
+            escape_for_terminal(value)
+        )
     }
 
     /// Formats a deleted pair. If it was selected by id, the id is printed as `(null)`; scripts

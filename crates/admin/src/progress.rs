@@ -3,7 +3,7 @@
 
 use std::fmt::{self, Display};
 
-use base::text::shown;
+use base::text::escape_for_terminal;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Progress {
@@ -116,11 +116,11 @@ impl Display for Progress {
             Progress::Answered { .. } => f.write_str("... got reply"),
             Progress::Set(s) => {
                 let in_set = if s.is_new { format!(" set={}", s.set) } else { String::new() };
-                let (id, value) = (&s.resource, shown(&s.value));
+                let (id, value) = (&s.resource, escape_for_terminal(&s.value));
                 write!(f, "Set '{id}' option: id={}{in_set} name={} value={value}", s.pair, s.name)
             }
             Progress::SetElement { name, value } => {
-                write!(f, "Set attribute: name={name} value={}", shown(value))
+                write!(f, "Set attribute: name={name} value={}", escape_for_terminal(value))
             }
             Progress::Unset { resource, pair, name } => {
                 write!(f, "Deleted '{resource}' option: id={pair} name={name}")

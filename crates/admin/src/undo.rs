@@ -114,7 +114,7 @@ const SHOWN_MAX: usize = 200;
 pub fn summarize(before: &Element, after: &Element) -> Vec<String> {
     let mut all = describe(&truncated(before), &truncated(after));
     for line in &mut all {
-        *line = base::text::shown_line(line).into_owned();
+        *line = base::text::escape_line(line).into_owned();
     }
     all
 }

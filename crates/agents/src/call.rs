@@ -141,7 +141,7 @@ impl Call {
         if let Some(provider) = &self.agent.provider {
             add("OCF_RESOURCE_PROVIDER", provider);
         }
-        if paths::is_moved() {
+        if paths::is_relocated() {
             add("HA_RSCTMP", &paths::AGENTS_RUN);
             add("HA_VARRUN", &paths::RUN);
             add("HA_VARLIB", &paths::AGENT_STATE);

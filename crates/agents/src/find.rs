@@ -35,7 +35,7 @@ impl AgentDirs {
     pub fn system() -> AgentDirs {
         let root = std::env::var("OCF_ROOT").ok().filter(|root| root.starts_with('/'));
         let mut places = AgentDirs::under(paths::root());
-        if paths::is_moved() {
+        if paths::is_relocated() {
             places.share(AgentDirs::under(Path::new("/")));
         }
         places.has_systemd = is_booted_with_systemd();

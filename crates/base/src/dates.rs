@@ -161,7 +161,7 @@ pub struct Duration {
 
 impl Duration {
     /// Its length with years of 365 and months of 30 days.
-    pub fn seconds_flat(self) -> i64 {
+    pub fn approximate_seconds(self) -> i64 {
         (self.years * 365 + self.months * 30 + self.weeks * 7 + self.days) * 86_400
             + self.hours * 3600
             + self.minutes * 60

@@ -90,7 +90,7 @@ impl std::fmt::Display for CrmExit {
 }
 
 /// Pacemaker 2.1's text for an agent's exit status, as used in logs and events.
-pub fn agent_word(rc: i32) -> &'static str {
+pub fn agent_status_text(rc: i32) -> &'static str {
     match rc {
         0 => "ok",
         1 => "error",

@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use crate::text::drives_terminals;
+use crate::text::is_terminal_control;
 
 /// A value.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -129,7 +129,7 @@ fn quote(out: &mut impl fmt::Write, text: &str) -> fmt::Result {
             '\t' => out.write_str("\\t")?,
             '\r' => out.write_str("\\r")?,
             // These code points all fit in four hex digits.
-            c if drives_terminals(c) => write!(out, "\\u{:04x}", u32::from(c))?,
+            c if is_terminal_control(c) => write!(out, "\\u{:04x}", u32::from(c))?,
             c => out.write_char(c)?,
         }
     }

@@ -20,7 +20,7 @@ pub mod time;
 pub mod value;
 
 pub use applet::Applet;
-pub use exit::{CrmExit, agent_word};
+pub use exit::{CrmExit, agent_status_text};
 pub use json::Json;
 pub use node_id::NodeId;
 pub use score::Score;

@@ -13,11 +13,11 @@ use std::fmt::Write as _;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Arg {
     /// No argument.
-    No,
+    None,
     /// A required argument: `--name=VALUE`, `--name VALUE`, `-n VALUE`, `-nVALUE`.
-    Yes(&'static str),
+    Required(&'static str),
     /// An optional argument. The next word is taken as the value unless it begins with `-`.
-    Maybe(&'static str),
+    Optional(&'static str),
 }
 
 /// One option.
@@ -40,7 +40,7 @@ pub struct Opt {
 
 /// An option without argument.
 pub const fn flag(long: &'static str, short: char, group: &'static str, help: &'static str) -> Opt {
-    Opt { long, short: short_of(short), arg: Arg::No, group, help, alias_of: None }
+    Opt { long, short: short_of(short), arg: Arg::None, group, help, alias_of: None }
 }
 
 /// An option with an argument.
@@ -51,22 +51,22 @@ pub const fn value(
     group: &'static str,
     help: &'static str,
 ) -> Opt {
-    Opt { long, short: short_of(short), arg: Arg::Yes(arg), group, help, alias_of: None }
+    Opt { long, short: short_of(short), arg: Arg::Required(arg), group, help, alias_of: None }
 }
 
 /// An option whose argument may be left out.
-pub const fn maybe(
+pub const fn optional_value(
     long: &'static str,
     short: char,
     arg: &'static str,
     group: &'static str,
     help: &'static str,
 ) -> Opt {
-    Opt { long, short: short_of(short), arg: Arg::Maybe(arg), group, help, alias_of: None }
+    Opt { long, short: short_of(short), arg: Arg::Optional(arg), group, help, alias_of: None }
 }
 
 /// A hidden alias of the option `of`, which takes `arg`.
-pub const fn old(long: &'static str, short: char, of: &'static str, arg: Arg) -> Opt {
+pub const fn hidden_alias(long: &'static str, short: char, of: &'static str, arg: Arg) -> Opt {
     Opt { long, short: short_of(short), arg, group: "hidden", help: "", alias_of: Some(of) }
 }
 
@@ -187,7 +187,7 @@ pub enum Outcome {
     /// Print this text and exit successfully.
     Print(String),
     /// A usage error: print the message to stderr and exit with status 64.
-    Wrong(String),
+    Invalid(String),
 }
 
 impl Table {
@@ -244,7 +244,7 @@ impl Table {
         {
             return Outcome::Print(page);
         }
-        Outcome::Wrong(format!("{}: {error}", self.tool))
+        Outcome::Invalid(format!("{}: {error}", self.tool))
     }
 
     fn help_page(&self, option: &str) -> Option<String> {
@@ -338,9 +338,9 @@ impl Table {
                     None => format!("--{}", option.long),
                 };
                 match option.arg {
-                    Arg::No => {}
-                    Arg::Yes(arg) => name.push_str(&format!("={arg}")),
-                    Arg::Maybe(arg) => name.push_str(&format!("[={arg}]")),
+                    Arg::None => {}
+                    Arg::Required(arg) => name.push_str(&format!("={arg}")),
+                    Arg::Optional(arg) => name.push_str(&format!("[={arg}]")),
                 }
                 let help = if option.long == "output-as" {
                     let default = self.formats.first().copied().unwrap_or("text");
@@ -390,16 +390,16 @@ pub fn parse(options: &[Opt], words: &[impl AsRef<str>]) -> Result<Parsed, Usage
                 return Err(UsageError::Unknown(format!("--{name}")));
             };
             let value = match (option.arg, inline) {
-                (Arg::No, Some(_)) => {
+                (Arg::None, Some(_)) => {
                     return Err(UsageError::UnexpectedArgument(format!("--{name}")));
                 }
-                (Arg::No, None) => None,
+                (Arg::None, None) => None,
                 (_, Some(value)) => Some(value),
-                (Arg::Yes(_), None) => match words.next() {
+                (Arg::Required(_), None) => match words.next() {
                     Some(value) => Some(value.to_owned()),
                     None => return Err(UsageError::MissingArgument(format!("--{name}"))),
                 },
-                (Arg::Maybe(_), None) => {
+                (Arg::Optional(_), None) => {
                     words.next_if(|next| !next.starts_with('-')).map(str::to_owned)
                 }
             };
@@ -413,22 +413,22 @@ pub fn parse(options: &[Opt], words: &[impl AsRef<str>]) -> Result<Parsed, Usage
                 };
                 let glued = letters.as_str();
                 let value = match option.arg {
-                    Arg::No => None,
-                    Arg::Yes(_) if !glued.is_empty() => {
+                    Arg::None => None,
+                    Arg::Required(_) if !glued.is_empty() => {
                         Some(glued.trim_start_matches('=').to_owned())
                     }
-                    Arg::Maybe(_) if !glued.is_empty() => {
+                    Arg::Optional(_) if !glued.is_empty() => {
                         Some(glued.trim_start_matches('=').to_owned())
                     }
-                    Arg::Yes(_) => match words.next() {
+                    Arg::Required(_) => match words.next() {
                         Some(value) => Some(value.to_owned()),
                         None => return Err(UsageError::MissingArgument(format!("-{letter}"))),
                     },
-                    Arg::Maybe(_) => {
+                    Arg::Optional(_) => {
                         words.next_if(|next| !next.starts_with('-')).map(str::to_owned)
                     }
                 };
-                if option.arg != Arg::No {
+                if option.arg != Arg::None {
                     letters = "".chars();
                 }
                 push(&mut parsed, option, format!("-{letter}"), value);
@@ -502,8 +502,8 @@ mod tests {
         options: &[
             flag("list", 'L', "commands", "List"),
             value("node", 'N', "NAME", "commands", "Node"),
-            maybe("history", 'm', "LEVEL", "commands", "History"),
-            old("uname", 'U', "node", Arg::Yes("")),
+            optional_value("history", 'm', "LEVEL", "commands", "History"),
+            hidden_alias("uname", 'U', "node", Arg::Required("")),
             flag("one", '1', "", "Once"),
         ],
         formats: &["text", "xml"],
@@ -526,7 +526,7 @@ mod tests {
                 Ok(format!("{}|{}", items.join(" "), parsed.rest.join(" ")))
             }
             Outcome::Print(_) => Ok("printed".to_owned()),
-            Outcome::Wrong(message) => Err(message),
+            Outcome::Invalid(message) => Err(message),
         }
     }
 

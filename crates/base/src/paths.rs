@@ -13,20 +13,20 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 /// The environment variable that sets the host's root directory.
-pub const VARIABLE: &str = "QUORATE_ROOT";
+pub const ROOT_VARIABLE: &str = "QUORATE_ROOT";
 
 /// Sockets are created under the root, and the kernel limits socket paths to 107 bytes.
 const ROOT_MAX: usize = 80;
 
 /// A standard path that is resolved under `QUORATE_ROOT`, if set.
-pub struct Place {
+pub struct HostPath {
     standard: &'static str,
     here: OnceLock<String>,
 }
 
-impl Place {
-    const fn new(standard: &'static str) -> Place {
-        Place { standard, here: OnceLock::new() }
+impl HostPath {
+    const fn new(standard: &'static str) -> HostPath {
+        HostPath { standard, here: OnceLock::new() }
     }
 
     /// Its path on this host.
@@ -35,7 +35,7 @@ impl Place {
     }
 }
 
-impl Deref for Place {
+impl Deref for HostPath {
     type Target = str;
 
     fn deref(&self) -> &str {
@@ -46,25 +46,25 @@ impl Deref for Place {
     }
 }
 
-impl AsRef<Path> for Place {
+impl AsRef<Path> for HostPath {
     fn as_ref(&self) -> &Path {
         self.path()
     }
 }
 
-impl AsRef<OsStr> for Place {
+impl AsRef<OsStr> for HostPath {
     fn as_ref(&self) -> &OsStr {
         OsStr::new(&**self)
     }
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for HostPath {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str(self)
     }
 }
 
-impl fmt::Debug for Place {
+impl fmt::Debug for HostPath {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Debug::fmt(&**self, out)
     }
@@ -72,9 +72,9 @@ impl fmt::Debug for Place {
 
 macro_rules! host_paths {
     ($($(#[$doc:meta])* $name:ident = $path:literal;)*) => {
-        $($(#[$doc])* pub static $name: Place = Place::new($path);)*
+        $($(#[$doc])* pub static $name: HostPath = HostPath::new($path);)*
         /// The whole table.
-        pub static ALL: &[&Place] = &[$(&$name),*];
+        pub static ALL: &[&HostPath] = &[$(&$name),*];
     };
 }
 
@@ -174,14 +174,15 @@ host_paths! {
 fn relocated_root() -> Option<&'static str> {
     static ROOT: OnceLock<Option<String>> = OnceLock::new();
     let read = || {
-        let root = std::env::var_os(VARIABLE)?.to_string_lossy().trim_end_matches('/').to_owned();
+        let root =
+            std::env::var_os(ROOT_VARIABLE)?.to_string_lossy().trim_end_matches('/').to_owned();
         (!root.is_empty()).then_some(root)
     };
     ROOT.get_or_init(read).as_deref()
 }
 
 /// Whether `QUORATE_ROOT` relocates this host's files.
-pub fn is_moved() -> bool {
+pub fn is_relocated() -> bool {
     relocated_root().is_some()
 }
 
@@ -192,7 +193,7 @@ pub fn root() -> &'static Path {
 
 /// Resolves a configured path, such as `logfile` in `corosync.conf`, under the host's root. Device
 /// paths are not relocated.
-pub fn named(path: &str) -> PathBuf {
+pub fn resolve(path: &str) -> PathBuf {
     relocated_root().map_or_else(|| path.into(), |root| resolve_under(root, path))
 }
 
@@ -212,7 +213,7 @@ fn under(root: &str, path: &str) -> String {
 
 /// The host name from the relocated `/etc/hostname`, or else from the kernel.
 pub fn host_name() -> String {
-    let own = is_moved().then(|| std::fs::read_to_string(&HOST_NAME).unwrap_or_default());
+    let own = is_relocated().then(|| std::fs::read_to_string(&HOST_NAME).unwrap_or_default());
     let own = own.as_deref().and_then(|text| text.split_whitespace().next());
     own.map_or_else(
         || rustix::system::uname().nodename().to_string_lossy().into_owned(),
@@ -223,7 +224,7 @@ pub fn host_name() -> String {
 /// Looks up a name in the relocated `/etc/hosts`. Empty if the root is not relocated, since the
 /// system resolver reads the file then.
 pub fn addresses_of(name: &str) -> Vec<IpAddr> {
-    if !is_moved() {
+    if !is_relocated() {
         return Vec::new();
     }
     listed(&std::fs::read_to_string(&HOSTS).unwrap_or_default(), name)
@@ -242,7 +243,7 @@ fn listed(hosts: &str, name: &str) -> Vec<IpAddr> {
 
 /// Looks up an address in the relocated `/etc/hosts`. `None` if the root is not relocated.
 pub fn name_of(address: IpAddr) -> Option<String> {
-    let text = is_moved().then(|| std::fs::read_to_string(&HOSTS).ok()).flatten()?;
+    let text = is_relocated().then(|| std::fs::read_to_string(&HOSTS).ok()).flatten()?;
     first_name(&text, address)
 }
 
@@ -258,7 +259,7 @@ fn first_name(hosts: &str, address: IpAddr) -> Option<String> {
 /// # Errors
 /// Returns a message for the user if the value is invalid.
 pub fn check() -> Result<(), String> {
-    std::env::var_os(VARIABLE).map_or(Ok(()), |root| validate_root(&root))
+    std::env::var_os(ROOT_VARIABLE).map_or(Ok(()), |root| validate_root(&root))
 }
 
 fn validate_root(root: &OsStr) -> Result<(), String> {
@@ -273,7 +274,7 @@ fn validate_root(root: &OsStr) -> Result<(), String> {
         Some(root) if !Path::new(root).is_dir() => "is not a folder".to_owned(),
         Some(_) => return Ok(()),
     };
-    Err(format!("{VARIABLE}={shown} {what}: set it to a node's root folder, or unset it"))
+    Err(format!("{ROOT_VARIABLE}={shown} {what}: set it to a node's root folder, or unset it"))
 }
 
 #[cfg(test)]
@@ -288,10 +289,10 @@ mod tests {
         assert_eq!(&*COROSYNC_CONF, "/etc/corosync/corosync.conf");
         assert_eq!(CIB.path(), Path::new("/var/lib/pacemaker/cib"));
         assert_eq!(format!("{DETAIL_LOG}"), "/var/log/pacemaker/pacemaker.log");
-        assert_eq!((root(), is_moved()), (Path::new("/"), false));
+        assert_eq!((root(), is_relocated()), (Path::new("/"), false));
         let kernel = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
         assert_eq!(host_name(), kernel.trim());
-        assert_eq!(named("/var/log/x"), Path::new("/var/log/x"));
+        assert_eq!(resolve("/var/log/x"), Path::new("/var/log/x"));
     }
 
     #[test]

@@ -16,7 +16,7 @@ const COROSYNC: &[u8] = b"corosync\n";
 
 /// The process ids of the host with this root directory, corosync first.
 pub fn of(root: &Path) -> Vec<u32> {
-    let own = [paths::VARIABLE.as_bytes(), b"=", root.as_os_str().as_bytes()].concat();
+    let own = [paths::ROOT_VARIABLE.as_bytes(), b"=", root.as_os_str().as_bytes()].concat();
     let mut found: Vec<u32> = fs::read_dir("/proc")
         .into_iter()
         .flatten()
@@ -55,7 +55,7 @@ pub fn kill(root: &Path) {
 fn kill_one(pid: u32, root: &Path) -> bool {
     let Some(process) = open_pidfd(pid) else { return false };
     // The pid may have been reused before the pidfd was opened.
-    let own = [paths::VARIABLE.as_bytes(), b"=", root.as_os_str().as_bytes()].concat();
+    let own = [paths::ROOT_VARIABLE.as_bytes(), b"=", root.as_os_str().as_bytes()].concat();
     has_variable(pid, &own) && pidfd_send_signal(&process, Signal::KILL).is_ok()
 }
 
@@ -64,8 +64,8 @@ fn open_pidfd(pid: u32) -> Option<OwnedFd> {
 }
 
 /// Simulates powering off this host. Does nothing unless the root is relocated.
-pub fn switch_off() {
-    if paths::is_moved() {
+pub fn power_off() {
+    if paths::is_relocated() {
         kill(Path::new(OsStr::new(paths::root())));
     }
 }
@@ -81,7 +81,7 @@ mod tests {
         let start = |root: &str| {
             let mut shell = Command::new("/bin/sh");
             // The child of the shell belongs to the host, too.
-            shell.args(["-c", "sleep 60; :"]).env(paths::VARIABLE, root).stdin(Stdio::null());
+            shell.args(["-c", "sleep 60; :"]).env(paths::ROOT_VARIABLE, root).stdin(Stdio::null());
             shell.spawn().unwrap()
         };
         let name = |n: u32| format!("/no/such/host-{}-{n}", std::process::id());

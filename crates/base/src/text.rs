@@ -37,7 +37,7 @@ fn push_octal_char(out: &mut String, c: char) {
 }
 
 /// Whether XML 1.0 allows a character, literally or as a reference (§2.2).
-pub const fn fits_xml(c: char) -> bool {
+pub const fn is_xml_char(c: char) -> bool {
     matches!(c, '\t' | '\n' | '\r' | ' '..='\u{fffd}' | '\u{1_0000}'..)
 }
 
@@ -58,12 +58,12 @@ pub fn for_xml(text: &str) -> Cow<'_, str> {
     if !may_need_escaping(text) {
         return Cow::Borrowed(text);
     }
-    escaped(text, |c| !fits_xml(c), push_octal_char)
+    escaped(text, |c| !is_xml_char(c), push_octal_char)
 }
 
 /// How many characters of a text [`for_xml`] replaces.
-pub fn count_beyond_xml(text: &str) -> usize {
-    if may_need_escaping(text) { text.chars().filter(|c| !fits_xml(*c)).count() } else { 0 }
+pub fn count_illegal_xml_chars(text: &str) -> usize {
+    if may_need_escaping(text) { text.chars().filter(|c| !is_xml_char(*c)).count() } else { 0 }
 }
 
 /// Converts bytes to text, replacing invalid UTF-8 with octal escapes.
@@ -81,7 +81,7 @@ pub fn from_bytes(bytes: &[u8]) -> Cow<'_, str> {
 
 /// Whether a terminal interprets a character instead of displaying it: C0 and C1 controls, and
 /// bidirectional text controls.
-pub const fn drives_terminals(c: char) -> bool {
+pub const fn is_terminal_control(c: char) -> bool {
     matches!(
         c,
         '\0'..='\x1f' | '\x7f'..='\u{9f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}'
@@ -90,8 +90,8 @@ pub const fn drives_terminals(c: char) -> bool {
 
 /// Escapes a value for display on one line, using `\n`, `\r`, `\t`, and octal escapes for other
 /// control characters.
-pub fn shown(value: &str) -> Cow<'_, str> {
-    escaped(value, drives_terminals, |out, c| match c {
+pub fn escape_for_terminal(value: &str) -> Cow<'_, str> {
+    escaped(value, is_terminal_control, |out, c| match c {
         '\n' => out.push_str("\\n"),
         '\r' => out.push_str("\\r"),
         '\t' => out.push_str("\\t"),
@@ -100,10 +100,10 @@ pub fn shown(value: &str) -> Cow<'_, str> {
 }
 
 /// Like [`escape_for_terminal`], but keeps tabs.
-pub fn shown_line(line: &str) -> Cow<'_, str> {
+pub fn escape_line(line: &str) -> Cow<'_, str> {
     escaped(
         line,
-        |c| drives_terminals(c) && c != '\t',
+        |c| is_terminal_control(c) && c != '\t',
         |out, c| match c {
             '\n' => out.push_str("\\n"),
             '\r' => out.push_str("\\r"),
@@ -113,8 +113,8 @@ pub fn shown_line(line: &str) -> Cow<'_, str> {
 }
 
 /// Like [`escape_for_terminal`], but keeps tabs and newlines.
-pub fn shown_lines(text: &str) -> Cow<'_, str> {
-    escaped(text, |c| drives_terminals(c) && !matches!(c, '\n' | '\t'), push_octal_char)
+pub fn escape_lines(text: &str) -> Cow<'_, str> {
+    escaped(text, |c| is_terminal_control(c) && !matches!(c, '\n' | '\t'), push_octal_char)
 }
 
 #[cfg(test)]
@@ -137,7 +137,7 @@ mod tests {
             ("\u{ff21}", "\u{ff21}"),
         ] {
             assert_eq!(for_xml(text), want, "{text:?}");
-            assert_eq!(count_beyond_xml(text) > 0, want != text, "{text:?}");
+            assert_eq!(count_illegal_xml_chars(text) > 0, want != text, "{text:?}");
             // Escaping is idempotent.
             assert_eq!(for_xml(want), want, "{text:?}");
         }
@@ -147,9 +147,9 @@ mod tests {
     fn escaped_output_is_always_legal() {
         for c in '\0'..=char::MAX {
             let text = format!("{c}{c}");
-            assert_eq!(for_xml(&text) == text, fits_xml(c), "{c:?}");
-            assert!(for_xml(&text).chars().all(fits_xml), "{c:?}");
-            assert!(!shown(&text).chars().any(char::is_control), "{c:?}");
+            assert_eq!(for_xml(&text) == text, is_xml_char(c), "{c:?}");
+            assert!(for_xml(&text).chars().all(is_xml_char), "{c:?}");
+            assert!(!escape_for_terminal(&text).chars().any(char::is_control), "{c:?}");
         }
     }
 
@@ -175,7 +175,10 @@ mod tests {
             ("\u{9b}2J\x7f", "\\302\\2332J\\177", "\\302\\2332J\\177"),
             ("\u{202e}x", "\\342\\200\\256x", "\\342\\200\\256x"),
         ] {
-            assert_eq!((shown(text).as_ref(), shown_lines(text).as_ref()), (value, lines));
+            assert_eq!(
+                (escape_for_terminal(text).as_ref(), escape_lines(text).as_ref()),
+                (value, lines)
+            );
         }
     }
 }

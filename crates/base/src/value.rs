@@ -65,7 +65,8 @@ pub fn parse_ms(text: &str) -> Option<i64> {
 pub fn parse_interval(text: Option<&str>) -> u32 {
     let Some(text) = text else { return 0 };
     let ms = if text.starts_with('P') {
-        crate::dates::Duration::parse(text).map(|span| span.seconds_flat().saturating_mul(1000))
+        crate::dates::Duration::parse(text)
+            .map(|span| span.approximate_seconds().saturating_mul(1000))
     } else {
         parse_ms(text)
     };

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 fn line(keyword: &str, colour: &str, text: &str) {
     let mut stderr = std::io::stderr().lock();
-    let text = base::text::shown_lines(text);
+    let text = base::text::escape_lines(text);
     // A failure to write to stderr cannot be reported.
     let _ = if stderr.is_terminal() && std::env::var_os("NO_COLOR").is_none() {
         writeln!(stderr, "\x1b[{colour}m{keyword}\x1b[0m: {text}")
@@ -47,7 +47,7 @@ pub fn info_stdout(text: &str) {
 /// the pipe is closed, as in `crm … | head`.
 pub fn out(text: &str) {
     let mut stdout = std::io::stdout().lock();
-    let text = if stdout.is_terminal() { base::text::shown_lines(text) } else { text.into() };
+    let text = if stdout.is_terminal() { base::text::escape_lines(text) } else { text.into() };
     if stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()).is_err() {
         std::process::exit(0);
     }
@@ -55,7 +55,7 @@ pub fn out(text: &str) {
 
 /// Like [`out`], but always escapes control characters, as the Pacemaker tools do.
 pub fn out_escaped(text: &str) {
-    out(&base::text::shown_lines(text));
+    out(&base::text::escape_lines(text));
 }
 
 /// Asks a yes/no question. Returns `default` if stdin is not a terminal or is closed.

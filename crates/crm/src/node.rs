@@ -235,7 +235,7 @@ fn describe(session: &Session, wanted: Option<&str>) -> Option<String> {
             for pair in set.children_named("nvpair") {
                 let (name, value) =
                     (pair.get("name").unwrap_or(""), pair.get("value").unwrap_or(""));
-                text.push_str(&format!("\t{name}={}\n", base::text::shown(value)));
+                text.push_str(&format!("\t{name}={}\n", base::text::escape_for_terminal(value)));
             }
         }
     }

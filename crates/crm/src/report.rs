@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use base::options::{self, Arg, Opt, UsageError, flag, old, value};
+use base::options::{self, Arg, Opt, UsageError, flag, hidden_alias, value};
 use jiff::Zoned;
 
 use crate::console;
@@ -32,12 +32,12 @@ const OPTIONS: &[Opt] = &[
     flag("overwrite", 'Z', "", ""),
     flag("help", 'h', "", ""),
     // The description can be edited in the finished report instead.
-    old("editor", 'e', "ignored", Arg::Yes("")),
+    hidden_alias("editor", 'e', "ignored", Arg::Required("")),
     // Secrets are always masked, there are no prompts, and there is only one cluster stack.
-    old("sanitize", 's', "ignored", Arg::No),
-    old("no-description", 'D', "ignored", Arg::No),
-    old("openais", 'A', "ignored", Arg::No),
-    old("verbose", 'v', "ignored", Arg::No),
+    hidden_alias("sanitize", 's', "ignored", Arg::None),
+    hidden_alias("no-description", 'D', "ignored", Arg::None),
+    hidden_alias("openais", 'A', "ignored", Arg::None),
+    hidden_alias("verbose", 'v', "ignored", Arg::None),
 ];
 
 #[derive(Debug, Default, PartialEq, Eq)]

@@ -24,7 +24,7 @@ const MAX_RULES_SHOWN: usize = 5;
 pub(crate) fn facts(config: &Path) -> Facts {
     let mut facts = Facts {
         node: Machine.nodename(),
-        shares_host: paths::is_moved(),
+        shares_host: paths::is_relocated(),
         config_path: config.display().to_string(),
         addresses: Machine.addresses(),
         clock_synchronised: sys::clock_synchronised(),
@@ -92,7 +92,7 @@ fn start_blockers(facts: &Facts) -> Vec<StartBlocker> {
     let logs = map.iter("logging.").filter(|(key, _)| to_files && key.ends_with(".logfile"));
     let logs = logs.filter_map(|(_, value)| {
         let file = value.as_text()?;
-        Some(("log", paths::named(&file).parent()?.display().to_string()))
+        Some(("log", paths::resolve(&file).parent()?.display().to_string()))
     });
     let mut found: Vec<StartBlocker> = std::iter::once(("state", state))
         .chain(logs)
@@ -111,7 +111,7 @@ fn start_blockers(facts: &Facts) -> Vec<StartBlocker> {
 }
 
 fn named(path: &str) -> String {
-    paths::named(path).display().to_string()
+    paths::resolve(path).display().to_string()
 }
 
 fn key_path(facts: &Facts) -> String {
@@ -119,14 +119,14 @@ fn key_path(facts: &Facts) -> String {
 }
 
 /// The folders that the cluster writes to, and what it stores there.
-const DISKS: [(&paths::Place, &str); 3] = [
+const DISKS: [(&paths::HostPath, &str); 3] = [
     (&paths::PACEMAKER_STATE, "the CIB"),
     (&paths::COROSYNC_STATE, "the ring id"),
     (&paths::LOGS, "the logs"),
 ];
 
 fn disks() -> Vec<Disk> {
-    let disk = |(place, purpose): (&'static paths::Place, &'static str)| {
+    let disk = |(place, purpose): (&'static paths::HostPath, &'static str)| {
         let path: &str = place;
         let stat = rustix::fs::statvfs(path).ok()?;
         Some(Disk { path, purpose, free: stat.f_bavail.saturating_mul(stat.f_frsize) })

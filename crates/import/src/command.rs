@@ -6,7 +6,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use base::CrmExit;
-use base::text::{shown, shown_lines};
+use base::text::{escape_for_terminal, escape_lines};
 
 use crate::input::{ImportError, Input, decode};
 use crate::{Imported, import};
@@ -83,7 +83,7 @@ pub(crate) fn run(args: &[String]) -> i32 {
     let options = match parse(args.get(1..).unwrap_or_default()) {
         Ok(options) => options,
         Err(why) => {
-            eprintln!("quorate import: {}", shown(&why));
+            eprintln!("quorate import: {}", escape_for_terminal(&why));
             return CrmExit::Usage.code();
         }
     };
@@ -94,7 +94,7 @@ pub(crate) fn run(args: &[String]) -> i32 {
     match perform(&options) {
         Ok(()) => CrmExit::Ok.code(),
         Err(why) => {
-            eprintln!("quorate import: {}", shown_lines(&why));
+            eprintln!("quorate import: {}", escape_lines(&why));
             CrmExit::Error.code()
         }
     }
@@ -105,7 +105,7 @@ fn perform(options: &Options) -> Result<(), String> {
     let imported = import(inputs, &include).map_err(|error| error.to_string())?;
     if options.output.as_deref() == Some("-") {
         for (name, text, _) in results(&imported) {
-            println!("#### {name}\n{}", shown_lines(text));
+            println!("#### {name}\n{}", escape_lines(text));
         }
         return Ok(());
     }
@@ -117,7 +117,7 @@ fn perform(options: &Options) -> Result<(), String> {
     let names: Vec<&str> = results(&imported).iter().map(|(name, ..)| *name).collect();
     println!("{}: {}", folder.display(), names.join(", "));
     for headline in imported.ledger.headlines() {
-        println!("! {}", shown(&headline.what));
+        println!("! {}", escape_for_terminal(&headline.what));
     }
     println!("Read {} first.", folder.join(REPORT).display());
     Ok(())

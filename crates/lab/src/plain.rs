@@ -186,7 +186,7 @@ fn environment(plan: &Plan) -> Vec<(&'static str, String)> {
         std::env::var("USER").unwrap_or_else(|_| "nobody".to_owned())
     };
     vec![
-        (paths::VARIABLE, at(&plan.disk)),
+        (paths::ROOT_VARIABLE, at(&plan.disk)),
         ("PATH", folders.join(":")),
         ("HOME", at(&plan.disk.join("root"))),
         ("TMPDIR", at(&plan.disk.join("tmp"))),

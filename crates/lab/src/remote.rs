@@ -194,7 +194,11 @@ fn call(host: &str, line: &str, mut input: impl Read + Send + 'static) -> io::Re
 
 /// Maps paths in this plain host's directory to the target host's.
 fn in_folder_of(name: &str, line: &str) -> String {
-    match (paths::is_moved(), paths::root().to_str(), paths::root().with_file_name(name).to_str()) {
+    match (
+        paths::is_relocated(),
+        paths::root().to_str(),
+        paths::root().with_file_name(name).to_str(),
+    ) {
         (true, Some(ours), Some(theirs)) => line.replace(ours, theirs),
         _ => line.to_owned(),
     }

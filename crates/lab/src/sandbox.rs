@@ -171,13 +171,13 @@ fn environment_of(pid: u32) -> Option<Vec<(String, String)>> {
         .filter_map(|entry| std::str::from_utf8(entry).ok()?.split_once('='))
         .map(|(name, value)| (name.to_owned(), value.to_owned()))
         .collect();
-    all.iter().any(|(name, _)| name == paths::VARIABLE).then_some(all)
+    all.iter().any(|(name, _)| name == paths::ROOT_VARIABLE).then_some(all)
 }
 
 /// A command with a host's environment, in its folder.
 fn command_in(environment: Vec<(String, String)>, program: &str) -> Command {
     let mut command = Command::new(program);
-    let root = environment.iter().find(|(name, _)| name == paths::VARIABLE);
+    let root = environment.iter().find(|(name, _)| name == paths::ROOT_VARIABLE);
     if let Some((_, root)) = root {
         command.current_dir(root);
     }

@@ -38,7 +38,7 @@ impl From<Entry> for User {
 /// On a simulated host with its own root directory, the current user acts as the cluster user.
 fn simulated_host_user() -> Option<User> {
     let id = || (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
-    paths::is_moved().then(id).map(|(uid, gid)| User { name: DAEMON_USER.to_owned(), uid, gid })
+    paths::is_relocated().then(id).map(|(uid, gid)| User { name: DAEMON_USER.to_owned(), uid, gid })
 }
 
 /// Looks up a user by name.

@@ -44,7 +44,7 @@ pub fn sbd_pid() -> Option<u32> {
     {
         return Some(pid);
     }
-    if paths::is_moved() {
+    if paths::is_relocated() {
         // Any other sbd belongs to the real machine, not to this simulated host.
         return None;
     }

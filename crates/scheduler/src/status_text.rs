@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use base::text::shown_line;
+use base::text::escape_line;
 
 use crate::ClusterState;
 use crate::ids::{NodeIx, RscIx};
@@ -107,10 +107,10 @@ pub fn render(lines: &[Line]) -> String {
     let mut out = String::new();
     for line in lines {
         if line.level == 0 {
-            out.push_str(&shown_line(&line.text));
+            out.push_str(&escape_line(&line.text));
         } else {
             let _ =
-                write!(out, "{:width$}* {}", "", shown_line(&line.text), width = 2 * line.level);
+                write!(out, "{:width$}* {}", "", escape_line(&line.text), width = 2 * line.level);
         }
         out.push('\n');
     }

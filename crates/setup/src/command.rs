@@ -81,7 +81,7 @@ const OPTIONS: &[Opt] = &[
 
 /// Released versions accept `--yes=ANYTHING` and ignore the value.
 fn without_flag_value(word: &str) -> &str {
-    let is_flag = |long| OPTIONS.iter().any(|row| row.long == long && row.arg == Arg::No);
+    let is_flag = |long| OPTIONS.iter().any(|row| row.long == long && row.arg == Arg::None);
     match word.split_once('=') {
         Some((name, _)) if name.strip_prefix("--").is_some_and(is_flag) => name,
         _ => word,
@@ -150,7 +150,7 @@ pub(crate) fn run(argv: &[String]) -> i32 {
     match perform(&args) {
         Ok(()) => OK,
         Err(reason) => {
-            eprintln!("quorate cluster: {}", base::text::shown_lines(&reason));
+            eprintln!("quorate cluster: {}", base::text::escape_lines(&reason));
             FAILED
         }
     }
@@ -206,7 +206,7 @@ fn perform(args: &Args) -> Result<(), String> {
 }
 
 fn usage_error(reason: &str) -> i32 {
-    eprintln!("quorate cluster: {}", base::text::shown(reason));
+    eprintln!("quorate cluster: {}", base::text::escape_for_terminal(reason));
     USAGE_ERROR
 }
 

@@ -237,7 +237,7 @@ impl JoinListener {
                     let next = self.new_code()?.to_string();
                     self.reply(conn, Reply::Welcome { next });
                 }
-                Output::Log(text) => eprintln!("{}", base::text::shown(&text)),
+                Output::Log(text) => eprintln!("{}", base::text::escape_for_terminal(&text)),
                 Output::Close => closed = true,
             }
         }

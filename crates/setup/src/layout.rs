@@ -71,7 +71,7 @@ pub(crate) fn is_usable(address: &&LocalAddress) -> bool {
         IpAddr::V6(ip) => !ip.is_unicast_link_local(),
     };
     // Test nodes that share one host do communicate over loopback.
-    let is_unreachable = address.ip.is_loopback() && !base::paths::is_moved();
+    let is_unreachable = address.ip.is_loopback() && !base::paths::is_relocated();
     address.is_up && is_routable && !is_unreachable
 }
 

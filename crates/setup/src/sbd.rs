@@ -5,7 +5,7 @@ use std::os::unix::fs::FileTypeExt as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use base::paths::{self, Place};
+use base::paths::{self, HostPath};
 
 use crate::fence::host::{Host, Watchdog, has_sbd_header};
 
@@ -13,7 +13,7 @@ use crate::fence::host::{Host, Watchdog, has_sbd_header};
 const PROGRAM: &str = "/usr/sbin/sbd";
 pub(crate) const UNIT: &str = "sbd.service";
 /// The settings file's location depends on the distribution.
-static SETTINGS: [&Place; 2] = [&paths::SBD_DEFAULT, &paths::SBD_SYSCONFIG];
+static SETTINGS: [&HostPath; 2] = [&paths::SBD_DEFAULT, &paths::SBD_SYSCONFIG];
 /// sbd's limit.
 const DEVICES_MAX: usize = 3;
 /// In seconds.

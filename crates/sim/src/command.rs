@@ -7,7 +7,7 @@ use crate::run::{Outcome, RunConfig, run_ring};
 use crate::stack::{StackConfig, run_stack};
 use crate::transport::Links;
 use base::Applet;
-use base::options::{self, Arg, Opt, UsageError, flag, old, value};
+use base::options::{self, Arg, Opt, UsageError, flag, hidden_alias, value};
 use knet::Policy;
 use std::ops::Range;
 use std::sync::Mutex;
@@ -53,7 +53,7 @@ const OPTIONS: &[Opt] = &[
     flag("remotes", ' ', "", ""),
     flag("knet", ' ', "", ""),
     flag("verbose", ' ', "", ""),
-    old("talk", ' ', "verbose", Arg::No),
+    hidden_alias("talk", ' ', "verbose", Arg::None),
 ];
 
 #[derive(Clone, PartialEq, Eq, Debug)]

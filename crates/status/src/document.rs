@@ -3,7 +3,7 @@
 //! Source: `spec/cli-pacemaker.md` §2.2.
 
 use base::CrmExit;
-use base::text::shown_lines;
+use base::text::escape_lines;
 use xml::{Element, Node};
 
 pub const API_VERSION: &str = "2.38";
@@ -52,7 +52,7 @@ fn write(element: &Element, depth: usize, out: &mut String) {
         out.push_str("><![CDATA[");
         // CDATA has no character references, so `]]>` is split across two sections.
         let text = element.text().replace("]]>", "]]]]><![CDATA[>");
-        out.push_str(&shown_lines(&text));
+        out.push_str(&escape_lines(&text));
         out.push_str("]]></");
         out.push_str(element.name());
         out.push_str(">\n");

@@ -1,6 +1,6 @@
 //! Renders the status as text. Source: `spec/cli-pacemaker.md` §6.3–6.6.
 
-use base::text::shown_lines;
+use base::text::escape_lines;
 use scheduler::status_text::{Line, LineSubject};
 
 use super::facts::Failure;
@@ -31,7 +31,7 @@ pub fn render(blocks: &[Block]) -> String {
                 out.push_str(":\n");
                 out.push_str(&scheduler::status_text::render(items));
             }
-            Block::Plain(text) => out.push_str(&shown_lines(text)),
+            Block::Plain(text) => out.push_str(&escape_lines(text)),
         }
     }
     out

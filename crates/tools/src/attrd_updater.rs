@@ -5,8 +5,8 @@ use admin::attributes;
 use admin::nvpairs::AttributeError;
 use admin::source::{CibLocation, STARTUP_TIMEOUT, result_code};
 use base::CrmExit;
-use base::options::{Arg, Parsed, Table, flag, old, value};
-use base::text::shown;
+use base::options::{Arg, Parsed, Table, flag, hidden_alias, value};
+use base::text::escape_for_terminal;
 use cib::ResultCode;
 use pacemaker_client::attrd::{Attrd, Update, Which};
 use regex_lite::Regex;
@@ -42,8 +42,8 @@ pub(crate) const TABLE: Table = Table {
         value("wait", 'W', "UNTIL", "additional", "Wait until the change takes effect: no (default), local, cluster"),
         flag("utilization", 'z', "additional", "The attribute is a utilization attribute"),
         flag("quiet", 'q', "", "Ignored"),
-        old("attr-value", 'v', "update", Arg::Yes("")),
-        old("section", 'S', "lifetime", Arg::Yes("")),
+        hidden_alias("attr-value", 'v', "update", Arg::Required("")),
+        hidden_alias("section", 'S', "lifetime", Arg::Required("")),
     ],
     formats: &["text", "xml"],
     notes: "",
@@ -186,7 +186,7 @@ fn query(name: &str, node: Option<&str>, all: bool, out: &mut Out) -> Result<Crm
     };
     for (host, value) in values {
         let value = value.unwrap_or_default();
-        let line = [name, &host, &value].map(shown);
+        let line = [name, &host, &value].map(escape_for_terminal);
         out.line(&format!("name=\"{}\" host=\"{}\" value=\"{}\"", line[0], line[1], line[2]));
         out.xml(|| {
             Element::new("attribute")

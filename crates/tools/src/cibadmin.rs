@@ -6,7 +6,7 @@ mod data;
 
 use admin::source::{self, Call, CibLocation, OpenMode, Source, call};
 use base::CrmExit;
-use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
+use base::options::{Arg, Parsed, Table, flag, hidden_alias, optional_value, value};
 use cib::ResultCode;
 use xml::Element;
 
@@ -51,10 +51,10 @@ pub(crate) const TABLE: Table = Table {
             "Delete the first object whose name and given attributes all match, for example <op id=\"rsc1_op1\" name=\"monitor\"/>",
         ),
         flag("delete-all", 'd', "commands", "With --xpath: delete all matching objects instead of just the first"),
-        maybe("empty", 'a', "SCHEMA", "commands", "Print an empty CIB"),
+        optional_value("empty", 'a', "SCHEMA", "commands", "Print an empty CIB"),
         flag("md5-sum", '5', "commands", "Calculate the digest of XML as it is stored on disk"),
         flag("md5-sum-versioned", '6', "commands", "Calculate the digest of XML as it is used on the wire"),
-        maybe(
+        optional_value(
             "show-access",
             'S',
             "MODE",
@@ -82,11 +82,11 @@ pub(crate) const TABLE: Table = Table {
         flag("no-children", 'n', "additional", "(Advanced) When querying an object, leave its children out"),
         flag("score", ' ', "additional", "Treat NAME++ and NAME+=N in attribute values as arithmetic on the old value"),
         value("node", 'N', "NODE", "additional", "(Advanced) Send the command to this host"),
-        old("force-quorum", ' ', "force", Arg::No),
-        old("extended-version", '!', "version", Arg::No),
-        old("obj_type", ' ', "scope", Arg::Yes("")),
-        old("host", 'h', "node", Arg::Yes("")),
-        old("no-bcast", 'b', "local", Arg::No),
+        hidden_alias("force-quorum", ' ', "force", Arg::None),
+        hidden_alias("extended-version", '!', "version", Arg::None),
+        hidden_alias("obj_type", ' ', "scope", Arg::Required("")),
+        hidden_alias("host", 'h', "node", Arg::Required("")),
+        hidden_alias("no-bcast", 'b', "local", Arg::None),
     ],
     formats: &["text", "xml"],
     notes: "Examples:\n\n  cibadmin --query --scope crm_config\n  cibadmin --query --xpath \"//nvpair[@name='target-role']\"\n  cibadmin --replace --scope resources --xml-file $HOME/resources.xml\n\nWith --plan as the first option, it only shows what would change.",

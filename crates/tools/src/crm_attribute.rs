@@ -7,8 +7,8 @@ use admin::attributes::{self, Lifetime};
 use admin::nvpairs::{self, AttributeError, Section, Selector};
 use admin::source::{CibLocation, OpenMode, Source, call};
 use base::CrmExit;
-use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
-use base::text::shown;
+use base::options::{Arg, Parsed, Table, flag, hidden_alias, optional_value, value};
+use base::text::escape_for_terminal;
 use cib::ResultCode;
 use xml::Element;
 
@@ -31,7 +31,7 @@ pub(crate) const TABLE: Table = Table {
         value("id", 'i', "XML_ID", "selections", "(Advanced) Operate on the attribute with this XML ID"),
         value("name", 'n', "NAME", "selections", "Operate on the attribute or option of this name. Queries without it return all."),
         value("pattern", 'P', "PATTERN", "selections", "Operate on all attributes whose name matches this pattern (with -G, or with -v/-D and a node)"),
-        maybe(
+        optional_value(
             "promotion",
             'p',
             "RESOURCE",
@@ -39,7 +39,7 @@ pub(crate) const TABLE: Table = Table {
             "Operate on the promotion score of this resource (default: OCF_RESOURCE_INSTANCE); implies -l reboot",
         ),
         value("set-name", 's', "NAME", "selections", "(Advanced) Operate on the attribute within the set with this XML ID"),
-        maybe("list-options", 'L', "TYPE", "command", "List all available options of the given type: cluster"),
+        optional_value("list-options", 'L', "TYPE", "command", "List all available options of the given type: cluster"),
         flag("delete", 'D', "command", "Delete the attribute or option"),
         flag("query", 'G', "command", "Query the current value (the default)"),
         value("update", 'v', "VALUE", "command", "Update the value of the attribute or option"),
@@ -52,17 +52,17 @@ pub(crate) const TABLE: Table = Table {
         flag("utilization", 'z', "additional", "Operate on a utilization attribute of the node"),
         flag("score", ' ', "additional", "Treat NAME++ and NAME+=N in the value as arithmetic on the old value"),
         flag("quiet", 'q', "", "Print only the value"),
-        old("attr-id", ' ', "id", Arg::Yes("")),
-        old("attr-name", ' ', "name", Arg::Yes("")),
-        old("attr-value", ' ', "update", Arg::Yes("")),
-        old("delete-attr", ' ', "delete", Arg::No),
-        old("get-value", ' ', "query", Arg::No),
-        old("node-uname", 'U', "node", Arg::Yes("")),
-        old("uname", ' ', "node", Arg::Yes("")),
-        old("node-uuid", 'u', "node", Arg::Yes("")),
-        old("update-both", ' ', "update", Arg::Yes("")),
-        old("quiet-", 'Q', "quiet", Arg::No),
-        old("inhibit-policy-engine", '!', "inhibit", Arg::No),
+        hidden_alias("attr-id", ' ', "id", Arg::Required("")),
+        hidden_alias("attr-name", ' ', "name", Arg::Required("")),
+        hidden_alias("attr-value", ' ', "update", Arg::Required("")),
+        hidden_alias("delete-attr", ' ', "delete", Arg::None),
+        hidden_alias("get-value", ' ', "query", Arg::None),
+        hidden_alias("node-uname", 'U', "node", Arg::Required("")),
+        hidden_alias("uname", ' ', "node", Arg::Required("")),
+        hidden_alias("node-uuid", 'u', "node", Arg::Required("")),
+        hidden_alias("update-both", ' ', "update", Arg::Required("")),
+        hidden_alias("quiet-", 'Q', "quiet", Arg::None),
+        hidden_alias("inhibit-policy-engine", '!', "inhibit", Arg::None),
     ],
     formats: &["text", "xml"],
     notes: "With --plan as the first option, it only shows what would change.",
@@ -248,7 +248,11 @@ fn report_error(
             );
             out.line(&format!("Multiple attributes match name={name}"));
             for pair in &found {
-                out.line(&format!("  Value: {} \t(id={})", shown(&pair.value), pair.id));
+                out.line(&format!(
+                    "  Value: {} \t(id={})",
+                    escape_for_terminal(&pair.value),
+                    pair.id
+                ));
             }
             Fail::silent(CrmExit::Multiple)
         }

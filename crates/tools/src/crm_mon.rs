@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use admin::source::CibLocation;
 use base::CrmExit;
-use base::options::{Arg, Outcome, Parsed, Table, flag, maybe, old, value};
+use base::options::{Arg, Outcome, Parsed, Table, flag, hidden_alias, optional_value, value};
 use status::html::{self, Page};
 use status::{Sections, Show, View, document, text};
 
@@ -37,14 +37,14 @@ pub(crate) const TABLE: Table = Table {
         flag("operations", 'o', "display", "Display resource operation history"),
         flag("timing-details", 't', "display", "Display resource operation history with timing details"),
         flag("tickets", 'c', "display", "Display cluster tickets"),
-        maybe(
+        optional_value(
             "fence-history",
             'm',
             "LEVEL",
             "display",
             "Show fence history: 0=off, 1=failures and pending (default without option), 2=add successes (default without value for option), 3=full history without reduction to the most recent of each flavor",
         ),
-        maybe("neg-locations", 'L', "PREFIX", "display", "Display negative location constraints (optionally filtered by id prefix)"),
+        optional_value("neg-locations", 'L', "PREFIX", "display", "Display negative location constraints (optionally filtered by id prefix)"),
         flag("show-node-attributes", 'A', "display", "Display node attributes"),
         flag("hide-headers", 'D', "display", "Hide all headers"),
         flag("show-detail", 'R', "display", "Show more details (node IDs, individual clone instances)"),
@@ -63,7 +63,7 @@ pub(crate) const TABLE: Table = Table {
         flag("as-xml", 'X', "deprecated", "Write cluster status as XML to stdout, once. Use --output-as=xml instead."),
         flag("disable-ncurses", 'N', "deprecated", "Disable the redrawn screen. Use --output-as=text instead."),
         flag("web-cgi", 'w', "deprecated", "Web mode with output suitable for CGI (preselected when run as *.cgi). Use --output-as=html --html-cgi instead."),
-        old("inactive-", ' ', "inactive", Arg::No),
+        hidden_alias("inactive-", ' ', "inactive", Arg::None),
     ],
     formats: &["console", "text", "html", "xml", "none"],
     notes: "Output control: by default text and HTML show the summary, nodes, resources and failures, XML everything. \

@@ -6,7 +6,7 @@ use admin::error::AdminError;
 use admin::nodes;
 use admin::source::{CibLocation, STARTUP_TIMEOUT, result_code};
 use base::CrmExit;
-use base::options::{Arg, Parsed, Table, flag, old, value};
+use base::options::{Arg, Parsed, Table, flag, hidden_alias, value};
 use cib::ResultCode;
 use pacemaker_client::client::ClientError;
 use pacemaker_client::controld::Controld;
@@ -49,8 +49,8 @@ pub(crate) const TABLE: Table = Table {
              caches; remove it from the cluster layer first",
         ),
         flag("force", 'f', "additional", "Confirm a dangerous command (required with --remove)"),
-        old("corosync", 'C', "ignored", Arg::No),
-        old("openais", 'A', "ignored", Arg::No),
+        hidden_alias("corosync", 'C', "ignored", Arg::None),
+        hidden_alias("openais", 'A', "ignored", Arg::None),
     ],
     formats: &["text", "xml"],
     notes: "",

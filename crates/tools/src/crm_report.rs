@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 
 use admin::history::{archive, logs, times};
 use base::CrmExit;
-use base::options::{Arg, Opt, Outcome, Parsed, Table, VERSION, flag, old, value};
+use base::options::{Arg, Opt, Outcome, Parsed, Table, VERSION, flag, hidden_alias, value};
 use jiff::tz::TimeZone;
 
 use crate::output::{print_best_effort, print_error};
@@ -51,7 +51,7 @@ pub(crate) const TABLE: Table = Table {
         flag("features", ' ', "", "Display software features"),
         flag("version", 'v', "", "Display software version"),
         value("dest", ' ', "DEST", "", "Destination directory or file name"),
-        old("cluster-log", ' ', "logfile", Arg::Yes("")),
+        hidden_alias("cluster-log", ' ', "logfile", Arg::Required("")),
         COLLECT,
     ],
     formats: &[],
@@ -67,7 +67,7 @@ pub(crate) const TABLE: Table = Table {
 const COLLECT: Opt = Opt {
     long: "collect",
     short: None,
-    arg: Arg::Yes("NODE"),
+    arg: Arg::Required("NODE"),
     group: "hidden",
     help: "",
     alias_of: None,
@@ -101,7 +101,7 @@ pub fn main(args: &[String]) -> i32 {
             print_best_effort(&text);
             return CrmExit::Ok.code();
         }
-        Outcome::Wrong(message) => return fail(CrmExit::Usage, &message),
+        Outcome::Invalid(message) => return fail(CrmExit::Usage, &message),
     };
     if args.len() < 2 {
         print_best_effort(&TABLE.help(true, None));

@@ -15,7 +15,7 @@ use admin::moves::{self, Clear, Move};
 use admin::progress::{OnProgress, Progress};
 use admin::source::CibLocation;
 use base::CrmExit;
-use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
+use base::options::{Arg, Parsed, Table, flag, hidden_alias, optional_value, value};
 use cib::ResultCode;
 use scheduler::ids::{NodeIx, RscIx};
 
@@ -58,7 +58,7 @@ pub(crate) const TABLE: Table = Table {
         flag("constraints", 'a', "queries", "Display the location and colocation constraints that apply to a resource"),
         flag("stack", 'A', "queries", "Equivalent to --constraints --recursive"),
         flag("why", 'Y', "queries", "Show why resources are not running, optionally filtered by --resource and/or --node"),
-        maybe("validate", ' ', "LEVEL", "commands", "Validate resource configuration by calling the agent's validate-all action"),
+        optional_value("validate", ' ', "LEVEL", "commands", "Validate resource configuration by calling the agent's validate-all action"),
         flag("cleanup", 'C', "commands", "If resource has any past failures, clear its history and fail count"),
         flag("refresh", 'R', "commands", "Delete resource's history (including failures) so its current state is rechecked"),
         value("set-parameter", 'p', "PARAM", "commands", "Set a parameter of the resource (requires -v)"),
@@ -78,7 +78,7 @@ pub(crate) const TABLE: Table = Table {
         flag("force-stop", ' ', "advanced", "(Advanced) Bypass the cluster and stop a resource on the local node"),
         flag("force-start", ' ', "advanced", "(Advanced) Bypass the cluster and start a resource on the local node"),
         flag("force-promote", ' ', "advanced", "(Advanced) Bypass the cluster and promote a resource on the local node"),
-        maybe("force-check", ' ', "LEVEL", "advanced", "(Advanced) Bypass the cluster and check the state of a resource on the local node"),
+        optional_value("force-check", ' ', "LEVEL", "advanced", "(Advanced) Bypass the cluster and check the state of a resource on the local node"),
         value("node", 'N', "NAME", "additional", "Node name"),
         flag("recursive", ' ', "additional", "Follow colocation chains when using --set-parameter or --constraints"),
         value("resource-type", 't', "ELEMENT", "additional", "Resource XML element (primitive, group, etc.) (with -D)"),
@@ -98,14 +98,14 @@ pub(crate) const TABLE: Table = Table {
         flag("all", ' ', "additional", "List all options, including advanced and deprecated (with --list-options)"),
         flag("force", 'f', "additional", "Force the action to be performed. See help for individual commands for additional behavior."),
         value("resource", 'r', "ID", "additional", "Resource ID"),
-        old("master", ' ', "promoted", Arg::No),
-        old("host-uname", 'H', "node", Arg::Yes("")),
-        old("migrate", ' ', "move", Arg::No),
-        old("un-migrate", ' ', "clear", Arg::No),
-        old("un-move", ' ', "clear", Arg::No),
-        old("unmove", ' ', "clear", Arg::No),
-        old("reprobe", 'P', "refresh", Arg::No),
-        old("xml-file", 'x', "xml-file", Arg::Yes("")),
+        hidden_alias("master", ' ', "promoted", Arg::None),
+        hidden_alias("host-uname", 'H', "node", Arg::Required("")),
+        hidden_alias("migrate", ' ', "move", Arg::None),
+        hidden_alias("un-migrate", ' ', "clear", Arg::None),
+        hidden_alias("un-move", ' ', "clear", Arg::None),
+        hidden_alias("unmove", ' ', "clear", Arg::None),
+        hidden_alias("reprobe", 'P', "refresh", Arg::None),
+        hidden_alias("xml-file", 'x', "xml-file", Arg::Required("")),
     ],
     formats: &["text", "xml"],
     notes: "With --plan as the first option, it only shows what would change.",

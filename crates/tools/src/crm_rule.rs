@@ -3,7 +3,7 @@
 use admin::source::{self, CibLocation, OpenMode};
 use base::CrmExit;
 use base::dates::{DateTime, Duration};
-use base::options::{Arg, Parsed, Table, flag, old, value};
+use base::options::{Arg, Parsed, Table, flag, hidden_alias, value};
 use cib::ResultCode;
 use xml::Element;
 
@@ -21,7 +21,7 @@ pub(crate) const TABLE: Table = Table {
         value("date", 'd', "DATETIME", "additional", "Whether the rule is in effect on this date and/or time"),
         value("rule", 'r', "RULE", "additional", "The ID of the rule to check (may be specified multiple times)"),
         value("xml-text", 'X', "XML", "data", "Use this XML instead of the cluster's (- for stdin)"),
-        old("xml_text", ' ', "xml-text", Arg::Yes("")),
+        hidden_alias("xml_text", ' ', "xml-text", Arg::Required("")),
     ],
     formats: &["text", "xml"],
     notes: "Only rules with a single date expression can be checked.",

@@ -6,7 +6,7 @@ use std::process::Command;
 use admin::shadow::{self, ShadowError};
 use admin::source::{self, CibLocation, OpenMode, Source};
 use base::CrmExit;
-use base::options::{Parsed, Table, flag, maybe, value};
+use base::options::{Parsed, Table, flag, optional_value, value};
 use xml::Element;
 
 use crate::output::{self, Fail, Out, text_element};
@@ -28,7 +28,7 @@ pub(crate) const TABLE: Table = Table {
         flag("diff", 'd', "queries", "Display the changes in the active shadow copy"),
         flag("file", 'F', "queries", "Display the location of the active shadow copy file"),
         value("create", 'c', "NAME", "commands", "Create a shadow copy of the active cluster configuration"),
-        maybe("create-empty", 'e', "NAME", "commands", "Create a shadow copy with an empty configuration"),
+        optional_value("create-empty", 'e', "NAME", "commands", "Create a shadow copy with an empty configuration"),
         value("commit", 'C', "NAME", "commands", "Upload the contents of a shadow copy to the cluster"),
         value("delete", 'D', "NAME", "commands", "Delete a shadow copy"),
         flag("edit", 'E', "commands", "Edit the contents of the active shadow copy with your $EDITOR"),

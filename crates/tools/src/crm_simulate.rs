@@ -13,7 +13,7 @@ mod xml_output;
 
 use admin::source::CibLocation;
 use base::CrmExit;
-use base::options::{Arg, Parsed, Table, flag, old, value};
+use base::options::{Arg, Parsed, Table, flag, hidden_alias, value};
 
 use crate::output::{self, Fail, Out};
 
@@ -38,7 +38,7 @@ pub(crate) const TABLE: Table = Table {
         flag("show-utilization", 'U', "operations", "Show utilization information"),
         value("profile", 'P', "DIR", "operations", "Process all the XML files in the named directory to create profiling data"),
         value("repeat", 'N', "N", "operations", "With --profile, repeat each test N times and print timings"),
-        old("pending", 'j', "pending", Arg::No),
+        hidden_alias("pending", 'j', "pending", Arg::None),
         value("node-up", 'u', "NODE", "synthetic", "Simulate bringing a node online"),
         events::NODE_DOWN.in_group("synthetic"),
         events::NODE_FAIL.in_group("synthetic"),

@@ -3,7 +3,7 @@
 
 use admin::source::{Call, CibLocation, OpenMode, Source, call};
 use base::CrmExit;
-use base::options::{Arg, Parsed, Table, flag, old, value};
+use base::options::{Arg, Parsed, Table, flag, hidden_alias, value};
 use cib::ResultCode;
 use status::clock::ctime;
 use status::tickets::without_state;
@@ -43,7 +43,7 @@ pub(crate) const TABLE: Table = Table {
         value("ticket", 't', "ID", "additional", "Ticket ID"),
         value("set-name", 'n', "ID", "deprecated", "(Advanced) ID of the instance_attributes object to change"),
         value("nvpair", 'i', "ID", "deprecated", "(Advanced) ID of the nvpair object to change/delete"),
-        old("quiet-", 'Q', "quiet", Arg::No),
+        hidden_alias("quiet-", 'Q', "quiet", Arg::None),
     ],
     formats: &["text", "xml"],
     notes: "With --plan as the first option, it only shows what would change.",
@@ -321,7 +321,7 @@ fn query(
                         "last-granted" => {
                             format!("last-granted={}", last_granted(state).unwrap_or_default())
                         }
-                        _ => format!("{name}={}", base::text::shown(value)),
+                        _ => format!("{name}={}", base::text::escape_for_terminal(value)),
                     })
                     .collect();
                 let details = if details.is_empty() {

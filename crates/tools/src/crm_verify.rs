@@ -4,7 +4,7 @@
 use admin::source::{self, CibLocation, OpenMode};
 use admin::verify::{Findings, verify};
 use base::CrmExit;
-use base::options::{Arg, Parsed, Table, flag, old, value};
+use base::options::{Arg, Parsed, Table, flag, hidden_alias, value};
 use scheduler::model::Severity;
 use status::Wording;
 use xml::Element;
@@ -28,7 +28,7 @@ pub(crate) const TABLE: Table = Table {
             "additional",
             "Save verified XML to named file (most useful with -L)",
         ),
-        old("quiet-", 'q', "quiet", Arg::No),
+        hidden_alias("quiet-", 'q', "quiet", Arg::None),
     ],
     formats: &["text", "xml"],
     notes: "Examples:\n  crm_verify --live-check\n  crm_verify --xml-file FILE --verbose",

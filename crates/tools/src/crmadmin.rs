@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use admin::nodes::{self, Kind};
 use admin::source::{Call, CibLocation, OpenMode, STARTUP_TIMEOUT, result_code};
 use base::CrmExit;
-use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
+use base::options::{Arg, Parsed, Table, flag, hidden_alias, optional_value, value};
 use cib::ResultCode;
 use pacemaker_client::controld::Controld;
 use pacemaker_client::pacemakerd::Pacemakerd;
@@ -24,13 +24,13 @@ pub(crate) const TABLE: Table = Table {
         value("status", 'S', "NODE", "command", "Display the state of this node's controller"),
         flag("pacemakerd", 'P', "command", "Display the state of the local pacemakerd and its daemons"),
         flag("dc_lookup", 'D', "command", "Display the name of the node that co-ordinates the cluster"),
-        maybe("nodes", 'N', "TYPE", "command", "Display all nodes, or those of these types (comma separated): all, cluster, guest, remote"),
+        optional_value("nodes", 'N', "TYPE", "command", "Display all nodes, or those of these types (comma separated): all, cluster, guest, remote"),
         value("timeout", 't', "TIMESPEC", "additional", "Time to wait before declaring the operation failed"),
         flag("bash-export", 'B', "additional", "Display nodes as shell commands 'export NAME=ID' (with -N)"),
         value("ipc-name", 'i', "NAME", "additional", "Name to use for ipc instead of 'crmadmin' (with -P)"),
         flag("quiet", 'q', "", "Display only the essential query information"),
-        old("crmd_shutdown", 'K', "shutdown", Arg::Yes("")),
-        old("debug_inc", ' ', "verbose", Arg::Yes("")),
+        hidden_alias("crmd_shutdown", 'K', "shutdown", Arg::Required("")),
+        hidden_alias("debug_inc", ' ', "verbose", Arg::Required("")),
     ],
     formats: &["text", "xml"],
     notes: "TIMESPEC is a number of seconds, a number with a unit (ms, us, s, sec, m, min, h, hr), or an ISO 8601 duration.",

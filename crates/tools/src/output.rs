@@ -13,7 +13,7 @@ use std::io::Write;
 
 pub use admin::log::print_error;
 use base::CrmExit;
-use base::text::shown_lines;
+use base::text::escape_lines;
 use status::document;
 pub use status::document::API_VERSION;
 use xml::Element;
@@ -97,7 +97,7 @@ pub fn run(
             print_best_effort(&text);
             return CrmExit::Ok.code();
         }
-        Outcome::Wrong(message) => {
+        Outcome::Invalid(message) => {
             print_error(&message);
             return CrmExit::Usage.code();
         }
@@ -116,7 +116,7 @@ pub fn run(
 
 /// Writes to stdout, with terminal control characters escaped.
 pub fn print_escaped(text: &str) {
-    print_best_effort(&shown_lines(text));
+    print_best_effort(&escape_lines(text));
 }
 
 /// Writes to stdout without escaping, and ignores a closed pipe. Use it only for trusted text or
@@ -192,7 +192,7 @@ impl Out {
     /// In text format, writes text with terminal control characters escaped.
     pub fn text(&mut self, text: &str) {
         if self.format == Format::Text {
-            self.raw(&shown_lines(text));
+            self.raw(&escape_lines(text));
         }
     }
 
@@ -207,7 +207,7 @@ impl Out {
     /// Like [`text`](Self::text), plus a newline. The caller must escape line breaks inside values.
     pub fn line(&mut self, text: &str) {
         if self.format == Format::Text {
-            self.raw(&format!("{}\n", shown_lines(text)));
+            self.raw(&format!("{}\n", escape_lines(text)));
         }
     }
 

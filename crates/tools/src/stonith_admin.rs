@@ -11,7 +11,7 @@ use agents::fence::FenceCall;
 use agents::find::AgentDirs;
 use agents::plugin::FenceProgram;
 use base::CrmExit;
-use base::options::{Arg, Parsed, Table, flag, maybe, old, value};
+use base::options::{Arg, Parsed, Table, flag, hidden_alias, optional_value, value};
 use cib::ResultCode;
 use pacemaker_client::ClientError;
 use pacemaker_client::fenced::{Fenced, Outcome, options};
@@ -47,7 +47,7 @@ pub(crate) const TABLE: Table = Table {
         value("list-targets", 's', "DEVICE", "queries", "List the targets that can be fenced by the named device"),
         flag("metadata", 'M', "queries", "Show agent metadata. Requires: --agent"),
         value("query", 'Q', "DEVICE", "queries", "Check the named device's status"),
-        maybe(
+        optional_value(
             "history",
             'H',
             "NODE",
@@ -73,8 +73,8 @@ pub(crate) const TABLE: Table = Table {
         flag("as-node-id", 'n', "additional", "(Advanced) The supplied node is the corosync node ID (with --last)"),
         value("tolerance", ' ', "SECONDS", "additional", "(Advanced) Do nothing if an equivalent request succeeded less than this many seconds earlier"),
         flag("quiet", 'q', "", "Be less descriptive in output."),
-        old("env_option", ' ', "env-option", Arg::Yes("")),
-        old("as_node_id", ' ', "as-node-id", Arg::No),
+        hidden_alias("env_option", ' ', "env-option", Arg::Required("")),
+        hidden_alias("as_node_id", ' ', "as-node-id", Arg::None),
     ],
     formats: &["text", "html", "xml"],
     notes: "",

@@ -3,7 +3,7 @@
 
 use admin::nodes;
 use admin::source::{Call, CibLocation, OpenMode};
-use base::options::{Arg, Outcome, Parsed, Table, flag, old, value};
+use base::options::{Arg, Outcome, Parsed, Table, flag, hidden_alias, value};
 use base::{CrmExit, Score};
 
 use crate::output::{print_best_effort, print_error, print_escaped};
@@ -21,12 +21,12 @@ pub(crate) const STANDBY: Table = Table {
         value("lifetime", 'l', "VALUE", "", "Until when the setting takes effect: reboot, forever"),
         value("id", 'i', "VALUE", "", "(Advanced) XML ID used to identify the attribute"),
         flag("quiet", 'q', "", "Print only the standby status (if querying)"),
-        old("uname", 'U', "node", Arg::Yes("")),
-        old("attr-value", ' ', "update", Arg::Yes("")),
-        old("get-value", ' ', "query", Arg::No),
-        old("delete-attr", ' ', "delete", Arg::No),
-        old("attr-id", ' ', "id", Arg::Yes("")),
-        old("quiet-", 'Q', "quiet", Arg::No),
+        hidden_alias("uname", 'U', "node", Arg::Required("")),
+        hidden_alias("attr-value", ' ', "update", Arg::Required("")),
+        hidden_alias("get-value", ' ', "query", Arg::None),
+        hidden_alias("delete-attr", ' ', "delete", Arg::None),
+        hidden_alias("attr-id", ' ', "id", Arg::Required("")),
+        hidden_alias("quiet-", 'Q', "quiet", Arg::None),
     ],
     formats: &[],
     notes: "",
@@ -46,12 +46,12 @@ pub(crate) const FAILCOUNT: Table = Table {
         value("interval", 'I', "VALUE", "", "If an operation is specified, its interval"),
         value("node", 'N', "VALUE", "", "Use the fail count on this node (instead of the local node)"),
         flag("quiet", 'q', "", "Print only the value (if querying)"),
-        old("resource-id", ' ', "resource", Arg::Yes("")),
-        old("uname", 'U', "node", Arg::Yes("")),
-        old("attr-value", 'v', "update", Arg::Yes("")),
-        old("get-value", ' ', "query", Arg::No),
-        old("delete-attr", ' ', "delete", Arg::No),
-        old("quiet-", 'Q', "quiet", Arg::No),
+        hidden_alias("resource-id", ' ', "resource", Arg::Required("")),
+        hidden_alias("uname", 'U', "node", Arg::Required("")),
+        hidden_alias("attr-value", 'v', "update", Arg::Required("")),
+        hidden_alias("get-value", ' ', "query", Arg::None),
+        hidden_alias("delete-attr", ' ', "delete", Arg::None),
+        hidden_alias("quiet-", 'Q', "quiet", Arg::None),
     ],
     formats: &[],
     notes: "",
@@ -72,12 +72,12 @@ pub(crate) const MASTER: Table = Table {
         value("id", 'i', "VALUE", "", "(Advanced) XML ID used to identify the attribute"),
         value("resource", 'r', "VALUE", "", "The resource (default: OCF_RESOURCE_INSTANCE)"),
         flag("quiet", 'q', "", "Print only the value (if querying)"),
-        old("uname", 'U', "node", Arg::Yes("")),
-        old("attr-value", ' ', "update", Arg::Yes("")),
-        old("get-value", ' ', "query", Arg::No),
-        old("delete-attr", ' ', "delete", Arg::No),
-        old("attr-id", ' ', "id", Arg::Yes("")),
-        old("quiet-", 'Q', "quiet", Arg::No),
+        hidden_alias("uname", 'U', "node", Arg::Required("")),
+        hidden_alias("attr-value", ' ', "update", Arg::Required("")),
+        hidden_alias("get-value", ' ', "query", Arg::None),
+        hidden_alias("delete-attr", ' ', "delete", Arg::None),
+        hidden_alias("attr-id", ' ', "id", Arg::Required("")),
+        hidden_alias("quiet-", 'Q', "quiet", Arg::None),
     ],
     formats: &[],
     notes: "",
@@ -90,7 +90,7 @@ fn parse(table: &'static Table, args: &[String]) -> Result<Parsed, i32> {
             print_best_effort(&text);
             Err(CrmExit::Ok.code())
         }
-        Outcome::Wrong(message) => {
+        Outcome::Invalid(message) => {
             print_error(&message);
             Err(CrmExit::Usage.code())
         }

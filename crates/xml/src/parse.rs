@@ -59,7 +59,7 @@ pub fn parse_mending(text: &str) -> Result<Parsed, ParseError> {
     if !text.trim_start_matches(['\u{feff}', ' ', '\t', '\n', '\r']).starts_with('<') {
         return build(text, References::Escape);
     }
-    let escaped_count = base::text::count_beyond_xml(text);
+    let escaped_count = base::text::count_illegal_xml_chars(text);
     let mut parsed = build(&base::text::for_xml(text), References::Escape)?;
     parsed.escaped_count += escaped_count;
     Ok(parsed)
@@ -369,7 +369,7 @@ impl Resolver {
             "quot" => '"',
             "apos" => '\'',
             _ => match character(name) {
-                Some(c) if base::text::fits_xml(c) || self.references == References::Keep => c,
+                Some(c) if base::text::is_xml_char(c) || self.references == References::Keep => c,
                 Some(c) => {
                     self.escaped_count += 1;
                     return Ok(base::text::for_xml(c.encode_utf8(&mut [0; 4])).as_ref().into());

@@ -47,13 +47,13 @@ fn escape(text: &str, out: &mut String, in_attr: bool) {
 
 /// Whether a character is a terminal control or illegal in XML.
 fn needs_escape(c: char) -> bool {
-    base::text::drives_terminals(c) || !base::text::fits_xml(c)
+    base::text::is_terminal_control(c) || !base::text::is_xml_char(c)
 }
 
 /// Writes terminal controls as character references, since documents are shown on terminals.
 /// Illegal XML characters, which an [`Element`] never contains, become octal escapes.
 fn push_escaped(c: char, out: &mut String) {
-    if base::text::fits_xml(c) {
+    if base::text::is_xml_char(c) {
         // Writing to a String cannot fail.
         let _ = write!(out, "&#{};", u32::from(c));
     } else {
@@ -153,7 +153,7 @@ impl Element {
 fn write_comment(text: &str, out: &mut String) {
     out.push_str("<!--");
     // There are no references in comments.
-    out.push_str(&base::text::shown_lines(text));
+    out.push_str(&base::text::escape_lines(text));
     out.push_str("-->");
 }
 
@@ -197,7 +197,7 @@ mod tests {
 
     #[test]
     fn every_character_that_xml_can_hold_survives_a_round_trip() {
-        let all: Vec<char> = ('\0'..=char::MAX).filter(|c| base::text::fits_xml(*c)).collect();
+        let all: Vec<char> = ('\0'..=char::MAX).filter(|c| base::text::is_xml_char(*c)).collect();
         assert_eq!(all.len(), 0x11_0000 - 0x800 - 29 - 2);
         for some in all.chunks(1000) {
             let value: String = some.iter().collect();

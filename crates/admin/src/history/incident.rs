@@ -157,7 +157,7 @@ fn problems(view: &View) -> BTreeSet<Problem> {
             reason => format!(" ({reason})"),
         };
         let outcome = match failure.status {
-            0 => base::agent_word(failure.rc).to_owned(),
+            0 => base::agent_status_text(failure.rc).to_owned(),
             status => view.wording().status(status).to_lowercase(),
         };
         Problem::Failed {

@@ -97,7 +97,7 @@ pub(super) fn main(args: &[String]) -> i32 {
 
 /// The file that marks a loopback address as active, for nodes that share one machine.
 fn marker(address: IpAddr) -> Option<PathBuf> {
-    let is_shared = paths::is_moved() && address.is_loopback();
+    let is_shared = paths::is_relocated() && address.is_loopback();
     is_shared.then(|| paths::RUN.path().join(format!("quorate-IPaddr-{address}")))
 }
 

@@ -61,7 +61,7 @@ pub(super) fn describe(element: &Element) -> String {
 }
 
 fn value(value: Option<&String>) -> String {
-    value.map_or("not set".into(), |value| format!("`{}`", base::text::shown(value)))
+    value.map_or("not set".into(), |value| format!("`{}`", base::text::escape_for_terminal(value)))
 }
 
 impl fmt::Display for Conflict {

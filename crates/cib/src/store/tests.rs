@@ -96,7 +96,7 @@ fn illegal_characters_are_escaped_once() {
         assert_eq!(loaded.document.get("description"), Some(escaped));
         assert!(loaded.notes.len() == 1 && loaded.notes[0].contains("octal"), "{:?}", loaded.notes);
         let text = fs::read_to_string(store.path()).unwrap();
-        assert!(text.contains(escaped) && text.chars().all(base::text::fits_xml), "{text:?}");
+        assert!(text.contains(escaped) && text.chars().all(base::text::is_xml_char), "{text:?}");
         // The file is now valid, and the original is kept as a backup.
         let again = store.load().unwrap();
         assert_eq!((again.source, again.notes), (Source::File, Vec::new()));

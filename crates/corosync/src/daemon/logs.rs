@@ -46,6 +46,6 @@ fn targets(filter: &Filter, mute_stderr: bool) -> Targets {
     Targets {
         stderr: (filter.to_stderr && !mute_stderr).then(|| filter.file_level()),
         syslog: filter.to_syslog.then(|| filter.syslog_level()),
-        file: file.map(|path| (base::paths::named(path), filter.file_level())),
+        file: file.map(|path| (base::paths::resolve(path), filter.file_level())),
     }
 }

@@ -115,7 +115,7 @@ fn set_nice(value: i32) {
 }
 
 fn move_to_root_cgroup() {
-    if base::paths::is_moved() {
+    if base::paths::is_relocated() {
         // A node that shares its machine must keep all its processes in the cgroup it was started
         // in.
         return;

@@ -83,7 +83,7 @@ fn start(options: &command_line::Options) -> Result<i32, i32> {
     }
     let state_dir =
         map.get_text("system.state_dir").unwrap_or_else(|| paths::COROSYNC_STATE.to_owned());
-    let state_dir = absolute(&paths::named(&state_dir));
+    let state_dir = absolute(&paths::resolve(&state_dir));
     // Change to the state directory so that core files go there. Reloads then need an absolute
     // path.
     let config_path = absolute(&options.config);

@@ -68,7 +68,7 @@ impl Watchdog {
 
     fn open(&mut self, now: Time, path: &str, timeout: u32) {
         // A node that shares its machine must not use the machine's watchdog.
-        if base::paths::is_moved() {
+        if base::paths::is_relocated() {
             return base::warning!(sub: "WD", "No watchdog {path}: this node shares its machine");
         }
         match OpenOptions::new().write(true).open(path) {
@@ -125,8 +125,8 @@ fn interval(wanted: u32, real: libc::c_int) -> Duration {
 
 /// Reboots or powers off immediately, since a clean shutdown may depend on the failed resource.
 fn reboot_or_power_off(how: libc::c_int) {
-    if base::paths::is_moved() {
-        return base::processes::switch_off();
+    if base::paths::is_relocated() {
+        return base::processes::power_off();
     }
     // SAFETY: the call takes no pointers. It returns only on failure.
     if unsafe { libc::reboot(how) } < 0 {

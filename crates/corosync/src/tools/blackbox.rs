@@ -218,7 +218,8 @@ fn dump() -> Result<PathBuf, String> {
     };
     let mut cmap = Cmap::connect().map_err(failed)?;
     let dir = cmap.get_str("system.state_dir").ok().flatten();
-    let dir = dir.map_or_else(|| paths::COROSYNC_STATE.path().to_owned(), |dir| paths::named(&dir));
+    let dir =
+        dir.map_or_else(|| paths::COROSYNC_STATE.path().to_owned(), |dir| paths::resolve(&dir));
     let link = dir.join("fdata");
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let before = std::fs::read_link(&link).ok();

@@ -1,7 +1,7 @@
 //! Parses the options of the `cluster` commands that set up and test clusters. The options are
 //! those of crmsh 4 and 5.
 
-use base::options::{self, Arg, Item, Opt, UsageError, flag, maybe, old, value};
+use base::options::{self, Arg, Item, Opt, UsageError, flag, hidden_alias, optional_value, value};
 use setup::layout::Transport;
 
 /// A daemon that a crash test can kill.
@@ -47,12 +47,12 @@ pub(super) enum Fault {
 const UNSUPPORTED: &str = "unsupported";
 
 const fn unsupported(long: &'static str, short: char, advice: &'static str) -> Opt {
-    maybe(long, short, "", UNSUPPORTED, advice)
+    optional_value(long, short, "", UNSUPPORTED, advice)
 }
 
 /// A crmsh flag that is accepted but not needed.
 const fn ignored(long: &'static str, short: char) -> Opt {
-    old(long, short, "ignored", Arg::No)
+    hidden_alias(long, short, "ignored", Arg::None)
 }
 
 const QDEVICE: &str = "set up a quorum device with corosync-qdevice-net-certutil and the \
@@ -73,7 +73,7 @@ pub(super) const INIT: &[Opt] = &[
     QUIET,
     value("name", 'n', "NAME", "", ""),
     value("node", 'N', "NODE", "", ""),
-    old("nodes", ' ', "node", Arg::Yes("")),
+    hidden_alias("nodes", ' ', "node", Arg::Required("")),
     INTERFACE,
     flag("multi-heartbeats", 'M', "", ""),
     flag("multicast", 'U', "", ""),
@@ -135,7 +135,7 @@ pub(super) const CRASH_TEST: &[Opt] = &[
     value("fence-node", ' ', "NODE", "", ""),
     flag("split-brain-iptables", ' ', "", ""),
     flag("kill-loop", 'l', "", ""),
-    old("loop", ' ', "kill-loop", Arg::No),
+    hidden_alias("loop", ' ', "kill-loop", Arg::None),
     flag("force", 'f', "", ""),
 ];
 
@@ -201,7 +201,7 @@ fn selected_fault(items: &[Item]) -> Result<Option<Fault>, String> {
 /// Turns `--flag=VALUE` into `--flag`. These commands ignore a value given to a flag.
 fn strip_flag_value<'a>(table: &[Opt], word: &'a str) -> &'a str {
     let name = word.split_once('=').map_or(word, |(name, _)| name);
-    let is_flag = |opt: &Opt| opt.arg == Arg::No && name.strip_prefix("--") == Some(opt.long);
+    let is_flag = |opt: &Opt| opt.arg == Arg::None && name.strip_prefix("--") == Some(opt.long);
     if table.iter().any(is_flag) { name } else { word }
 }
 

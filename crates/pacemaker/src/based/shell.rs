@@ -39,7 +39,7 @@ const SIGNALS: Token = Token(11);
 /// Reads the requested logs or scheduler inputs of this node.
 fn read_history(request: &xml::Element) -> Result<xml::Element, ResultCode> {
     let question = messages::field(request, "cib_calldata").and_then(|data| Question::read(data));
-    let log = std::env::var("PCMK_logfile").ok().map(|log| base::paths::named(&log));
+    let log = std::env::var("PCMK_logfile").ok().map(|log| base::paths::resolve(&log));
     let answer = question.ok_or(ResultCode::EINVAL)?.answer(base::paths::root(), log.as_deref());
     answer.map_err(|error| match error.kind() {
         io::ErrorKind::NotFound => ResultCode::ENXIO,

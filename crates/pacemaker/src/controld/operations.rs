@@ -300,7 +300,7 @@ impl Controller {
             _ => op.exec_time,
         };
         let text = if op.status == status::DONE {
-            base::agent_word(op.rc)
+            base::agent_status_text(op.rc)
         } else {
             status::word(op.status)
         };

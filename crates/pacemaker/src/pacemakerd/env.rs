@@ -5,10 +5,10 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use base::paths::{self, Place};
+use base::paths::{self, HostPath};
 
 /// Possible locations of the file, depending on the distribution.
-pub static FILES: [&Place; 2] = [&paths::PACEMAKER_DEFAULT, &paths::PACEMAKER_SYSCONFIG];
+pub static FILES: [&HostPath; 2] = [&paths::PACEMAKER_DEFAULT, &paths::PACEMAKER_SYSCONFIG];
 
 /// Parses assignments and skips all other lines. Supports a leading `export`, quoted values and
 /// trailing comments.

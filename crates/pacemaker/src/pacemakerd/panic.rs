@@ -72,7 +72,7 @@ pub fn panic(action: Action) -> CrmExit {
     }
     base::crit!("Resetting this host ({:?})", action.end);
     // If this is one of several simulated hosts on a machine, kill only its processes.
-    base::processes::switch_off();
+    base::processes::power_off();
     if action.sync {
         rustix::fs::sync();
     }

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use base::CrmExit;
-use base::paths::{self, Place};
+use base::paths::{self, HostPath};
 use corosync_client::cmap::{Cmap, Value};
 use qb::mainloop::Signals;
 
@@ -21,7 +21,7 @@ use crate::watchdog;
 const ENGINE_TIMEOUT: Duration = Duration::from_secs(15);
 const ENGINE_RETRY: Duration = Duration::from_millis(100);
 /// Directories owned by the cluster user, and the modes to create them with.
-static DIRS: [(&Place, u32); 6] = [
+static DIRS: [(&HostPath, u32); 6] = [
     (&paths::CRM_RUN, 0o750),
     (&paths::PACEMAKER_STATE, 0o750),
     (&paths::CORES, 0o750),
@@ -30,7 +30,7 @@ static DIRS: [(&Place, u32); 6] = [
     (&paths::SCHEDULER_INPUTS, 0o750),
 ];
 /// Group-writable, as in the distributions' packages.
-static LOG_DIR: (&Place, u32) = (&paths::PACEMAKER_LOGS, 0o770);
+static LOG_DIR: (&HostPath, u32) = (&paths::PACEMAKER_LOGS, 0o770);
 
 type Env = BTreeMap<String, String>;
 
@@ -92,7 +92,7 @@ pub(super) fn prepare_env(env: &mut Env, cmap: &mut Cmap) {
     env.insert("HA_LOGFACILITY".into(), facility);
     let logfile = env::option(env, "logfile").unwrap_or(&paths::DETAIL_LOG).to_owned();
     if logfile != "none" {
-        env.insert("HA_LOGFILE".into(), paths::named(&logfile).to_string_lossy().into_owned());
+        env.insert("HA_LOGFILE".into(), paths::resolve(&logfile).to_string_lossy().into_owned());
     }
     let sbd = watchdog::sbd_pid().is_some();
     env::set_option(env, "watchdog", if sbd { "true" } else { "false" });

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use base::options::{Arg, Opt, VERSION, flag, old, value};
+use base::options::{Arg, Opt, VERSION, flag, hidden_alias, value};
 use base::{CrmExit, Time};
 use corosync_client::cfg::{Cfg, Shutdown};
 use corosync_client::cmap::Cmap;
@@ -55,7 +55,7 @@ const OPTION_TABLE: &[Opt] = &[
     flag("help", 'h', "", ""),
     flag("help", '?', "", ""),
     flag("help-all", ' ', "", ""),
-    old("help-output", ' ', "help-all", Arg::No),
+    hidden_alias("help-output", ' ', "help-all", Arg::None),
     value("output-as", ' ', "FORMAT", "", ""),
     value("output-to", ' ', "DEST", "", ""),
     // Accepted for compatibility, and ignored.

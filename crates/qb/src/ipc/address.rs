@@ -26,7 +26,7 @@ pub(crate) fn abstract_address(name: &[u8]) -> Result<SocketAddrUnix, Errno> {
 /// The directory for socket files, if this host uses them instead of abstract names.
 pub(crate) fn forced_socket_dir() -> Option<PathBuf> {
     // Test nodes that share one host would collide in the abstract namespace.
-    let is_forced = paths::is_moved() || paths::FORCE_SOCKET_FILES.path().exists();
+    let is_forced = paths::is_relocated() || paths::FORCE_SOCKET_FILES.path().exists();
     is_forced.then(|| paths::SOCKETS.path().to_owned())
 }
 

@@ -339,7 +339,7 @@ impl Sink for Logger {
         let takes = |limit: Option<Priority>| limit.is_some_and(|limit| record.priority <= limit);
         let message = record.message.to_string();
         // Escape control characters so that a record is always one line.
-        let message = &*base::text::shown_line(message.trim_end_matches('\n'));
+        let message = &*base::text::escape_line(message.trim_end_matches('\n'));
         if let Some(recorder) = self.recorder() {
             let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
             recorder.record(record, message, since.unwrap_or_default());

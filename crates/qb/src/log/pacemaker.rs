@@ -44,7 +44,7 @@ impl Config {
         let to_stderr = is_enabled(option(env, "stderr"), name) || verbosity > 0;
         let logfile = option(env, "logfile").unwrap_or_else(|| DETAIL_LOG.to_owned());
         let logfile = (logfile != "none" && logfile != "/dev/null" && !logfile.is_empty())
-            .then(|| paths::named(&logfile));
+            .then(|| paths::resolve(&logfile));
         let facility = option(env, "logfacility").unwrap_or_else(|| "daemon".to_owned());
         let syslog = (!facility.eq_ignore_ascii_case("none")).then(|| {
             let word = option(env, "logpriority");

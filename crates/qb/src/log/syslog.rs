@@ -217,7 +217,7 @@ impl SyslogLine {
     pub fn send(&self, priority: base::log::Priority, text: &str) {
         // Syslog has nothing below debug.
         let severity = (priority as u8).min(7);
-        let text = base::text::shown_line(text);
+        let text = base::text::escape_line(text);
         self.syslog.send(self.facility, severity, &self.ident, super::wallclock::now(), &text);
     }
 }

@@ -1,6 +1,6 @@
 //! Log messages for failed operations, worded as in Pacemaker 2.1.
 
-use base::agent_word;
+use base::agent_status_text;
 use base::dates::DateTime;
 
 use super::Entry;
@@ -27,7 +27,7 @@ impl Scheduler {
     fn failure_parts(&self, entry: &Entry) -> (String, String, String) {
         // Only OCF exit statuses have a description here.
         let code = i32::try_from(entry.rc).ok().filter(|rc| matches!(rc, 0..=9 | 190 | 191));
-        let mut result = agent_word(code.unwrap_or(-1)).to_owned();
+        let mut result = agent_status_text(code.unwrap_or(-1)).to_owned();
         if let Some(reason) = entry.xml.get("exit-reason").filter(|reason| !reason.is_empty()) {
             result.push_str(": ");
             result.push_str(reason);

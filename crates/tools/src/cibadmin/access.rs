@@ -5,7 +5,7 @@
 use std::io::IsTerminal as _;
 
 use base::CrmExit;
-use base::text::shown;
+use base::text::escape_for_terminal;
 use cib::acl::{self, Access, AccessMap};
 use pacemaker_client::account;
 use xml::{Element, NodePath};
@@ -64,7 +64,8 @@ pub(super) fn show(
     let map = AccessMap::new(document, user, &account::groups_of_user(user));
     let Some(element) = document.element_at(path) else { return Ok(()) };
     let mut page = Page { map: &map, mode, depth: 0, text: String::new() };
-    page.text.push_str(&format!("<!-- ACLs as evaluated for user {} -->\n", shown(user)));
+    page.text
+        .push_str(&format!("<!-- ACLs as evaluated for user {} -->\n", escape_for_terminal(user)));
     page.element(element, path, map.at(path), None);
     out.colored_text(&page.text);
     out.xml(|| text_element("output", &page.text));

@@ -29,8 +29,8 @@ const RESOURCES: &str = "crm_resource -l 2>/dev/null";
 
 fn values(table: &Table, option: &Opt) -> Values {
     let arg = match option.arg {
-        Arg::No => return Values::Any,
-        Arg::Yes(arg) | Arg::Maybe(arg) => arg,
+        Arg::None => return Values::Any,
+        Arg::Required(arg) | Arg::Optional(arg) => arg,
     };
     match (table.tool, option.long) {
         (_, "output-as") => Values::Words(table.output_formats()),
@@ -103,9 +103,9 @@ pub(super) fn zsh(table: &Table) -> String {
             Values::Any => " ".to_owned(),
         };
         let (arg, join, inline) = match option.arg {
-            Arg::No => (String::new(), "", ""),
-            Arg::Yes(arg) => (format!(":{arg}:{action}"), "+", "="),
-            Arg::Maybe(arg) => (format!("::{arg}:{action}"), "-", "=-"),
+            Arg::None => (String::new(), "", ""),
+            Arg::Required(arg) => (format!(":{arg}:{action}"), "+", "="),
+            Arg::Optional(arg) => (format!("::{arg}:{action}"), "-", "=-"),
         };
         let long = quoted(&format!("--{}{inline}[{help}]{arg}", option.long));
         let _ = writeln!(out, "    {long} \\");
@@ -132,12 +132,12 @@ pub(super) fn fish(table: &Table) -> String {
     for option in table.listed() {
         let short = option.short.map(|short| format!(" -s {}", quoted(&short.to_string())));
         let arg = match (option.arg, values(table, &option)) {
-            (Arg::No, _) => " -f".to_owned(),
+            (Arg::None, _) => " -f".to_owned(),
             (_, Values::Words(list)) => format!(" -x -a {}", quoted(&list.join(" "))),
             (_, Values::Command(command)) => format!(" -x -a {}", quoted(&format!("({command})"))),
             (_, Values::File) => " -r -F".to_owned(),
-            (Arg::Yes(_), Values::Any) => " -x".to_owned(),
-            (Arg::Maybe(_), Values::Any) => " -f".to_owned(),
+            (Arg::Required(_), Values::Any) => " -x".to_owned(),
+            (Arg::Optional(_), Values::Any) => " -f".to_owned(),
         };
         let help = option.help.lines().next().unwrap_or("");
         let _ = writeln!(

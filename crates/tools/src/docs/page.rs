@@ -109,9 +109,9 @@ fn option(out: &mut String, option: &Opt) {
         None => format!("--{}", option.long),
     };
     match option.arg {
-        Arg::No => {}
-        Arg::Yes(arg) => spelled.push_str(&format!("={arg}")),
-        Arg::Maybe(arg) => spelled.push_str(&format!("[={arg}]")),
+        Arg::None => {}
+        Arg::Required(arg) => spelled.push_str(&format!("={arg}")),
+        Arg::Optional(arg) => spelled.push_str(&format!("[={arg}]")),
     }
     let _ = writeln!(out, ".TP\n\\fB{}\\fR\n{}", escaped(&spelled), escaped(option.help));
 }

@@ -2,7 +2,7 @@
 
 use admin::plan::Outcome;
 use admin::source::CibLocation;
-use base::options::{Arg, Parsed, Table, flag, old, value};
+use base::options::{Arg, Parsed, Table, flag, hidden_alias, value};
 use base::{CrmExit, Json};
 use ecow::EcoString;
 use scheduler::explain::{json, list};
@@ -39,7 +39,7 @@ const TABLE: Table = Table {
         value("quorum", 'q', "yes|no", "", "The partition gains or loses quorum"),
         events::TICKET_GRANT,
         value("ticket-revoke", ' ', "TICKET", "", "The ticket is revoked"),
-        old("node-up", ' ', "online", Arg::Yes("")),
+        hidden_alias("node-up", ' ', "online", Arg::Required("")),
         flag("all", 'a', "", "List where everything runs in the end, not only what changes"),
         FILE,
         JSON,

@@ -174,8 +174,8 @@ impl Controller {
             "Transition {} action {id} ({} on {node}): expected '{}' and got '{}'",
             self.graph.id,
             record.op_key,
-            base::agent_word(record.key.target_rc),
-            base::agent_word(record.rc)
+            base::agent_status_text(record.key.target_rc),
+            base::agent_status_text(record.rc)
         );
         self.log(Priority::Info, text);
         if failed {

@@ -218,7 +218,7 @@ impl Executor {
                 } else {
                     Priority::Notice
                 };
-                (base::agent_word(op.rc).to_owned(), priority)
+                (base::agent_status_text(op.rc).to_owned(), priority)
             }
             status::CANCELLED => (status::word(op.status).to_owned(), Priority::Info),
             status::TIMEOUT => {
