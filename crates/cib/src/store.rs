@@ -312,7 +312,7 @@ fn verified(disk: &dyn Disk, path: &Path) -> Result<Parsed, Trouble> {
     // Older versions included illegal XML characters in the digest.
     if is_of(&read.root)
         || (read.escaped_count > 0
-            && xml::parse_unmended(&text).is_ok_and(|document| is_of(&document)))
+            && xml::parse_unsanitized(&text).is_ok_and(|document| is_of(&document)))
     {
         Ok(read)
     } else {
@@ -323,7 +323,7 @@ fn verified(disk: &dyn Disk, path: &Path) -> Result<Parsed, Trouble> {
 /// Reads a document without looking for a signature.
 fn read(disk: &dyn Disk, path: &Path) -> Result<(String, Parsed), Trouble> {
     let text = disk.read(path).map_err(Trouble::of_read)?;
-    let read = xml::parse_mending(&text)?;
+    let read = xml::parse_counting_escapes(&text)?;
     Ok((text, read))
 }
 

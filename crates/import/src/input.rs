@@ -274,7 +274,9 @@ pub fn decode(file: &str, bytes: Vec<u8>) -> Result<String, ImportError> {
     };
     let text = match xml::decode(bytes.clone()) {
         Ok(text) => text,
-        Err(xml::InputError::Foreign { .. }) if !is_xml && !bytes.starts_with(&[0xff, 0xfe]) => {
+        Err(xml::InputError::InvalidByte { .. })
+            if !is_xml && !bytes.starts_with(&[0xff, 0xfe]) =>
+        {
             without_foreign_comments(file, &bytes)?
         }
         Err(error) => return Err(ImportError::whole(file, error.to_string())),

@@ -27,7 +27,7 @@ pub enum InputError {
     #[error(
         "line {line}, column {column}: the byte 0x{byte:02x} is not valid {encoding}; {advice}"
     )]
-    Foreign {
+    InvalidByte {
         /// 1-based line.
         line: usize,
         /// 1-based column, in bytes.
@@ -118,7 +118,7 @@ fn invalid_byte(
 ) -> InputError {
     let before = &bytes[..at.min(bytes.len())];
     let line_start = memchr::memrchr(b'\n', before).map_or(0, |end| end + 1);
-    InputError::Foreign {
+    InputError::InvalidByte {
         line: 1 + memchr::memchr_iter(b'\n', before).count(),
         column: 1 + before.len() - line_start,
         byte: bytes.get(at).copied().unwrap_or_default(),

@@ -22,7 +22,7 @@ pub mod xpath;
 
 pub use element::{Element, Node};
 pub use input::{InputError, decode, read, read_bytes};
-pub use parse::{ParseError, Parsed, parse, parse_mending, parse_unmended};
+pub use parse::{ParseError, Parsed, parse, parse_counting_escapes, parse_unsanitized};
 pub use path::NodePath;
 pub use write::{escape_attr, escape_text};
 pub use xpath::XPath;

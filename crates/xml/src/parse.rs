@@ -47,14 +47,14 @@ pub struct Parsed {
 /// Malformed XML, a DTD, an unknown entity, nesting deeper than
 /// [`DEPTH_MAX`](base::limits::DEPTH_MAX), or empty input.
 pub fn parse(text: &str) -> Result<Element, ParseError> {
-    parse_mending(text).map(|parsed| parsed.root)
+    parse_counting_escapes(text).map(|parsed| parsed.root)
 }
 
 /// Like [`parse`], but also counts the illegal characters that were escaped.
 ///
 /// # Errors
 /// As [`parse`].
-pub fn parse_mending(text: &str) -> Result<Parsed, ParseError> {
+pub fn parse_counting_escapes(text: &str) -> Result<Parsed, ParseError> {
     // Do not sanitize input that is obviously not XML.
     if !text.trim_start_matches(['\u{feff}', ' ', '\t', '\n', '\r']).starts_with('<') {
         return build(text, References::Escape);
@@ -70,7 +70,7 @@ pub fn parse_mending(text: &str) -> Result<Parsed, ParseError> {
 ///
 /// # Errors
 /// As [`parse`].
-pub fn parse_unmended(text: &str) -> Result<Element, ParseError> {
+pub fn parse_unsanitized(text: &str) -> Result<Element, ParseError> {
     build(text, References::Keep).map(|parsed| parsed.root)
 }
 
@@ -476,7 +476,7 @@ mod tests {
             ("<a><![CDATA[\u{ffff}]]></a>", "<a>\\357\\277\\277</a>", 1),
             ("<a b='&#9;&#10;&#13;'/>", "<a b=\"&#9;&#10;&#13;\"/>", 0),
         ] {
-            let parsed = parse_mending(text).unwrap();
+            let parsed = parse_counting_escapes(text).unwrap();
             assert_eq!(
                 (parsed.root.to_text().as_str(), parsed.escaped_count),
                 (want, escaped_count),
@@ -484,7 +484,7 @@ mod tests {
             );
             assert_eq!(parse(want).unwrap(), parsed.root, "{text:?}");
         }
-        let kept = parse_unmended("<a b='\u{1b}&#27;'/>").unwrap();
+        let kept = parse_unsanitized("<a b='\u{1b}&#27;'/>").unwrap();
         assert_eq!(kept.get("b"), Some("\u{1b}\u{1b}"));
     }
 

@@ -75,7 +75,7 @@ fn corrupt_file_falls_back_to_backup() {
 /// Writes and signs a file without escaping illegal characters, as older versions did.
 fn written_raw(dir: &Dir, value: &str) {
     let text = empty(5).with("description", "VALUE").to_pretty().replace("VALUE", value);
-    let signature = digest::v1(&xml::parse_unmended(&text).unwrap(), Escaping::Old);
+    let signature = digest::v1(&xml::parse_unsanitized(&text).unwrap(), Escaping::Old);
     fs::write(dir.0.join("cib.xml"), text).unwrap();
     fs::write(dir.0.join("cib.xml.sig"), signature).unwrap();
 }
