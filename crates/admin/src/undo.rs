@@ -1,7 +1,7 @@
 //! Describes and undoes configuration changes recorded in the change journal.
 
 use cib::CibVersion;
-use cib::journal::{HIDDEN, Journal, Missing, is_secret};
+use cib::journal::{HIDDEN, Journal, LookupError, is_secret};
 use cib::patch;
 use xml::Element;
 
@@ -69,11 +69,12 @@ pub fn undo(
     version: CibVersion,
 ) -> Result<Vec<String>, UndoError> {
     let now = store.read().map_err(CommitError::Refused)?;
-    let (mut before, after) = journal.around(&now, version).map_err(|missing| match missing {
-        Missing::Unknown => UndoError::Unknown(version),
-        Missing::Broken => UndoError::JournalGap(version),
-        Missing::Behind => UndoError::JournalBehind,
-    })?;
+    let (mut before, after) =
+        journal.before_and_after(&now, version).map_err(|missing| match missing {
+            LookupError::Unknown => UndoError::Unknown(version),
+            LookupError::Broken => UndoError::JournalGap(version),
+            LookupError::Behind => UndoError::JournalBehind,
+        })?;
     let mut not_restored = Vec::new();
     keep_passwords(&mut before, &after, &mut not_restored);
     change::commit(store, &after, &before)?;

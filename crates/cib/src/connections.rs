@@ -59,7 +59,7 @@ pub fn is_agent(class: &str, provider: Option<&str>, kind: &str) -> bool {
 /// The required connections, in document order. `resources` is that section or an ancestor of it.
 ///
 /// Source: `spec/scheduler-unpack.md` §5 (which resources are nodes), §6.8 (bundles).
-pub fn wanted(resources: &Element) -> Vec<Connection> {
+pub fn required(resources: &Element) -> Vec<Connection> {
     let templates: BTreeMap<&str, &Element> = resources
         .descendants()
         .filter(|element| element.name() == "template")
@@ -116,7 +116,7 @@ mod tests {
     fn descriptions(resources: &str) -> Vec<String> {
         let text =
             format!("<cib><configuration><resources>{resources}</resources></configuration></cib>");
-        wanted(&xml::parse(&text).unwrap()).iter().map(Connection::to_string).collect()
+        required(&xml::parse(&text).unwrap()).iter().map(Connection::to_string).collect()
     }
 
     fn vm(more: &str) -> String {

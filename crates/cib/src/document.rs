@@ -28,7 +28,7 @@ pub fn empty(epoch: u32) -> Element {
 
 /// The element names from the root to a section: empty for the whole document, `None` for an
 /// unknown section.
-pub fn section_way(section: &str) -> Option<&'static [&'static str]> {
+pub fn section_path(section: &str) -> Option<&'static [&'static str]> {
     Some(match section {
         "" | "cib" | "all" => &[],
         "status" => &["status"],
@@ -69,7 +69,7 @@ pub fn primitives(of: &Element) -> impl Iterator<Item = &Element> {
 pub fn find_section(cib: &Element, section: &str) -> Option<NodePath> {
     let mut path = NodePath::root();
     let mut element = cib;
-    for name in section_way(section).unwrap_or(&[]) {
+    for name in section_path(section).unwrap_or(&[]) {
         let (position, child) =
             element.nodes().iter().enumerate().find_map(|(at, node)| match node {
                 xml::Node::Element(child) if child.name() == *name => Some((at, child)),
@@ -84,7 +84,7 @@ pub fn find_section(cib: &Element, section: &str) -> Option<NodePath> {
 /// The path of a section, which is created if missing.
 pub fn find_or_make_section(cib: &mut Element, section: &str) -> NodePath {
     let mut path = NodePath::root();
-    for name in section_way(section).unwrap_or(&[]) {
+    for name in section_path(section).unwrap_or(&[]) {
         let Some(element) = cib.element_at_mut(&path) else { break };
         element.child_or_new(name);
         let position = element

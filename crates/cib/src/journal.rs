@@ -39,7 +39,7 @@ pub struct Change {
 
 /// Why a change cannot be retrieved.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Missing {
+pub enum LookupError {
     /// The change is not in the journal.
     Unknown,
     /// The journal has not caught up with the current document yet.
@@ -162,7 +162,7 @@ impl Journal {
 
     /// Drops the changes that are newer than `cib`, which was loaded from disk. Returns `None` if
     /// the document is newer than the journal, which would leave a gap.
-    pub fn back_to(mut self, cib: &Element) -> Option<Journal> {
+    pub fn truncate_to(mut self, cib: &Element) -> Option<Journal> {
         let version = CibVersion { num_updates: 0, ..CibVersion::of(cib) };
         if version > self.up_to {
             return None;
@@ -185,14 +185,14 @@ impl Journal {
 
     /// Whether the journal ends with this document's latest change. May also be false after a
     /// change that the journal does not record.
-    pub fn has_all_of(&self, cib: &Element) -> bool {
+    pub fn ends_with_change_of(&self, cib: &Element) -> bool {
         let is_last =
             |last: &Change| last.digest.is_empty() || last.digest == digest::v2(&unversioned(cib));
-        self.is_up_to(cib) && self.changes.back().is_none_or(is_last)
+        self.covers_epoch_of(cib) && self.changes.back().is_none_or(is_last)
     }
 
     /// Whether the journal has reached this document's epoch.
-    pub fn is_up_to(&self, cib: &Element) -> bool {
+    pub fn covers_epoch_of(&self, cib: &Element) -> bool {
         let version = CibVersion::of(cib);
         (self.up_to.admin_epoch, self.up_to.epoch) == (version.admin_epoch, version.epoch)
     }
@@ -201,9 +201,9 @@ impl Journal {
     ///
     /// # Errors
     /// [`Missing::Behind`].
-    pub fn walk(&self, now: &Element) -> Result<Walk<'_>, Missing> {
-        if !self.is_up_to(now) {
-            return Err(Missing::Behind);
+    pub fn walk(&self, now: &Element) -> Result<Walk<'_>, LookupError> {
+        if !self.covers_epoch_of(now) {
+            return Err(LookupError::Behind);
         }
         Ok(Walk { changes: self.changes.iter().rev(), after: unversioned(now) })
     }
@@ -212,17 +212,17 @@ impl Journal {
     ///
     /// # Errors
     /// See [`Missing`].
-    pub fn around(
+    pub fn before_and_after(
         &self,
         now: &Element,
         version: CibVersion,
-    ) -> Result<(Element, Element), Missing> {
+    ) -> Result<(Element, Element), LookupError> {
         let is_kept = self.changes.iter().any(|change| change.version == version);
         let step = self.walk(now)?.find(|step| step.change.version == version);
         match step {
             Some(step) => Ok((step.before, step.after)),
-            None if is_kept => Err(Missing::Broken),
-            None => Err(Missing::Unknown),
+            None if is_kept => Err(LookupError::Broken),
+            None => Err(LookupError::Unknown),
         }
     }
 
@@ -310,18 +310,27 @@ mod tests {
         assert_eq!((first.client.as_str(), first.user.as_str()), ("crm", "root"));
         for at in 1..4 {
             let version = CibVersion { num_updates: 0, ..CibVersion::of(&states[at]) };
-            let (before, after) =
-                journal.around(&now, version).unwrap_or_else(|missing| panic!("{at}: {missing:?}"));
+            let (before, after) = journal
+                .before_and_after(&now, version)
+                .unwrap_or_else(|missing| panic!("{at}: {missing:?}"));
             let configuration = |cib: &Element| cib.child("configuration").unwrap().to_text();
             assert_eq!(configuration(&before), configuration(&states[at - 1]), "{at}");
             assert_eq!(configuration(&after), configuration(&states[at]), "{at}");
         }
-        assert_eq!(journal.around(&now, CibVersion::default()), Err(Missing::Unknown));
-        let older = journal.clone().back_to(&states[2]).unwrap();
+        assert_eq!(
+            journal.before_and_after(&now, CibVersion::default()),
+            Err(LookupError::Unknown)
+        );
+        let older = journal.clone().truncate_to(&states[2]).unwrap();
         assert_eq!(older.changes().next().unwrap().version.epoch, 3);
-        assert!(older.around(&states[2], older.changes().next().unwrap().version).is_ok());
-        assert_eq!(older.back_to(&now), None);
-        assert_eq!(journal.around(&cib(7, ""), CibVersion::default()), Err(Missing::Behind));
+        assert!(
+            older.before_and_after(&states[2], older.changes().next().unwrap().version).is_ok()
+        );
+        assert_eq!(older.truncate_to(&now), None);
+        assert_eq!(
+            journal.before_and_after(&cib(7, ""), CibVersion::default()),
+            Err(LookupError::Behind)
+        );
     }
 
     #[test]
@@ -334,22 +343,22 @@ mod tests {
         let states = [cib(3, ""), at(0, &pair("a", "1")), at(5, &pair("a", "2")), at(9, "")];
         let mut journal = Journal::default();
         for two in states.windows(2) {
-            assert!(!journal.has_all_of(&two[1]));
+            assert!(!journal.ends_with_change_of(&two[1]));
             assert!(journal.record(&two[0], &two[1]));
-            assert!(journal.has_all_of(&two[1]));
+            assert!(journal.ends_with_change_of(&two[1]));
         }
         let journal = Journal::read(&journal.to_xml());
         let versions: Vec<[i64; 3]> =
             journal.changes().map(|change| change.version.fields()).collect();
         assert_eq!(versions, [[0, 4, 9], [0, 4, 5], [0, 4, 0]]);
         for (change, state) in journal.changes().zip(states.iter().rev()) {
-            let (_, after) = journal.around(&states[3], change.version).unwrap();
+            let (_, after) = journal.before_and_after(&states[3], change.version).unwrap();
             assert_eq!(after.child("configuration"), state.child("configuration"));
         }
         // `num_updates` is 0 on disk, so the last change is identified by content.
         let mut loaded = states[2].clone();
         loaded.set("num_updates", "0");
-        assert_eq!(journal.back_to(&loaded).unwrap().changes().count(), 2);
+        assert_eq!(journal.truncate_to(&loaded).unwrap().changes().count(), 2);
     }
 
     #[test]

@@ -168,13 +168,13 @@ impl<'a> Merge<'a> {
             }
             (Some(read), None, Some(left)) => {
                 if !same_node(read.node, left.node) || read.parent != left.parent {
-                    self.deleted(key, Deletion::Here);
+                    self.deleted(key, Deletion::Ours);
                 }
                 return;
             }
             (Some(read), Some(left), None) => {
                 if !same_node(read.node, left.node) || read.parent != left.parent {
-                    self.deleted(key, Deletion::There);
+                    self.deleted(key, Deletion::Theirs);
                 }
                 return;
             }
@@ -201,7 +201,7 @@ impl<'a> Merge<'a> {
                             && wanted.name() != "nvpair"
                             && !same_tree(wanted, now);
                         let merged = if made_twice {
-                            Err(Conflict::MadeTwice {
+                            Err(Conflict::CreatedTwice {
                                 place: describe(now),
                                 ours: Box::new(Element::clone(wanted)),
                                 theirs: Box::new(Element::clone(now)),
@@ -229,8 +229,8 @@ impl<'a> Merge<'a> {
     /// One side deleted what the other changed. Reports the outermost deleted element.
     fn deleted(&mut self, key: &Key, by: Deletion) {
         let (left, without) = match by {
-            Deletion::Here => (&self.now, &self.wanted),
-            Deletion::There => (&self.wanted, &self.now),
+            Deletion::Ours => (&self.now, &self.wanted),
+            Deletion::Theirs => (&self.wanted, &self.now),
         };
         let mut named = key.clone();
         let mut at = key.clone();
@@ -245,8 +245,8 @@ impl<'a> Merge<'a> {
             let value = element.get("value").map(str::to_owned);
             let read = self.read.get(&named).and_then(Entry::element);
             let (ours, theirs) = match by {
-                Deletion::Here => (None, value),
-                Deletion::There => (value, None),
+                Deletion::Ours => (None, value),
+                Deletion::Theirs => (value, None),
             };
             Conflict::Value {
                 place: left.owner(&named),
@@ -270,8 +270,8 @@ impl<'a> Merge<'a> {
                 return;
             }
             let (by, left) = match (self.wanted.get(&parent), self.now.get(&parent)) {
-                (None, Some(left)) => (Deletion::Here, left),
-                (Some(left), None) => (Deletion::There, left),
+                (None, Some(left)) => (Deletion::Ours, left),
+                (Some(left), None) => (Deletion::Theirs, left),
                 // The parent has a conflict of its own.
                 _ => return,
             };
@@ -368,7 +368,7 @@ impl<'a> Merge<'a> {
     /// The conflicts, except those inside an element that conflicts as a whole.
     fn outermost(self) -> Vec<Conflict> {
         let whole = |conflict: &Conflict| {
-            matches!(conflict, Conflict::MadeTwice { .. } | Conflict::Deleted { .. })
+            matches!(conflict, Conflict::CreatedTwice { .. } | Conflict::Deleted { .. })
         };
         let is_inside = |key: &Key| {
             [&self.wanted, &self.now].into_iter().any(|index| {

@@ -344,7 +344,7 @@ fn score_of(text: &str) -> i64 {
 
 /// Evaluates increments of attributes that had no value: `num="num++"` becomes 1. Skips subtrees
 /// shared with `old`.
-pub fn settle_increments(old: &Element, new: &mut Element) {
+pub fn resolve_increments(old: &Element, new: &mut Element) {
     edit_unshared(Some(old), new, &mut |element| {
         let settled: Vec<(String, String)> = element
             .attrs()

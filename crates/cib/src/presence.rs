@@ -9,16 +9,16 @@ use xml::Element;
 use crate::FeatureSet;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Place {
+pub enum MembershipAttr {
     Ring,
     Controllers,
 }
 
-impl Place {
+impl MembershipAttr {
     pub const fn attribute(self) -> &'static str {
         match self {
-            Place::Ring => "in_ccm",
-            Place::Controllers => "crmd",
+            MembershipAttr::Ring => "in_ccm",
+            MembershipAttr::Controllers => "crmd",
         }
     }
 
@@ -29,16 +29,16 @@ impl Place {
             return since.map_or(0, |since| since.max(1)).to_string();
         }
         let word = match (self, since) {
-            (Place::Ring, Some(_)) => "true",
-            (Place::Ring, None) => "false",
-            (Place::Controllers, Some(_)) => "online",
-            (Place::Controllers, None) => "offline",
+            (MembershipAttr::Ring, Some(_)) => "true",
+            (MembershipAttr::Ring, None) => "false",
+            (MembershipAttr::Controllers, Some(_)) => "online",
+            (MembershipAttr::Controllers, None) => "offline",
         };
         word.to_owned()
     }
 
     /// Whether a `<node_state>` records the node as a member.
-    pub fn has(self, state: &Element) -> bool {
+    pub fn is_member(self, state: &Element) -> bool {
         let value = state.get(self.attribute()).unwrap_or("");
         !["", "0", "false", "offline"].iter().any(|absent| value.eq_ignore_ascii_case(absent))
     }
@@ -52,18 +52,18 @@ mod tests {
     fn both_forms_are_written_and_read() {
         let (old, new) = (FeatureSet::MIN, FeatureSet::MAX);
         for (place, set, since, value) in [
-            (Place::Ring, old, Some(1_700_000_000), "true"),
-            (Place::Ring, old, None, "false"),
-            (Place::Controllers, old, Some(5), "online"),
-            (Place::Controllers, old, None, "offline"),
-            (Place::Ring, new, Some(1_700_000_000), "1700000000"),
-            (Place::Ring, new, Some(0), "1"),
-            (Place::Controllers, new, None, "0"),
+            (MembershipAttr::Ring, old, Some(1_700_000_000), "true"),
+            (MembershipAttr::Ring, old, None, "false"),
+            (MembershipAttr::Controllers, old, Some(5), "online"),
+            (MembershipAttr::Controllers, old, None, "offline"),
+            (MembershipAttr::Ring, new, Some(1_700_000_000), "1700000000"),
+            (MembershipAttr::Ring, new, Some(0), "1"),
+            (MembershipAttr::Controllers, new, None, "0"),
         ] {
             assert_eq!(place.value(set, since), value);
             let state = Element::new("node_state").with(place.attribute(), value);
-            assert_eq!(place.has(&state), since.is_some(), "{value}");
+            assert_eq!(place.is_member(&state), since.is_some(), "{value}");
         }
-        assert!(!Place::Ring.has(&Element::new("node_state")));
+        assert!(!MembershipAttr::Ring.is_member(&Element::new("node_state")));
     }
 }

@@ -50,7 +50,7 @@ pub struct Request<'a> {
     pub counters_given: bool,
     /// The feature set to emulate where releases differ. CIB managers must use the DC's so that all
     /// copies stay equal. Tools that work on a file can pass `None`.
-    pub as_in: Option<FeatureSet>,
+    pub feature_set: Option<FeatureSet>,
     /// Node the request came from (`update-origin`).
     pub origin: Option<&'a str>,
     /// Program it came from (`update-client`).
@@ -68,28 +68,28 @@ impl Request<'_> {
 
     /// An object that was appended whole does not count as a change of the configuration (2.1.5).
     fn ignores_appended(&self) -> bool {
-        self.as_in.is_some_and(|set| !set.is_pacemaker_3())
+        self.feature_set.is_some_and(|set| !set.is_pacemaker_3())
     }
 
     /// Replacing an element with an identical one counts as a change (3.0.0).
     fn counts_replacing(&self) -> bool {
-        self.as_in.is_some_and(FeatureSet::is_pacemaker_3)
+        self.feature_set.is_some_and(FeatureSet::is_pacemaker_3)
     }
 
     /// Replacing the whole document with an identical one counts as a change (3.0.3).
     fn counts_replacing_all(&self) -> bool {
-        !self.counters_given && self.as_in.is_some_and(|set| set >= FeatureSet::new(3, 20, 5))
+        !self.counters_given && self.feature_set.is_some_and(|set| set >= FeatureSet::new(3, 20, 5))
     }
 
     /// An XPath modify fails at the first match that does not hold the object, and never creates
     /// it; an XPath create appends to the root, which no schema allows. All releases do so.
     fn has_strict_xpath(&self) -> bool {
-        self.as_in.is_some()
+        self.feature_set.is_some()
     }
 
     /// `name++` becomes 1 where there was no value (before 2.1.8).
     fn resolves_increments(&self) -> bool {
-        self.as_in.is_none_or(|set| set < FeatureSet::new(3, 19, 5))
+        self.feature_set.is_none_or(|set| set < FeatureSet::new(3, 19, 5))
     }
 
     fn groups(&self) -> Vec<String> {
@@ -256,7 +256,7 @@ fn attempt(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Result<Option<C
     request.check_rights(cib, &new).map_err(Outcome::failed)?;
     check_versions(cib, &new).map_err(Outcome::failed)?;
     if request.resolves_increments() {
-        ops::settle_increments(cib, &mut new);
+        ops::resolve_increments(cib, &mut new);
     }
 
     let configuration = configuration_changed(cib, &new) || effect.forced_configuration;
@@ -422,7 +422,7 @@ fn erase(cib: &mut Element) {
 fn upgrade_document(cib: &mut Element, request: &Request<'_>) -> Result<Vec<Step>, ResultCode> {
     // A document has the feature set of the oldest node, which must still be able to read it. This
     // also applies to files, which are usually loaded back into their cluster.
-    let oldest = FeatureSet::of(cib).or(request.as_in);
+    let oldest = FeatureSet::of(cib).or(request.feature_set);
     let limit = oldest.map_or(schema::NEWEST, schema::newest_for);
     let max = request.schema_max.and_then(schema::version_of).unwrap_or(limit);
     let upgraded = upgrade::upgrade_to(cib, max)?;

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use xml::{Element, Parsed};
 
 pub use disk::{Disk, FileSystem};
-pub use error::Trouble;
+pub use error::StoreError;
 
 use crate::digest::{self, Escaping};
 use crate::document::empty;
@@ -92,8 +92,8 @@ impl Store {
         let disk = self.disk.as_ref();
         let (mut read, source) = match verified(disk, &self.path()) {
             Ok(read) => (read, Source::File),
-            Err(Trouble::Missing) => self.fall_back(&mut notes),
-            Err(Trouble::Modified) if self.finish_write(&mut notes) => {
+            Err(StoreError::Missing) => self.fall_back(&mut notes),
+            Err(StoreError::Modified) if self.finish_write(&mut notes) => {
                 match verified(disk, &self.path()) {
                     Ok(read) => (read, Source::File),
                     Err(error) => self.replace_broken(&error, &mut notes),
@@ -104,7 +104,7 @@ impl Store {
         if read.escaped_count > 0 && source == Source::File {
             self.rewrite_escaped(&read, &mut notes);
         }
-        settle(&mut read.root);
+        normalize_loaded(&mut read.root);
         Ok(Loaded { document: read.root, source, notes })
     }
 
@@ -125,7 +125,7 @@ impl Store {
         });
     }
 
-    fn replace_broken(&self, error: &Trouble, notes: &mut Vec<String>) -> (Parsed, Source) {
+    fn replace_broken(&self, error: &StoreError, notes: &mut Vec<String>) -> (Parsed, Source) {
         notes.push(format!("{}: {error}", self.path().display()));
         self.preserve_corrupt_file(notes);
         self.fall_back(notes)
@@ -198,22 +198,22 @@ impl Store {
     /// # Errors
     /// [`StoreError::Modified`] if the file was changed externally (nothing is written then).
     /// [`StoreError::Backup`] or [`StoreError::Save`] on I/O errors.
-    pub fn write(&self, document: &Element, now: &str) -> Result<(), Trouble> {
+    pub fn write(&self, document: &Element, now: &str) -> Result<(), StoreError> {
         match verified(self.disk.as_ref(), &self.path()) {
-            Ok(_) | Err(Trouble::Missing) => {}
+            Ok(_) | Err(StoreError::Missing) => {}
             // A mismatch is either our own interrupted write or an external change.
-            Err(Trouble::Modified) if self.finish_write(&mut Vec::new()) => {}
-            Err(Trouble::Modified | Trouble::NoText(_) | Trouble::NoDocument(_)) => {
-                return Err(Trouble::Modified);
+            Err(StoreError::Modified) if self.finish_write(&mut Vec::new()) => {}
+            Err(StoreError::Modified | StoreError::Encoding(_) | StoreError::Malformed(_)) => {
+                return Err(StoreError::Modified);
             }
             Err(error) => return Err(error),
         }
-        self.back_up().map_err(Trouble::Backup)?;
+        self.back_up().map_err(StoreError::Backup)?;
         let mut document = document.clone();
         document.set("num_updates", "0");
         document.set("cib-last-written", now);
         document.retain_children(|child| child.name() != "status");
-        self.save(&document).map_err(Trouble::Save)
+        self.save(&document).map_err(StoreError::Save)
     }
 
     fn journal_path(&self) -> PathBuf {
@@ -300,13 +300,15 @@ fn signature_of(path: &Path) -> PathBuf {
 }
 
 /// Reads a document and checks its signature, if it has one.
-fn verified(disk: &dyn Disk, path: &Path) -> Result<Parsed, Trouble> {
+fn verified(disk: &dyn Disk, path: &Path) -> Result<Parsed, StoreError> {
     let (text, read) = read(disk, path)?;
     let signature = match disk.read(&signature_of(path)) {
         Ok(signature) => signature,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(read),
-        Err(error) if error.kind() == io::ErrorKind::InvalidData => return Err(Trouble::Modified),
-        Err(error) => return Err(Trouble::System(error)),
+        Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+            return Err(StoreError::Modified);
+        }
+        Err(error) => return Err(StoreError::Io(error)),
     };
     let is_of = |document: &Element| digest::is_v1(document, signature.trim());
     // Older versions included illegal XML characters in the digest.
@@ -316,20 +318,20 @@ fn verified(disk: &dyn Disk, path: &Path) -> Result<Parsed, Trouble> {
     {
         Ok(read)
     } else {
-        Err(Trouble::Modified)
+        Err(StoreError::Modified)
     }
 }
 
 /// Reads a document without looking for a signature.
-fn read(disk: &dyn Disk, path: &Path) -> Result<(String, Parsed), Trouble> {
-    let text = disk.read(path).map_err(Trouble::of_read)?;
+fn read(disk: &dyn Disk, path: &Path) -> Result<(String, Parsed), StoreError> {
+    let text = disk.read(path).map_err(StoreError::of_read)?;
     let read = xml::parse_counting_escapes(&text)?;
     Ok((text, read))
 }
 
 /// Prepares a loaded document: adds an empty status and missing counters, and removes state that
 /// must not survive a restart.
-pub fn settle(document: &mut Element) {
+pub fn normalize_loaded(document: &mut Element) {
     document.retain_children(|child| child.name() != "status");
     document.push(Element::new("status"));
     for name in ["admin_epoch", "epoch", "num_updates"] {
@@ -360,7 +362,7 @@ fn best_schema(document: &Element) -> Option<&'static str> {
 ///
 /// # Errors
 /// [`ResultCode::SCHEMA_VALIDATION`].
-pub fn usable(document: &Element) -> Result<(), ResultCode> {
+pub fn check_usable(document: &Element) -> Result<(), ResultCode> {
     if schema::validate(document).is_ok() {
         return Ok(());
     }

@@ -31,7 +31,7 @@ fn request<'a>(input: &'a Element, section: &'a str) -> Request<'a> {
         section,
         input: Some(input),
         now: "now",
-        as_in: Some(cib::FeatureSet::MIN),
+        feature_set: Some(cib::FeatureSet::MIN),
         ..Request::default()
     }
 }

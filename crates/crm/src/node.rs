@@ -4,7 +4,7 @@ use admin::attributes::{self, Attributes, Lifetime, NodeMode};
 use admin::log;
 use admin::nvpairs::{AttributeError, Selector};
 use admin::source::CibLocation;
-use cib::presence::Place;
+use cib::presence::MembershipAttr;
 
 use crate::commands::NodeCmd as Cmd;
 use crate::console;
@@ -125,8 +125,8 @@ fn presence(shell: &mut Shell, node: &str) -> Option<Presence> {
     let state = session.cib().child("status").and_then(|status| {
         status.children_named("node_state").find(|state| state.get("uname") == Some(node))
     });
-    let is_in = |place: Place| state.is_some_and(|state| place.has(state));
-    let presence = match (is_in(Place::Ring), is_in(Place::Controllers)) {
+    let is_in = |place: MembershipAttr| state.is_some_and(|state| place.is_member(state));
+    let presence = match (is_in(MembershipAttr::Ring), is_in(MembershipAttr::Controllers)) {
         (true, true) => Presence::Online,
         (true, false) => Presence::InRing,
         (false, _) => Presence::Offline,

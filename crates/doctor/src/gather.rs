@@ -236,7 +236,7 @@ fn cluster(running: bool) -> Option<Cluster> {
 
 fn summarize_cib(document: &Element, source: String) -> Cluster {
     let resources = document.at(&["configuration", "resources"]);
-    let connections = cib::connections::wanted(document);
+    let connections = cib::connections::required(document);
     let key = (!connections.is_empty()).then(admin::remote_key::check);
     let nodes = document.at(&["configuration", "nodes"]);
     Cluster {

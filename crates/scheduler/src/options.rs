@@ -134,7 +134,7 @@ impl Scheduler {
         let change = input.next_change.get();
         self.state.recheck_at(change);
         let mut options = Options::read(&values);
-        for text in values.complaints(Reader::Scheduler) {
+        for text in values.warnings(Reader::Scheduler) {
             self.add_message(Severity::ConfigError, "cluster_option_value", text);
         }
         if !options.startup_fencing {

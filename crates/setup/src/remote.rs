@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use admin::change;
 use admin::source::{CibLocation, OpenMode};
-use cib::presence::Place;
+use cib::presence::MembershipAttr;
 use pacemaker_client::remote::gnutls;
 use xml::Element;
 
@@ -95,7 +95,9 @@ fn connection(name: &str, address: IpAddr) -> Element {
 
 fn is_online(cib: &Element, name: &str) -> bool {
     let states = cib.at(&["status"]).into_iter().flat_map(Element::children);
-    states.filter(|state| state.get("uname") == Some(name)).any(|state| Place::Ring.has(state))
+    states
+        .filter(|state| state.get("uname") == Some(name))
+        .any(|state| MembershipAttr::Ring.is_member(state))
 }
 
 /// Checks that GnuTLS is installed. The remote daemon loads it at run time.

@@ -79,7 +79,10 @@ fn journal(source: &mut Source) -> Result<(Journal, Element), Fail> {
         let now = source.document().map_err(unreadable)?;
         match store.journal() {
             // Not every update is journaled, so on the last attempt a matching epoch is enough.
-            Some(journal) if journal.has_all_of(&now) || left == 0 && journal.is_up_to(&now) => {
+            Some(journal)
+                if journal.ends_with_change_of(&now)
+                    || left == 0 && journal.covers_epoch_of(&now) =>
+            {
                 return Ok((journal, now));
             }
             Some(_) => sleep(PAUSE),

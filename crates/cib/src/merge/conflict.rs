@@ -9,8 +9,8 @@ use crate::schema::Problem;
 /// Which side deleted an element.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Deletion {
-    Here,
-    There,
+    Ours,
+    Theirs,
 }
 
 /// Incompatible changes by the two sides.
@@ -35,7 +35,7 @@ pub enum Conflict {
         changed: Box<Element>,
     },
     /// Both sides created the same id with different contents.
-    MadeTwice { place: String, ours: Box<Element>, theirs: Box<Element> },
+    CreatedTwice { place: String, ours: Box<Element>, theirs: Box<Element> },
     /// The sides moved an element to different parents.
     Moved { place: String, ours: String, theirs: String },
     /// The sides reordered an element's children differently.
@@ -74,21 +74,21 @@ impl fmt::Display for Conflict {
                 value(theirs.as_ref()),
                 value(read.as_ref())
             ),
-            Conflict::Deleted { place, by: Deletion::Here, changed } => {
+            Conflict::Deleted { place, by: Deletion::Ours, changed } => {
                 write!(
                     f,
                     "{place} is deleted in your edit but was changed in the CIB: {}",
                     changed.to_text()
                 )
             }
-            Conflict::Deleted { place, by: Deletion::There, changed } => {
+            Conflict::Deleted { place, by: Deletion::Theirs, changed } => {
                 write!(
                     f,
                     "{place} is changed in your edit but was deleted from the CIB: {}",
                     changed.to_text()
                 )
             }
-            Conflict::MadeTwice { place, ours, theirs } => write!(
+            Conflict::CreatedTwice { place, ours, theirs } => write!(
                 f,
                 "{place} was created twice; in your edit: {}; in the CIB: {}",
                 ours.to_text(),
@@ -107,8 +107,8 @@ impl fmt::Display for Conflict {
                 f,
                 "{place} refers to {missing}, which {}",
                 match deleted {
-                    Deletion::Here => "is deleted in your edit",
-                    Deletion::There => "was deleted from the CIB",
+                    Deletion::Ours => "is deleted in your edit",
+                    Deletion::Theirs => "was deleted from the CIB",
                 }
             ),
             Conflict::Invalid(problem) => {

@@ -61,9 +61,9 @@ pub(super) fn dangling(
                     continue;
                 }
                 let deleted = if before.contains(id) && !theirs.contains(id) {
-                    Deletion::There
+                    Deletion::Theirs
                 } else {
-                    Deletion::Here
+                    Deletion::Ours
                 };
                 conflicts.push(Conflict::Dangling {
                     place: describe(object),

@@ -61,7 +61,7 @@ fn modify_merges_and_never_removes() {
     assert!(modify(&mut cib, "nodes", &new, true).unwrap().appended);
     assert!(nodes(&cib).ends_with("<node id=\"9\" uname=\"z\"/></nodes>"));
     modify(&mut cib, "", &el("<cib epoch='epoch++' n='n+=7'/>"), false).unwrap();
-    settle_increments(&doc(), &mut cib);
+    resolve_increments(&doc(), &mut cib);
     assert_eq!((cib.get("epoch"), cib.get("n")), (Some("2"), Some("7")));
 }
 

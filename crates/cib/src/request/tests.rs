@@ -21,7 +21,7 @@ fn run_as(set: FeatureSet, op: Op, section: &str, options: u32, input: Option<&s
         input: input.as_ref(),
         options,
         now: "Thu Feb 29 12:00:00 2024",
-        as_in: Some(set),
+        feature_set: Some(set),
         ..Request::default()
     };
     perform(&doc(), op, &request)
@@ -147,7 +147,12 @@ fn counters_rise_as_in_3_0_0() {
     let outcome = run_as(FeatureSet::MAX, Op::Replace, "", 0, Some(DOC));
     assert_eq!(version(&outcome), "0.5.4");
     let (input, as_in) = (xml::parse(DOC).unwrap(), Some(FeatureSet::MAX));
-    let copy = Request { input: Some(&input), counters_given: true, as_in, ..Request::default() };
+    let copy = Request {
+        input: Some(&input),
+        counters_given: true,
+        feature_set: as_in,
+        ..Request::default()
+    };
     assert_eq!(version(&perform(&doc(), Op::Replace, &copy)), "OK (0)");
     let new = "<node id='3' uname='n3' description='description++'/>";
     let outcome = run_as(FeatureSet::new(3, 20, 0), Op::Create, "nodes", 0, Some(new));

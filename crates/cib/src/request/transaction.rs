@@ -51,7 +51,7 @@ fn attempt_all(cib: &Arc<Element>, request: &Request<'_>) -> Result<Outcome, Out
             options: command.get("cib_callopt").and_then(|text| text.parse().ok()).unwrap_or(0),
             user: command.get("cib_user").unwrap_or(""),
             groups_of: request.groups_of,
-            as_in: request.as_in,
+            feature_set: request.feature_set,
             ..Request::default()
         };
         let Some(change) = attempt(&document, op, &part)? else { continue };

@@ -219,7 +219,7 @@ impl<'a> Values<'a> {
     }
 
     /// A warning for each option of `reader` that has an invalid value.
-    pub fn complaints(&self, reader: Reader) -> impl Iterator<Item = String> {
+    pub fn warnings(&self, reader: Reader) -> impl Iterator<Item = String> {
         reader.settings().filter_map(|setting| {
             let (name, value) = self.configured(setting)?;
             (!setting.accepts(value)).then(|| {
@@ -297,7 +297,7 @@ mod tests {
     #[test]
     fn warnings_use_the_configured_name() {
         let complaints = |reader| {
-            with("stonith-action", "burn", |values| values.complaints(reader).collect::<Vec<_>>())
+            with("stonith-action", "burn", |values| values.warnings(reader).collect::<Vec<_>>())
         };
         assert_eq!(
             complaints(Reader::Scheduler),

@@ -9,15 +9,15 @@ use crate::rc::ResultCode;
 /// Why the CIB could not be read or written. Messages include the underlying I/O or parse error,
 /// which the administrator needs for the repair.
 #[derive(Debug, thiserror::Error)]
-pub enum Trouble {
+pub enum StoreError {
     #[error("no such file")]
     Missing,
     #[error("{0}")]
-    System(io::Error),
+    Io(io::Error),
     #[error("cannot be read as text: {0}")]
-    NoText(io::Error),
+    Encoding(io::Error),
     #[error("not well-formed: {0}")]
-    NoDocument(#[from] ParseError),
+    Malformed(#[from] ParseError),
     /// The signature does not match the document.
     #[error("{}", ResultCode::CIB_MODIFIED)]
     Modified,
@@ -29,26 +29,26 @@ pub enum Trouble {
     Save(io::Error),
 }
 
-impl Trouble {
+impl StoreError {
     pub fn rc(&self) -> ResultCode {
         match self {
-            Trouble::Missing => ResultCode::ENOENT,
-            Trouble::System(error) => ResultCode::of_io(error),
-            Trouble::NoText(_) | Trouble::NoDocument(_) => ResultCode::CIB_CORRUPT,
-            Trouble::Modified => ResultCode::CIB_MODIFIED,
-            Trouble::Backup(_) => ResultCode::CIB_BACKUP,
-            Trouble::Save(_) => ResultCode::CIB_SAVE,
+            StoreError::Missing => ResultCode::ENOENT,
+            StoreError::Io(error) => ResultCode::of_io(error),
+            StoreError::Encoding(_) | StoreError::Malformed(_) => ResultCode::CIB_CORRUPT,
+            StoreError::Modified => ResultCode::CIB_MODIFIED,
+            StoreError::Backup(_) => ResultCode::CIB_BACKUP,
+            StoreError::Save(_) => ResultCode::CIB_SAVE,
         }
     }
 
     /// Classifies a read error.
-    pub(super) fn of_read(error: io::Error) -> Trouble {
+    pub(super) fn of_read(error: io::Error) -> StoreError {
         match error.kind() {
-            io::ErrorKind::NotFound => Trouble::Missing,
+            io::ErrorKind::NotFound => StoreError::Missing,
             io::ErrorKind::InvalidData if error.get_ref().is_some_and(|e| e.is::<InputError>()) => {
-                Trouble::NoText(error)
+                StoreError::Encoding(error)
             }
-            _ => Trouble::System(error),
+            _ => StoreError::Io(error),
         }
     }
 }

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 
 use xml::Element;
 
-use super::{Disk, Loaded, Source, Store, Trouble};
+use super::{Disk, Loaded, Source, Store, StoreError};
 use crate::document::empty;
 
 /// What happens at the chosen call.
@@ -318,7 +318,7 @@ fn wrong_signature_is_reported_and_file_preserved() {
         let (disk, store) = prepared(3);
         disk.damage("cib.xml.sig", Some(signature));
         let before = disk.text("cib.xml");
-        assert!(matches!(store.write(&document(4), "then"), Err(Trouble::Modified)));
+        assert!(matches!(store.write(&document(4), "then"), Err(StoreError::Modified)));
         assert_eq!(disk.text("cib.xml"), before);
         let loaded = store.load().unwrap();
         assert_eq!(epoch(&loaded), 2);

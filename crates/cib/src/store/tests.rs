@@ -69,7 +69,7 @@ fn corrupt_file_falls_back_to_backup() {
     store.write(&document(9), "then").unwrap();
     let text = fs::read_to_string(store.path()).unwrap();
     fs::write(store.path(), text.replace("epoch=\"9\"", "epoch=\"10\"")).unwrap();
-    assert!(matches!(store.write(&document(11), "then"), Err(Trouble::Modified)));
+    assert!(matches!(store.write(&document(11), "then"), Err(StoreError::Modified)));
 }
 
 /// Writes and signs a file without escaping illegal characters, as older versions did.
@@ -161,6 +161,6 @@ fn a_missing_directory_is_made() {
 fn a_missing_schema_name_is_found() {
     let mut document = empty(1);
     document.unset("validate-with");
-    settle(&mut document);
+    normalize_loaded(&mut document);
     assert_eq!(document.get("validate-with"), Some("pacemaker-3.9"));
 }

@@ -79,7 +79,7 @@ mod tests {
             input: Some(&input),
             options: ::cib::operation::call::CAN_CREATE,
             now: "today",
-            as_in: Some(::cib::FeatureSet::MIN),
+            feature_set: Some(::cib::FeatureSet::MIN),
             ..Request::default()
         };
         let outcome = perform(document, Op::Modify, &request);

@@ -160,7 +160,7 @@ impl Based {
         groups_of: fn(&str) -> Vec<String>,
         format_date: fn(i64) -> String,
     ) -> Based {
-        let status = cib::store::usable(&document).err().unwrap_or(ResultCode::OK);
+        let status = cib::store::check_usable(&document).err().unwrap_or(ResultCode::OK);
         let mut based = Based {
             node: node.to_owned(),
             cib: Arc::new(document),

@@ -14,7 +14,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use cib::journal::Journal;
-use cib::store::{Store, Trouble};
+use cib::store::{Store, StoreError};
 use xml::Element;
 
 /// The delay after a failed write.
@@ -80,7 +80,7 @@ struct JournalWriter {
 impl JournalWriter {
     fn new(store: &Store, loaded: Arc<Element>) -> JournalWriter {
         // If the file was edited while the daemon was down, earlier changes cannot be undone.
-        let journal = store.journal().and_then(|journal| journal.back_to(&loaded));
+        let journal = store.journal().and_then(|journal| journal.truncate_to(&loaded));
         JournalWriter { journal: journal.unwrap_or_default(), last: loaded, is_dirty: false }
     }
 
@@ -132,7 +132,7 @@ fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut journal_writer: 
                 cib::CibVersion::of(&document),
                 cib::digest::v2(&document),
             ),
-            Err(error @ Trouble::Modified) => {
+            Err(error @ StoreError::Modified) => {
                 disabled = true;
                 base::crit!(
                     "Disabling disk writes after a failure to write {}: {error}",
@@ -208,7 +208,7 @@ mod tests {
         let last = std::fs::read_to_string(dir.join("cib.last")).unwrap();
         assert!(last.trim().parse::<u32>().unwrap() < 25, "{last} writes");
         let journal = Store::new(&dir, None).journal().unwrap();
-        assert!(journal.is_up_to(&loaded.document));
+        assert!(journal.covers_epoch_of(&loaded.document));
         // The first version added the nodes; later ones only raised the version number.
         assert_eq!(journal.changes().map(|change| change.version.epoch).collect::<Vec<_>>(), [1]);
         std::fs::remove_dir_all(&dir).unwrap();

@@ -236,7 +236,7 @@ impl Controller {
         let context = scheduler::Input { now, ..scheduler::Input::default() };
         let options = output.map(|found| scheduler::rules::options(found, context));
         let options = options.unwrap_or_default();
-        for text in options.complaints(Reader::Controller) {
+        for text in options.warnings(Reader::Controller) {
             self.log(Priority::Error, text);
         }
         self.options = Options::read(&options);

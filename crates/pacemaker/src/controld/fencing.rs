@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use base::Time;
 use base::log::Priority;
-use cib::presence::Place;
+use cib::presence::MembershipAttr;
 use pacemaker_client::fenced::Outcome;
 use xml::Element;
 
@@ -625,9 +625,9 @@ impl Controller {
                 .get(id)
                 .is_some_and(|peer| peer.state == Some(PeerState::Member));
             let since = member.then(|| self.membership_times.in_ring(id));
-            state.set("in_ccm", Place::Ring.value(self.feature_set.current(), since));
+            state.set("in_ccm", MembershipAttr::Ring.value(self.feature_set.current(), since));
         }
-        state.set("crmd", Place::Controllers.value(self.feature_set.current(), None));
+        state.set("crmd", MembershipAttr::Controllers.value(self.feature_set.current(), None));
         state.set("join", "down");
         state.set("expected", "down");
         state.set("crm-debug-origin", "send_stonith_update");

@@ -1,7 +1,7 @@
 //! Orders actions on remote and guest nodes relative to the nodes' connections.
 //! Source: `spec/scheduler-actions.md` §9.
 
-use cib::presence::Place;
+use cib::presence::MembershipAttr;
 use xml::Element;
 
 use crate::Scheduler;
@@ -68,7 +68,9 @@ impl Scheduler {
         for node in self.state.node_order.clone() {
             let Some(connection) = self.state.nodes[node].connection else { continue };
             let (n, c) = (&self.state.nodes[node], &self.state.rscs[connection]);
-            let was_used = |state: &Element| Place::Ring.has(state) && state.child("lrm").is_some();
+            let was_used = |state: &Element| {
+                MembershipAttr::Ring.is_member(state) && state.child("lrm").is_some()
+            };
             let was_up = n.state.as_deref().is_some_and(was_used);
             let is_lost = c.active.is_empty() && !c.failed && c.next_role == Role::Started;
             if self.state.is_guest(node) || !was_up || n.remote_fenced || !is_lost {

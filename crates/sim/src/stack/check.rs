@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use cib::presence::Place;
+use cib::presence::MembershipAttr;
 use pacemaker::controld::fsm::State;
 use scheduler::summary::Item;
 use scheduler::{Input, PlanOptions};
@@ -116,9 +116,9 @@ fn nodes(cluster: &Cluster, problems: &mut Vec<String>) {
         let state = cib.child("status").and_then(|status| {
             status.children_named("node_state").find(|s| s.get("uname") == Some(&host.name))
         });
-        let is_in = |place: Place| state.is_some_and(|state| place.has(state));
+        let is_in = |place: MembershipAttr| state.is_some_and(|state| place.is_member(state));
         let join = state.and_then(|state| state.get("join")).unwrap_or("-");
-        let found = (is_in(Place::Ring), is_in(Place::Controllers), join);
+        let found = (is_in(MembershipAttr::Ring), is_in(MembershipAttr::Controllers), join);
         if found != (true, true, "member") {
             problems.push(format!("{} in the document: {found:?}", host.name));
         }

@@ -322,7 +322,7 @@ impl Host {
             Daemon::Based => {
                 // The status section is not restored from disk.
                 let mut document = self.disk.clone();
-                cib::store::settle(&mut document);
+                cib::store::normalize_loaded(&mut document);
                 let core =
                     Based::new(&self.name, document, |_| Vec::new(), |epoch| format!("at {epoch}"));
                 if let Some(life) = &mut self.daemons {

@@ -8,7 +8,7 @@ use xml::Element;
 use super::super::conditions::forbidden_names;
 use super::Scope;
 use super::pattern::{
-    all, attribute, choice, group, interleave, many, optional, some, text_but, value,
+    all, attribute, choice, group, interleave, many, optional, some, text_except, value,
 };
 
 /// The parents that affect an element's allowed content; `""` means any other parent.
@@ -185,7 +185,7 @@ fn nvpair(s: &Scope) -> Vec<Element> {
     let refused = forbidden_names(set, example_of(kind), s.version);
     let mut names: Vec<&str> = refused.names.to_vec();
     names.extend(refused.values.map(|(name, _)| name));
-    let name = || attribute("name", text_but(&names));
+    let name = || attribute("name", text_except(&names));
     let plain_value = || {
         let value = s.must("value").into_iter();
         if s.version >= 400 { value.collect() } else { value.map(optional).collect::<Vec<_>>() }
@@ -194,7 +194,7 @@ fn nvpair(s: &Scope) -> Vec<Element> {
     if let Some((name, values)) = refused.values {
         ways.push(group(vec![
             attribute("name", value(name).with("type", "string")),
-            attribute("value", text_but(values)),
+            attribute("value", text_except(values)),
         ]));
     }
     let own = group([s.must("id"), choice(ways)].concat());

@@ -90,7 +90,7 @@ pub fn values(texts: &[&str]) -> Element {
 }
 
 /// Any text except `texts`.
-pub fn text_but(texts: &[&str]) -> Element {
+pub fn text_except(texts: &[&str]) -> Element {
     if texts.is_empty() {
         return Element::new("text");
     }

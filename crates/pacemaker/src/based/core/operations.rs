@@ -117,7 +117,7 @@ impl Based {
             schema_max: message.get("cib_schema_max"),
             digest: message.get("digest"),
             counters_given: is_copy,
-            as_in: Some(messages::cluster_feature_set(document)),
+            feature_set: Some(messages::cluster_feature_set(document)),
             origin: message.get("src"),
             client: message.get("cib_clientname"),
             now: &date,

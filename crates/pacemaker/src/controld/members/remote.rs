@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use base::log::Priority;
-use cib::presence::Place;
+use cib::presence::MembershipAttr;
 use pacemaker_client::remote::proxy::ToRemote;
 use xml::Element;
 
@@ -105,7 +105,7 @@ impl Controller {
         // This update marks the node as remote in the attribute managers.
         self.set_attribute(node, "probe_complete", None);
         self.announce_remote_state(node, true);
-        let here = Place::Ring.value(self.feature_set.current(), Some(self.epoch()));
+        let here = MembershipAttr::Ring.value(self.feature_set.current(), Some(self.epoch()));
         let state = remote_state(node, "remote_node_up").with("in_ccm", here);
         self.write_remote_state(node, state.with("node_fenced", "0").with(FENCING, "0"));
     }
@@ -147,7 +147,7 @@ impl Controller {
         let xpath = format!("//node_state[@uname='{node}']{below}");
         self.cib_delete_xpath("state of a remote node", xpath, 0);
         self.announce_remote_state(node, false);
-        let gone = Place::Ring.value(self.feature_set.current(), None);
+        let gone = MembershipAttr::Ring.value(self.feature_set.current(), None);
         let state = remote_state(node, "remote_node_down").with("in_ccm", gone);
         self.write_remote_state(node, state);
     }

@@ -4,7 +4,7 @@
 
 use base::NodeId;
 use base::log::Priority;
-use cib::presence::Place;
+use cib::presence::MembershipAttr;
 use xml::Element;
 
 use crate::alerts;
@@ -48,11 +48,11 @@ impl Controller {
         if fields.cluster {
             let since =
                 (state == PeerState::Member).then(|| self.membership_times.in_ring(peer.id));
-            xml.set("in_ccm", Place::Ring.value(self.feature_set.current(), since));
+            xml.set("in_ccm", MembershipAttr::Ring.value(self.feature_set.current(), since));
         }
         if fields.peer {
             let since = peer.online.then(|| self.membership_times.in_group(peer.id));
-            xml.set("crmd", Place::Controllers.value(self.feature_set.current(), since));
+            xml.set("crmd", MembershipAttr::Controllers.value(self.feature_set.current(), since));
         }
         if fields.join {
             let joined = self.nodes.phase(peer.id) > Phase::None;
@@ -472,7 +472,7 @@ impl Controller {
     }
 
     fn set_absent(&self, state: &mut Element) {
-        for place in [Place::Ring, Place::Controllers] {
+        for place in [MembershipAttr::Ring, MembershipAttr::Controllers] {
             state.set(place.attribute(), place.value(self.feature_set.current(), None));
         }
     }
@@ -504,5 +504,5 @@ impl Controller {
 fn is_listed_as_member(state: &Element) -> bool {
     state.name() == "node_state"
         && state.get("remote_node") != Some("true")
-        && Place::Ring.has(state)
+        && MembershipAttr::Ring.is_member(state)
 }
