@@ -163,7 +163,7 @@ host_paths! {
     /// The code that admits a machine to the cluster.
     JOIN_CODE = "/run/quorate/join-code";
     /// The machine that is joining now.
-    JOIN_GUEST = "/run/quorate/guest";
+    JOIN_PENDING_NODE = "/run/quorate/guest";
     /// The shell's settings for all users.
     CRM_CONF = "/etc/crm/crm.conf";
     /// Results of `crm cluster crash_test`.

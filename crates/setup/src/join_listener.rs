@@ -26,7 +26,7 @@ pub(crate) const PORT: u16 = 5405;
 /// Passes the first join code to the command that started the service.
 pub(crate) use base::paths::JOIN_CODE as CODE_FILE;
 /// Exists during a join and contains the joining host's name.
-pub(crate) use base::paths::JOIN_GUEST as PENDING_FILE;
+pub(crate) use base::paths::JOIN_PENDING_NODE as PENDING_FILE;
 const CONNECTIONS_MAX: usize = 16;
 /// How long a client may take to send its first request.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(15);
