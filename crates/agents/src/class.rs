@@ -62,11 +62,6 @@ impl Class {
         matches!(self, Class::Ocf)
     }
 
-    /// Whether agents of the class take parameters.
-    pub const fn has_parameters(self) -> bool {
-        matches!(self, Class::Ocf | Class::Stonith | Class::Nagios)
-    }
-
     /// Whether agents of the class may be promotable.
     pub const fn is_promotable(self) -> bool {
         matches!(self, Class::Ocf)

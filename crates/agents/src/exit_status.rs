@@ -275,11 +275,7 @@ fn unstartable(path: &str, errno: i32) -> Outcome {
 
 /// The `strerror` text, without Rust's "(os error N)" suffix.
 pub fn error_text(errno: i32) -> String {
-    let text = std::io::Error::from_raw_os_error(errno).to_string();
-    match text.rfind(" (os error") {
-        Some(at) => text[..at].to_owned(),
-        None => text,
-    }
+    base::text::strerror(&std::io::Error::from_raw_os_error(errno))
 }
 
 /// The `strsignal` text of a signal.

@@ -86,16 +86,6 @@ impl Process {
         fds
     }
 
-    /// Its standard output while open.
-    pub fn stdout_fd(&self) -> Option<BorrowedFd<'_>> {
-        self.stdout.as_ref().map(|fd| fd.as_fd())
-    }
-
-    /// Its error output while open.
-    pub fn stderr_fd(&self) -> Option<BorrowedFd<'_>> {
-        self.stderr.as_ref().map(|fd| fd.as_fd())
-    }
-
     /// Collects output. Returns the result once the process has exited.
     pub fn advance(&mut self) -> Option<Finished> {
         self.feed();

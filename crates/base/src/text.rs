@@ -117,6 +117,11 @@ pub fn escape_lines(text: &str) -> Cow<'_, str> {
     escaped(text, |c| is_terminal_control(c) && !matches!(c, '\n' | '\t'), push_octal_char)
 }
 
+/// The system's text for an error, without Rust's suffix `(os error N)`.
+pub fn strerror(error: &impl std::fmt::Display) -> String {
+    error.to_string().split(" (os error").next().unwrap_or_default().to_owned()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -119,8 +119,3 @@ pub fn same_network(a: IpAddr, b: IpAddr, netmask: IpAddr) -> bool {
         _ => false,
     }
 }
-
-/// The system's text for an error, without Rust's `(os error N)`.
-pub fn strerror(error: &std::io::Error) -> String {
-    error.to_string().split(" (os error").next().unwrap_or_default().to_owned()
-}

@@ -111,7 +111,7 @@ fn read_key(map: &Map, host: &dyn Host) -> Result<Vec<u8>, String> {
     }
     let file = file.unwrap_or_else(|| paths::COROSYNC_KEY.to_owned());
     let key = host.read_file(&paths::resolve(&file), knet::crypto::KEY_MAX).map_err(|error| {
-        let text = crate::host::strerror(&error);
+        let text = base::text::strerror(&error);
         // A directory can be opened, but not read.
         let what = if error.kind() == ErrorKind::IsADirectory { "read" } else { "open" };
         format!("Could not {what} {file}: {text}")

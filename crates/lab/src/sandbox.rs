@@ -52,7 +52,7 @@ pub fn unavailable_reason() -> io::Result<Option<String>> {
     let why = text.lines().next().unwrap_or("no reason was given");
     // Strip the subcommand's name.
     let why = why.split_once(": ").map_or(why, |(_, why)| why);
-    let why = why.split(" (os error").next().unwrap_or(why);
+    let why = base::text::strerror(&why);
     Ok((!output.status.success()).then(|| why.to_owned()))
 }
 

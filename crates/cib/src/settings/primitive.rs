@@ -214,6 +214,7 @@ pub static GROUP: &[Setting] = &[
 ];
 
 /// Meta-attributes specific to clones. Clones also accept [`PRIMITIVE`].
+#[rustfmt::skip]
 pub static CLONE: &[Setting] = &[
     setting(
         "clone-max",
@@ -230,68 +231,21 @@ pub static CLONE: &[Setting] = &[
         "How many instances one node may run",
         "How many instances one node may run. More than one needs globally-unique.",
     ),
-    setting(
-        "clone-min",
-        Kind::NonnegativeInteger,
-        None,
-        "How many instances must run before resources ordered after the clone may start",
-        SAME,
-    ),
-    setting(
-        "globally-unique",
-        Kind::Boolean,
-        Some("false"),
-        "Whether each instance performs a distinct function",
-        SAME,
-    ),
-    setting(
-        "notify",
-        Kind::Boolean,
-        Some("false"),
-        "Whether instances are notified before and after others start or stop",
-        SAME,
-    ),
-    setting(
-        "ordered",
-        Kind::Boolean,
-        Some("false"),
-        "Whether instances start one after the other",
-        SAME,
-    ),
-    setting(
-        "interleave",
-        Kind::Boolean,
-        Some("false"),
-        "Whether ordering between clones applies only to instances on the same node",
-        SAME,
-    ),
+    setting("clone-min", Kind::NonnegativeInteger, None, "How many instances must run before resources ordered after the clone may start", SAME),
+    setting("globally-unique", Kind::Boolean, Some("false"), "Whether each instance performs a distinct function", SAME),
+    setting("notify", Kind::Boolean, Some("false"), "Whether instances are notified before and after others start or stop", SAME),
+    setting("ordered", Kind::Boolean, Some("false"), "Whether instances start one after the other", SAME),
+    setting("interleave", Kind::Boolean, Some("false"), "Whether ordering between clones applies only to instances on the same node", SAME),
     setting("promotable", Kind::Boolean, Some("false"), "Whether instances can be promoted", SAME),
-    setting(
-        "promoted-max",
-        Kind::NonnegativeInteger,
-        Some("1"),
-        "How many instances may be promoted",
-        SAME,
-    ),
-    setting(
-        "promoted-node-max",
-        Kind::NonnegativeInteger,
-        Some("1"),
-        "How many instances may be promoted on one node",
-        SAME,
-    ),
+    setting("promoted-max", Kind::NonnegativeInteger, Some("1"), "How many instances may be promoted", SAME),
+    setting("promoted-node-max", Kind::NonnegativeInteger, Some("1"), "How many instances may be promoted on one node", SAME),
 ];
 
 /// Attributes of an operation.
+#[rustfmt::skip]
 pub static OPERATION: &[Setting] = &[
     setting("name", Kind::String, None, "The action to perform", SAME),
-    setting(
-        "interval",
-        Kind::Duration,
-        Some("0"),
-        "How often to repeat the action",
-        "How often to repeat the action; 0 means that it is not repeated.",
-    ),
+    setting("interval", Kind::Duration, Some("0"), "How often to repeat the action", "How often to repeat the action; 0 means that it is not repeated."),
     setting("timeout", Kind::Duration, Some("20s"), "How long the action may take", SAME),
     setting(
         "on-fail",
@@ -311,33 +265,9 @@ pub static OPERATION: &[Setting] = &[
          enabled and else \"block\", \"restart-container\" for members of containers, and \
          \"restart\" for all others.",
     ),
-    setting(
-        "role",
-        Kind::Select(&["Stopped", "Started", "Unpromoted", "Promoted"]),
-        None,
-        "The resource role in which a recurring action runs",
-        SAME,
-    ),
+    setting("role", Kind::Select(&["Stopped", "Started", "Unpromoted", "Promoted"]), None, "The resource role in which a recurring action runs", SAME),
     setting("enabled", Kind::Boolean, Some("true"), "Whether a recurring action runs", SAME),
-    setting(
-        "record-pending",
-        Kind::Boolean,
-        Some("true"),
-        "Whether the action is recorded as pending while it runs",
-        SAME,
-    ),
-    setting(
-        "start-delay",
-        Kind::Duration,
-        Some("0"),
-        "How long to wait before the first execution",
-        SAME,
-    ),
-    setting(
-        "interval-origin",
-        Kind::String,
-        None,
-        "The date that a recurring action's repetitions are counted from",
-        SAME,
-    ),
+    setting("record-pending", Kind::Boolean, Some("true"), "Whether the action is recorded as pending while it runs", SAME),
+    setting("start-delay", Kind::Duration, Some("0"), "How long to wait before the first execution", SAME),
+    setting("interval-origin", Kind::String, None, "The date that a recurring action's repetitions are counted from", SAME),
 ];

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use base::Time;
+use base::text::strerror;
 use qb::log::Logger;
 use qb::mainloop::{Event, Interest, Loop, Signals, Token, now};
 use totem::Srp;
@@ -17,7 +18,6 @@ use super::watchdog::Watchdog;
 use super::zero_copy::Buffers;
 use super::{process, status};
 use crate::cmap::Map;
-use crate::config::host::strerror;
 use crate::config::totem::TotemConfig;
 use crate::engine::{ConnId, Engine, Input};
 use crate::transport::{Link, Member, Transport, Udp, UdpConfig, Udpu, UdpuConfig};

@@ -7,11 +7,11 @@ use std::io::{self, Read, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
+use base::text::strerror;
 use base::{NodeId, paths};
 
 use super::host::Machine;
 use super::status;
-use crate::config::host::strerror;
 use crate::config::parse::{self, Parsed};
 
 /// Reads the configuration file and the `uidgid.d` directory next to it.

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+use base::text::strerror;
 use base::{NodeId, Time};
 use knet::stats::{Count, TimeStats};
 use knet::{Heartbeat, LinkConfig};
@@ -18,7 +19,6 @@ use qb::mainloop::now;
 use super::event_loop::Daemon;
 use super::files;
 use crate::cmap::Value;
-use crate::config::host::strerror;
 use crate::config::knet::{KnetConfig, Link, link_numbers, refuse_change};
 use crate::config::nozzle;
 use crate::config::totem::TotemConfig;

@@ -16,9 +16,9 @@ use qb::mainloop::{ChildExit, ChildWatch, Interest, Loop, Token};
 
 use super::process;
 use super::tap::Tap;
-use crate::config::host::strerror;
 use crate::config::nozzle::NozzleConfig;
 use crate::transport::Knet;
+use base::text::strerror;
 
 /// The device has frames.
 pub(super) const DEVICE: Token = Token(2);

@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 
+use base::text::strerror;
 use base::{NodeId, Time};
 use qb::log::blackbox;
 use totem::{ConfigKind, QueueLevel};
@@ -14,7 +15,6 @@ use super::stats::addresses;
 use super::{logs, process, status, watchdog};
 use crate::cmap::Map;
 use crate::config::host::Running;
-use crate::config::host::strerror;
 use crate::config::logging;
 use crate::config::timing::Timing;
 use crate::config::totem::{self as config, TotemConfig};

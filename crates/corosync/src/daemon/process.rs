@@ -11,7 +11,7 @@ use std::path::Path;
 
 use super::command_line::Scheduling;
 use crate::cmap::Map;
-use crate::config::host::strerror;
+use base::text::strerror;
 
 /// Forks. The parent exits with status 0, and the child starts a new session.
 pub(crate) fn go_to_background() -> io::Result<()> {

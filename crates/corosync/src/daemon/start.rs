@@ -6,13 +6,13 @@
 use std::path::{Path, PathBuf};
 
 use base::paths;
+use base::text::strerror;
 
 use super::event_loop::{Daemon, Parts};
 use super::files::{self, PidFile};
 use super::host::Machine;
 use super::{command_line, crash, logs, process, status};
 use crate::cmap::Map;
-use crate::config::host::strerror;
 use crate::config::logging;
 use crate::config::parse::Parsed;
 use crate::config::totem;

@@ -10,9 +10,9 @@ use std::os::fd::AsRawFd;
 use std::time::Duration;
 
 use base::Time;
+use base::text::strerror;
 use rustix::ioctl::opcode;
 
-use crate::config::host::strerror;
 use crate::engine::{Sample, Watchdog as Command};
 
 // Computed, because POWER encodes the ioctl direction differently from x86.

@@ -4,7 +4,7 @@
 
 use super::cmap_text::{Change, read_line, read_value};
 use super::{getopt, print_error, print_out};
-use crate::config::host::strerror;
+use base::text::strerror;
 use corosync_client::cmap::{
     Cmap, Map, TRACK_ADD_EVENTS, TRACK_DELETE_EVENTS, TRACK_MODIFY_EVENTS, TRACK_PREFIX, Value,
 };

@@ -4,7 +4,7 @@
 
 use super::getopt::{self, Opt};
 use super::{print_error, print_out};
-use crate::config::host::strerror;
+use base::text::strerror;
 use corosync_conf::key::{self, KeyError, KeyFile};
 use std::fs::File;
 use std::io;

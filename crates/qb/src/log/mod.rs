@@ -156,10 +156,9 @@ pub struct FileError {
 
 /// Formats an error as upstream does: `description (errno)`.
 fn reason(error: &io::Error) -> String {
-    let text = error.to_string();
-    match (text.split_once(" (os error"), error.raw_os_error()) {
-        (Some((words, _)), Some(number)) => format!("{words} ({number})"),
-        _ => text,
+    match error.raw_os_error() {
+        Some(number) => format!("{} ({number})", base::text::strerror(error)),
+        None => error.to_string(),
     }
 }
 
