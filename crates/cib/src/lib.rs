@@ -33,3 +33,6 @@ pub use feature_set::FeatureSet;
 pub use operation::Op;
 pub use rc::ResultCode;
 pub use version::{CibVersion, FEATURE_SET, NEWEST_FEATURE_SET};
+
+/// The former name, which programs built on `pacemaker-client` use.
+pub type Rc = ResultCode;
