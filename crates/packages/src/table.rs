@@ -134,7 +134,12 @@ pub static PACKAGES: &[Package] = &[
             "/usr/share/man/man8/crm_node.8",
             "/usr/share/man/man7/pacemaker*",
         ],
-        depends: &["corosync", "pacemaker-common", "pacemaker-resource-agents"],
+        depends: &[
+            "corosync",
+            "pacemaker-common",
+            "pacemaker-resource-agents",
+            "libgnutls30t64 | libgnutls30",
+        ],
         recommends: &["fence-agents", "pacemaker-cli-utils", "dbus"],
         suggests: &["crmsh | pcs", "sbd", "cluster-glue"],
         conflicts: &["pacemaker-remote"],
@@ -154,7 +159,7 @@ pub static PACKAGES: &[Package] = &[
             "/usr/share/man/man8/pacemaker-remoted.8",
             "/usr/share/man/man8/pacemaker_remoted.8",
         ],
-        depends: &["pacemaker-common", "pacemaker-resource-agents"],
+        depends: &["pacemaker-common", "pacemaker-resource-agents", "libgnutls30t64 | libgnutls30"],
         conflicts: &["pacemaker"],
         service: Some(Service { name: "pacemaker_remote", starts_on_install: true }),
         ..DEFAULTS

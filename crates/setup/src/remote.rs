@@ -20,6 +20,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Adds the connection resource for a remote node and waits until the node is online. Removes the
 /// resource again on timeout.
 pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), String> {
+    check()
+        .map_err(|error| format!("the cluster nodes need GnuTLS to connect to {name}: {error}"))?;
     let mut source = CibLocation::local()
         .open(TOOL, OpenMode::ReadWrite)
         .map_err(|rc| format!("cannot connect to the cluster: {rc}"))?;
@@ -100,7 +102,7 @@ fn is_online(cib: &Element, name: &str) -> bool {
         .any(|state| MembershipAttr::Ring.is_member(state))
 }
 
-/// Checks that GnuTLS is installed. The remote daemon loads it at run time.
+/// Checks that GnuTLS is installed. The remote daemon and the controller load it at run time.
 pub(crate) fn check() -> Result<(), String> {
     gnutls::available().map_err(|error| error.to_string())
 }
