@@ -120,7 +120,7 @@ mod tests {
         // Use a separate thread, because the signal mask is per thread.
         let printed = std::thread::spawn(|| {
             SigSet::all().thread_block().unwrap();
-            let script = "grep -h -e SigBlk -e SigIgn /proc/self/status; ps -o pgid= $$; echo $$";
+            let script = "grep -h -e SigBlk -e SigIgn /proc/self/status; cut -d' ' -f5 /proc/$$/stat; echo $$";
             let mut command = Command::new("/bin/sh", &["-c", script]);
             command.env = vec![("PATH".into(), "/usr/bin:/bin".into())];
             run(&command, Duration::from_secs(20)).stdout

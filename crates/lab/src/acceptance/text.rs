@@ -75,7 +75,7 @@ fn old_document(runner: &mut Runner) -> io::Result<()> {
             1,
             &format!(
                 "sed 's/\\t/ /g' /var/lib/pacemaker/cib/cib.xml | {HAS_CONTROLS} && exit 1; \
-             echo said $(grep -c 'octal numbers' /var/log/pacemaker/pacemaker.log)"
+             echo said $(grep -c 'octal escapes' /var/log/pacemaker/pacemaker.log)"
             ),
         )
         .has(&["said 1"])

@@ -300,7 +300,7 @@ fn update_interest(lp: &Loop, client: u64, connection: &mut Connection) {
 mod tests {
     use super::*;
     use pacemaker_client::remote::executor::{Event as Heard, Failure, RemoteExecutor};
-    use pacemaker_client::remote::gnutls::Files;
+    use pacemaker_client::remote::gnutls::{self, Files};
     use pacemaker_client::remote::identity::Identity;
     use pacemaker_client::remote::key::Key;
     use qb::mainloop::now;
@@ -365,6 +365,9 @@ mod tests {
 
     #[test]
     fn controllers_connect_and_disconnect() {
+        if !needs::check(gnutls::available().is_ok(), "GnuTLS") {
+            return;
+        }
         let (mut connections, port) = open("come");
         let (events, controller) = connect(&mut connections, port, "the key");
         assert!(
@@ -414,6 +417,9 @@ mod tests {
 
     #[test]
     fn certificates_replace_the_key() {
+        if !needs::check(gnutls::available().is_ok(), "GnuTLS") || !needs::program("openssl") {
+            return;
+        }
         let folder = std::env::temp_dir().join(format!("quorate-lines-tls-{}", std::process::id()));
         std::fs::create_dir_all(&folder).unwrap();
         let (ours, theirs) = (certificate(&folder, "ours"), certificate(&folder, "theirs"));
@@ -432,6 +438,9 @@ mod tests {
 
     #[test]
     fn unauthenticated_peers_produce_no_events() {
+        if !needs::check(gnutls::available().is_ok(), "GnuTLS") {
+            return;
+        }
         let (mut connections, port) = open("strangers");
         let (events, refused) = connect(&mut connections, port, "another key");
         assert!(events.is_empty() && matches!(refused, Err(Failure::Tls { .. })), "{events:?}");

@@ -324,7 +324,7 @@ fn reason(line: &[String], theirs: &Outcome, ours: &Outcome) -> Option<Reason> {
     let has = |option: &str| line.iter().any(|word| word == option);
     let printed = |end: &Outcome, text: &str| end.err.contains(text) || end.out.contains(text);
     let codes = (theirs.code, ours.code);
-    let cases: [(bool, Reason); 21] = [
+    let cases: [(bool, Reason); 22] = [
         (theirs.code < 0 || theirs.code == 134, "ends with a signal"),
         (theirs.err.contains("fatal assertion"), "failed assertions"),
         (
@@ -340,6 +340,7 @@ fn reason(line: &[String], theirs: &Outcome, ours: &Outcome) -> Option<Reason> {
             tool == "crm_resource" && printed(ours, "You need to specify a resource type"),
             "`crm_resource -D` without `-t`",
         ),
+        (tool == "crm_verify" && printed(theirs, "Unknown option -q"), "`crm_verify -q`"),
         (tool == "crm_verify" && theirs.code == 1, "`crm_verify` without anything to read"),
         (tool == "crm_simulate" && codes == (70, 65), "`crm_simulate` without anything to read"),
         (
