@@ -57,7 +57,8 @@ impl FenceRequest {
             },
             delay_s: get("st_delay").and_then(|text| text.trim().parse().ok()).unwrap_or(0),
             tolerance_s: wire::number(request, "st_tolerance"),
-            options,
+            // The target is a name now. With this flag, a name crashes the fencer of Pacemaker 3.0.3.
+            options: options & !options::NODE_ID,
         })
     }
 }

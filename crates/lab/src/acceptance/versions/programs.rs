@@ -90,6 +90,8 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     cluster.same_document(&[1, 2, 3]);
     sbd::watch(cluster, 3)?;
     fence_for_dlm(cluster);
+    let line = "grep 'terminated with signal' /var/log/pacemaker/pacemaker.log";
+    cluster.runner.step("no daemon of the other release crashed", 1, line).fails().check();
     cluster.nothing_fenced();
     Ok(())
 }
