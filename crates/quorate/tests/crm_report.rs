@@ -20,6 +20,9 @@ fn report(dir: &Path, words: &[&str]) -> Output {
 
 #[test]
 fn a_report_has_what_was_asked_for_and_no_secret() {
+    if !needs::program("bzip2") {
+        return;
+    }
     let scratch = Scratch(std::env::temp_dir().join(format!("crm-report-{}", std::process::id())));
     let dir = scratch.0.as_path();
     std::fs::create_dir_all(dir).unwrap();
@@ -93,6 +96,9 @@ fn a_report_has_what_was_asked_for_and_no_secret() {
 
 #[test]
 fn other_nodes_send_their_part() {
+    if !needs::program("bzip2") {
+        return;
+    }
     use std::os::unix::fs::PermissionsExt;
     let scratch = Scratch(std::env::temp_dir().join(format!("crm-fetch-{}", std::process::id())));
     let dir = scratch.0.as_path();

@@ -159,6 +159,10 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         for host in ["127.0.0.1", "localhost"] {
+            if !needs::check((host, port).to_socket_addrs().is_ok(), format!("address for {host}"))
+            {
+                return;
+            }
             let stream = finish(Dial::begin(host, port).unwrap()).unwrap();
             assert_eq!(stream.peer_addr().unwrap().port(), port);
             listener.accept().unwrap();
