@@ -34,8 +34,9 @@ impl Findings {
     }
 }
 
-/// Checks a whole CIB. `words` selects the Pacemaker version whose wording is used.
-pub fn verify(mut cib: Element, words: Wording) -> Findings {
+/// Checks a whole CIB. `words` selects the Pacemaker version whose wording is used. Advice uses
+/// the option names of the feature set `set`, or else the newest.
+pub fn verify(mut cib: Element, words: Wording, set: Option<cib::FeatureSet>) -> Findings {
     cib.child_or_new("status");
     if let Err(problems) = cib::schema::validate(&cib) {
         return Findings { problems, messages: Vec::new() };
@@ -52,7 +53,6 @@ pub fn verify(mut cib: Element, words: Wording) -> Findings {
         text: permission.to_string(),
     });
     let broken: Vec<Message> = broken.collect();
-    let set = cib::FeatureSet::of(&cib);
     let mut found = scheduler::schedule(&Arc::new(cib), options).state.messages;
     found.extend(broken);
     let messages = match words {

@@ -79,13 +79,14 @@ fn cannot_be_checked(cib: &Element) -> bool {
 
 fn findings(cib: &Element) -> (Findings, Wording) {
     let words = Wording::of(cib);
-    let found = admin::verify::verify(cib.clone(), words);
+    let set = cib::FeatureSet::of(cib);
+    let found = admin::verify::verify(cib.clone(), words, set);
     if found.problems.is_empty() {
         return (found, words);
     }
     // Reparse, so that line numbers refer to the output of `show xml`.
     let read = xml::parse(&cib.to_pretty());
-    (read.map_or(found, |cib| admin::verify::verify(cib, words)), words)
+    (read.map_or(found, |cib| admin::verify::verify(cib, words, set)), words)
 }
 
 /// Prints the findings in the wording of the cluster's Pacemaker version. Returns whether the

@@ -164,9 +164,10 @@ impl View {
     pub fn messages(&self) -> Vec<Message> {
         match self.wording() {
             Wording::Pacemaker2 => self.sched.messages.clone(),
-            Wording::Newest => {
-                messages::in_newest_wording(&self.sched.messages, cib::FeatureSet::of(&self.cib))
-            }
+            Wording::Newest => messages::in_newest_wording(
+                &self.sched.messages,
+                self.live.as_ref().and(cib::FeatureSet::of(&self.cib)),
+            ),
         }
     }
 

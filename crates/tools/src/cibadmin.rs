@@ -95,7 +95,7 @@ pub(crate) const TABLE: Table = Table {
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     // `-h` means `--host NODE` in Pacemaker 2 and `--help` in Pacemaker 3.
     if matches!(args, [_, only] if only == "-h") {
-        print!("{}", TABLE.help(false, None));
+        println!("{}With an argument, -h means --node.", TABLE.help(false, None));
         return 0;
     }
     output::run(&TABLE, args, |parsed, out| work(location, parsed, out))

@@ -82,8 +82,10 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
             Fail::new(CrmExit::Cantcreat, format!("Could not write {path}: {error}"))
         })?;
     }
+    // XML output keeps the exact text of the newest Pacemaker.
+    let set = cib::FeatureSet::of(&cib).filter(|_| !out.is_xml());
     let words = if parsed.has("live-check") { Wording::Pacemaker2 } else { Wording::of(&cib) };
-    let found = verify(cib, words);
+    let found = verify(cib, words, set);
     let mut report = Report { out, verbose, words, found: &found };
     report.schema(file.as_deref());
     report.messages();
