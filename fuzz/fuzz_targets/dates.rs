@@ -11,7 +11,7 @@ fuzz_target!(|text: &str| {
     if let Some(time) = time {
         let _ = (time.to_utc_text(), time.to_ctime(), time.fields());
         if let Some(span) = span {
-            let _ = (span.before(time), span.after(time), span.seconds_flat());
+            let _ = (span.before(time), span.after(time), span.approximate_seconds());
         }
     }
 });
