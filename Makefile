@@ -17,7 +17,7 @@ all:
 
 help:
 	@echo 'make demo [KEEP=1]   three hosts, a web page, a power cut: watch it fail over'
-	@echo 'make test            format, lints, unit tests, simulation, one cluster: 15 minutes'
+	@echo 'make test            format, lints, unit tests, simulation, one cluster: 10 minutes'
 	@echo 'make test-clusters, test-machines, test-more, test-all   the other tests (docs/testing.md)'
 	@echo 'make acceptance      SCENARIO=NAME: one of the scenarios on whole clusters; all without (as root)'
 	@echo 'make fuzz            TARGET=NAME TIME=SECONDS: random input at every parser (docs/testing.md)'
