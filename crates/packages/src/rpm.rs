@@ -83,7 +83,9 @@ fn build(
         for conflict in package.conflicts {
             builder.conflicts(Dependency::any(*conflict));
         }
-        for file in files {
+        // Given a sysusers file, rpm 4.20 creates the account with an arbitrary id, before
+        // `quorate install` can use the id that the distribution reserves.
+        for file in files.iter().filter(|file| !file.path.contains("/sysusers.d/")) {
             let path = packaged_path(&file.path);
             match &file.content {
                 Content::Link(target) => {
