@@ -9,6 +9,8 @@ use crate::lab::name;
 
 type Part = fn(&mut Cluster<'_>) -> io::Result<()>;
 
+const MAX_DC_RESTARTS: usize = 10;
+
 pub(super) const ALL: &[(&str, Part)] = &[
     ("join", join),
     ("found", found),
@@ -30,10 +32,9 @@ fn join(cluster: &mut Cluster<'_>) -> io::Result<()> {
     check_compatible(cluster, ours);
     attributes(cluster, first, "on theirs");
     attributes(cluster, ours, "on ours");
-    // The oldest node becomes the DC when all others were restarted.
     replace(cluster, "the DC is restarted", first, Role::Theirs)?;
     replace(cluster, "so is the other one", second, Role::Theirs)?;
-    cluster.dc_is(first, ours);
+    make_dc(cluster, ours)?;
     check_compatible(cluster, ours);
     attributes(cluster, first, "on theirs, with our DC");
     attributes(cluster, ours, "on ours, with our DC");
@@ -45,6 +46,22 @@ fn join(cluster: &mut Cluster<'_>) -> io::Result<()> {
         check_compatible(cluster, ours);
     }
     cluster.nothing_fenced();
+    Ok(())
+}
+
+/// Restarts the DC until host `ours` is elected. The controller that has used the most processor
+/// time wins, and a restarted one that led a join can be ahead of an older one. Each restart resets
+/// a rival's time, while ours grows.
+fn make_dc(cluster: &mut Cluster<'_>, ours: usize) -> io::Result<()> {
+    for _ in 0..MAX_DC_RESTARTS {
+        match cluster.runner.dc(ours) {
+            Some(dc) if dc != ours => {
+                replace(cluster, "the new DC is restarted", dc, Role::Theirs)?
+            }
+            _ => break,
+        }
+    }
+    cluster.dc_is(if ours == 1 { 2 } else { 1 }, ours);
     Ok(())
 }
 
