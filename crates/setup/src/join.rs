@@ -225,3 +225,32 @@ fn unexpected(host: &str, reply: &Reply) -> String {
         ),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::net::TcpListener;
+
+    use rustls::ServerConnection;
+
+    use super::*;
+
+    #[test]
+    fn a_server_that_dies_before_its_reply_is_named() {
+        let (config, fingerprint) = tls::server().unwrap();
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let socket = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+        // Like a killed process, the server closes its socket without ending the TLS session.
+        let server = std::thread::spawn(move || {
+            let session = ServerConnection::new(config).unwrap();
+            let mut stream = StreamOwned::new(session, listener.accept().unwrap().0);
+            message::receive::<Request>(&mut stream, 100).unwrap();
+        });
+        let session =
+            ClientConnection::new(tls::client(fingerprint).unwrap(), tls::name()).unwrap();
+        let mut connection =
+            Connection { stream: StreamOwned::new(session, socket), host: "m1".to_owned() };
+        let message = String::from(connection.call(&Request::Ready).err().unwrap());
+        server.join().unwrap();
+        assert!(message.starts_with("m1 closed the connection; check"), "{message}");
+    }
+}
