@@ -7,7 +7,7 @@ use base::Now;
 use xml::Element;
 
 use super::core::{Core, ReplyTo};
-use super::operation::{Operation, Requester, State};
+use super::operation::{Operation, Requester, Role, State};
 use super::wire::{self, options};
 
 /// Above `ENTRIES_MAX`, the history is trimmed to `ENTRIES_KEPT`.
@@ -111,6 +111,11 @@ impl Core {
                     }
                     self.operations.insert(theirs.id.clone(), theirs);
                 }
+                // A peer presumes that an operation failed when it loses the originator. Only the
+                // originator can tell, and its agent may still succeed.
+                Some(ours)
+                    if matches!(ours.role, Role::Originator(_))
+                        && theirs.state == State::Failed => {}
                 Some(ours) if !ours.state.is_final() && theirs.state.is_final() => {
                     ended.push(theirs);
                 }

@@ -162,6 +162,22 @@ fn a_missed_result_is_taken_from_the_history() {
     assert_eq!(net.answer(("n1", 1), 5), ok(2));
 }
 
+/// The other partition records the operation as failed, while the originator's agent still runs.
+#[test]
+fn an_originator_ignores_a_failure_that_a_peer_presumed() {
+    let mut net = Net::new(4);
+    net.device(&["n1"], "d", "fence_x", &format!("{ANY} slow='50'"));
+    net.fence(("n1", 1), 5, "off", "n4");
+    net.isolate("n1");
+    net.fence(("n2", 1), 5, "off", "n4");
+    assert_eq!(net.history("n2")[0], "off n4 4 - controller.101");
+    net.heal();
+    net.ask("n2", 1, "<stonith_command st_op='st_fence_history' st_callopt='1048576'/>");
+    assert_eq!(net.answer(("n1", 1), 5), None);
+    net.wait(60);
+    assert_eq!(net.answer(("n1", 1), 5), ok(50));
+}
+
 /// A result counts even if it arrives after the originator was lost.
 #[test]
 fn results_count_after_the_originator_is_lost() {
