@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use pacemaker_client::cib::Event;
 use scheduler::Input;
 use scheduler::fence_devices::fence_devices;
 use xml::Element;
@@ -101,6 +102,22 @@ impl Level {
             .map(str::to_owned)
             .collect();
         Some(Level { selector: Selector::from_element(element)?, index, devices })
+    }
+}
+
+/// Whether a change may concern devices or levels: anything but status alone.
+pub fn is_affected_by(event: &Event) -> bool {
+    match event {
+        Event::Diff { notify, .. } => notify.descendants().any(|element| {
+            element.get("path").is_some_and(|path| {
+                ["/resources", "/constraints", "/fencing-topology", "/nodes", "/configuration"]
+                    .iter()
+                    .any(|part| path.contains(part))
+                    && !path.contains("/status")
+            }) || matches!(element.name(), "resources" | "fencing-topology" | "configuration")
+        }),
+        Event::Reply { .. } => false,
+        _ => true,
     }
 }
 

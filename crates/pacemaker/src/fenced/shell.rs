@@ -420,7 +420,7 @@ impl Shell {
         loop {
             let Some(cib) = self.cib.connection() else { return };
             match cib.try_event() {
-                Ok(Some(event)) => self.stale |= touches_fencing(&event),
+                Ok(Some(event)) => self.stale |= config::is_affected_by(&event),
                 Ok(None) => return,
                 Err(error) => {
                     base::debug!("Reading from the CIB manager: {error}");
@@ -492,20 +492,4 @@ fn query_configuration(cib: &mut Live) -> Result<Arc<Element>, cib::Failure> {
     let mut root = Element::clone(&*cib.document()?);
     root.retain_children(|child| child.name() == "configuration");
     Ok(Arc::new(root))
-}
-
-/// Whether a change may concern devices or levels: anything but status alone.
-fn touches_fencing(event: &cib::Event) -> bool {
-    match event {
-        cib::Event::Diff { notify, .. } => notify.descendants().any(|element| {
-            element.get("path").is_some_and(|path| {
-                ["/resources", "/constraints", "/fencing-topology", "/nodes", "/configuration"]
-                    .iter()
-                    .any(|part| path.contains(part))
-                    && !path.contains("/status")
-            }) || matches!(element.name(), "resources" | "fencing-topology" | "configuration")
-        }),
-        cib::Event::Reply { .. } => false,
-        _ => true,
-    }
 }

@@ -11,7 +11,7 @@ use pacemaker::cluster::message::Kind;
 use pacemaker::cluster::peers::Change;
 use pacemaker::fenced::config;
 use pacemaker::fenced::core::{Core, Input, Output};
-use pacemaker_client::cib::calls::{Calls, Event, read_event};
+use pacemaker_client::cib::calls::{Calls, read_event};
 use pacemaker_client::fenced::options;
 use rand::RngExt;
 use xml::Element;
@@ -252,16 +252,7 @@ impl Host {
     }
 
     pub(super) fn fenced_on_cib(&mut self, env: &mut Env<'_>, xml: Element) {
-        let is_change = match read_event(xml) {
-            Event::Diff { patch, .. } => patch.is_some_and(|patch| {
-                patch.descendants().any(|element| {
-                    element.get("path").is_some_and(|path| !path.contains("/status"))
-                })
-            }),
-            Event::Reply { .. } => false,
-            Event::Refresh { .. } | Event::Other(_) => true,
-        };
-        if is_change {
+        if config::is_affected_by(&read_event(xml)) {
             self.fenced_reads_config(env);
         }
     }

@@ -151,6 +151,8 @@ pub(super) struct Host {
     pub(super) running: Running,
     /// It does nothing before this time.
     pub(super) frozen_until: Time,
+    /// The earliest timer of all daemons. Cached, because every event asks every host for it.
+    deadline: Option<Time>,
     queues: BTreeMap<Port, VecDeque<(Time, Queued)>>,
     pub(super) cpg_requests: Vec<(Daemon, u32, CpgRequest)>,
     pub(super) deaths: Vec<Daemon>,
@@ -185,6 +187,7 @@ impl Host {
             daemons: None,
             running: Running::default(),
             frozen_until: Time::ZERO,
+            deadline: None,
             queues: BTreeMap::new(),
             cpg_requests: Vec::new(),
             deaths: Vec::new(),
@@ -270,7 +273,7 @@ impl Host {
     pub(super) fn next_event(&self) -> Option<Time> {
         let queued =
             self.queues.values().filter_map(|queue| queue.front()).map(|(ready, _)| *ready);
-        let next = queued.chain(self.next_deadline()).min()?;
+        let next = queued.chain(self.deadline).min()?;
         Some(next.max(self.frozen_until))
     }
 
@@ -468,7 +471,13 @@ impl Host {
 
     /// Whether a deadline has passed.
     pub(super) fn is_due(&self, now: Time) -> bool {
-        self.frozen_until <= now && self.next_deadline().is_some_and(|at| at <= now)
+        debug_assert_eq!(self.deadline, self.next_deadline());
+        self.frozen_until <= now && self.deadline.is_some_and(|at| at <= now)
+    }
+
+    /// Call after any daemon has run.
+    pub(super) fn update_deadline(&mut self) {
+        self.deadline = self.next_deadline();
     }
 
     /// Runs the timers of all daemons.

@@ -185,6 +185,7 @@ impl Cluster {
         let tracked = self.tracks(at);
         let mut env = Env { now: self.now, random: &mut self.random, verbose: self.verbose };
         let result = call(&mut self.hosts[at], &mut env);
+        self.hosts[at].update_deadline();
         for party in std::mem::take(&mut self.hosts[at].deaths) {
             if party == Daemon::Controld {
                 self.remotes.lose_host(self.now, at);
