@@ -184,6 +184,21 @@ fn generation(document: &Element) -> Element {
     tuple
 }
 
+/// The request that raises the CIB's `admin_epoch` and `epoch` to those of `version` on all nodes.
+pub fn epoch_update(version: cib::CibVersion) -> Element {
+    let epochs = Element::new("cib")
+        .with("admin_epoch", version.admin_epoch.to_string())
+        .with("epoch", version.epoch.to_string());
+    Element::new("cib_command")
+        .with("t", "cib")
+        .with("cib_op", "cib_modify")
+        .with("cib_section", "cib")
+        .with("cib_callopt", "0")
+        .with("cib_clientname", "crmd")
+        .with("cib_user", "root")
+        .with_child(Element::new("cib_calldata").with_child(epochs))
+}
+
 /// The message that carries a full copy to peers.
 pub fn full_copy(request: &Element, requester: &str, document: &Arc<Element>) -> Element {
     let mut copy = Element::new("copy").with("t", "cib");

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use base::log::Priority;
 use base::{CrmExit, Now, Time};
+use cib::presence::MembershipAttr;
 use cib::{FeatureSet, Op, ResultCode, digest, schema};
 use xml::Element;
 
@@ -37,6 +38,16 @@ impl Ping {
         self.due = Some(now + PING_AFTER);
         self.stale = true;
     }
+}
+
+/// Whether the DC has recorded that the node's controller is online and has joined.
+fn has_joined(cib: &Element, node: &str) -> bool {
+    let mut states = cib.child("status").into_iter().flat_map(Element::children);
+    states.any(|state| {
+        state.get("uname").is_some_and(|name| name.eq_ignore_ascii_case(node))
+            && state.get("join") == Some("member")
+            && MembershipAttr::Controllers.is_member(state)
+    })
 }
 
 impl Based {
@@ -258,9 +269,19 @@ impl Based {
         );
         let request = Element::new("ping").with("cib_op", Op::Ping.as_str());
         let theirs = response.at(&["cib_calldata", "cib"]).map(cib::CibVersion::of);
-        let same_epoch = |theirs: &cib::CibVersion| {
-            (theirs.admin_epoch, theirs.epoch) == (version.admin_epoch, version.epoch)
-        };
+        let epochs = |version: &cib::CibVersion| (version.admin_epoch, version.epoch);
+        let same_epoch = |theirs: &cib::CibVersion| epochs(theirs) == epochs(&version);
+        // A change from the peer's old partition can reach its CIB after its join request. The join
+        // has chosen our configuration, but the peer would reject it as too old. A peer that has
+        // not joined yet may really have the newest configuration, and must keep it.
+        if let Some(theirs) = theirs.filter(|theirs| epochs(theirs) > epochs(&version))
+            && has_joined(&self.cib, from)
+        {
+            let text = format!("Raising the CIB's epoch so that {from} accepts the DC's copy");
+            self.log(Priority::Notice, text);
+            // This change causes another ping, which then repairs the peer.
+            return self.push(Output::Send { to: None, xml: messages::epoch_update(theirs) });
+        }
         // During a join, an update may change the peer's CIB but not ours, leaving the peer ahead.
         // It would always reject our copy as too old (as happens upstream), so broadcast a copy
         // with a version above both.
