@@ -47,8 +47,8 @@ enum QuorumRank {
     /// The node comes from a partition without quorum, or has just started.
     #[default]
     Unknown,
-    /// The node's previous ring was quorate. The newest such CIB has every acknowledged change,
-    /// because any two majorities share a node.
+    /// The node's previous ring was quorate, so it received the changes made there. This counts only
+    /// if its CIB also has the earlier ones: if no other node has joined a later quorate ring.
     Majority,
     /// It has had quorum since it joined last: it has every acknowledged change.
     Member,
@@ -141,11 +141,17 @@ impl CibCandidates {
     /// Picks the CIB to distribute. `own` is the DC, which wins ties. Its request may be much older
     /// than the others, so its rank is capped by its current quorum history.
     pub(super) fn winner(&self, own: &str, quorum_history: QuorumHistory) -> Option<Winner> {
+        let latest_ring = self.all.iter().filter_map(|candidate| candidate.last_quorum).max();
         let rank = |candidate: &Candidate| {
             let is_own = candidate.node == own;
             let still_holds =
                 if is_own { quorum_history.quorum_rank() } else { QuorumRank::Member };
-            let quorum_rank = candidate.quorum_rank.min(still_holds);
+            // A node can be in a quorate ring without ever receiving its CIB, if the join is late.
+            let is_outdated = candidate.last_quorum.or(candidate.stored_quorum) < latest_ring;
+            let quorum_rank = match candidate.quorum_rank.min(still_holds) {
+                QuorumRank::Majority if is_outdated => QuorumRank::Unknown,
+                quorum_rank => quorum_rank,
+            };
             (candidate.generation.admin_epoch, quorum_rank, candidate.generation, is_own)
         };
         let mut best = self.all.iter().max_by_key(|candidate| rank(candidate))?;
@@ -330,6 +336,24 @@ mod tests {
             assert_eq!(found.epoch.is_some(), winner == "b");
             candidates.apply_epoch(&found);
             assert_eq!(candidates.winner("c", QuorumHistory::default()).unwrap().epoch, None);
+        }
+    }
+
+    #[test]
+    fn a_quorate_ring_does_not_count_for_a_node_that_missed_a_later_join() {
+        for (its_last_join, winner) in
+            [(None, "joined"), (Some("8"), "joined"), (Some("24"), "late")]
+        {
+            let version = |epoch| Element::new("t").with("epoch", epoch);
+            let mut candidates = CibCandidates::default();
+            candidates.add("joined", &Element::new("r").with(LAST_QUORUM, "24"), &version("8"));
+            let mut request = Element::new("r").with(HAD_QUORUM, "among-majority");
+            if let Some(ring) = its_last_join {
+                request.set(LAST_QUORUM, ring);
+            }
+            candidates.add("late", &request, &version("3"));
+            let found = candidates.winner("joined", QuorumHistory::default()).unwrap();
+            assert_eq!(found.node, winner, "{its_last_join:?}");
         }
     }
 
