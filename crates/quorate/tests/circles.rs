@@ -34,7 +34,6 @@ const KNOWN: &[(&str, &[&str])] = &[
     ("crm", &["secrets", "session"]),
     ("knet", &["link", "mtu"]),
     ("pacemaker", &["based/copies", "based/core", "based/peers"]),
-    ("pacemaker", &["controld/core", "controld/fencing", "controld/members/join"]),
     ("pacemaker", &["controld/fsm", "controld/fsm_table"]),
     ("pacemaker", &["daemon", "logging"]),
     ("pacemaker", &["execd/core", "execd/queue"]),

@@ -155,18 +155,34 @@ impl PeerCache {
     /// Inactive peers with the same name and another id are removed. A known name is never
     /// replaced.
     pub fn ensure(&mut self, id: NodeId, name: Option<&str>) -> &Peer {
-        let name = name.filter(|name| !name.is_empty());
-        let peer = self.peers.entry(id).or_insert_with(|| Peer::new(id, None));
-        if let (None, Some(name)) = (&peer.name, name) {
-            peer.name = Some(name.to_owned());
-            self.peers.retain(|other_id, other| {
-                *other_id == id
-                    || other.is_active()
-                    || !other.name.as_deref().is_some_and(|known| known.eq_ignore_ascii_case(name))
-            });
+        if self.add(id, name) {
             self.changed(id, Change::Name);
         }
         self.peers.entry(id).or_insert_with(|| Peer::new(id, None))
+    }
+
+    /// Returns whether the name is new.
+    fn add(&mut self, id: NodeId, name: Option<&str>) -> bool {
+        let name = name.filter(|name| !name.is_empty());
+        let peer = self.peers.entry(id).or_insert_with(|| Peer::new(id, None));
+        let (None, Some(name)) = (&peer.name, name) else { return false };
+        peer.name = Some(name.to_owned());
+        self.peers.retain(|other_id, other| {
+            *other_id == id
+                || other.is_active()
+                || !other.name.as_deref().is_some_and(|known| known.eq_ignore_ascii_case(name))
+        });
+        true
+    }
+
+    /// Marks a fenced node as offline, and as lost if its membership is unknown. This is not
+    /// reported as a change: the fencing is the event, and the caller is handling it.
+    pub fn set_fenced(&mut self, id: NodeId, name: &str) {
+        self.add(id, Some(name));
+        if let Some(peer) = self.peers.get_mut(&id) {
+            peer.state.get_or_insert(State::Lost);
+            peer.online = false;
+        }
     }
 
     /// Records that a node left the ring. If it rejoins before the quorum membership changes, only

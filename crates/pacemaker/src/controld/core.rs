@@ -2,327 +2,136 @@
 //! [`Controller::handle_timeout`]; requests for the shell go out through
 //! [`Controller::poll_output`].
 //!
-//! These parts own their state: [`executor`](super::executor) (operations of one node),
-//! [`transition`](super::transition) (the graph), [`backoff`](super::backoff),
-//! [`nodes`](super::nodes) (one record per node) and
-//! [`proxy`](super::proxy).
+//! `Controller` is the state machine, the connections and the routing. Four modules extend it:
+//! [`actions`](super::actions) (actions of the state machine), [`events`](super::events) (CIB
+//! events), [`routing`](super::routing) (messages) and [`members`](super::members) (node events and
+//! quorum).
 //!
-//! These modules extend `Controller` and connect the parts: [`actions`](super::actions) (state
-//! machine actions), [`members`](super::members) (membership and joins), [`engine`](super::engine)
-//! (the transition engine), [`operations`](super::operations) (resource operations),
-//! [`events`](super::events) (CIB events), [`routing`](super::routing) (messages) and
-//! [`fencing`](super::fencing).
+//! All other state belongs to parts with private fields: [`nodes`](super::nodes),
+//! [`engine`](super::engine), [`operations`](super::operations), [`fencing`](super::fencing) and
+//! [`join`](super::members::join). The last four act through a handler. A handler borrows its part,
+//! the parts that it may call, and a [`Context`]. It cannot call the controller.
 
-mod helpers;
-mod inputs;
+mod input;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use base::log::Priority;
-use base::{NodeId, Now, Time};
-use pacemaker_client::remote::executor::Report;
-use xml::Element;
+use base::{Now, Time};
 
-use super::backoff::RetryBackoff;
-use super::executor::CibRequestKind;
-use super::executor::connection::Failure;
-use super::executor::set::ExecutorSet;
-use super::fencing::{FencerReply, Fencing};
-use super::fsm::{Action, Actions, Cause, Event, Fsm, FsmInput, State, Step};
+use super::connections::Connections;
+pub use super::context::Setup;
+use super::context::{Context, Flags};
+use super::engine::initiate::Delegated;
+use super::engine::{Engine, EngineHandler};
+use super::fencing::{Fencing, FencingHandler};
+use super::fsm::{Cause, Event, Fsm, FsmInput, State, Step};
 use super::members::feature_set::FeatureSetNegotiation;
-use super::members::join::Join;
-use super::members::timestamps::MembershipTimes;
-use super::nodes::{ConnectionHost, Nodes};
+use super::members::join::{Join, JoinHandler};
+use super::members::quorum::Quorum;
+use super::nodes::{Nodes, Phase};
+use super::operations::{Operations, OperationsHandler};
 use super::options::Options;
-use super::output::{CibRequest, Output, Service, cib_option};
-use super::transition::graph::Graph;
-use super::transition::planning::Planning;
-use super::transition::throttle::{Sample, Throttle};
-use crate::alerts::{self, Alerts};
+use super::outbox::Outbox;
+use super::output::{Output, Service};
+use super::timers::{Timers, due};
+use crate::alerts::Alerts;
 use crate::cluster::election::{Age, Election};
-use crate::cluster::envelope::{self, References, Request};
+use crate::cluster::envelope::References;
 use crate::cluster::group::{Event as GroupEvent, Group};
-use crate::cluster::message::Kind;
-
-/// An event for the controller.
-pub enum Input<'a> {
-    /// The CPU time that this process has used, which decides elections. The shell sends it before
-    /// every other input and before every timeout.
-    CpuTime(Age),
-    /// The process has started.
-    Start,
-    /// The result of [`Output::Connect`].
-    ConnectResult { service: Service, ok: bool },
-    /// The connection to a daemon was lost.
-    Disconnected(Service),
-    /// The process received SIGTERM or SIGINT.
-    Shutdown,
-    /// The result of [`Output::ReadLoad`].
-    Load(Sample),
-    /// A message or membership change in the controllers' CPG group.
-    Group(&'a GroupEvent),
-    /// The nodes that leave in the CPG membership change whose events follow.
-    GroupLeaving(&'a [NodeId]),
-    /// A notification from Corosync's quorum service.
-    Quorum { quorate: bool, ring: u64, members: &'a [NodeId] },
-    /// A request from the IPC client with id `client`, running as `user`.
-    ClientMessage { client: &'a str, user: &'a str, message: &'a Element },
-    /// A client disconnected; these ids are still connected.
-    ClientsRemaining(&'a [String]),
-    /// The reply to [`Output::Cib`].
-    CibReply { tag: u64, rc: i32, output: Option<&'a Element> },
-    /// A patch set was applied to the CIB.
-    CibChanged(&'a Element),
-    /// The CIB was replaced. Bit mask of changed sections: 1 nodes, 2 alerts, 4 status.
-    CibReplaced(u32),
-    /// The reply to [`Output::Scheduler`].
-    SchedulerMessage(&'a Element),
-    /// The reply to [`Output::Fencer`].
-    FencerReply { tag: u64, reply: &'a FencerReply },
-    /// A fencing operation ended, or the fencing history was synchronized.
-    FencerNotification(&'a Element),
-    /// The reply to [`Output::Executor`]: a call id, 0, or a negative error code.
-    ExecutorReply { tag: u64, rc: i32 },
-    /// A local operation finished, or a recurring one changed its result.
-    ExecutorNotification(&'a Element),
-    /// The result of [`Output::Metadata`]; `None` if the agent returned none.
-    Metadata { key: &'a str, text: Option<&'a str> },
-    /// The result of an attempt to connect to a remote node.
-    RemoteOpened { node: &'a str, link: u64, result: Result<Report, Failure> },
-    /// A remote node's executor replied to a command.
-    RemoteReply { node: &'a str, link: u64, tag: u64, reply: &'a Element },
-    /// A notification from a remote node's executor.
-    RemoteEvent { node: &'a str, link: u64, event: &'a Element },
-    /// The link to a remote node broke.
-    RemoteLost { node: &'a str, link: u64 },
-    /// A remote node requests permission to shut down.
-    RemoteShutdownRequest(&'a str),
-    /// A tool on a remote node opened a proxy session.
-    RemoteSession(&'a str),
-}
-
-/// The purpose of a pending CIB request, which determines how its reply is handled.
-#[derive(Clone, Debug)]
-pub(super) enum CibCall {
-    /// An update without follow-up. The text names it in the log if it fails.
-    Plain(&'static str),
-    /// Reads the feature set of the local CIB at start-up.
-    FeatureSet,
-    /// Reads the cluster options.
-    Config,
-    /// Reads the local CIB version in order to answer this join offer.
-    JoinQuery { offer: Element },
-    /// Distributes the chosen CIB.
-    JoinSync { join_id: u32 },
-    /// Writes a joined node's state.
-    JoinConfirmed { join_id: u32 },
-    /// Reads the whole CIB for the scheduler.
-    Schedule,
-    /// Writes the feature set of the new DC.
-    Takeover,
-    /// Checks whether the cluster name is set.
-    ClusterName,
-    /// Writes the state of a fenced node or a remote node.
-    Down { target: String },
-    /// Reads the history of a remote node whose connection migrated here.
-    Adopted { node: String },
-    /// Reads a remote node's history after this node rejoined.
-    Rejoined { node: String },
-    /// A request on behalf of a node's executor.
-    Executor { node: String, kind: CibRequestKind },
-}
-
-#[derive(Debug, Default)]
-pub(super) struct Timers {
-    pub dc: Option<Time>,
-    pub integrate: Option<Time>,
-    pub finalize: Option<Time>,
-    pub recheck: Option<Time>,
-    pub shutdown: Option<Time>,
-    pub transition: Option<Time>,
-    pub quorum_gained: Option<Time>,
-    /// The retry delay after a failed connection attempt.
-    pub wait: Option<Time>,
-    /// The next attempt to connect to the fencer. Separate from `wait` because no action stalls on
-    /// the fencer.
-    pub fencer: Option<Time>,
-    pub throttle: Option<Time>,
-    pub fence_history: Option<Time>,
-}
-
-impl Timers {
-    fn all(&self) -> [Option<Time>; 11] {
-        [
-            self.dc,
-            self.integrate,
-            self.finalize,
-            self.recheck,
-            self.shutdown,
-            self.transition,
-            self.quorum_gained,
-            self.wait,
-            self.fencer,
-            self.throttle,
-            self.fence_history,
-        ]
-    }
-}
-
-/// The state machine's registers.
-#[derive(Debug, Default)]
-pub(super) struct Flags {
-    pub is_dc: bool,
-    pub shutdown: bool,
-    pub stay_down: bool,
-    pub join_ok: bool,
-    pub read_config: bool,
-    pub have_cib: bool,
-    pub membership: bool,
-    pub peer_data: bool,
-    pub in_recovery: bool,
-    pub in_transition: bool,
-    pub pe_required: bool,
-    pub started: bool,
-    pub sent_stops: bool,
-}
-
-/// Settings that are fixed at start-up.
-#[derive(Clone, Debug)]
-pub struct Setup {
-    /// A random UUID that identifies this process in transition keys.
-    pub te_uuid: String,
-    /// Our version, for `dc-version`.
-    pub version: String,
-    /// Corosync's `totem.cluster_name`.
-    pub cluster_name: Option<String>,
-    /// The number of nodes in Corosync's configuration, if known.
-    pub n_configured: Option<usize>,
-    /// Whether an sbd process runs here.
-    pub have_watchdog: bool,
-    /// The value of the last `Output::StoreLastQuorum` before this start.
-    pub last_quorum: Option<u64>,
-    /// `PCMK_node_start_state`.
-    pub start_state: Option<String>,
-    /// `PCMK_node_action_limit`.
-    pub node_action_limit: Option<u32>,
-    pub n_cores: u32,
-    /// Part of the client name that the fencer reports for this controller.
-    pub pid: u32,
-    /// pacemakerd restarted this daemon, so resources may be running.
-    pub respawned: bool,
-}
+pub use input::Input;
 
 pub struct Controller {
     /// The CPG group and the peers.
     pub group: Group,
-    pub(super) setup: Setup,
     pub(super) now: Now,
+    pub(super) setup: Setup,
+    pub(super) options: Options,
+    pub(super) alerts: Alerts,
+
+    // The state machine.
     pub(super) fsm: Fsm,
     /// The event whose actions are being executed.
     pub(super) current: Event,
     pub(super) flags: Flags,
     pub(super) timers: Timers,
-    pub(super) options: Options,
-    pub(super) alerts: Alerts,
     pub(super) election: Election,
-    pub(super) references: References,
-    pub(super) connected: BTreeSet<Service>,
-    pub(super) connect_tries: BTreeMap<Service, u32>,
-    /// Connection attempts without a result yet.
-    pub(super) connecting: BTreeSet<Service>,
-    pub(super) cib_calls: BTreeMap<u64, CibCall>,
-    pub(super) next_tag: u64,
+    pub(super) cpu_time: Age,
     pub(super) dc_name: Option<String>,
     pub(super) feature_set: FeatureSetNegotiation,
-    pub(super) membership_times: MembershipTimes,
-    /// Maps each remote node to the cluster node that holds its connection.
-    pub(super) remote_hosts: BTreeMap<String, ConnectionHost>,
-    pub(super) quorate: bool,
-    pub(super) ever_quorate: bool,
-    pub(super) quorum_written: Option<bool>,
-    pub(super) ring_seq: u64,
-    /// Nodes whose daemon left in the configuration change being handled.
-    pub(super) leaving: Vec<NodeId>,
-    pub(super) nodes: Nodes,
-    pub(super) join: Join,
-    pub(super) graph: Graph,
-    pub(super) backoff: RetryBackoff,
-    pub(super) pass_requested: bool,
-    pub(super) planning: Planning,
-    pub(super) executors: ExecutorSet,
-    /// Set while an output of a remote connection is performed, to prevent re-entry.
-    pub(super) in_connection_output: bool,
-    pub(super) fencing: Fencing,
-    pub(super) throttle: Throttle,
-    pub(super) clients: BTreeMap<String, String>,
-    pub(super) node_cache: BTreeMap<String, String>,
+    pub(super) quorum: Quorum,
     pub(super) exit_code: i32,
-    pub(super) cpu_time: Age,
     fast_start_armed: bool,
-    /// The process is exiting; no further actions run.
-    halted: bool,
-    outputs: VecDeque<Output>,
+
+    // Connections and messages.
+    pub(super) connections: Connections,
+    pub(super) out: Outbox,
+    references: References,
+
+    // The parts.
+    pub(super) nodes: Nodes,
+    pub(super) engine: Engine,
+    pub(super) operations: Operations,
+    pub(super) fencing: Fencing,
+    pub(super) join: Join,
 }
 
 /// How long an existing DC has to answer our announcement when all nodes are present. It normally
 /// takes milliseconds; `dc-deadtime` is meant for nodes that are still booting.
 const FAST_START: Duration = Duration::from_millis(800);
 
+/// Borrows the [`Context`]. Unlike a method, this leaves the parts free to be borrowed with it.
+macro_rules! context {
+    ($controller:ident) => {
+        Context {
+            now: $controller.now,
+            setup: &$controller.setup,
+            options: &$controller.options,
+            alerts: &$controller.alerts,
+            flags: &$controller.flags,
+            quorum: &$controller.quorum,
+            feature_set: &$controller.feature_set,
+            connections: &$controller.connections,
+            current: &$controller.current,
+            dc_name: &mut $controller.dc_name,
+            group: &mut $controller.group,
+            references: &mut $controller.references,
+            fsm: &mut $controller.fsm,
+            out: &mut $controller.out,
+        }
+    };
+}
+
 impl Controller {
     pub fn new(group: Group, setup: Setup) -> Controller {
         let own_name = group.own_name().to_owned();
         let own_uuid = group.own_id().to_string();
-        let join = Join::new(setup.last_quorum);
-        let throttle = Throttle::new(setup.n_cores, setup.node_action_limit);
         Controller {
             election: Election::new(&own_name, &own_uuid, Duration::from_secs(60)),
+            nodes: Nodes::default(),
+            engine: Engine::new(&setup),
+            operations: Operations::new(own_uuid, own_name),
+            fencing: Fencing::default(),
+            join: Join::new(setup.last_quorum),
             group,
-            setup,
             now: Now::default(),
-            fsm: Fsm::default(),
-            current: internal(FsmInput::Null, "startup"),
-            flags: Flags::default(),
-            timers: Timers::default(),
+            setup,
             options: Options::default(),
             alerts: Alerts::default(),
-            references: References::default(),
-            connected: BTreeSet::new(),
-            connect_tries: BTreeMap::new(),
-            connecting: BTreeSet::new(),
-            cib_calls: BTreeMap::new(),
-            next_tag: 1,
+            fsm: Fsm::default(),
+            current: Event::internal(FsmInput::Null, "startup"),
+            flags: Flags::default(),
+            timers: Timers::default(),
+            cpu_time: Age::default(),
             dc_name: None,
             feature_set: FeatureSetNegotiation::default(),
-            membership_times: MembershipTimes::default(),
-            remote_hosts: BTreeMap::new(),
-            quorate: false,
-            ever_quorate: false,
-            quorum_written: None,
-            ring_seq: 0,
-            leaving: Vec::new(),
-            nodes: Nodes::default(),
-            join,
-            graph: Graph::default(),
-            backoff: RetryBackoff::default(),
-            pass_requested: false,
-            planning: Planning::default(),
-            executors: ExecutorSet::new(own_uuid, own_name),
-            in_connection_output: false,
-            fencing: Fencing::default(),
-            throttle,
-            clients: BTreeMap::new(),
-            node_cache: BTreeMap::new(),
+            quorum: Quorum::default(),
             exit_code: 0,
-            cpu_time: Age::default(),
             fast_start_armed: false,
-            halted: false,
-            outputs: VecDeque::new(),
+            connections: Connections::default(),
+            out: Outbox::default(),
+            references: References::default(),
         }
-    }
-
-    pub fn poll_output(&mut self) -> Option<Output> {
-        self.outputs.pop_front()
     }
 
     pub fn state(&self) -> State {
@@ -332,13 +141,267 @@ impl Controller {
     pub fn is_dc(&self) -> bool {
         self.flags.is_dc
     }
-}
 
-/// The delay between attempts to connect to a daemon.
-const CONNECT_RETRY: Duration = Duration::from_millis(50);
-/// Attempts before giving up: one minute in total.
-pub(super) const CONNECT_TRIES_MAX: u32 = 1200;
+    pub(super) fn is_own(&self, name: &str) -> bool {
+        name.eq_ignore_ascii_case(self.group.own_name())
+    }
 
-pub(super) fn internal(input: FsmInput, origin: &'static str) -> Event {
-    Event { input, cause: Cause::Internal, actions: Actions::NONE, message: None, origin }
+    pub fn poll_output(&mut self) -> Option<Output> {
+        self.out.pop()
+    }
+
+    /// Handles one event and runs the state machine until it needs more input.
+    pub fn handle_input(&mut self, now: Now, input: Input<'_>) {
+        self.now = now;
+        // Arms that return early cannot unblock a stalled action.
+        match input {
+            Input::CpuTime(used) => {
+                self.cpu_time = used;
+                return;
+            }
+            Input::Start => self.on_start(),
+            Input::ConnectResult { service, ok } => {
+                self.connections.handle_result(now.mono, service, ok);
+                if ok && service == Service::Fencer {
+                    self.fencing().on_connected();
+                }
+            }
+            Input::Disconnected(service) => {
+                if !self.connections.remove(service) {
+                    return;
+                }
+                self.on_disconnected(service);
+            }
+            Input::Shutdown => self.begin_shutdown(),
+            Input::Load(sample) => self.engine().on_load(sample),
+            Input::Group(event) => self.on_group(event),
+            Input::GroupLeaving(nodes) => return self.nodes.set_leaving(nodes),
+            Input::Quorum { quorate, ring, members } => self.on_quorum(quorate, ring, members),
+            Input::ClientMessage { client, user, message } => {
+                self.on_client_message(client, user, message)
+            }
+            Input::ClientsRemaining(clients) => return self.connections.retain_clients(clients),
+            Input::CibReply { tag, rc, output } => {
+                let Some(call) = self.out.take_cib_call(tag) else { return };
+                self.on_cib_reply(call, rc, output);
+            }
+            Input::CibChanged(patch) => self.on_cib_changed(patch),
+            Input::CibReplaced(sections) => self.on_cib_replaced(sections),
+            Input::SchedulerMessage(message) => {
+                let readiness = self.readiness();
+                self.engine().on_scheduler_message(message, readiness);
+            }
+            Input::FencerReply { tag, reply } => self.fencing().on_reply(tag, reply),
+            Input::FencerNotification(event) => {
+                let has_joined = self.join.has_joined();
+                self.fencing().on_notification(event, has_joined);
+            }
+            Input::ExecutorReply { tag, rc } => self.operations().on_executor_reply(tag, rc),
+            Input::ExecutorNotification(event) => self.operations().on_executor_notification(event),
+            Input::Metadata { key, text } => self.operations().on_metadata(key, text),
+            Input::RemoteOpened { node, link, result } => {
+                self.operations().on_remote_opened(node, link, result)
+            }
+            Input::RemoteReply { node, link, tag, reply } => {
+                self.operations().on_remote_reply(node, link, tag, reply)
+            }
+            Input::RemoteEvent { node, link, event } => {
+                self.operations().on_remote_event(node, link, event)
+            }
+            Input::RemoteLost { node, link } => self.operations().on_remote_lost(node, link),
+            Input::RemoteShutdownRequest(node) => {
+                self.operations().on_remote_shutdown_request(node)
+            }
+            Input::RemoteSession(node) => return self.operations().on_remote_session(node),
+        }
+        self.run();
+    }
+
+    /// Handles all expired timers.
+    pub fn handle_timeout(&mut self, now: Now) {
+        self.now = now;
+        let now = now.mono;
+        if self.connections.handle_timeout(now) && self.flags.started && !self.flags.shutdown {
+            self.out.push(Output::Connect(Service::Fencer));
+        }
+        if due(&mut self.timers.dc, now) {
+            self.out.log(Priority::Info, "Election trigger: no DC answered");
+            self.fsm.queue_input(FsmInput::DcTimeout, Cause::Timer, "crm_timer_popped");
+        }
+        if due(&mut self.timers.integrate, now) {
+            let input = if self.nodes.count(Phase::Welcomed) == 0 {
+                FsmInput::Election
+            } else {
+                FsmInput::Integrated
+            };
+            self.nodes.offers_expired();
+            self.fsm.queue_input(input, Cause::Timer, "crm_timer_popped");
+        }
+        if due(&mut self.timers.finalize, now) && self.fsm.state() == State::FinalizeJoin {
+            self.fsm.queue_input(FsmInput::Election, Cause::Timer, "crm_timer_popped");
+        }
+        self.engine().on_planning_timeout();
+        if due(&mut self.timers.shutdown, now) {
+            self.out.log(Priority::Error, "Shutdown took too long, escalating");
+            self.fsm.queue_input(FsmInput::Stop, Cause::Timer, "crm_timer_popped");
+        }
+        self.engine().on_timeout();
+        self.fencing().on_timeout();
+        self.engine().on_backoff_timeout();
+        let outcome = self.election.handle_timeout(now);
+        self.apply_election_outcome(outcome);
+        self.expire_grace_periods();
+        // A result that an executor reports now must not count as lost.
+        self.operations().on_timeout();
+        let escaping = self.operations.escaping();
+        self.engine().fail_overdue_actions(escaping);
+        self.run();
+    }
+
+    /// When to call [`handle_timeout`](Self::handle_timeout) next.
+    pub fn next_deadline(&self) -> Option<Time> {
+        [
+            self.timers.next_deadline(),
+            self.connections.next_deadline(),
+            self.election.next_deadline(),
+            self.nodes.next_deadline(),
+            self.engine.next_deadline(),
+            self.operations.next_deadline(),
+            self.fencing.next_deadline(),
+        ]
+        .into_iter()
+        .flatten()
+        .min()
+    }
+
+    // --- handlers -----------------------------------------------------------------------------
+
+    pub(super) fn cx(&mut self) -> Context<'_> {
+        context!(self)
+    }
+
+    pub(super) fn engine(&mut self) -> EngineHandler<'_> {
+        self.engine.handler(context!(self))
+    }
+
+    pub(super) fn operations(&mut self) -> OperationsHandler<'_> {
+        self.operations.handler(&mut self.engine, context!(self))
+    }
+
+    pub(super) fn fencing(&mut self) -> FencingHandler<'_> {
+        self.fencing.handler(
+            &mut self.nodes,
+            &mut self.election,
+            &mut self.operations,
+            &mut self.engine,
+            context!(self),
+        )
+    }
+
+    pub(super) fn join(&mut self) -> JoinHandler<'_> {
+        self.join.handler(&mut self.nodes, &mut self.operations, &mut self.engine, context!(self))
+    }
+
+    // --- the state machine --------------------------------------------------------------------
+
+    /// Runs until nothing is left to do without new input.
+    fn run(&mut self) {
+        self.fsm.resume();
+        loop {
+            while let Some(step) = if self.out.has_exited() { None } else { self.fsm.step() } {
+                match step {
+                    Step::Took(event, change) => {
+                        self.current = event;
+                        if let Some(change) = change {
+                            self.on_state_change(change.from, change.to);
+                        }
+                    }
+                    Step::Do(action) => self.execute(action),
+                }
+            }
+            if !self.engine.take_pass_request() || self.out.has_exited() {
+                break;
+            }
+            self.graph_pass();
+            // Stalled actions may be waiting for the transition to end.
+            self.fsm.resume();
+        }
+        self.maybe_start_fast();
+    }
+
+    /// Initiates the graph's actions that are ready, and routes those of other parts.
+    fn graph_pass(&mut self) {
+        let Some(ready) = self.engine().begin_pass() else { return };
+        for id in ready {
+            let initiated = self.engine().initiate(id);
+            match initiated.delegated {
+                None => {}
+                Some(Delegated::Fence(action)) => self.fencing().fence(&action),
+                Some(Delegated::GuestsDown(action)) => self.operations().guest_nodes_down(&action),
+                Some(Delegated::ExpectDown(node)) => self.nodes.expect_down(node),
+                Some(Delegated::Controller(request)) => self.route(&request, false),
+                Some(Delegated::Executors(request)) => self.operations().lrm_invoke(&request),
+            }
+            if initiated.is_done {
+                self.engine.confirm_action(id);
+            }
+        }
+        self.engine().end_pass();
+    }
+
+    /// Shortens `dc-deadtime` when all configured nodes are present and quorate: no DC can still be
+    /// booting, and a running one answers at once.
+    fn maybe_start_fast(&mut self) {
+        if self.fsm.state() != State::Pending || self.dc_name.is_some() {
+            self.fast_start_armed = false;
+            return;
+        }
+        let Some(deadline) = self.timers.dc else { return };
+        let wanted = self.setup.n_configured.unwrap_or(usize::MAX);
+        // A node that has joined before has just lost its DC and need not wait for missing nodes.
+        let complete = self.join.has_joined() || self.group.peers().n_active() >= wanted;
+        if self.fast_start_armed || !self.quorum.is_quorate || !complete {
+            return;
+        }
+        self.fast_start_armed = true;
+        self.timers.dc = Some(deadline.min(self.now.mono + FAST_START));
+    }
+
+    fn on_start(&mut self) {
+        self.out
+            .log(Priority::Notice, "Starting Pacemaker cluster node agent (Quorate controller)");
+        if self.setup.respawned {
+            self.nodes.note_ran_alone();
+        }
+        self.fsm.queue_input(FsmInput::Startup, Cause::Startup, "crmd_init");
+    }
+
+    pub(super) fn begin_shutdown(&mut self) {
+        if self.flags.shutdown {
+            self.out.log(Priority::Error, "Escalating shutdown");
+            self.fsm.queue_input_first(FsmInput::Error, Cause::Shutdown, "crm_shutdown");
+            return;
+        }
+        self.out.log(Priority::Notice, "Shutting down cluster resource manager");
+        self.flags.shutdown = true;
+        self.fsm.shutting_down = true;
+        self.fsm.queue_input(FsmInput::Shutdown, Cause::Shutdown, "crm_shutdown");
+        self.timers.shutdown = Some(self.now.mono + self.options.shutdown_escalation);
+    }
+
+    fn on_group(&mut self, event: &GroupEvent) {
+        match event {
+            GroupEvent::Message { name, xml, from } => self.on_peer_message(*from, name, xml),
+            GroupEvent::Peer(change) => self.peer_changed(change),
+            GroupEvent::Membership { .. } => self.nodes.set_leaving(&[]),
+            GroupEvent::Refused { from, why: reason } => {
+                self.out.log(Priority::Error, format!("Dropped message of node {from}: {reason}"));
+            }
+            GroupEvent::Evicted => {
+                self.out.log(Priority::Crit, "Lost connection to cluster layer, shutting down");
+                self.exit_code = 102;
+                self.cx().halt(102);
+            }
+        }
+    }
 }

@@ -1,206 +1,196 @@
 //! The transition engine: invokes the scheduler, executes the graph, and aborts it when the cluster
 //! changes.
 //!
+//! [`Engine`] is its state. [`EngineHandler`] adds the means to log and send, and has no access to
+//! other parts: the caller performs the actions that involve them (see [`initiate::Delegated`]).
+//!
 //! Source: `spec/pacemaker-cluster.md` §6.1–6.5, §6.8.
 
-mod initiate;
+pub(super) mod initiate;
 mod results;
 mod retry;
+pub(super) mod schedule;
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use base::Time;
 use base::log::Priority;
 use xml::Element;
 
-use super::core::{CibCall, Controller};
-use super::executor::CibRequestKind;
+use super::backoff::RetryBackoff;
+use super::context::{Context, Setup};
 use super::executor::history::{OpRecord, is_recordable, status};
 use super::fsm::{Action, Actions, Cause, FsmInput, State};
-use super::nodes::Expected;
-use super::output::{CibRequest, Output, Service, cib_option};
+use super::nodes::events::DownAction;
+use super::options::Options;
+use super::outbox::CibCall;
+use super::output::{Output, cib_option};
+use super::timers::due;
 use super::transition::action::{GraphAction, Kind};
 use super::transition::graph::{Completion, Graph, INFINITY, Pass};
 use super::transition::key::Key;
-use super::transition::planning::{Blocker, Reply};
+use super::transition::planning::Planning;
+use super::transition::throttle::{Mode, Sample, Throttle};
 use crate::cluster::envelope;
 
-const SCHEDULER_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(120);
+/// More nodes usually follow the one that restores quorum, so the next transition waits for them.
+const QUORUM_DELAY: Duration = Duration::from_secs(5);
 
-impl Controller {
-    // --- the scheduler ------------------------------------------------------------------------
+#[derive(Debug, Default)]
+struct Timers {
+    /// `cluster-recheck-interval`, or an earlier time at which the plan may change.
+    recheck: Option<Time>,
+    /// `transition-delay`.
+    transition: Option<Time>,
+    quorum_gained: Option<Time>,
+    /// The next load sample.
+    load: Option<Time>,
+}
 
-    pub(super) fn invoke_scheduler(&mut self) {
-        if !self.flags.is_dc {
-            self.log(Priority::Error, "Not invoking scheduler because not DC");
-            return;
-        }
-        if !self.connected.contains(&Service::Scheduler) {
-            if self.flags.shutdown {
-                self.log(Priority::Error, "Cannot shut down gracefully without the scheduler");
-                self.queue_input_first(FsmInput::Terminate, Cause::Internal, "do_pe_invoke");
-            } else {
-                self.stall(Action::PeInvoke);
-                self.fsm.add(Actions::of(&[Action::PeStart]));
-            }
-            return;
-        }
-        if self.fsm.state() != State::PolicyEngine {
-            return;
-        }
-        if !self.flags.have_cib {
-            self.log(Priority::Error, "Attempted to invoke scheduler without consistent CIB");
-            self.queue_input_first(FsmInput::Election, Cause::Internal, "do_pe_invoke");
-            return;
-        }
-        self.backoff.plan_requested(self.now.mono);
-        let blocker = if self.nodes.any_restarting() {
-            Some(Blocker::Controller)
-        } else {
-            // Our pending CIB updates would invalidate the result at once. The reply to the last
-            // one calls this function again.
-            (self.n_cib_writes() > 0).then_some(Blocker::Updates)
-        };
-        if !self.planning.request_plan(blocker) {
-            return;
-        }
-        self.cib(
-            CibCall::Schedule,
-            CibRequest {
-                op: "cib_query",
-                section: None,
-                options: cib_option::SCOPE_LOCAL,
-                data: None,
-                host: None,
-                user: None,
-            },
-        );
-    }
+pub(super) struct Engine {
+    graph: Graph,
+    /// The end of the graph has not been reported yet.
+    in_transition: bool,
+    pass_requested: bool,
+    planning: Planning,
+    backoff: RetryBackoff,
+    throttle: Throttle,
+    timers: Timers,
+    /// The names of all nodes in the latest scheduler input, including remote nodes, by id.
+    node_names: BTreeMap<String, String>,
+}
 
-    /// The number of pending CIB updates that scheduling and joins wait for.
-    pub(super) fn n_cib_writes(&self) -> usize {
-        self.cib_calls
-            .values()
-            .filter(|call| {
-                matches!(
-                    call,
-                    CibCall::Plain(_)
-                        | CibCall::Executor { kind: CibRequestKind::Plain(_), .. }
-                        | CibCall::JoinConfirmed { .. }
-                        | CibCall::Takeover
-                        | CibCall::ClusterName
-                )
-            })
-            .count()
-    }
-
-    /// Sends the fetched CIB to the scheduler.
-    pub(super) fn on_scheduler_input(&mut self, rc: i32, cib: Option<&Element>) {
-        let wanted = self.planning.fetched();
-        if !wanted || !self.flags.is_dc || self.fsm.state() != State::PolicyEngine {
-            return;
-        }
-        let Some(cib) = cib.filter(|_| rc == 0) else {
-            self.log(Priority::Error, format!("Could not retrieve the CIB: error {rc}"));
-            self.raise_error(FsmInput::Error, "do_pe_invoke_callback");
-            return;
-        };
-        if self.n_cib_writes() > 0 {
-            self.invoke_scheduler();
-            return;
-        }
-        if !self.may_plan(cib) {
-            return;
-        }
-        self.cache_node_names(cib);
-        let mut cib = cib.clone();
-        self.correct_members(&mut cib);
-        cib.set("dc-uuid", self.own_uuid());
-        cib.set("have-quorum", if self.quorate { "1" } else { "0" });
-        force_option(
-            &mut cib,
-            ::cib::settings::HAVE_WATCHDOG.name(),
-            if self.setup.have_watchdog { "true" } else { "false" },
-        );
-        if self.ever_quorate && !self.quorate {
-            cib.set("no-quorum-panic", "1");
-        }
-        let request = self.request("pe_calc", None, "pengine", "dc", Some(cib));
-        let deadline = self.now.mono + SCHEDULER_TIMEOUT;
-        self.planning.request_sent(request.get("reference").unwrap_or(""), deadline);
-        self.output(Output::Scheduler(request));
-    }
-
-    /// Caches the names of all nodes in the CIB, including remote nodes.
-    fn cache_node_names(&mut self, cib: &Element) {
-        self.node_cache.clear();
-        if let Some(nodes) = cib.at(&["configuration", "nodes"]) {
-            for node in nodes.children_named("node") {
-                if let (Some(id), Some(name)) = (node.id(), node.get("uname")) {
-                    self.node_cache.insert(id.to_owned(), name.to_owned());
-                }
-            }
-        }
-        if let Some(status) = cib.child("status") {
-            for node in status.children_named("node_state") {
-                if let (Some(id), Some(name)) = (node.id(), node.get("uname")) {
-                    self.node_cache.entry(id.to_owned()).or_insert_with(|| name.to_owned());
-                }
-            }
+impl Engine {
+    pub fn new(setup: &Setup) -> Engine {
+        Engine {
+            graph: Graph::default(),
+            in_transition: false,
+            pass_requested: false,
+            planning: Planning::default(),
+            backoff: RetryBackoff::default(),
+            throttle: Throttle::new(setup.n_cores, setup.node_action_limit),
+            timers: Timers::default(),
+            node_names: BTreeMap::new(),
         }
     }
 
-    pub(super) fn on_scheduler_message(&mut self, message: &Element) {
-        if message.get("crm_task") == Some("pe_calc") && message.get("subt") == Some("response") {
-            match self.planning.handle_reply(message.get("reference")) {
-                Reply::Plan if !self.nodes.any_restarting() => {
-                    self.queue_message_input(FsmInput::PeSuccess, message, "handle_response");
-                }
-                Reply::Plan => {
-                    // Actions sent to the restarting controller would be lost.
-                    self.log(
-                        Priority::Info,
-                        "Ignoring scheduler reply: a peer's controller exited",
-                    );
-                    self.planning.request_plan(Some(Blocker::Controller));
-                }
-                Reply::Outdated { again } => {
-                    self.log(Priority::Info, "Superseded scheduler reply ignored");
-                    if again {
-                        self.plan_again();
-                    }
-                }
-                Reply::Unexpected => self.log(Priority::Info, "Unexpected scheduler reply ignored"),
-            }
+    pub fn handler<'a>(&'a mut self, cx: Context<'a>) -> EngineHandler<'a> {
+        EngineHandler { engine: self, cx }
+    }
+
+    pub fn graph(&self) -> &Graph {
+        &self.graph
+    }
+
+    pub fn in_transition(&self) -> bool {
+        self.in_transition
+    }
+
+    /// Whether the latest scheduler input had a node with this id.
+    pub fn has_node(&self, uuid: &str) -> bool {
+        self.node_names.contains_key(uuid)
+    }
+
+    /// The executed action that takes a node down, if there is one.
+    pub fn down_action(&self, uuid: &str) -> Option<DownAction> {
+        self.graph.down_action(uuid).map(|action| match action.task() {
+            "stonith" => DownAction::Fencing,
+            _ => DownAction::Shutdown { id: action.id, is_confirmed: action.confirmed },
+        })
+    }
+
+    /// Marks an action as failed. It still has to be confirmed.
+    pub fn fail_action(&mut self, id: i32) {
+        if let Some(action) = self.graph.action_mut(id) {
+            action.failed = true;
         }
     }
 
-    /// Invokes the scheduler again after a blocker has cleared.
-    pub(super) fn plan_again(&mut self) {
-        self.queue_actions(Actions::of(&[Action::PeInvoke]), None);
+    /// Completes an action. A failed action must be marked as failed first.
+    pub fn confirm_action(&mut self, id: i32) {
+        self.graph.finish(id);
+        self.request_pass();
     }
 
-    pub(super) fn invoke_engine(&mut self, message: &Element) {
-        if !self.flags.is_dc || self.fsm.state() != State::TransitionEngine {
+    /// Checks the graph for actions that are ready, once the state machine is idle.
+    pub fn request_pass(&mut self) {
+        self.pass_requested = true;
+    }
+
+    pub fn take_pass_request(&mut self) -> bool {
+        std::mem::take(&mut self.pass_requested)
+    }
+
+    pub fn configure(&mut self, options: &Options) {
+        self.throttle.set_limit(options.node_action_limit);
+        self.throttle.target = f64::from(options.load_threshold) / 100.0;
+    }
+
+    /// Handles a peer's `throttle` message.
+    pub fn on_peer_load(&mut self, from: &str, message: &Element) {
+        let number = |name: &str| message.get(name).and_then(|text| text.parse().ok());
+        let mode = Mode::of(number("crm-limit-mode").unwrap_or(0));
+        self.throttle.set_node_load(from, mode, number("crm-limit-max").unwrap_or(0));
+        self.request_pass();
+    }
+
+    /// Starts sampling this host's load, unless that has already started.
+    pub fn start_sampling(&mut self, now: Time) {
+        self.timers.load.get_or_insert(now + Duration::from_secs(1));
+    }
+
+    pub fn on_quorum_gained(&mut self, now: Time) {
+        self.timers.quorum_gained = Some(now + QUORUM_DELAY);
+    }
+
+    pub fn stop_recheck_timer(&mut self) {
+        self.timers.recheck = None;
+    }
+
+    pub fn next_deadline(&self) -> Option<Time> {
+        let Timers { recheck, transition, quorum_gained, load } = self.timers;
+        [recheck, transition, quorum_gained, load]
+            .into_iter()
+            .flatten()
+            .chain(self.graph.next_deadline())
+            .chain(self.planning.next_deadline())
+            .chain(self.backoff.next_deadline())
+            .min()
+    }
+}
+
+pub(super) struct EngineHandler<'a> {
+    engine: &'a mut Engine,
+    cx: Context<'a>,
+}
+
+impl EngineHandler<'_> {
+    /// Starts the graph in a scheduler reply.
+    pub fn start_graph(&mut self, message: &Element) {
+        if !self.cx.flags.is_dc || self.cx.fsm.state() != State::TransitionEngine {
             return;
         }
         let source = message.get("crm-tgraph-in").unwrap_or("unknown").to_owned();
         let Some(xml) = envelope::data(message) else {
-            self.log(Priority::Error, "No graph in the scheduler's reply");
-            self.queue_input(FsmInput::PeCalc, Cause::Internal, "do_te_invoke");
+            self.cx.log(Priority::Error, "No graph in the scheduler's reply");
+            self.cx.fsm.queue_input(FsmInput::PeCalc, Cause::Internal, "do_te_invoke");
             return;
         };
-        if !self.graph.complete {
-            self.abort_transition(INFINITY, Completion::Restart, "Transition Active");
+        if !self.engine.graph.complete {
+            self.abort("Transition Active");
             return;
         }
-        if self.timers.transition.is_some() {
-            self.log(Priority::Debug, "Discarding new graph: transition-delay has not elapsed");
+        if self.engine.timers.transition.is_some() {
+            self.cx.log(Priority::Debug, "Discarding new graph: transition-delay has not elapsed");
             return;
         }
         // Run previously failed actions last. Another failure aborts the transition, which would
         // starve the other actions when the job limit is low.
-        let failed = |a: &GraphAction| self.backoff.has_failed(a.full_key(), a.on_node());
+        let failed = |a: &GraphAction| self.engine.backoff.has_failed(a.full_key(), a.on_node());
         let Some(graph) = Graph::unpack(xml, &source, failed) else {
-            self.log(Priority::Error, "The scheduler returned an invalid transition graph");
-            self.raise_error(FsmInput::Error, "do_te_invoke");
+            self.cx.log(Priority::Error, "The scheduler returned an invalid transition graph");
+            self.cx.fsm.raise_error(FsmInput::Error, "do_te_invoke");
             return;
         };
         let text = format!(
@@ -208,22 +198,22 @@ impl Controller {
             graph.id,
             message.get("reference").unwrap_or("")
         );
-        self.log(Priority::Info, text);
-        self.graph = graph;
-        self.flags.in_transition = true;
-        self.pass_requested = true;
+        self.cx.log(Priority::Info, text);
+        self.engine.graph = graph;
+        self.engine.in_transition = true;
+        self.engine.request_pass();
     }
 
-    pub(super) fn reset_graph(&mut self) {
-        self.graph = Graph::default();
-        self.flags.in_transition = false;
-        self.backoff.reset();
+    pub fn reset_graph(&mut self) {
+        self.engine.graph = Graph::default();
+        self.engine.in_transition = false;
+        self.engine.backoff.reset();
         self.report_backoff();
     }
 
-    fn engine_is_off(&self) -> bool {
+    fn is_off(&self) -> bool {
         matches!(
-            self.fsm.state(),
+            self.cx.fsm.state(),
             State::Starting
                 | State::Pending
                 | State::NotDc
@@ -233,18 +223,19 @@ impl Controller {
         )
     }
 
-    // --- one pass -----------------------------------------------------------------------------
+    /// Returns the actions to [`initiate`](Self::initiate) before [`end_pass`](Self::end_pass), or
+    /// `None` if no graph is being executed.
+    pub fn begin_pass(&mut self) -> Option<Vec<i32>> {
+        if self.is_off() || self.engine.graph.complete {
+            return None;
+        }
+        let Engine { graph, throttle, .. } = &mut *self.engine;
+        let batch_limit = throttle.batch_limit(graph.batch_limit, self.cx.group.peers().n_active());
+        Some(graph.fire(batch_limit, |node| throttle.limit(node)))
+    }
 
-    pub(super) fn graph_pass(&mut self) {
-        if self.engine_is_off() || self.graph.complete {
-            return;
-        }
-        let n_peers = self.group.peers().n_active();
-        let batch_limit = self.throttle.batch_limit(self.graph.batch_limit, n_peers);
-        for id in self.graph.fire(batch_limit, |node| self.throttle.limit(node)) {
-            self.initiate(id);
-        }
-        match self.graph.outcome() {
+    pub fn end_pass(&mut self) {
+        match self.engine.graph.outcome() {
             // Each action requests another pass when it completes.
             Pass::Active | Pass::Pending => {}
             pass @ (Pass::Complete | Pass::Terminated) => self.graph_done(pass),
@@ -252,7 +243,7 @@ impl Controller {
     }
 
     fn graph_done(&mut self, pass: Pass) {
-        let counts = self.graph.counts();
+        let counts = self.engine.graph.counts();
         let (word, priority) = match pass {
             Pass::Terminated => ("Terminated", Priority::Warning),
             _ if counts.skipped > 0 => ("Stopped", Priority::Notice),
@@ -260,96 +251,174 @@ impl Controller {
         };
         let text = format!(
             "Transition {} (Complete={}, Pending={}, Fired={}, Skipped={}, Incomplete={}, Source={}): {word}",
-            self.graph.id,
+            self.engine.graph.id,
             counts.completed,
             counts.pending,
             counts.fired,
             counts.skipped,
             counts.incomplete,
-            self.graph.source
+            self.engine.graph.source
         );
-        self.log(priority, text);
+        self.cx.log(priority, text);
         self.count_transition();
-        self.flags.in_transition = false;
-        let completion = std::mem::replace(&mut self.graph.completion, Completion::Done);
-        let state = self.fsm.state();
+        self.engine.in_transition = false;
+        let completion = std::mem::replace(&mut self.engine.graph.completion, Completion::Done);
+        let state = self.cx.fsm.state();
         match completion {
             Completion::Done | Completion::Wait => {
                 if state == State::TransitionEngine {
-                    self.queue_input(FsmInput::TeSuccess, Cause::Internal, "notify_crmd");
+                    self.cx.fsm.queue_input(FsmInput::TeSuccess, Cause::Internal, "notify_crmd");
                 }
             }
             Completion::Restart => {
                 if state == State::TransitionEngine {
-                    if self.options.transition_delay.is_zero() {
-                        self.queue_input(FsmInput::PeCalc, Cause::Internal, "notify_crmd");
+                    if self.cx.options.transition_delay.is_zero() {
+                        self.cx.fsm.queue_input(FsmInput::PeCalc, Cause::Internal, "notify_crmd");
                     } else {
-                        self.timers.transition = self.after(self.options.transition_delay);
+                        self.engine.timers.transition =
+                            self.cx.after(self.cx.options.transition_delay);
                     }
                 } else if state == State::PolicyEngine {
-                    self.queue_actions(Actions::of(&[Action::PeInvoke]), None);
+                    self.cx.fsm.queue_actions(Actions::of(&[Action::PeInvoke]), None);
                 }
             }
             Completion::Shutdown => {
-                let input = if self.flags.shutdown { FsmInput::Stop } else { FsmInput::Terminate };
-                self.queue_input(input, Cause::Internal, "notify_crmd");
+                let input =
+                    if self.cx.flags.shutdown { FsmInput::Stop } else { FsmInput::Terminate };
+                self.cx.fsm.queue_input(input, Cause::Internal, "notify_crmd");
             }
         }
+    }
+
+    /// Starts no further actions of the current transition, and plans a new one.
+    pub fn abort(&mut self, reason: &str) {
+        self.abort_with(INFINITY, Completion::Restart, reason);
     }
 
     /// Aborts the current transition and invalidates any pending scheduler request.
-    pub(super) fn abort_transition(&mut self, priority: i32, completion: Completion, reason: &str) {
-        if self.engine_is_off() {
+    pub fn abort_with(&mut self, priority: i32, completion: Completion, reason: &str) {
+        if self.is_off() {
             return;
         }
-        self.planning.invalidate();
-        if self.graph.complete {
+        self.engine.planning.invalidate();
+        if self.engine.graph.complete {
             // One CIB change can cause hundreds of aborts.
-            if self.fsm.is_queued(FsmInput::PeCalc) {
+            if self.cx.fsm.is_queued(FsmInput::PeCalc) {
                 return;
             }
-            let text = format!("Transition {} aborted: {reason} | complete=true", self.graph.id);
-            self.log(Priority::Info, text);
-            if self.options.transition_delay.is_zero() {
-                self.queue_input(FsmInput::PeCalc, Cause::Internal, "abort_transition_graph");
+            let text =
+                format!("Transition {} aborted: {reason} | complete=true", self.engine.graph.id);
+            self.cx.log(Priority::Info, text);
+            if self.cx.options.transition_delay.is_zero() {
+                self.cx.fsm.queue_input(
+                    FsmInput::PeCalc,
+                    Cause::Internal,
+                    "abort_transition_graph",
+                );
             } else {
-                self.timers.transition = self.after(self.options.transition_delay);
+                self.engine.timers.transition = self.cx.after(self.cx.options.transition_delay);
             }
             return;
         }
-        let changed = self.graph.abort(priority, completion, reason);
+        let changed = self.engine.graph.abort(priority, completion, reason);
         self.graph_aborted(changed, reason);
     }
 
-    pub(super) fn graph_aborted(&mut self, changed: bool, reason: &str) {
+    fn graph_aborted(&mut self, changed: bool, reason: &str) {
         if changed {
             let text = format!(
                 "Transition {} aborted: {reason} | complete=false, action on completion: {}",
-                self.graph.id,
-                self.graph.completion.as_str()
+                self.engine.graph.id,
+                self.engine.graph.completion.as_str()
             );
-            self.log(Priority::Notice, text);
+            self.cx.log(Priority::Notice, text);
         }
-        self.pass_requested = true;
+        self.engine.request_pass();
     }
-}
 
-/// Sets a cluster option in a copy of the CIB, in the first property set that has it.
-fn force_option(cib: &mut Element, name: &str, value: &str) {
-    let Some(config) = cib.at_mut(&["configuration", "crm_config"]) else { return };
-    for set in config.children_mut() {
-        for nvpair in set.children_mut() {
-            if nvpair.get("name") == Some(name) {
-                nvpair.set("value", value);
-                return;
+    /// Fails the actions that a lost node can no longer complete.
+    pub fn fail_incompletable(&mut self, uuid: &str, name: &str) {
+        if self.engine.graph.complete {
+            return;
+        }
+        let by_name: BTreeMap<String, String> = self
+            .cx
+            .group
+            .peers()
+            .iter()
+            .filter_map(|peer| Some((peer.name.clone()?.to_ascii_lowercase(), peer.uuid())))
+            .collect();
+        let n = self
+            .engine
+            .graph
+            .fail_node(uuid, |router| by_name.get(&router.to_ascii_lowercase()).cloned());
+        if n > 0 {
+            let text = format!("{n} actions on lost node {name} will never complete");
+            self.cx.log(Priority::Notice, text);
+            self.abort("Node failure");
+            self.engine.request_pass();
+        }
+    }
+
+    /// `fencing_retry` is the delay until failed fencing has to be retried.
+    pub fn start_recheck_timer(&mut self, fencing_retry: Option<Duration>) {
+        let mut period = self.cx.options.recheck_interval;
+        if let Some(recheck_by) = self.engine.graph.recheck_by {
+            let left = recheck_by.saturating_sub(self.cx.epoch());
+            let until =
+                if left == 0 { Duration::from_millis(500) } else { Duration::from_secs(left) };
+            period = if period.is_zero() { until } else { period.min(until) };
+        }
+        if let Some(again) = fencing_retry {
+            period = if period.is_zero() { again } else { period.min(again) };
+        }
+        self.engine.timers.recheck = if period.is_zero() { None } else { self.cx.after(period) };
+    }
+
+    pub fn on_load(&mut self, sample: Sample) {
+        if let Some(mode) = self.engine.throttle.update_mode(sample) {
+            if mode >= Mode::High {
+                let text = format!(
+                    "High CPU load detected: {:.2} (CIB manager: {:.2}); running one action at a time",
+                    sample.load, sample.cib
+                );
+                self.cx.log(Priority::Notice, text);
+            }
+            let max = self.engine.throttle.job_max();
+            let mut message = self.cx.request("throttle", None, "crmd", "crmd", None);
+            message.set("crm-limit-mode", (mode as u32).to_string());
+            message.set("crm-limit-max", max.to_string());
+            self.cx.send_peer(None, &message);
+        }
+    }
+
+    /// Handles the timers that start the next transition.
+    pub fn on_planning_timeout(&mut self) {
+        let (timers, now) = (&mut self.engine.timers, self.cx.now.mono);
+        if due(&mut timers.recheck, now) && self.cx.fsm.state() == State::Idle {
+            self.cx.fsm.queue_input(FsmInput::PeCalc, Cause::Timer, "crm_timer_popped");
+        }
+        if due(&mut timers.transition, now) {
+            self.cx.fsm.queue_input(FsmInput::PeCalc, Cause::Timer, "crm_timer_popped");
+        }
+    }
+
+    /// Handles the timers for quorum, the scheduler's reply and load samples.
+    pub fn on_timeout(&mut self) {
+        let now = self.cx.now.mono;
+        if due(&mut self.engine.timers.quorum_gained, now) {
+            self.abort("Quorum gained");
+        }
+        if self.engine.planning.next_deadline().is_some_and(|at| at <= now) {
+            self.engine.planning.cancel_request();
+            if self.cx.flags.is_dc {
+                self.cx.log(Priority::Crit, "The scheduler did not answer in time; exiting");
+                self.cx.halt(100);
             }
         }
-    }
-    if config.child("cluster_property_set").is_none() {
-        config.push(Element::new("cluster_property_set").with("id", "cib-bootstrap-options"));
-    }
-    if let Some(set) = config.child_mut("cluster_property_set") {
-        let id = format!("{}-{name}", set.id().unwrap_or("cib-bootstrap-options"));
-        set.push(Element::new("nvpair").with("id", id).with("name", name).with("value", value));
+        if due(&mut self.engine.timers.load, now) {
+            self.engine.timers.load = self.cx.after(Duration::from_secs(30));
+            self.cx.out.request_load();
+        }
     }
 }

@@ -1,16 +1,27 @@
 //! Handles CIB notifications, CIB replies, and lost connections to other daemons.
 
 use ::cib::FeatureSet;
+use ::cib::settings::{CLUSTER_NAME, Reader};
 use base::log::Priority;
 use xml::Element;
 
-use super::core::{CibCall, Controller};
-use super::fsm::{Action, Actions, Cause, FsmInput, State};
-use super::nodes::Expected;
-use super::output::Service;
+use super::core::Controller;
+use super::engine::schedule::Readiness;
+use super::fsm::{Cause, FsmInput, State};
+use super::options::{Options, watchdog_nodes};
+use super::outbox::CibCall;
+use super::output::{CibRequest, Output, Service, cib_option};
 use super::transition::diff;
 use super::transition::graph::{Completion, INFINITY};
-use super::transition::planning::Blocker;
+use crate::alerts::Alerts;
+
+/// The configuration that the controller reads: options, alerts, and the watchdog fence device
+/// wherever a resource can appear. The paths are absolute because the query runs on every change.
+const CONFIG: &str = "/cib/configuration/crm_config|/cib/configuration/alerts\
+     |/cib/configuration/resources/primitive[@id='watchdog']\
+     |/cib/configuration/resources/clone/primitive[@id='watchdog']\
+     |/cib/configuration/resources/group/primitive[@id='watchdog']\
+     |/cib/configuration/resources/clone/group/primitive[@id='watchdog']";
 
 impl Controller {
     pub(super) fn on_cib_changed(&mut self, diff: &Element) {
@@ -18,12 +29,12 @@ impl Controller {
             self.read_config();
         }
         if self.flags.is_dc {
-            self.process_patch(diff);
+            self.engine().process_patch(diff);
         } else {
             self.record_expected_down(diff);
         }
-        if diff::brings_history(diff, &self.own_uuid()) {
-            self.release_history();
+        if diff::brings_history(diff, &self.group.own_id().to_string()) {
+            self.operations().release_history();
         }
     }
 
@@ -32,7 +43,7 @@ impl Controller {
     fn record_expected_down(&mut self, diff: &Element) {
         for id in diff::expected_down(diff).filter_map(|id| id.parse().ok()) {
             if self.group.peers().get(id).is_some_and(|peer| !peer.is_active()) {
-                self.nodes.set_expected(id, Expected::Down);
+                self.nodes.expect_down(id);
             }
         }
     }
@@ -42,19 +53,10 @@ impl Controller {
         let settled =
             matches!(self.fsm.state(), State::Idle | State::PolicyEngine | State::TransitionEngine);
         if self.flags.is_dc && settled && sections & 0x5 != 0 {
-            self.log(Priority::Notice, "The CIB was replaced; all nodes must rejoin");
+            self.out.log(Priority::Notice, "The CIB was replaced; all nodes must rejoin");
             self.populate_nodes();
-            self.queue_input(FsmInput::Election, Cause::Internal, "do_cib_replaced");
+            self.fsm.queue_input(FsmInput::Election, Cause::Internal, "do_cib_replaced");
         }
-    }
-
-    pub(super) fn name_of_uuid(&self, uuid: &str) -> String {
-        uuid.parse()
-            .ok()
-            .and_then(|id| self.group.name_of(id))
-            .map(str::to_owned)
-            .or_else(|| self.node_cache.get(uuid).cloned())
-            .unwrap_or_else(|| uuid.to_owned())
     }
 
     // --- CIB replies --------------------------------------------------------------------------
@@ -65,7 +67,7 @@ impl Controller {
                 // ENXIO: there was nothing to delete.
                 if rc != 0 && rc != -6 {
                     let text = format!("Update of the CIB ({what}) failed: error {rc}");
-                    self.log(Priority::Warning, text);
+                    self.out.log(Priority::Warning, text);
                 }
             }
             CibCall::FeatureSet => {
@@ -74,89 +76,137 @@ impl Controller {
                 }
             }
             CibCall::Config => self.on_config(rc, output),
-            CibCall::JoinQuery { offer } => self.on_join_query_reply(&offer, rc, output),
-            CibCall::JoinSync { join_id } => self.on_join_sync_reply(join_id, rc),
+            CibCall::JoinQuery { offer } => self.join().on_query_reply(&offer, rc, output),
+            CibCall::JoinSync { join_id } => self.join().on_sync_reply(join_id, rc),
             CibCall::JoinConfirmed { join_id } => {
                 if rc == 0 {
-                    self.log(
+                    self.out.log(
                         Priority::Debug,
                         format!("join-{join_id} node history update complete"),
                     );
-                    self.check_join_state("join_update_complete_callback");
+                    self.join().check_state("join_update_complete_callback");
                 } else {
                     let text = format!("join-{join_id} node history update failed: error {rc}");
-                    self.log(Priority::Error, text);
-                    self.raise_error(FsmInput::Error, "join_update_complete_callback");
+                    self.out.log(Priority::Error, text);
+                    self.fsm.raise_error(FsmInput::Error, "join_update_complete_callback");
                 }
             }
-            CibCall::Schedule => self.on_scheduler_input(rc, output),
+            CibCall::Schedule => {
+                let readiness = self.readiness();
+                if let Some(mut cib) = self.engine().accept_input(rc, output, readiness) {
+                    self.correct_members(&mut cib);
+                    self.engine().send_input(cib);
+                }
+            }
             CibCall::Takeover => {
                 if rc != 0 {
-                    self.log(Priority::Error, format!("Could not update feature set: error {rc}"));
-                    self.raise_error(FsmInput::Error, "feature_update_callback");
+                    let text = format!("Could not update feature set: error {rc}");
+                    self.out.log(Priority::Error, text);
+                    self.fsm.raise_error(FsmInput::Error, "feature_update_callback");
                 }
             }
             CibCall::ClusterName => self.on_cluster_name_reply(rc),
             CibCall::Down { target } => {
                 if rc != 0 {
                     let text = format!("Could not record that {target} was fenced: error {rc}");
-                    self.log(Priority::Crit, text);
-                    self.abort_transition(INFINITY, Completion::Shutdown, "CIB update failed");
+                    self.out.log(Priority::Crit, text);
+                    self.engine().abort_with(INFINITY, Completion::Shutdown, "CIB update failed");
                 }
             }
-            CibCall::Adopted { node } => {
-                if let (Some(executor), Some(found)) = (self.executors.of(&node), output) {
-                    executor.adopt(self.now, found);
-                }
-                self.drain_executor_outputs();
-            }
+            CibCall::Adopted { node } => self.operations().on_adopted_history(&node, output),
             CibCall::Rejoined { node } => {
-                let remote = self.executors.remote_mut(&node).filter(|r| r.connection.is_open());
-                if let (Some(remote), Some(lrm)) = (remote, output.filter(|_| rc == 0)) {
-                    remote.executor.catch_up(self.now, lrm);
-                }
-                self.drain_executor_outputs();
+                self.operations().on_rejoined_history(&node, output.filter(|_| rc == 0))
             }
-            CibCall::Executor { node, kind } => {
-                if let Some(executor) = self.executors.of(&node) {
-                    executor.handle_cib_reply(self.now, kind, rc);
-                }
-                self.drain_executor_outputs();
-            }
+            CibCall::Executor { node, kind } => self.operations().on_cib_reply(&node, kind, rc),
         }
-        if self.n_cib_writes() == 0 && self.planning.unblock(Blocker::Updates) {
-            self.invoke_scheduler();
-        }
+        let readiness = self.readiness();
+        self.engine().on_cib_replied(readiness);
+    }
+
+    pub(super) fn readiness(&self) -> Readiness {
+        Readiness { have_cib: self.join.have_cib(), any_restarting: self.nodes.any_restarting() }
     }
 
     pub(super) fn on_disconnected(&mut self, service: Service) {
         match service {
             Service::Cib => {
-                self.cib_calls.clear();
-                self.planning.cancel_fetch();
+                self.out.clear_cib_calls();
+                self.engine().on_cib_lost();
                 if !self.flags.shutdown {
-                    self.log(Priority::Crit, "Lost connection to the CIB manager, shutting down");
+                    let text = "Lost connection to the CIB manager, shutting down";
+                    self.out.log(Priority::Crit, text);
                 }
-                self.queue_input(FsmInput::Error, Cause::Internal, "handle_cib_disconnect");
+                self.fsm.queue_input(FsmInput::Error, Cause::Internal, "handle_cib_disconnect");
             }
             Service::Executor => {
                 if !self.flags.shutdown {
-                    self.log(Priority::Crit, "Lost connection to local executor");
+                    self.out.log(Priority::Crit, "Lost connection to local executor");
                 }
-                self.queue_input(FsmInput::Error, Cause::Internal, "lrm_connection_destroy");
+                self.fsm.queue_input(FsmInput::Error, Cause::Internal, "lrm_connection_destroy");
             }
-            Service::Scheduler => {
-                let waiting = self.planning.cancel_request();
-                if self.flags.pe_required {
-                    // A pending reply is lost, so repeat the request after reconnecting.
-                    self.log(Priority::Error, "Lost connection to the scheduler");
-                    if waiting || self.fsm.state() == State::PolicyEngine {
-                        self.queue_actions(Actions::of(&[Action::PeInvoke]), None);
-                    }
-                }
+            Service::Scheduler => self.engine().on_scheduler_lost(),
+            Service::Fencer if self.flags.shutdown => {}
+            Service::Fencer => {
+                self.fencing().on_disconnected();
+                self.connections.reconnect_fencer(self.now.mono);
             }
-            Service::Fencer => self.on_fencer_lost(),
             Service::Attributes => {}
+        }
+    }
+
+    // --- the configuration --------------------------------------------------------------------
+
+    pub(super) fn read_config(&mut self) {
+        self.engine.start_sampling(self.now.mono);
+        self.out.cib(
+            CibCall::Config,
+            CibRequest {
+                op: "cib_query",
+                section: Some(CONFIG.to_owned()),
+                options: cib_option::SCOPE_LOCAL | cib_option::XPATH,
+                data: None,
+                host: None,
+                user: None,
+            },
+        );
+    }
+
+    /// Applies the result of the configuration query.
+    fn on_config(&mut self, rc: i32, output: Option<&Element>) {
+        // ENXIO: nothing is configured.
+        if rc != 0 && rc != -6 {
+            self.out.log(Priority::Error, format!("Local CIB query resulted in an error: {rc}"));
+            self.fsm.raise_error(FsmInput::Error, "config_query_callback");
+            return;
+        }
+        let now = self.now.epoch;
+        self.alerts = output.map(|found| Alerts::read(found, now)).unwrap_or_default();
+        let context = scheduler::Input { now, ..scheduler::Input::default() };
+        let options = output.map(|found| scheduler::rules::options(found, context));
+        let options = options.unwrap_or_default();
+        for text in options.warnings(Reader::Controller) {
+            self.out.log(Priority::Error, text);
+        }
+        self.options = Options::read(&options);
+        self.election.set_period(self.options.election_timeout);
+        self.engine.configure(&self.options);
+        self.flags.read_config = true;
+        if let Some(timeout) = self.options.watchdog_timeout.clone()
+            && output
+                .and_then(watchdog_nodes)
+                .is_none_or(|nodes| nodes.iter().any(|name| self.is_own(name)))
+        {
+            self.out.push(Output::CheckWatchdog(timeout));
+        }
+    }
+
+    /// Sets the cluster name if the query found none in the CIB.
+    fn on_cluster_name_reply(&mut self, rc: i32) {
+        if rc != 0
+            && self.flags.is_dc
+            && let Some(name) = self.setup.cluster_name.clone()
+        {
+            self.out.set_option(CLUSTER_NAME.name(), &name);
         }
     }
 }

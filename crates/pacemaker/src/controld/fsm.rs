@@ -266,6 +266,12 @@ pub struct Event {
     pub origin: &'static str,
 }
 
+impl Event {
+    pub fn internal(input: FsmInput, origin: &'static str) -> Event {
+        Event { input, cause: Cause::Internal, actions: Actions::NONE, message: None, origin }
+    }
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Change {
     pub from: State,
@@ -327,6 +333,37 @@ impl Fsm {
 
     pub fn push_front(&mut self, event: Event) {
         self.queue.push_front(event);
+    }
+
+    pub fn queue_input(&mut self, input: FsmInput, cause: Cause, origin: &'static str) {
+        self.push(Event { cause, ..Event::internal(input, origin) });
+    }
+
+    pub fn queue_input_first(&mut self, input: FsmInput, cause: Cause, origin: &'static str) {
+        self.push_front(Event { cause, ..Event::internal(input, origin) });
+    }
+
+    /// Puts an input and the message that caused it at the front of the queue.
+    pub fn queue_message_input(
+        &mut self,
+        input: FsmInput,
+        message: &Element,
+        origin: &'static str,
+    ) {
+        let message = Some(message.clone());
+        self.push_front(Event { cause: Cause::Message, message, ..Event::internal(input, origin) });
+    }
+
+    /// Queues actions without an input.
+    pub fn queue_actions(&mut self, actions: Actions, message: Option<&Element>) {
+        let message = message.cloned();
+        let event = Event { actions, message, ..Event::internal(FsmInput::Null, "queue_actions") };
+        self.push(event);
+    }
+
+    /// An action failed: handle this input before anything else.
+    pub fn raise_error(&mut self, input: FsmInput, origin: &'static str) {
+        self.interrupt(Event::internal(input, origin));
     }
 
     /// Handles `event` next after an action failed; the pending actions follow it.

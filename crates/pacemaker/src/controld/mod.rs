@@ -6,6 +6,8 @@
 
 mod actions;
 mod backoff;
+mod connections;
+mod context;
 pub mod core;
 mod engine;
 mod events;
@@ -18,10 +20,12 @@ mod metadata_reader;
 mod nodes;
 mod operations;
 mod options;
+mod outbox;
 pub mod output;
 pub mod proxy;
 mod routing;
 pub mod shell;
 #[cfg(test)]
 mod tests;
+mod timers;
 pub mod transition;

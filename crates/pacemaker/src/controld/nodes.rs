@@ -1,42 +1,25 @@
-//! The controller's record of each cluster node: its state, join phase and expected state.
-//! The records also match node losses with fencing results.
+//! The controller's record of each cluster node. Changes of the peer cache, quorum notifications,
+//! join steps and fencing results go in, and [`NodeEvent`](events::NodeEvent)s come out. No other
+//! module changes a record.
 //!
-//! Fencing a node causes three events from different sources: the node leaves the ring, the fencer
-//! reports the result, and the node rejoins. They arrive in any order, and a fast node rejoins
-//! before the other two. Without a record, a late loss would look like a new failure and cause a
-//! second fencing, and a late result would mark a running node as down.
-//!
-//! In doubt, the safe answer wins: a loss counts as fenced only if fencing certainly caused it.
+//! [`state`] has the states of a node, [`events`] decides whether a node has failed, and
+//! [`node_state`] describes a record for the CIB.
 
-use std::collections::BTreeMap;
+pub(super) mod events;
+pub(super) mod node_state;
+pub(super) mod state;
+#[cfg(test)]
+mod tests;
+mod timestamps;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use base::{NodeId, Time};
 
-/// How long after a loss a fencing result may still refer to it although the node has rejoined.
-/// Longer than any fence device takes.
-const LATE_RESULT_WINDOW: Duration = Duration::from_secs(600);
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum NodeState {
-    /// A member. `lost` is the time of an earlier loss that no fencing result has explained.
-    Up {
-        lost: Option<Time>,
-    },
-    /// Fenced, but still in the ring.
-    FencedButMember,
-    Gone {
-        since: Time,
-        fenced: bool,
-    },
-}
-
-/// What a fencing result means for the node's current state.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum FencingEffect {
-    Down,
-    AlreadyRejoined,
-}
+use crate::cluster::peers::{PeerCache, State as PeerState};
+use state::{FencingEffect, FencingResult, LATE_RESULT_WINDOW, NodeState};
+use timestamps::MembershipTimes;
 
 /// One result can arrive twice within this time: as the reply to our request and as a notification.
 const DUPLICATE_WINDOW: Duration = Duration::from_secs(1);
@@ -58,31 +41,32 @@ pub enum Phase {
     Confirmed = 4,
 }
 
+/// A step of the join protocol between the DC and one node.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum JoinStep {
+    /// The node announced itself, so it starts again.
+    Announced,
+    Offered,
+    Accepted,
+    Rejected,
+    /// Its CIB could not be fetched.
+    SyncFailed,
+    Acknowledged,
+    /// It left between its request and the acknowledgement.
+    Missed,
+    Confirmed,
+    /// Its confirmation belongs to another round.
+    Outdated,
+}
+
 /// The `expected` attribute of a `<node_state>`. Losing a node that is expected down is not a
 /// failure.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Expected {
+enum Expected {
     Member,
     Down,
     Pending,
     Nack,
-}
-
-impl Expected {
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Expected::Member => "member",
-            Expected::Down => "down",
-            Expected::Pending => "pending",
-            Expected::Nack => "nack",
-        }
-    }
-}
-
-impl Default for NodeState {
-    fn default() -> NodeState {
-        NodeState::Up { lost: None }
-    }
 }
 
 #[derive(Debug, Default)]
@@ -90,8 +74,6 @@ struct Node {
     state: NodeState,
     phase: Phase,
     expected: Option<Expected>,
-    /// Its controller exited and may restart until then before the node counts as failed.
-    grace_until: Option<Time>,
     /// Its CIB could not be fetched, so its join requests are rejected until it leaves.
     sync_failed: bool,
     /// When the latest fencing result arrived.
@@ -101,9 +83,23 @@ struct Node {
     rejoined_at: Option<Time>,
 }
 
+impl Node {
+    /// A phase can only advance by one step.
+    fn advance(&mut self, phase: Phase) {
+        if phase as i8 == self.phase as i8 + 1 {
+            self.phase = phase;
+        }
+    }
+}
+
 #[derive(Debug, Default)]
 pub struct Nodes {
     nodes: BTreeMap<NodeId, Node>,
+    times: MembershipTimes,
+    /// Nodes whose controller left in the CPG membership change being handled.
+    leaving: Vec<NodeId>,
+    /// The names of fenced nodes that the next DC has to mark as down. Their ids may be unknown.
+    unrecorded: BTreeSet<String>,
     /// Since its controller started, this node may have run resources without the others.
     ran_alone: bool,
 }
@@ -113,59 +109,48 @@ impl Nodes {
         self.nodes.entry(id).or_default()
     }
 
-    pub fn phase(&self, id: NodeId) -> Phase {
-        self.nodes.get(&id).map_or(Phase::None, |node| node.phase)
+    // --- membership and quorum ----------------------------------------------------------------
+
+    /// Announces the nodes whose changes follow in one CPG membership change.
+    pub fn set_leaving(&mut self, nodes: &[NodeId]) {
+        nodes.clone_into(&mut self.leaving);
     }
 
-    /// A phase can only advance by one step or be reset.
-    pub fn set_phase(&mut self, id: NodeId, phase: Phase) {
+    pub fn is_leaving(&self, id: NodeId) -> bool {
+        self.leaving.contains(&id)
+    }
+
+    /// The node, or its controller, left.
+    pub fn lost(&mut self, now: Time, id: NodeId) {
+        self.ran_alone = true;
         let node = self.node(id);
-        if phase <= Phase::None || phase as i8 == node.phase as i8 + 1 {
-            node.phase = phase;
+        node.state = node.state.left(now);
+    }
+
+    fn rejoined(&mut self, now: Time, id: NodeId) {
+        let node = self.node(id);
+        node.rejoined_at = Some(now);
+        node.state = node.state.rejoined();
+    }
+
+    /// A quorum notification has been applied to `peers`. Inactive nodes leave the join round.
+    pub fn ring_changed(&mut self, peers: &PeerCache) {
+        for peer in peers.iter().filter(|peer| !peer.is_active()) {
+            self.node(peer.id).phase = Phase::None;
         }
     }
 
-    pub fn count(&self, phase: Phase) -> usize {
-        self.nodes.values().filter(|node| node.phase == phase).count()
+    /// The node announced or was ordered a shutdown, or another controller recorded its fencing.
+    pub fn expect_down(&mut self, id: NodeId) {
+        self.node(id).expected = Some(Expected::Down);
     }
 
-    pub fn reset_phases(&mut self, select: impl Fn(Phase) -> bool) {
-        for node in self.nodes.values_mut().filter(|node| select(node.phase)) {
-            node.phase = Phase::None;
-        }
-    }
-
-    pub fn expected(&self, id: NodeId) -> Option<Expected> {
-        self.nodes.get(&id)?.expected
-    }
-
-    pub fn set_expected(&mut self, id: NodeId, expected: Expected) {
-        self.node(id).expected = Some(expected);
-    }
-
-    pub fn expect_down_if_unknown(&mut self, id: NodeId) {
-        self.node(id).expected.get_or_insert(Expected::Down);
-    }
-
-    pub fn sync_failed(&self, id: NodeId) -> bool {
-        self.nodes.get(&id).is_some_and(|node| node.sync_failed)
-    }
-
-    pub fn set_sync_failed(&mut self, id: NodeId, failed: bool) {
-        self.node(id).sync_failed = failed;
-    }
-
-    pub fn start_grace(&mut self, id: NodeId, until: Time) {
-        self.node(id).grace_until = Some(until);
-    }
-
-    /// Returns whether the node was in a grace period.
-    pub fn end_grace(&mut self, id: NodeId) -> bool {
-        self.node(id).grace_until.take().is_some()
+    fn is_expected_down(&self, id: NodeId) -> bool {
+        self.nodes.get(&id).is_some_and(|node| node.expected == Some(Expected::Down))
     }
 
     pub fn is_restarting(&self, id: NodeId) -> bool {
-        self.nodes.get(&id).is_some_and(|node| node.grace_until.is_some())
+        self.nodes.get(&id).is_some_and(|node| node.state.restart_deadline().is_some())
     }
 
     pub fn any_restarting(&self) -> bool {
@@ -174,12 +159,116 @@ impl Nodes {
 
     /// The nodes whose grace period has expired.
     pub fn overdue(&self, now: Time) -> Vec<NodeId> {
-        let is_due = |node: &Node| node.grace_until.is_some_and(|end| end <= now);
+        let is_due = |node: &Node| node.state.restart_deadline().is_some_and(|end| end <= now);
         self.nodes.iter().filter(|(_, node)| is_due(node)).map(|(id, _)| *id).collect()
     }
 
     pub fn next_deadline(&self) -> Option<Time> {
-        self.nodes.values().filter_map(|node| node.grace_until).min()
+        self.nodes.values().filter_map(|node| node.state.restart_deadline()).min()
+    }
+
+    // --- joins --------------------------------------------------------------------------------
+
+    /// The DC starts a new round. It expects nothing of nodes that were lost before it saw them.
+    pub fn round_started(&mut self, peers: &PeerCache) {
+        self.nodes.values_mut().for_each(|node| node.phase = Phase::None);
+        for peer in peers.iter().filter(|peer| peer.state == Some(PeerState::Lost)) {
+            self.node(peer.id).expected.get_or_insert(Expected::Down);
+        }
+    }
+
+    pub fn join_step(&mut self, id: NodeId, step: JoinStep) {
+        let node = self.node(id);
+        match step {
+            JoinStep::Announced => node.phase = Phase::None,
+            JoinStep::Offered => node.phase = Phase::Welcomed,
+            JoinStep::Accepted => {
+                node.advance(Phase::Integrated);
+                node.expected = Some(Expected::Member);
+            }
+            JoinStep::Rejected => {
+                node.phase = Phase::Nack;
+                node.expected = Some(Expected::Nack);
+            }
+            JoinStep::SyncFailed => node.sync_failed = true,
+            JoinStep::Acknowledged => {
+                node.advance(Phase::Finalized);
+                node.expected = Some(Expected::Member);
+            }
+            JoinStep::Missed => node.expected = Some(Expected::Pending),
+            JoinStep::Confirmed => node.advance(Phase::Confirmed),
+            JoinStep::Outdated => node.phase = Phase::Nack,
+        }
+    }
+
+    /// Leaves nodes out of this round that have not answered their offer.
+    pub fn offers_expired(&mut self) {
+        for node in self.nodes.values_mut().filter(|node| node.phase == Phase::Welcomed) {
+            node.phase = Phase::None;
+        }
+    }
+
+    /// This node accepted `id` as its DC.
+    pub fn dc_accepted(&mut self, id: NodeId, is_leaving: bool) {
+        self.node(id).expected = Some(if is_leaving { Expected::Down } else { Expected::Member });
+    }
+
+    pub fn phase(&self, id: NodeId) -> Phase {
+        self.nodes.get(&id).map_or(Phase::None, |node| node.phase)
+    }
+
+    pub fn count(&self, phase: Phase) -> usize {
+        self.nodes.values().filter(|node| node.phase == phase).count()
+    }
+
+    pub fn sync_failed(&self, id: NodeId) -> bool {
+        self.nodes.get(&id).is_some_and(|node| node.sync_failed)
+    }
+
+    // --- fencing ------------------------------------------------------------------------------
+
+    /// Records a successful fencing. `outlived` says whether it may predate the node's latest
+    /// rejoin and thus not cover a later loss. With `None`, a notification inherits the value of
+    /// the reply just before it.
+    pub fn fenced(&mut self, now: Time, node: NodeId, outlived: Option<bool>) -> FencingEffect {
+        let node = self.node(node);
+        if let Some(outlived) = outlived {
+            node.outlived_at = outlived.then_some(now);
+        }
+        let is_recent = |at| now.since(at) < DUPLICATE_WINDOW;
+        let result = FencingResult {
+            is_duplicate: node.fenced_at.replace(now).is_some_and(is_recent),
+            is_old: node.outlived_at.is_some_and(is_recent),
+        };
+        let (state, effect) = node.state.fenced(now, result);
+        node.state = state;
+        effect
+    }
+
+    /// This controller records a fenced node as down, without waiting for its controller to leave.
+    pub fn mark_down(&mut self, peers: &mut PeerCache, id: NodeId, name: &str) {
+        peers.set_fenced(id, name);
+        let node = self.node(id);
+        node.phase = Phase::None;
+        node.expected = Some(Expected::Down);
+    }
+
+    /// A node was fenced while no DC could record it.
+    pub fn add_unrecorded(&mut self, name: String) {
+        self.unrecorded.insert(name);
+    }
+
+    /// Call when a DC exists again.
+    pub fn take_unrecorded(&mut self) -> BTreeSet<String> {
+        std::mem::take(&mut self.unrecorded)
+    }
+
+    /// Whether the node rejoined within [`LATE_RESULT_WINDOW`].
+    pub fn rejoined_recently(&self, now: Time, node: NodeId) -> bool {
+        self.nodes
+            .get(&node)
+            .and_then(|node| node.rejoined_at)
+            .is_some_and(|at| now.since(at) < LATE_RESULT_WINDOW)
     }
 
     /// Notes that this node may have run resources on its own: it became DC, or its controller was
@@ -193,180 +282,5 @@ impl Nodes {
     /// that was partitioned at the time, and such a node must still stop.
     pub fn predates_start(&self, unseen: bool) -> bool {
         unseen && !self.ran_alone
-    }
-
-    /// The node, or its controller, left.
-    pub fn lost(&mut self, now: Time, node: NodeId) {
-        self.ran_alone = true;
-        let state = &mut self.node(node).state;
-        if !matches!(state, NodeState::Gone { .. }) {
-            let fenced = *state == NodeState::FencedButMember;
-            *state = NodeState::Gone { since: now, fenced };
-        }
-    }
-
-    /// Whether the node is gone and a fencing is known to be the cause.
-    pub fn is_fenced(&self, node: NodeId) -> bool {
-        matches!(
-            self.nodes.get(&node).map(|node| node.state),
-            Some(NodeState::Gone { fenced: true, .. })
-        )
-    }
-
-    pub fn rejoined(&mut self, now: Time, node: NodeId) {
-        self.node(node).rejoined_at = Some(now);
-        let state = &mut self.node(node).state;
-        *state = match *state {
-            NodeState::Up { lost } => NodeState::Up { lost },
-            NodeState::Gone { since, fenced: false } => NodeState::Up { lost: Some(since) },
-            NodeState::FencedButMember | NodeState::Gone { fenced: true, .. } => {
-                NodeState::Up { lost: None }
-            }
-        };
-    }
-
-    /// Whether the node rejoined within [`LATE_RESULT_WINDOW`].
-    pub fn rejoined_recently(&self, now: Time, node: NodeId) -> bool {
-        self.nodes
-            .get(&node)
-            .and_then(|node| node.rejoined_at)
-            .is_some_and(|at| now.since(at) < LATE_RESULT_WINDOW)
-    }
-
-    /// Records a successful fencing. `outlived` says whether it may predate the node's latest
-    /// rejoin and thus not cover a later loss. With `None`, a notification inherits the value of
-    /// the reply just before it.
-    pub fn fenced(&mut self, now: Time, node: NodeId, outlived: Option<bool>) -> FencingEffect {
-        let node = self.node(node);
-        if let Some(outlived) = outlived {
-            node.outlived_at = outlived.then_some(now);
-        }
-        let is_recent = |at| now.since(at) < DUPLICATE_WINDOW;
-        let is_duplicate = node.fenced_at.replace(now).is_some_and(is_recent);
-        let is_old = node.outlived_at.is_some_and(is_recent);
-        let state = &mut node.state;
-        let (next, verdict) = match *state {
-            NodeState::Gone { .. } if is_old => (*state, FencingEffect::AlreadyRejoined),
-            NodeState::Up { .. } if is_duplicate => (*state, FencingEffect::AlreadyRejoined),
-            NodeState::Up { lost: Some(lost) } if now.since(lost) < LATE_RESULT_WINDOW => {
-                (NodeState::Up { lost: None }, FencingEffect::AlreadyRejoined)
-            }
-            NodeState::Up { .. } | NodeState::FencedButMember => {
-                (NodeState::FencedButMember, FencingEffect::Down)
-            }
-            NodeState::Gone { since, .. } => {
-                (NodeState::Gone { since, fenced: true }, FencingEffect::Down)
-            }
-        };
-        *state = next;
-        verdict
-    }
-}
-
-/// The cluster node that holds, or last held, a remote node's connection.
-#[derive(Debug)]
-pub(super) struct ConnectionHost {
-    pub name: String,
-    pub lost_at: Option<Time>,
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    const N: NodeId = NodeId(2);
-
-    fn at(seconds: u64) -> Time {
-        Time::from_millis(seconds * 1000)
-    }
-
-    /// Records a loss and returns whether fencing explains it.
-    fn lose(nodes: &mut Nodes, seconds: u64) -> bool {
-        nodes.lost(at(seconds), N);
-        nodes.is_fenced(N)
-    }
-
-    #[test]
-    fn a_fencing_explains_the_loss_that_follows() {
-        let mut nodes = Nodes::default();
-        assert_eq!(nodes.fenced(at(10), N, None), FencingEffect::Down);
-        assert!(lose(&mut nodes, 12));
-        nodes.rejoined(at(15), N);
-        assert!(!lose(&mut nodes, 20), "the next loss is a new one");
-    }
-
-    #[test]
-    fn a_fencing_explains_the_loss_before_it() {
-        let mut nodes = Nodes::default();
-        assert!(!lose(&mut nodes, 12));
-        assert_eq!(nodes.fenced(at(13), N, None), FencingEffect::Down);
-        // The controller left earlier and now the node does; this is the same loss.
-        assert!(lose(&mut nodes, 14));
-        nodes.rejoined(at(15), N);
-        assert!(!lose(&mut nodes, 20));
-    }
-
-    #[test]
-    fn a_node_that_is_back_already_is_not_down() {
-        let mut nodes = Nodes::default();
-        nodes.lost(at(12), N);
-        nodes.rejoined(at(15), N);
-        assert_eq!(nodes.fenced(at(15), N, None), FencingEffect::AlreadyRejoined);
-        assert!(!lose(&mut nodes, 16), "it was up: this is a failure");
-        nodes.rejoined(at(15), N);
-        assert_eq!(nodes.fenced(at(17), N, None), FencingEffect::AlreadyRejoined);
-        assert_eq!(nodes.fenced(at(30), N, None), FencingEffect::Down, "a separate fencing");
-    }
-
-    #[test]
-    fn a_duplicate_fencing_result_is_ignored() {
-        let mut nodes = Nodes::default();
-        nodes.lost(at(12), N);
-        assert_eq!(nodes.fenced(at(15), N, None), FencingEffect::Down);
-        assert_eq!(nodes.fenced(at(15), N, None), FencingEffect::Down);
-        nodes.rejoined(at(15), N);
-        assert_eq!(nodes.fenced(at(15), N, None), FencingEffect::AlreadyRejoined);
-        assert!(!lose(&mut nodes, 16));
-    }
-
-    #[test]
-    fn only_a_node_that_never_ran_alone_ignores_its_own_fencing() {
-        assert!(Nodes::default().predates_start(true));
-        assert!(!Nodes::default().predates_start(false));
-        let mut nodes = Nodes::default();
-        nodes.lost(at(1), N);
-        assert!(!nodes.predates_start(true));
-        let mut nodes = Nodes::default();
-        nodes.note_ran_alone();
-        assert!(!nodes.predates_start(true));
-    }
-
-    #[test]
-    fn an_old_loss_explains_nothing() {
-        let mut nodes = Nodes::default();
-        nodes.lost(at(12), N);
-        nodes.rejoined(at(15), N);
-        assert_eq!(nodes.fenced(at(4000), N, None), FencingEffect::Down);
-    }
-
-    #[test]
-    fn a_reboot_unnoticed_by_the_ring_does_not_cover_a_later_loss() {
-        let mut nodes = Nodes::default();
-        nodes.fenced(at(10), N, None);
-        nodes.rejoined(at(15), N);
-        assert!(!lose(&mut nodes, 60));
-    }
-
-    #[test]
-    fn phases_advance_one_by_one() {
-        let mut nodes = Nodes::default();
-        let node = NodeId(1);
-        nodes.set_phase(node, Phase::Integrated);
-        assert_eq!(nodes.phase(node), Phase::None);
-        nodes.set_phase(node, Phase::Welcomed);
-        nodes.set_phase(node, Phase::Integrated);
-        assert_eq!((nodes.phase(node), nodes.count(Phase::Integrated)), (Phase::Integrated, 1));
-        nodes.set_phase(node, Phase::None);
-        assert_eq!(nodes.phase(node), Phase::None);
     }
 }

@@ -3,28 +3,105 @@
 //!
 //! Source: `spec/pacemaker-cluster.md` §7, `spec/remote-and-fencing.md` §4.
 
+mod cleanup;
+mod remote;
+
+use std::collections::BTreeMap;
+
+use base::Time;
 use base::log::Priority;
+use cib::digest::Escaping;
 use pacemaker_client::remote::executor::Report;
 use xml::Element;
 
-use super::core::{CibCall, Controller};
+use super::context::{AttributeFlags, Context, Recipient};
+use super::engine::{Engine, EngineHandler};
 use super::executor::connection::{self, Failure};
 use super::executor::history::{OpRecord, status};
 use super::executor::metadata::Metadata;
 use super::executor::request::{Request, Task};
+use super::executor::set::ExecutorSet;
 use super::executor::{self, CibRequestKind, Executor, NodeRef};
-use super::fsm::{Action, State};
-use super::members::status::StateFields;
-use super::output::{Output, Service, cib_option};
-use super::output::{RemoteAction, Requester};
+use super::fsm::State;
+use super::outbox::CibCall;
+use super::output::{CibRequest, Output, RemoteAction, Requester, cib_option};
 use crate::alerts;
 use crate::cluster::envelope;
+use remote::ConnectionHost;
 
-impl Controller {
+/// The executors of this controller, and what it knows about remote nodes.
+pub(super) struct Operations {
+    executors: ExecutorSet,
+    /// Maps each remote node to the cluster node that holds its connection.
+    remote_hosts: BTreeMap<String, ConnectionHost>,
+    /// Set while an output of a remote connection is performed, to prevent re-entry.
+    in_connection_output: bool,
+    monitors_stopped: bool,
+}
+
+impl Operations {
+    /// `uuid` and `name` identify the local node.
+    pub fn new(uuid: String, name: String) -> Operations {
+        Operations {
+            executors: ExecutorSet::new(uuid, name),
+            remote_hosts: BTreeMap::new(),
+            in_connection_output: false,
+            monitors_stopped: false,
+        }
+    }
+
+    pub fn handler<'a>(
+        &'a mut self,
+        engine: &'a mut Engine,
+        cx: Context<'a>,
+    ) -> OperationsHandler<'a> {
+        OperationsHandler { state: self, engine, cx }
+    }
+
+    /// How the current DC expects special characters in digests.
+    pub fn escaping(&self) -> Escaping {
+        self.executors.escaping()
+    }
+
+    pub fn set_escaping(&mut self, escaping: Escaping) {
+        self.executors.set_escaping(escaping);
+    }
+
+    /// This node's complete `<lrm>` element, for a join.
+    pub fn full_history(&self) -> Element {
+        self.executors.local.full_history()
+    }
+
+    /// Whether a local operation is still running.
+    pub fn is_busy(&self) -> bool {
+        self.executors.local.is_busy()
+    }
+
+    /// Whether this controller has a connection to the remote node that is not open.
+    pub fn is_disconnected(&self, name: &str) -> bool {
+        self.executors.remote(name).is_some_and(|remote| !remote.connection.is_open())
+    }
+
+    pub fn next_deadline(&self) -> Option<Time> {
+        self.executors.next_deadline()
+    }
+}
+
+pub(super) struct OperationsHandler<'a> {
+    state: &'a mut Operations,
+    engine: &'a mut Engine,
+    cx: Context<'a>,
+}
+
+impl OperationsHandler<'_> {
+    fn engine(&mut self) -> EngineHandler<'_> {
+        self.engine.handler(self.cx.reborrow())
+    }
+
     // --- requests -----------------------------------------------------------------------------
 
     /// Passes a request to the executor of its target node.
-    pub(super) fn lrm_invoke(&mut self, message: &Element) {
+    pub fn lrm_invoke(&mut self, message: &Element) {
         let task = message.get("crm_task").unwrap_or("");
         if task == "lrm_refresh" {
             return;
@@ -32,7 +109,7 @@ impl Controller {
         let sys = message.get("crm_sys_from").unwrap_or("tengine").to_owned();
         let data = envelope::data(message).cloned().unwrap_or_else(|| Element::new("none"));
         let src = message.get("src").filter(|src| !src.is_empty());
-        if sys == "tengine" && (src.is_none() || src == self.dc_name.as_deref()) {
+        if sys == "tengine" && (src.is_none() || src == self.cx.dc_name.as_deref()) {
             // The DC sends actions only after it has written the history of all joined nodes.
             self.release_history();
         }
@@ -49,21 +126,21 @@ impl Controller {
         };
         let node = data.get("on_node").filter(|node| !node.is_empty()).map(str::to_owned);
         let request = Request::read(task, data, requester, (!is_allowed).then_some(user));
-        match node.filter(|node| !self.is_own(node)) {
+        match node.filter(|node| !self.cx.is_own(node)) {
             Some(node) => self.request_remote(&node, request),
             None => {
                 let is_reprobe = request.task == Task::Reprobe;
                 let for_tool = !matches!(request.requester.sys.as_str(), "pengine" | "tengine");
                 let refusal = self.refusal(&request.task);
-                let now = self.now;
+                let now = self.cx.now;
                 if is_reprobe {
-                    let held = self.executors.remotes_mut();
+                    let held = self.state.executors.remotes_mut();
                     for remote in held.filter(|remote| remote.connection.is_open()) {
                         remote.executor.handle_request(now, request.clone(), None);
                     }
                 }
-                self.executors.local.handle_request(now, request, refusal);
-                self.drain_executor_outputs();
+                self.state.executors.local.handle_request(now, request, refusal);
+                self.drain_outputs();
                 if is_reprobe && for_tool {
                     let reply = envelope::reply("controld", message, None);
                     self.route(&reply, true);
@@ -73,9 +150,9 @@ impl Controller {
     }
 
     fn request_remote(&mut self, node: &str, request: Request) {
-        let now = self.now;
+        let now = self.cx.now;
         let refusal = self.refusal(&request.task);
-        match self.executors.remote_mut(node) {
+        match self.state.executors.remote_mut(node) {
             Some(remote) if remote.connection.is_open() => {
                 remote.executor.handle_request(now, request, refusal);
             }
@@ -86,7 +163,7 @@ impl Controller {
             }
             None => {
                 let uuid = request.data.get("on_node_uuid").unwrap_or(node).to_owned();
-                let host = self.own_name().to_owned();
+                let host = self.cx.own_name().to_owned();
                 let node_ref = NodeRef { uuid, name: node.to_owned(), host };
                 let mut unknown = Executor::new(node_ref.clone());
                 let reason = "This controller has no connection to the node";
@@ -96,17 +173,17 @@ impl Controller {
                 }
             }
         }
-        self.drain_executor_outputs();
+        self.drain_outputs();
     }
 
     /// The reason to reject this operation in the current state, if any.
     fn refusal(&self, task: &Task) -> Option<&'static str> {
         let Task::Run(operation) = task else { return None };
         let ready = matches!(
-            self.fsm.state(),
+            self.cx.fsm.state(),
             State::NotDc | State::PolicyEngine | State::TransitionEngine
         );
-        if self.flags.shutdown && operation == "start" {
+        if self.cx.flags.shutdown && operation == "start" {
             Some("Not attempting start due to shutdown in progress")
         } else if !ready && operation != "stop" {
             Some("Controller cannot attempt actions at this time")
@@ -117,88 +194,100 @@ impl Controller {
 
     // --- replies and events -------------------------------------------------------------------
 
-    pub(super) fn on_executor_reply(&mut self, tag: u64, rc: i32) {
-        self.executors.local.handle_reply(self.now, tag, rc);
-        self.drain_executor_outputs();
+    pub fn on_executor_reply(&mut self, tag: u64, rc: i32) {
+        self.state.executors.local.handle_reply(self.cx.now, tag, rc);
+        self.drain_outputs();
     }
 
-    pub(super) fn on_executor_notification(&mut self, event: &Element) {
-        self.executors.local.handle_notification(self.now, event);
-        self.drain_executor_outputs();
+    pub fn on_executor_notification(&mut self, event: &Element) {
+        self.state.executors.local.handle_notification(self.cx.now, event);
+        self.drain_outputs();
     }
 
-    pub(super) fn on_remote_opened(
-        &mut self,
-
-        node: &str,
-        link: u64,
-        result: Result<Report, Failure>,
-    ) {
-        if let Some(remote) = self.executors.remote_mut(node) {
-            remote.connection.handle_connect_result(self.now, link, result);
+    pub fn on_remote_opened(&mut self, node: &str, link: u64, result: Result<Report, Failure>) {
+        if let Some(remote) = self.state.executors.remote_mut(node) {
+            remote.connection.handle_connect_result(self.cx.now, link, result);
         }
-        self.drain_executor_outputs();
+        self.drain_outputs();
     }
 
-    pub(super) fn on_remote_reply(&mut self, node: &str, link: u64, tag: u64, reply: &Element) {
-        if let Some(remote) = self.executors.remote_mut(node).filter(|r| r.connection.is_link(link))
+    pub fn on_remote_reply(&mut self, node: &str, link: u64, tag: u64, reply: &Element) {
+        if let Some(remote) =
+            self.state.executors.remote_mut(node).filter(|r| r.connection.is_link(link))
         {
-            remote.executor.handle_remote_reply(self.now, tag, reply);
+            remote.executor.handle_remote_reply(self.cx.now, tag, reply);
         }
-        self.drain_executor_outputs();
+        self.drain_outputs();
     }
 
-    pub(super) fn on_remote_event(&mut self, node: &str, link: u64, event: &Element) {
-        let remote = self.executors.remote_mut(node);
+    pub fn on_remote_event(&mut self, node: &str, link: u64, event: &Element) {
+        let remote = self.state.executors.remote_mut(node);
         if let Some(remote) = remote.filter(|remote| remote.connection.is_link(link)) {
             match event.get("lrmd_op") {
-                Some("lrmd_rsc_poke") => remote.connection.handle_poke_reply(self.now),
-                Some("lrmd_rsc_new_client") => remote.connection.taken_over(self.now),
+                Some("lrmd_rsc_poke") => remote.connection.handle_poke_reply(self.cx.now),
+                Some("lrmd_rsc_new_client") => remote.connection.taken_over(self.cx.now),
                 _ if remote.connection.is_handed_over() => {}
-                _ => remote.executor.handle_notification(self.now, event),
+                _ => remote.executor.handle_notification(self.cx.now, event),
             }
         }
-        self.drain_executor_outputs();
+        self.drain_outputs();
     }
 
-    pub(super) fn on_remote_lost(&mut self, node: &str, link: u64) {
-        if let Some(remote) = self.executors.remote_mut(node).filter(|r| r.connection.is_link(link))
+    pub fn on_remote_lost(&mut self, node: &str, link: u64) {
+        if let Some(remote) =
+            self.state.executors.remote_mut(node).filter(|r| r.connection.is_link(link))
         {
-            remote.connection.handle_disconnect(self.now);
+            remote.connection.handle_disconnect(self.cx.now);
         }
-        self.drain_executor_outputs();
+        self.drain_outputs();
     }
 
-    pub(super) fn on_metadata(&mut self, key: &str, text: Option<&str>) {
+    pub fn on_metadata(&mut self, key: &str, text: Option<&str>) {
         let found = text.and_then(Metadata::parse);
         if found.is_none() {
-            self.log(Priority::Warning, format!("Could not get meta-data of {key}"));
+            self.cx.log(Priority::Warning, format!("Could not get meta-data of {key}"));
         }
-        for executor in self.executors.all() {
-            executor.handle_metadata(self.now, key, found.as_ref());
+        for executor in self.state.executors.all() {
+            executor.handle_metadata(self.cx.now, key, found.as_ref());
         }
-        self.drain_executor_outputs();
+        self.drain_outputs();
     }
 
-    pub(super) fn on_executor_timeout(&mut self) {
-        self.executors.handle_timeout(self.now);
-        self.drain_executor_outputs();
+    pub fn on_timeout(&mut self) {
+        self.state.executors.handle_timeout(self.cx.now);
+        self.drain_outputs();
+    }
+
+    /// Handles the reply to a CIB request of a node's executor.
+    pub fn on_cib_reply(&mut self, node: &str, kind: CibRequestKind, rc: i32) {
+        if let Some(executor) = self.state.executors.of(node) {
+            executor.handle_cib_reply(self.cx.now, kind, rc);
+        }
+        self.drain_outputs();
+    }
+
+    /// Cancels the local recurring operations, once, before the controller exits.
+    pub fn stop_monitors(&mut self) {
+        if !std::mem::replace(&mut self.state.monitors_stopped, true) {
+            self.state.executors.local.stop_monitors(self.cx.now);
+            self.drain_outputs();
+        }
     }
 
     // --- executor outputs ---------------------------------------------------------------------
 
     /// Performs all outputs of executors and connections. Each connection output completes before
     /// the next begins, so a remote node is announced before its start is recorded.
-    pub(super) fn drain_executor_outputs(&mut self) {
+    fn drain_outputs(&mut self) {
         loop {
-            if let Some((node_ref, output)) = self.executors.poll_output() {
+            if let Some((node_ref, output)) = self.state.executors.poll_output() {
                 self.perform(&node_ref, output);
-            } else if !self.in_connection_output
-                && let Some((node, output)) = self.executors.poll_connection_output()
+            } else if !self.state.in_connection_output
+                && let Some((node, output)) = self.state.executors.poll_connection_output()
             {
-                self.in_connection_output = true;
+                self.state.in_connection_output = true;
                 self.perform_for_connection(&node, output);
-                self.in_connection_output = false;
+                self.state.in_connection_output = false;
             } else {
                 return;
             }
@@ -206,38 +295,40 @@ impl Controller {
     }
 
     fn perform(&mut self, node_ref: &NodeRef, output: executor::Output) {
-        let now = self.now;
+        let now = self.cx.now;
         match output {
-            executor::Output::Log(priority, text) => self.log(priority, text),
+            executor::Output::Log(priority, text) => self.cx.log(priority, text),
             executor::Output::Command(tag, command) if node_ref.is_remote() => {
-                self.output(Output::Remote(
+                self.cx.out.push(Output::Remote(
                     node_ref.name.clone(),
                     RemoteAction::Command(tag, command),
                 ));
             }
-            executor::Output::Command(tag, command) => self.output(Output::Executor(tag, command)),
+            executor::Output::Command(tag, command) => {
+                self.cx.out.push(Output::Executor(tag, command))
+            }
             executor::Output::Connection(op, lock) => {
-                let op = OpRecord { call_id: self.executors.next_call(), ..op };
-                self.executors.local.connection_op_accepted(now, op.clone(), lock);
-                self.executors.ensure(&op.rsc).connection.handle_request(now, op);
+                let op = OpRecord { call_id: self.state.executors.next_call(), ..op };
+                self.state.executors.local.connection_op_accepted(now, op.clone(), lock);
+                self.state.executors.ensure(&op.rsc).connection.handle_request(now, op);
             }
             executor::Output::CancelConnection(node, key) => {
-                if let Some(remote) = self.executors.remote_mut(&node) {
+                if let Some(remote) = self.state.executors.remote_mut(&node) {
                     remote.connection.cancel(now, &key);
                 }
             }
             executor::Output::RemoveConnection(node) => {
                 // This also aborts a connection attempt.
-                if self.executors.remove(&node).is_some() {
-                    self.output(Output::Remote(node, RemoteAction::Close));
+                if self.state.executors.remove(&node).is_some() {
+                    self.cx.out.push(Output::Remote(node, RemoteAction::Close));
                 }
             }
             executor::Output::Cib(kind, mut request) => {
-                let settled = !matches!(self.fsm.state(), State::Election | State::Pending);
+                let settled = !matches!(self.cx.fsm.state(), State::Election | State::Pending);
                 if kind == CibRequestKind::History && !settled {
                     request.options |= cib_option::SCOPE_LOCAL;
                 }
-                self.cib(CibCall::Executor { node: node_ref.name.clone(), kind }, request);
+                self.cx.out.cib(CibCall::Executor { node: node_ref.name.clone(), kind }, request);
             }
             executor::Output::Acknowledge(requester, op) => {
                 self.acknowledge(&requester, &op, node_ref)
@@ -246,7 +337,7 @@ impl Controller {
             executor::Output::Attribute(name, value) => {
                 self.set_attribute(&node_ref.name, name, value)
             }
-            executor::Output::Metadata(key, info) => self.output(Output::Metadata {
+            executor::Output::Metadata(key, info) => self.cx.out.push(Output::Metadata {
                 key,
                 class: info.class,
                 provider: info.provider,
@@ -254,7 +345,7 @@ impl Controller {
             }),
             executor::Output::Refreshed => {
                 let now = now.epoch.to_string();
-                self.set_option("last-lrm-refresh", &now);
+                self.cx.out.set_option("last-lrm-refresh", &now);
             }
         }
     }
@@ -262,9 +353,11 @@ impl Controller {
     fn perform_for_connection(&mut self, node: &str, output: connection::Output) {
         let order = |order| Output::Remote(node.to_owned(), order);
         match output {
-            connection::Output::Log(priority, text) => self.log(priority, text),
-            connection::Output::Open(attempt) => self.output(order(RemoteAction::Open(attempt))),
-            connection::Output::Close => self.output(order(RemoteAction::Close)),
+            connection::Output::Log(priority, text) => self.cx.log(priority, text),
+            connection::Output::Open(attempt) => {
+                self.cx.out.push(order(RemoteAction::Open(attempt)))
+            }
+            connection::Output::Close => self.cx.out.push(order(RemoteAction::Close)),
             connection::Output::Poke => {
                 let poke = Element::new("lrmd_command")
                     .with("__name__", "lrmd_command")
@@ -276,13 +369,13 @@ impl Controller {
                     .with_child(Element::new("lrmd_calldata").with_child(
                         Element::new("lrmd_rsc").with("lrmd_origin", "lrmd_api_poke_connection"),
                     ));
-                self.output(order(RemoteAction::Command(0, poke)));
+                self.cx.out.push(order(RemoteAction::Command(0, poke)));
             }
             connection::Output::Result(mut op) => {
                 if op.call_id == 0 {
-                    op.call_id = self.executors.next_call();
+                    op.call_id = self.state.executors.next_call();
                 }
-                self.executors.local.connection_result(self.now, op);
+                self.state.executors.local.connection_result(self.cx.now, op);
             }
             connection::Output::NodeEvent(event) => self.on_remote_node_event(node, event),
             connection::Output::Shutdown { granted } => self.remote_shutdown(node, granted),
@@ -304,7 +397,7 @@ impl Controller {
         } else {
             status::word(op.status)
         };
-        self.alert(&alerts::Event::Resource {
+        self.cx.alert(&alerts::Event::Resource {
             node: &node_ref.name,
             rsc: &op.rsc,
             task: &op.task,
@@ -321,106 +414,71 @@ impl Controller {
     fn acknowledge(&mut self, requester: &Requester, op: &OpRecord, node_ref: &NodeRef) {
         const ORIGIN: &str = "controld_ack_event_directly";
         let mut resource = Element::new("lrm_resource").with("id", op.rsc.as_str());
-        if let Some(entry) =
-            op.to_xml(&node_ref.host, ORIGIN, None, self.executors.escaping()).into_iter().next()
+        if let Some(entry) = op
+            .to_xml(&node_ref.host, ORIGIN, None, self.state.executors.escaping())
+            .into_iter()
+            .next()
         {
             resource.push(entry);
         }
         let state = node_ref.state(ORIGIN, Element::new("lrm_resources").with_child(resource));
         let sys = if requester.sys.is_empty() { "tengine" } else { requester.sys.as_str() };
         let host = requester.host.clone();
-        let message = self.request("lrm_invoke", host.as_deref(), sys, "lrmd", Some(state));
-        let is_local = host.as_deref().is_some_and(|host| self.is_own(host));
-        if sys == "tengine" && self.flags.is_dc || is_local || self.clients.contains_key(sys) {
+        let message = self.cx.request("lrm_invoke", host.as_deref(), sys, "lrmd", Some(state));
+        let is_local = host.as_deref().is_some_and(|host| self.cx.is_own(host));
+        if sys == "tengine" && self.cx.flags.is_dc
+            || is_local
+            || self.cx.connections.has_client(sys)
+        {
             self.route(&message, false);
         } else {
-            self.send_peer(host.as_deref(), &message);
+            self.cx.send_peer(host.as_deref(), &message);
         }
     }
 
-    /// Acknowledges a deletion that did not involve an executor.
-    pub(super) fn acknowledge_delete(
-        &mut self,
-        message: &Element,
-        data: &Element,
-        rsc: &str,
-        node: &str,
-        rc: i32,
-    ) {
-        let sys = message.get("crm_sys_from").unwrap_or("tengine").to_owned();
-        let requester = Requester {
-            host: message.get("src").filter(|_| sys != "tengine").map(str::to_owned),
-            sys,
-            key: message
-                .get("transition-key")
-                .or_else(|| data.get("transition-key"))
-                .map(str::to_owned),
-        };
-        let op = OpRecord {
-            rsc: rsc.to_owned(),
-            task: "delete".to_owned(),
-            call_id: 999_999_999,
-            rc,
-            key: requester.key.clone(),
-            run_time: self.now.epoch,
-            ..OpRecord::default()
-        };
-        let uuid = data
-            .get("on_node_uuid")
-            .map(str::to_owned)
-            .or_else(|| self.group.peers().by_name(node).map(|peer| peer.uuid()))
-            .unwrap_or_else(|| node.to_owned());
-        let host = if self.is_remote_node(node) { self.own_name() } else { node }.to_owned();
-        self.acknowledge(&requester, &op, &NodeRef { uuid, name: node.to_owned(), host });
+    /// Routes a result or a reply. The controller itself handles neither.
+    fn route(&mut self, message: &Element, from_client: bool) {
+        match self.cx.route(message, from_client) {
+            Some(Recipient::Engine) => self.engine().on_message(message),
+            Some(Recipient::Executors(message)) => self.lrm_invoke(&message),
+            Some(Recipient::Controller) if message.get("subt") == Some("request") => {
+                let [task, from] = ["crm_task", "src"].map(|name| message.get(name).unwrap_or(""));
+                self.cx.log(Priority::Error, format!("Unexpected request ({task}) from {from}"));
+            }
+            Some(Recipient::Controller) | None => {}
+        }
+    }
+
+    /// Updates an attribute of a cluster node or a remote node; `None` deletes it.
+    pub fn set_attribute(&mut self, node: &str, name: &str, value: Option<&str>) {
+        let flags = AttributeFlags { is_remote: self.is_remote_node(node), is_private: false };
+        self.cx.update_attribute(node, name, value, flags);
     }
 
     // --- the history --------------------------------------------------------------------------
 
     /// Sends all queued results. Call this before deleting history, or a queued result could
     /// recreate a deleted entry.
-    pub(super) fn flush_history(&mut self) {
-        self.executors.all().for_each(Executor::flush);
-        self.drain_executor_outputs();
+    pub fn flush_history(&mut self) {
+        self.state.executors.all().for_each(Executor::flush);
+        self.drain_outputs();
+    }
+
+    /// Deletes what `xpath` finds in the status section. `what` names it in the log if that fails.
+    pub fn delete_state(&mut self, what: &'static str, xpath: String, options: u32) {
+        self.flush_history();
+        let request = CibRequest::delete(xpath, options | cib_option::MULTIPLE);
+        self.cx.out.cib(CibCall::Plain(what), request);
+    }
+
+    /// Holds back local results until the DC has written the history from the join confirmation.
+    pub fn hold_history(&mut self) {
+        self.state.executors.local.hold_history(self.cx.now);
     }
 
     /// Writes the results that were held back during a join.
-    pub(super) fn release_history(&mut self) {
-        self.executors.local.release_history(self.now);
-        self.drain_executor_outputs();
-    }
-
-    /// This node's `<node_state>` with its full history, for a join.
-    pub(super) fn executor_state(&mut self, origin: &str) -> Element {
-        let (uuid, own) = (self.own_uuid(), self.own_name().to_owned());
-        let fields = StateFields { cluster: true, peer: true, ..StateFields::default() };
-        self.group
-            .peers()
-            .get(self.group.own_id())
-            .cloned()
-            .and_then(|peer| self.node_state(&peer, fields, origin))
-            .unwrap_or_else(|| Element::new("node_state").with("id", uuid).with("uname", own))
-            .with_child(self.executors.local.full_history())
-    }
-
-    pub(super) fn executor_disconnect(&mut self) {
-        if !self.connected.contains(&Service::Executor) {
-            return;
-        }
-        if !self.flags.sent_stops {
-            self.flags.sent_stops = true;
-            let now = self.now;
-            self.executors.local.stop_monitors(now);
-            self.drain_executor_outputs();
-        }
-        if self.executors.local.is_busy() && self.fsm.state() != State::Terminate {
-            self.stall(Action::LrmDisconnect);
-            return;
-        }
-        let held: Vec<String> = self.executors.held().map(str::to_owned).collect();
-        for node in held {
-            self.output(Output::Remote(node, RemoteAction::Close));
-        }
-        self.connected.remove(&Service::Executor);
-        self.output(Output::Disconnect(Service::Executor));
+    pub fn release_history(&mut self) {
+        self.state.executors.local.release_history(self.cx.now);
+        self.drain_outputs();
     }
 }

@@ -1,108 +1,125 @@
 //! Dispatches graph actions to the nodes that execute them, and handles action timeouts.
 
+use base::NodeId;
+use cib::digest::Escaping;
+
 use super::*;
 use crate::controld::executor::NodeRef;
 
-impl Controller {
-    pub(super) fn initiate(&mut self, id: i32) {
-        let Some(action) = self.graph.action(id).cloned() else { return };
-        let done = match action.kind {
+/// What another part of this controller has to do for an action.
+pub enum Delegated {
+    Fence(GraphAction),
+    /// Mark the action's guest nodes down.
+    GuestsDown(GraphAction),
+    /// The node has been ordered to shut down.
+    ExpectDown(NodeId),
+    /// Route this request locally.
+    Controller(Element),
+    /// Pass this request to an executor.
+    Executors(Element),
+}
+
+#[derive(Default)]
+pub struct Initiated {
+    pub delegated: Option<Delegated>,
+    /// There is no result to wait for. Confirm the action after performing `delegated`.
+    pub is_done: bool,
+}
+
+impl EngineHandler<'_> {
+    pub fn initiate(&mut self, id: i32) -> Initiated {
+        let Some(action) = self.engine.graph.action(id).cloned() else {
+            return Initiated::default();
+        };
+        match action.kind {
             Kind::Pseudo => {
-                self.log(
+                self.cx.log(
                     Priority::Debug,
                     format!("Pseudo-action {id} ({}) fired and confirmed", action.key()),
                 );
-                match action.task() {
-                    "maintenance_nodes" => self.send_maintenance(&action),
-                    "stonith" => self.guest_nodes_down(&action),
-                    _ => {}
+                if action.task() == "maintenance_nodes" {
+                    self.send_maintenance(&action);
                 }
-                true
+                let downs_guests = action.task() == "stonith";
+                let delegated = downs_guests.then_some(Delegated::GuestsDown(action));
+                Initiated { delegated, is_done: true }
             }
             Kind::Cluster if action.task() == "stonith" => {
-                self.fence(&action);
-                return;
+                Initiated { delegated: Some(Delegated::Fence(action)), is_done: false }
             }
             Kind::Cluster => self.initiate_cluster(&action),
             Kind::Resource => self.initiate_resource(&action),
-        };
-        if done {
-            self.confirm_action(id);
         }
     }
 
-    pub(super) fn send_maintenance(&mut self, action: &GraphAction) {
+    fn send_maintenance(&mut self, action: &GraphAction) {
         let request =
-            self.request("maintenance_nodes", None, "crmd", "tengine", Some(action.xml.clone()));
-        self.send_peer(None, &request);
+            self.cx.request("maintenance_nodes", None, "crmd", "tengine", Some(action.xml.clone()));
+        self.cx.send_peer(None, &request);
     }
 
-    pub(super) fn action_key(&self, action: &GraphAction) -> String {
+    fn action_key(&self, action: &GraphAction) -> String {
         Key {
             action: action.id,
-            transition: self.graph.id,
+            transition: self.engine.graph.id,
             target_rc: action.target_rc(),
-            uuid: self.setup.te_uuid.clone(),
+            uuid: self.cx.setup.te_uuid.clone(),
         }
         .to_string()
     }
 
-    /// Returns true if there is no result to wait for.
-    pub(super) fn initiate_cluster(&mut self, action: &GraphAction) -> bool {
+    fn initiate_cluster(&mut self, action: &GraphAction) -> Initiated {
         let task = action.task().to_owned();
         let from_cib = action.xml.get("mode") == Some("cib");
         let node = action.on_node().to_owned();
-        let router = if from_cib { self.own_name().to_owned() } else { action.router().to_owned() };
-        let own = self.is_own(&router);
+        let router =
+            if from_cib { self.cx.own_name().to_owned() } else { action.router().to_owned() };
+        let own = self.cx.is_own(&router);
         let locally = if own { " locally" } else { "" };
-        self.log(
+        self.cx.log(
             Priority::Notice,
             format!(
                 "Requesting controller on {router} perform '{task}' on {node}{locally} | action {}",
                 action.id
             ),
         );
+        let mut delegated = None;
         if task == "do_shutdown" {
             if own {
-                self.log(Priority::Info, "crm-event: do_shutdown is a local shutdown");
-                self.graph.completion = Completion::Shutdown;
-                self.graph.abort_reason = "local shutdown".to_owned();
-                return true;
+                self.cx.log(Priority::Info, "crm-event: do_shutdown is a local shutdown");
+                self.engine.graph.completion = Completion::Shutdown;
+                self.engine.graph.abort_reason = "local shutdown".to_owned();
+                return Initiated { delegated: None, is_done: true };
             }
-            if let Some(id) = self.group.peers().by_name(&node).map(|peer| peer.id) {
-                self.nodes.set_expected(id, Expected::Down);
-            }
+            delegated =
+                self.cx.group.peers().by_name(&node).map(|peer| Delegated::ExpectDown(peer.id));
         }
         let key = self.action_key(action);
         let mut request =
-            self.request(&task, Some(&router), "crmd", "tengine", Some(action.xml.clone()));
+            self.cx.request(&task, Some(&router), "crmd", "tengine", Some(action.xml.clone()));
         request.set("transition-key", key);
         if own {
-            let mut local = request;
-            let name = self.own_name().to_owned();
-            local.set("src", name);
-            self.route(&local, false);
+            delegated = Some(Delegated::Controller(request.with("src", self.cx.own_name())));
         } else {
-            self.send_peer(Some(&router), &request);
+            self.cx.send_peer(Some(&router), &request);
         }
         if action.meta("CRM_meta_op_no_wait") == Some("true") {
-            return true;
+            return Initiated { delegated, is_done: true };
         }
         let timeout =
-            if action.timeout.is_zero() { self.graph.network_delay } else { action.timeout };
-        let deadline = self.now.mono + timeout + self.graph.network_delay;
-        self.graph.set_deadline(action.id, deadline);
-        false
+            if action.timeout.is_zero() { self.engine.graph.network_delay } else { action.timeout };
+        let deadline = self.cx.now.mono + timeout + self.engine.graph.network_delay;
+        self.engine.graph.set_deadline(action.id, deadline);
+        Initiated { delegated, is_done: false }
     }
 
-    /// Returns true if there is no result to wait for.
-    pub(super) fn initiate_resource(&mut self, action: &GraphAction) -> bool {
+    fn initiate_resource(&mut self, action: &GraphAction) -> Initiated {
         let router = action.router().to_owned();
-        let own = self.is_own(&router);
+        let own = self.cx.is_own(&router);
         let key = self.action_key(action);
         let no_wait = action.meta("CRM_meta_op_no_wait") == Some("true");
         let name = action.full_key();
-        self.log(
+        self.cx.log(
             Priority::Notice,
             format!(
                 "Initiating {} operation {name}{} on {}{} | action {}",
@@ -115,60 +132,54 @@ impl Controller {
         );
         let mut xml = action.xml.clone();
         xml.set("transition-key", key);
-        let mut request = self.request("lrm_invoke", Some(&router), "lrmd", "tengine", Some(xml));
-        // Set the deadline first: a local operation may complete before this function returns.
+        let request = self.cx.request("lrm_invoke", Some(&router), "lrmd", "tengine", Some(xml));
         if !no_wait {
-            let deadline = self.now.mono + action.timeout + self.graph.network_delay;
-            self.graph.set_deadline(action.id, deadline);
+            let deadline = self.cx.now.mono + action.timeout + self.engine.graph.network_delay;
+            self.engine.graph.set_deadline(action.id, deadline);
         }
-        if own {
-            let name = self.own_name().to_owned();
-            request.set("src", name);
-            self.lrm_invoke(&request);
+        let delegated = if own {
+            Some(Delegated::Executors(request.with("src", self.cx.own_name())))
         } else {
-            self.send_peer(Some(&router), &request);
-        }
-        no_wait
+            self.cx.send_peer(Some(&router), &request);
+            None
+        };
+        Initiated { delegated, is_done: no_wait }
     }
 
-    /// Completes an action. A failed action must be marked as failed first.
-    pub(in crate::controld) fn confirm_action(&mut self, id: i32) {
-        self.graph.finish(id);
-        self.pass_requested = true;
-    }
-
-    pub(in crate::controld) fn fail_overdue_actions(&mut self) {
-        if self.graph.complete {
+    /// `escaping` is how the DC expects special characters in digests.
+    pub fn fail_overdue_actions(&mut self, escaping: Escaping) {
+        if self.engine.graph.complete {
             return;
         }
-        for id in self.graph.overdue(self.now.mono) {
-            let Some(action) = self.graph.action_mut(id) else { continue };
+        for id in self.engine.graph.overdue(self.cx.now.mono) {
+            let Some(action) = self.engine.graph.action_mut(id) else { continue };
             action.failed = true;
             let action = action.clone();
             let node = action.on_node().to_owned();
             let router = action.router().to_owned();
-            let own = self.is_own(&router);
+            let own = self.cx.is_own(&router);
             let text = format!(
                 "Node {router} did not send {} result (via {}) within {}ms (action timeout plus cluster-delay)",
                 action.task(),
                 if own { "executor" } else { "controller" },
-                (action.timeout + self.graph.network_delay).as_millis()
+                (action.timeout + self.engine.graph.network_delay).as_millis()
             );
-            self.log(Priority::Error, text);
-            self.graph.finish(id);
-            self.abort_transition(INFINITY, Completion::Restart, "Action lost");
+            self.cx.log(Priority::Error, text);
+            self.engine.graph.finish(id);
+            self.abort("Action lost");
             if action.kind == Kind::Resource && is_recordable(action.task()) {
-                self.record_lost(&action, &node, own, &router);
+                self.record_lost(&action, &node, own, &router, escaping);
             }
         }
     }
 
-    pub(super) fn record_lost(
+    fn record_lost(
         &mut self,
         action: &GraphAction,
         node: &str,
         own: bool,
         router: &str,
+        escaping: Escaping,
     ) {
         let Some(rsc) = action.xml.child("primitive") else { return };
         let mut op = OpRecord {
@@ -182,9 +193,10 @@ impl Controller {
             rc: 1,
             status: status::TIMEOUT,
             key: Some(self.action_key(action)),
-            run_time: self.now.epoch,
-            rc_change: self.now.epoch,
-            params: [("crm_feature_set".to_owned(), self.feature_set.current().to_string())].into(),
+            run_time: self.cx.now.epoch,
+            rc_change: self.cx.now.epoch,
+            params: [("crm_feature_set".to_owned(), self.cx.feature_set.current().to_string())]
+                .into(),
             ..OpRecord::default()
         };
         op.exit_reason = if own {
@@ -198,9 +210,7 @@ impl Controller {
                 resource.set(name, value);
             }
         }
-        for entry in
-            op.to_xml(router, "controld_record_action_timeout", None, self.executors.escaping())
-        {
+        for entry in op.to_xml(router, "controld_record_action_timeout", None, escaping) {
             resource.push(entry);
         }
         let uuid = action.on_node_uuid().to_owned();
@@ -208,6 +218,11 @@ impl Controller {
         let resources = Element::new("lrm_resources").with_child(resource);
         let state = node_ref.state("controld_record_action_timeout", resources);
         let status = Element::new("status").with_child(state);
-        self.cib_modify(CibCall::Plain("lost action"), "status", cib_option::CAN_CREATE, status);
+        self.cx.out.cib_modify(
+            CibCall::Plain("lost action"),
+            "status",
+            cib_option::CAN_CREATE,
+            status,
+        );
     }
 }

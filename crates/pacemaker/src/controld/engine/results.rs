@@ -7,10 +7,10 @@ use crate::controld::transition::action::{Removal, Removed};
 use crate::controld::transition::diff::{self, Attribute, Reaction};
 use crate::controld::transition::result::{Record, RecordError, ResultKind};
 
-impl Controller {
-    pub(in crate::controld) fn process_patch(&mut self, diff: &Element) {
-        let state = self.fsm.state();
-        if self.graph.complete
+impl EngineHandler<'_> {
+    pub fn process_patch(&mut self, diff: &Element) {
+        let state = self.cx.fsm.state();
+        if self.engine.graph.complete
             && !matches!(state, State::Idle | State::TransitionEngine | State::PolicyEngine)
         {
             return;
@@ -22,7 +22,7 @@ impl Controller {
         for reaction in diff::reactions(diff) {
             match reaction {
                 Reaction::OpRemoved { node, rsc, op } => {
-                    if !only_awaited || self.graph.cancellation(&node, &op).is_some() {
+                    if !only_awaited || self.engine.graph.cancellation(&node, &op).is_some() {
                         self.op_removed(node, rsc, &op);
                     }
                 }
@@ -34,37 +34,33 @@ impl Controller {
                     if only_awaited => {}
                 Reaction::HistoryRemoved { node, rsc } => {
                     let removal = Removal { node, rsc, what: Removed::History };
-                    let is_known = self.graph.take_expected_removal(&removal);
-                    if !is_known && self.graph.down_action(&removal.node).is_none() {
+                    let is_known = self.engine.graph.take_expected_removal(&removal);
+                    if !is_known && self.engine.graph.down_action(&removal.node).is_none() {
                         self.count_event(&removal.rsc, &removal.node, true);
-                        self.abort_transition(
-                            INFINITY,
-                            Completion::Restart,
-                            "Resource state removal",
-                        );
+                        self.abort("Resource state removal");
                     }
                 }
                 Reaction::Abort { reason, last } => {
                     if last {
-                        self.backoff.reset();
+                        self.engine.backoff.reset();
                     }
-                    self.abort_transition(INFINITY, Completion::Restart, reason);
+                    self.abort(reason);
                     only_awaited = last;
                 }
                 Reaction::AbortUnlessDown { reason, node, what, removed, last } => {
-                    if !removed || self.graph.down_action(&node).is_none() {
+                    if !removed || self.engine.graph.down_action(&node).is_none() {
                         match &what {
                             Attribute::None => self.count_event(reason, &node, removed),
                             Attribute::Other(id) => self.count_event(id, &node, removed),
                             Attribute::FailureRecord => {}
                         }
-                        self.abort_transition(INFINITY, Completion::Restart, reason);
+                        self.abort(reason);
                     }
                     only_awaited = last;
                 }
                 Reaction::HistoryRefresh => {
-                    if self.graph.running().next().is_none() {
-                        self.abort_transition(INFINITY, Completion::Restart, "History refresh");
+                    if self.engine.graph.running().next().is_none() {
+                        self.abort("History refresh");
                     }
                 }
                 Reaction::Event { node, op } => {
@@ -86,29 +82,29 @@ impl Controller {
     /// Whether a history entry is the result of a running graph action.
     fn awaits(&self, op: &Element) -> bool {
         let key = op.get("transition-key").and_then(Key::parse);
-        key.is_some_and(|key| self.graph.awaits(&self.setup.te_uuid, &key))
+        key.is_some_and(|key| self.engine.graph.awaits(&self.cx.setup.te_uuid, &key))
     }
 
     fn op_removed(&mut self, node: String, rsc: String, op: &str) {
-        if let Some(id) = self.graph.cancellation(&node, op) {
+        if let Some(id) = self.engine.graph.cancellation(&node, op) {
             let text = format!(
                 "Cancellation of {op} on {} confirmed | action {id}",
                 self.name_of_uuid(&node)
             );
-            self.log(Priority::Info, text);
-            self.confirm_action(id);
+            self.cx.log(Priority::Info, text);
+            self.engine.confirm_action(id);
             return;
         }
         let is_failure = op.strip_prefix(rsc.as_str()) == Some("_last_failure_0");
         let removal = Removal { node, rsc, what: Removed::Failure };
-        if !is_failure || !self.graph.take_expected_removal(&removal) {
+        if !is_failure || !self.engine.graph.take_expected_removal(&removal) {
             self.count_event(op, &removal.node, true);
-            self.abort_transition(INFINITY, Completion::Restart, "Resource operation removal");
+            self.abort("Resource operation removal");
         }
     }
 
     /// Processes results that were sent directly instead of through the CIB.
-    pub(in crate::controld) fn direct_results(&mut self, data: &Element) {
+    fn direct_results(&mut self, data: &Element) {
         for state in std::iter::once(data)
             .chain(data.descendants().skip(1))
             .filter(|element| element.name() == "node_state")
@@ -128,12 +124,12 @@ impl Controller {
             Err(RecordError::NoResult) => return,
             Err(RecordError::BadKey(key)) => {
                 let text = format!("Ignoring malformed transition key {key:?}");
-                self.log(Priority::Warning, text);
-                self.abort_transition(INFINITY, Completion::Restart, "Bad event");
+                self.cx.log(Priority::Warning, text);
+                self.abort("Bad event");
                 return;
             }
         };
-        let classify = self.graph.classify(&self.setup.te_uuid, node, &record);
+        let classify = self.engine.graph.classify(&self.cx.setup.te_uuid, node, &record);
         if matches!(classify, ResultKind::Unexpected(_) | ResultKind::Cancelled(_)) {
             self.count_event(&record.op_key, node, false);
         }
@@ -142,16 +138,16 @@ impl Controller {
             ResultKind::Known => return,
             ResultKind::Cancelled(wanted_by) => {
                 if let Some(id) = wanted_by {
-                    self.confirm_action(id);
+                    self.engine.confirm_action(id);
                 }
                 return;
             }
             ResultKind::Unknown => {
-                self.abort_transition(INFINITY, Completion::Restart, "Unknown event");
+                self.abort("Unknown event");
                 return;
             }
             ResultKind::Unexpected(reason) => {
-                self.abort_transition(INFINITY, Completion::Restart, reason);
+                self.abort(reason);
             }
             ResultKind::CompletesAction { ignores_failure } => {
                 ignores = ignores_failure;
@@ -165,28 +161,29 @@ impl Controller {
 
     fn action_ended(&mut self, record: &Record, ignores_failure: bool) {
         let id = record.key.action;
-        let Some(action) = self.graph.action_mut(id) else { return };
+        let Some(action) = self.engine.graph.action_mut(id) else { return };
         action.failed |= record.is_failure() && !ignores_failure;
         let (failed, node) = (action.failed, action.on_node().to_owned());
         let finds_it_active = action.is_probe() && matches!(record.rc, 0 | 8);
-        self.confirm_action(id);
+        self.engine.confirm_action(id);
         let text = format!(
             "Transition {} action {id} ({} on {node}): expected '{}' and got '{}'",
-            self.graph.id,
+            self.engine.graph.id,
             record.op_key,
             base::agent_status_text(record.key.target_rc),
             base::agent_status_text(record.rc)
         );
-        self.log(Priority::Info, text);
+        self.cx.log(Priority::Info, text);
         if failed {
-            let priority = self.graph.priority_of(id).saturating_add(1);
-            if finds_it_active && !self.graph.complete {
+            let priority = self.engine.graph.priority_of(id).saturating_add(1);
+            if finds_it_active && !self.engine.graph.complete {
                 let reason = "Event failed";
-                self.planning.invalidate();
-                let changed = self.graph.abort_except_probes(priority, Completion::Restart, reason);
+                self.engine.planning.invalidate();
+                let changed =
+                    self.engine.graph.abort_except_probes(priority, Completion::Restart, reason);
                 self.graph_aborted(changed, reason);
             } else {
-                self.abort_transition(priority, Completion::Restart, "Event failed");
+                self.abort_with(priority, Completion::Restart, "Event failed");
             }
         }
     }
@@ -201,9 +198,9 @@ impl Controller {
         let value = if interval != 0 || matches!(task, "promote" | "demote") {
             "value++"
         } else if task == "start" {
-            offset(&self.graph.failed_start_offset)
+            offset(&self.engine.graph.failed_start_offset)
         } else if task == "stop" {
-            offset(&self.graph.failed_stop_offset)
+            offset(&self.engine.graph.failed_stop_offset)
         } else if record.key.transition == -1 {
             "value++"
         } else {
@@ -212,9 +209,9 @@ impl Controller {
         let host = self.name_of_uuid(node);
         let text = format!(
             "Updating failcount for {rsc} on {host} after failed {task}: rc={rc} (update={value}, time={})",
-            self.now.epoch
+            self.cx.now.epoch
         );
-        self.log(if ignore { Priority::Info } else { Priority::Notice }, text);
+        self.cx.log(if ignore { Priority::Info } else { Priority::Notice }, text);
         let mut list = Element::new("create_attrd_op")
             .with("t", "attrd")
             .with("src", "crmd")
@@ -230,9 +227,28 @@ impl Controller {
         if !ignore {
             list.push(op(format!("fail-count-{rsc}#{task}_{interval}"), value));
         }
-        let now = self.now.epoch.to_string();
+        let now = self.cx.now.epoch.to_string();
         list.push(op(format!("last-failure-{rsc}#{task}_{interval}"), &now));
-        self.output(Output::Attrd(list));
+        self.cx.out.push(Output::Attrd(list));
+    }
+
+    /// Handles a message for the `tengine` subsystem.
+    pub fn on_message(&mut self, message: &Element) {
+        if message.get("crm_task") == Some("lrm_invoke")
+            && message.get("crm_sys_from") == Some("lrmd")
+            && let Some(data) = envelope::data(message).cloned()
+        {
+            self.direct_results(&data);
+        }
+    }
+
+    fn name_of_uuid(&self, uuid: &str) -> String {
+        uuid.parse()
+            .ok()
+            .and_then(|id| self.cx.group.name_of(id))
+            .map(str::to_owned)
+            .or_else(|| self.engine.node_names.get(uuid).cloned())
+            .unwrap_or_else(|| uuid.to_owned())
     }
 }
 

@@ -4,12 +4,14 @@ use pacemaker_client::brake::{ATTRIBUTE, Notice};
 
 use super::*;
 use crate::controld::backoff::{ClusterConditions, Occurrence, RepeatedAction, Verdict};
+use crate::controld::context::AttributeFlags;
 
-impl Controller {
+impl EngineHandler<'_> {
     /// Records the actions of the finished graph.
     pub(super) fn count_transition(&mut self) {
-        let fenced = self.graph.actions().any(|action| action.task() == "stonith");
+        let fenced = self.engine.graph.actions().any(|action| action.task() == "stonith");
         let occurrences: Vec<Occurrence> = self
+            .engine
             .graph
             .actions()
             .filter(|action| !fenced && action.kind != Kind::Pseudo && action.confirmed)
@@ -20,43 +22,48 @@ impl Controller {
             })
             .collect();
         // `transition-delay` must not count as idle time.
-        self.backoff.record_transition(self.now.mono + self.options.transition_delay, &occurrences);
+        self.engine
+            .backoff
+            .record_transition(self.cx.now.mono + self.cx.options.transition_delay, &occurrences);
     }
 
     /// Records an event that no graph action caused.
-    pub(in crate::controld) fn count_event(&mut self, what: &str, node: &str, removed: bool) {
+    pub(super) fn count_event(&mut self, what: &str, node: &str, removed: bool) {
         let (what, node) = (what.to_owned(), node.to_owned());
-        self.backoff.record_event(self.now.mono, &Occurrence::Event { what, node, removed });
+        self.engine
+            .backoff
+            .record_event(self.cx.now.mono, &Occurrence::Event { what, node, removed });
     }
 
     /// Whether the scheduler may run now. If not, it is invoked again when the delay ends.
     pub(super) fn may_plan(&mut self, cib: &Element) -> bool {
         let version = |name: &str| cib.get(name).and_then(|text| text.parse().ok()).unwrap_or(0);
-        let members = self.group.peers().iter().filter(|peer| peer.is_active());
+        let members = self.cx.group.peers().iter().filter(|peer| peer.is_active());
         let conditions = ClusterConditions {
             configuration: (version("admin_epoch"), version("epoch")),
             members: members.map(|peer| peer.id).collect(),
-            quorate: self.quorate,
+            quorate: self.cx.quorum.is_quorate,
         };
-        let verdict = self.backoff.may_plan(self.now.mono, conditions, || highest_threshold(cib));
+        let verdict =
+            self.engine.backoff.may_plan(self.cx.now.mono, conditions, || highest_threshold(cib));
         self.report_backoff();
         verdict == Verdict::Now
     }
 
-    pub(in crate::controld) fn on_backoff_timeout(&mut self) {
-        let due = self.backoff.handle_timeout(self.now.mono);
+    pub fn on_backoff_timeout(&mut self) {
+        let due = self.engine.backoff.handle_timeout(self.cx.now.mono);
         self.report_backoff();
-        if due && self.fsm.state() == State::PolicyEngine {
-            self.queue_actions(Actions::of(&[Action::PeInvoke]), None);
+        if due && self.cx.fsm.state() == State::PolicyEngine {
+            self.cx.fsm.queue_actions(Actions::of(&[Action::PeInvoke]), None);
         }
     }
 
     /// Logs the start and end of a backoff, and publishes it for `crm_mon` as a private attribute.
-    pub(in crate::controld) fn report_backoff(&mut self) {
-        let Some((first, now)) = self.backoff.take_change() else { return };
+    pub(super) fn report_backoff(&mut self) {
+        let Some((first, now)) = self.engine.backoff.take_change() else { return };
         let notice = now.map(|repeated| self.notice_of(&repeated));
         match &notice {
-            Some(notice) if first => self.log(
+            Some(notice) if first => self.cx.log(
                 Priority::Warning,
                 format!(
                     "{}: retrying in {}s. The delay grows to at most 60s, until the configuration or the membership changes or the resource is cleaned up",
@@ -65,17 +72,18 @@ impl Controller {
                 ),
             ),
             Some(_) => {}
-            None => self.log(Priority::Notice, "Repeated failures ended; retry delay reset"),
+            None => self.cx.log(Priority::Notice, "Repeated failures ended; retry delay reset"),
         }
-        let own = self.own_name().to_owned();
+        let own = self.cx.own_name().to_owned();
         let value = notice.map(|notice| notice.to_string());
-        self.set_private_attribute(&own, ATTRIBUTE, value.as_deref());
+        let flags = AttributeFlags { is_remote: false, is_private: true };
+        self.cx.update_attribute(&own, ATTRIBUTE, value.as_deref(), flags);
     }
 
     fn notice_of(&self, repeated: &RepeatedAction) -> Notice {
-        let left = repeated.until.since(self.now.mono).as_secs();
+        let left = repeated.until.since(self.cx.now.mono).as_secs();
         Notice {
-            until: i64::try_from(self.epoch().saturating_add(left)).unwrap_or(i64::MAX),
+            until: i64::try_from(self.cx.epoch().saturating_add(left)).unwrap_or(i64::MAX),
             wait: repeated.wait.as_secs(),
             times: repeated.times,
             fails: repeated.fails,

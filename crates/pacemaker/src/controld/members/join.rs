@@ -15,22 +15,26 @@ use cib::{FeatureSet, ResultCode};
 use xml::Element;
 
 use crate::cluster::envelope;
-use crate::cluster::peers::State as PeerState;
-use crate::controld::core::{CibCall, Controller};
+use crate::controld::context::Context;
+use crate::controld::engine::{Engine, EngineHandler};
 use crate::controld::fsm::{Action, Actions, Cause, FsmInput, State};
-use crate::controld::nodes::{Expected, Phase};
+use crate::controld::nodes::{JoinStep, Nodes, Phase};
+use crate::controld::operations::{Operations, OperationsHandler};
+use crate::controld::outbox::CibCall;
 use crate::controld::output::{CibRequest, Output, cib_option};
-use crate::controld::transition::graph::{Completion, INFINITY};
 use candidates::{CibCandidates, QuorumHistory, Winner};
 
 /// The state of the join protocol.
 #[derive(Debug, Default)]
 pub(in crate::controld) struct Join {
-    pub id: u32,
+    id: u32,
+    /// The CIB of the current round has been distributed.
+    have_cib: bool,
+    has_joined: bool,
     candidates: CibCandidates,
     /// The CIB that was distributed last.
     winner: Option<Winner>,
-    pub quorum_history: QuorumHistory,
+    quorum_history: QuorumHistory,
     /// The ring id at the time of the last offers.
     offered_seq: u64,
     /// The ring id for which a new round has already been requested.
@@ -43,69 +47,102 @@ impl Join {
     pub fn new(last_quorum: Option<u64>) -> Join {
         Join { quorum_history: QuorumHistory::after_restart(last_quorum), ..Join::default() }
     }
+
+    pub fn handler<'a>(
+        &'a mut self,
+        nodes: &'a mut Nodes,
+        operations: &'a mut Operations,
+        engine: &'a mut Engine,
+        cx: Context<'a>,
+    ) -> JoinHandler<'a> {
+        JoinHandler { join: self, nodes, operations, engine, cx }
+    }
+
+    pub fn have_cib(&self) -> bool {
+        self.have_cib
+    }
+
+    /// Whether this controller has ever joined a DC or been one.
+    pub fn has_joined(&self) -> bool {
+        self.has_joined
+    }
+
+    pub fn became_dc(&mut self) {
+        self.has_joined = true;
+    }
 }
 
-impl Controller {
+pub(in crate::controld) struct JoinHandler<'a> {
+    join: &'a mut Join,
+    nodes: &'a mut Nodes,
+    operations: &'a mut Operations,
+    engine: &'a mut Engine,
+    cx: Context<'a>,
+}
+
+impl JoinHandler<'_> {
+    fn engine(&mut self) -> EngineHandler<'_> {
+        self.engine.handler(self.cx.reborrow())
+    }
+
+    fn operations(&mut self) -> OperationsHandler<'_> {
+        self.operations.handler(self.engine, self.cx.reborrow())
+    }
+
+    pub fn on_quorum(&mut self, ring: u64, quorate: bool) {
+        self.change_quorum_history(|history| history.update(ring, quorate));
+    }
+
     /// Changes the quorum history and keeps its file up to date.
-    pub(super) fn change_quorum_history(&mut self, change: impl FnOnce(&mut QuorumHistory)) {
+    fn change_quorum_history(&mut self, change: impl FnOnce(&mut QuorumHistory)) {
         let before = self.join.quorum_history.ring_to_store();
         change(&mut self.join.quorum_history);
         let ring = self.join.quorum_history.ring_to_store();
         if ring != before {
-            self.output(Output::StoreLastQuorum(ring));
+            self.cx.out.push(Output::StoreLastQuorum(ring));
         }
     }
 
     // --- the DC's side ------------------------------------------------------------------------
 
-    pub(in crate::controld) fn join_offer_all(&mut self) {
+    pub fn offer_all(&mut self) {
         self.join.id += 1;
-        self.nodes.reset_phases(|_| true);
+        self.nodes.round_started(self.cx.group.peers());
         self.join.candidates = CibCandidates::default();
-        self.flags.have_cib = false;
-        self.dc_name = None;
-        let peers: Vec<(NodeId, Option<String>, bool, Option<PeerState>)> = self
-            .group
-            .peers()
-            .iter()
-            .map(|peer| (peer.id, peer.name.clone(), peer.is_active(), peer.state))
-            .collect();
-        for (id, name, active, state) in peers {
-            match name {
-                Some(name) if active => self.join_offer(id, &name),
-                _ => {
-                    if state == Some(PeerState::Lost) {
-                        self.nodes.expect_down_if_unknown(id);
-                    }
-                }
-            }
+        self.join.have_cib = false;
+        *self.cx.dc_name = None;
+        let peers = self.cx.group.peers().iter().filter(|peer| peer.is_active());
+        let active: Vec<(NodeId, String)> =
+            peers.filter_map(|peer| Some((peer.id, peer.name.clone()?))).collect();
+        for (id, name) in active {
+            self.offer(id, &name);
         }
-        self.join.offered_seq = self.ring_seq;
+        self.join.offered_seq = self.cx.quorum.ring;
         let text = format!(
             "Waiting on join requests from {} outstanding nodes | join-{}",
             self.nodes.count(Phase::Welcomed),
             self.join.id
         );
-        self.log(Priority::Info, text);
+        self.cx.log(Priority::Info, text);
     }
 
-    fn join_offer(&mut self, id: NodeId, name: &str) {
-        let mut offer = self.request("join_offer", Some(name), "crmd", "dc", None);
+    fn offer(&mut self, id: NodeId, name: &str) {
+        let mut offer = self.cx.request("join_offer", Some(name), "crmd", "dc", None);
         offer.set("join_id", self.join.id.to_string());
-        offer.set("dc-leaving", if self.flags.shutdown { "true" } else { "false" });
-        offer.set("crm_feature_set", self.feature_set.current().to_string());
+        offer.set("dc-leaving", if self.cx.flags.shutdown { "true" } else { "false" });
+        offer.set("crm_feature_set", self.cx.feature_set.current().to_string());
         let text = format!("Sending join-{} offer to {name}", self.join.id);
-        self.log(Priority::Info, text);
-        self.send_peer(Some(name), &offer);
-        self.nodes.set_phase(id, Phase::None);
-        self.nodes.set_phase(id, Phase::Welcomed);
+        self.cx.log(Priority::Info, text);
+        self.cx.send_peer(Some(name), &offer);
+        self.nodes.join_step(id, JoinStep::Offered);
     }
 
-    pub(in crate::controld) fn join_offer_one(&mut self, message: Option<&Element>) {
-        self.join.offered_seq = self.ring_seq;
+    pub fn offer_one(&mut self, message: Option<&Element>) {
+        self.join.offered_seq = self.cx.quorum.ring;
         let announced = message.filter(|m| m.has("crm_task"));
         let Some(message) = announced else {
             let new: Vec<(NodeId, String)> = self
+                .cx
                 .group
                 .peers()
                 .iter()
@@ -113,61 +150,65 @@ impl Controller {
                 .filter_map(|peer| Some((peer.id, peer.name.clone()?)))
                 .collect();
             for (id, name) in new {
-                self.join_offer(id, &name);
+                self.offer(id, &name);
             }
-            self.abort_transition(INFINITY, Completion::Restart, "Node join");
-            self.check_join_state("do_dc_join_offer_one");
+            self.engine().abort("Node join");
+            self.check_state("do_dc_join_offer_one");
             return;
         };
         let from = message.get("src").unwrap_or("").to_owned();
-        let Some(peer) = self.group.peers().by_name(&from) else {
-            self.log(
+        let Some(peer) = self.cx.group.peers().by_name(&from) else {
+            self.cx.log(
                 Priority::Warning,
                 format!("Cannot send a join offer to unknown node {from:?}"),
             );
             return;
         };
         let (id, active) = (peer.id, peer.is_active());
-        self.nodes.set_phase(id, Phase::None);
+        self.nodes.join_step(id, JoinStep::Announced);
         if active {
-            self.join_offer(id, &from);
+            self.offer(id, &from);
         }
-        if !self.is_own(&from) {
-            let (own, name) = (self.group.own_id(), self.own_name().to_owned());
-            self.join_offer(own, &name);
+        if !self.cx.is_own(&from) {
+            let (own, name) = (self.cx.group.own_id(), self.cx.own_name().to_owned());
+            self.offer(own, &name);
         }
-        self.abort_transition(INFINITY, Completion::Restart, "Node join");
+        self.engine().abort("Node join");
     }
 
     fn message_join_id(message: &Element) -> u32 {
         message.get("join_id").and_then(|text| text.parse().ok()).unwrap_or(0)
     }
 
-    pub(in crate::controld) fn join_process_request(&mut self, message: &Element) {
+    pub fn process_request(&mut self, message: &Element) {
         let from = message.get("src").unwrap_or("").to_owned();
         let join_id = Self::message_join_id(message);
-        let Some(peer) = self.group.peers().by_name(&from) else { return };
+        let Some(peer) = self.cx.group.peers().by_name(&from) else { return };
         let (id, active) = (peer.id, peer.is_active());
         if join_id != self.join.id {
             let text = format!(
                 "Ignoring join-{join_id} request from {from}: current is join-{}",
                 self.join.id
             );
-            self.log(Priority::Info, text);
-            self.check_join_state("do_dc_join_filter_offer");
+            self.cx.log(Priority::Info, text);
+            self.check_state("do_dc_join_filter_offer");
             return;
         }
-        if self.feature_set.locks_out(id) {
+        if self.cx.feature_set.locks_out(id) {
             let text = format!(
                 "All nodes must rejoin: {from} only supports a feature set older than {}",
-                self.feature_set.current()
+                self.cx.feature_set.current()
             );
-            self.log(Priority::Notice, text);
-            self.queue_input_first(FsmInput::Election, Cause::Internal, "do_dc_join_filter_offer");
+            self.cx.log(Priority::Notice, text);
+            self.cx.fsm.queue_input_first(
+                FsmInput::Election,
+                Cause::Internal,
+                "do_dc_join_filter_offer",
+            );
             return;
         }
         let data = envelope::data(message).cloned();
-        let set = self.feature_set.current();
+        let set = self.cx.feature_set.current();
         let refusal = if !active {
             Some("it is not active".to_owned())
         } else if data.is_none() {
@@ -181,78 +222,80 @@ impl Controller {
             None
         };
         if let Some(reason) = refusal {
-            self.log(
+            self.cx.log(
                 Priority::Error,
                 format!("Rejecting join-{join_id} request from {from}: {reason}"),
             );
-            self.nodes.set_phase(id, Phase::Nack);
-            self.nodes.set_expected(id, Expected::Nack);
+            self.nodes.join_step(id, JoinStep::Rejected);
         } else {
             if let Some(version) = &data {
                 self.join.candidates.add(&from, message, version);
             }
-            self.nodes.set_phase(id, Phase::Integrated);
-            self.nodes.set_expected(id, Expected::Member);
-            self.log(Priority::Info, format!("Accepting join-{join_id} request from {from}"));
+            self.nodes.join_step(id, JoinStep::Accepted);
+            self.cx.log(Priority::Info, format!("Accepting join-{join_id} request from {from}"));
         }
-        self.check_join_state("do_dc_join_filter_offer");
+        self.check_state("do_dc_join_filter_offer");
     }
 
     /// Advances the state machine if the current join step is complete.
-    pub(in crate::controld) fn check_join_state(&mut self, origin: &'static str) {
-        if !self.flags.is_dc {
+    pub fn check_state(&mut self, origin: &'static str) {
+        if !self.cx.flags.is_dc {
             return;
         }
-        let state = self.fsm.state();
-        if self.ring_seq != self.join.offered_seq {
-            if self.join.rejoined_seq != self.ring_seq
+        let state = self.cx.fsm.state();
+        if self.cx.quorum.ring != self.join.offered_seq {
+            if self.join.rejoined_seq != self.cx.quorum.ring
                 && matches!(state, State::Integration | State::FinalizeJoin)
             {
-                self.join.rejoined_seq = self.ring_seq;
-                self.queue_input_first(FsmInput::NodeJoin, Cause::Internal, origin);
+                self.join.rejoined_seq = self.cx.quorum.ring;
+                self.cx.fsm.queue_input_first(FsmInput::NodeJoin, Cause::Internal, origin);
             }
             return;
         }
         if state == State::Integration {
             if self.nodes.count(Phase::Welcomed) == 0 {
-                self.queue_input(FsmInput::Integrated, Cause::Internal, origin);
+                self.cx.fsm.queue_input(FsmInput::Integrated, Cause::Internal, origin);
             }
         } else if state == State::FinalizeJoin
-            && self.flags.have_cib
+            && self.join.have_cib
             && [Phase::Welcomed, Phase::Integrated, Phase::Finalized]
                 .into_iter()
                 .all(|phase| self.nodes.count(phase) == 0)
         {
-            self.queue_input(FsmInput::Finalized, Cause::Internal, origin);
+            self.cx.fsm.queue_input(FsmInput::Finalized, Cause::Internal, origin);
         }
     }
 
-    pub(in crate::controld) fn join_finalize(&mut self) {
-        if self.fsm.state() != State::FinalizeJoin || self.nodes.count(Phase::Welcomed) > 0 {
+    pub fn finalize(&mut self) {
+        if self.cx.fsm.state() != State::FinalizeJoin || self.nodes.count(Phase::Welcomed) > 0 {
             return;
         }
         if self.nodes.count(Phase::Integrated) == 0 {
-            self.check_join_state("do_dc_join_finalize");
+            self.check_state("do_dc_join_finalize");
             return;
         }
         // A pending update would overtake the distributed CIB, which all nodes would then reject as
         // outdated.
-        if self.flags.in_transition || self.n_cib_writes() > 0 {
-            self.stall(Action::DcJoinFinalize);
+        if self.engine.in_transition() || self.cx.out.n_cib_writes() > 0 {
+            self.cx.stall(Action::DcJoinFinalize);
             return;
         }
-        let own = self.own_name().to_owned();
+        let own = self.cx.own_name().to_owned();
         let winner = self.join.candidates.winner(&own, self.join.quorum_history);
         let winner = winner.unwrap_or_else(|| Winner::unknown(own));
         let source = winner.node.clone();
         // A returning node's CIB lacks the members' recent history. Nodes send their history only
         // when they join, so all must rejoin. (In the specification only new nodes join.)
-        if !self.is_own(&source) && self.nodes.count(Phase::Confirmed) > 0 {
-            self.log(
+        if !self.cx.is_own(&source) && self.nodes.count(Phase::Confirmed) > 0 {
+            self.cx.log(
                 Priority::Notice,
                 format!("All nodes must rejoin: joining node {source} has the newest CIB"),
             );
-            self.queue_input_first(FsmInput::Election, Cause::Internal, "do_dc_join_finalize");
+            self.cx.fsm.queue_input_first(
+                FsmInput::Election,
+                Cause::Internal,
+                "do_dc_join_finalize",
+            );
             return;
         }
         let mut changes = Element::new("cib");
@@ -263,17 +306,17 @@ impl Controller {
                 "Keeping the configuration of {source}: it had quorum, and the nodes with a \
                  higher CIB version did not"
             );
-            self.log(Priority::Notice, text);
+            self.cx.log(Priority::Notice, text);
         }
         // A member may discard a document whose set is above its own.
-        let set = self.feature_set.current();
+        let set = self.cx.feature_set.current();
         if winner.feature_set.is_some_and(|theirs| theirs != set) {
             changes.set("crm_feature_set", set.to_string());
         }
         if changes.attrs().next().is_some() {
             // An update of a single host's CIB gets no reply. The sync request below takes the same
             // path and so arrives after it.
-            self.cib_without_reply(CibRequest {
+            self.cx.out.cib_without_reply(CibRequest {
                 op: "cib_modify",
                 section: Some("cib".to_owned()),
                 options: cib_option::QUORUM_OVERRIDE,
@@ -287,10 +330,10 @@ impl Controller {
             self.join.id,
             self.nodes.count(Phase::Integrated)
         );
-        self.log(Priority::Notice, text);
+        self.cx.log(Priority::Notice, text);
         let join_id = self.join.id;
         self.join.winner = Some(winner);
-        self.cib(
+        self.cx.out.cib(
             CibCall::JoinSync { join_id },
             CibRequest {
                 op: "cib_sync",
@@ -303,27 +346,34 @@ impl Controller {
         );
     }
 
-    pub(in crate::controld) fn on_join_sync_reply(&mut self, join_id: u32, rc: i32) {
+    pub fn on_sync_reply(&mut self, join_id: u32, rc: i32) {
         if join_id != self.join.id {
             return;
         }
         if rc != 0 {
-            self.log(Priority::Error, format!("Could not sync CIB for join-{join_id}: error {rc}"));
+            self.cx
+                .log(Priority::Error, format!("Could not sync CIB for join-{join_id}: error {rc}"));
             // A CIB that was merely outdated is retried in the next round.
             let source = self.join.winner.as_ref().map(|winner| winner.node.clone());
             let source =
-                source.filter(|node| rc != ResultCode::OLD_DATA.wire() && !self.is_own(node));
-            if let Some(id) = source.and_then(|node| Some(self.group.peers().by_name(&node)?.id)) {
-                self.nodes.set_sync_failed(id, true);
+                source.filter(|node| rc != ResultCode::OLD_DATA.wire() && !self.cx.is_own(node));
+            if let Some(id) = source.and_then(|node| Some(self.cx.group.peers().by_name(&node)?.id))
+            {
+                self.nodes.join_step(id, JoinStep::SyncFailed);
             }
-            self.queue_input_first(FsmInput::ElectionDc, Cause::Internal, "finalize_sync_callback");
+            self.cx.fsm.queue_input_first(
+                FsmInput::ElectionDc,
+                Cause::Internal,
+                "finalize_sync_callback",
+            );
             return;
         }
-        if !self.flags.is_dc || self.fsm.state() != State::FinalizeJoin {
+        if !self.cx.flags.is_dc || self.cx.fsm.state() != State::FinalizeJoin {
             return;
         }
-        self.flags.have_cib = true;
+        self.join.have_cib = true;
         let integrated: Vec<(NodeId, String, bool)> = self
+            .cx
             .group
             .peers()
             .iter()
@@ -333,73 +383,79 @@ impl Controller {
         for (id, name, active) in integrated {
             let node = Element::new("node").with("id", id.to_string()).with("uname", name.as_str());
             let nodes = Element::new("nodes").with_child(node);
-            self.cib_modify(CibCall::Plain("node entry"), "nodes", cib_option::CAN_CREATE, nodes);
+            self.cx.out.cib_modify(
+                CibCall::Plain("node entry"),
+                "nodes",
+                cib_option::CAN_CREATE,
+                nodes,
+            );
             if !active {
-                self.nodes.set_expected(id, Expected::Pending);
+                self.nodes.join_step(id, JoinStep::Missed);
                 continue;
             }
-            let mut ack = self.request("join_ack_nack", Some(&name), "crmd", "dc", None);
+            let mut ack = self.cx.request("join_ack_nack", Some(&name), "crmd", "dc", None);
             ack.set("join_id", join_id.to_string());
-            ack.set("dc-leaving", if self.flags.shutdown { "true" } else { "false" });
+            ack.set("dc-leaving", if self.cx.flags.shutdown { "true" } else { "false" });
             ack.set("join_ack_nack", "true");
             if let Some(winner) = &self.join.winner {
                 winner.write_to(&mut ack);
             }
-            self.add_remote_hosts(&mut ack);
-            self.log(Priority::Info, format!("Acknowledging join-{join_id} request from {name}"));
-            self.send_peer(Some(&name), &ack);
-            self.nodes.set_phase(id, Phase::Finalized);
-            self.nodes.set_expected(id, Expected::Member);
+            self.operations().add_remote_hosts(&mut ack);
+            self.cx
+                .log(Priority::Info, format!("Acknowledging join-{join_id} request from {name}"));
+            self.cx.send_peer(Some(&name), &ack);
+            self.nodes.join_step(id, JoinStep::Acknowledged);
         }
         self.send_nacks(join_id);
-        self.check_join_state("finalize_sync_callback");
+        self.check_state("finalize_sync_callback");
     }
 
     /// Notifies rejected nodes that support it, so that they stay down instead of retrying.
     fn send_nacks(&mut self, join_id: u32) {
         let refused: Vec<String> = self
+            .cx
             .group
             .peers()
             .iter()
             .filter(|peer| self.nodes.phase(peer.id) == Phase::Nack && peer.is_active())
-            .filter(|peer| self.feature_set.expects_nack(peer.id))
+            .filter(|peer| self.cx.feature_set.expects_nack(peer.id))
             .filter_map(|peer| peer.name.clone())
             .collect();
         for name in refused {
-            let mut nack = self.request("join_ack_nack", Some(&name), "crmd", "dc", None);
+            let mut nack = self.cx.request("join_ack_nack", Some(&name), "crmd", "dc", None);
             nack.set("join_id", join_id.to_string());
-            nack.set("dc-leaving", if self.flags.shutdown { "true" } else { "false" });
+            nack.set("dc-leaving", if self.cx.flags.shutdown { "true" } else { "false" });
             nack.set("join_ack_nack", "false");
-            self.send_peer(Some(&name), &nack);
+            self.cx.send_peer(Some(&name), &nack);
         }
     }
 
-    pub(in crate::controld) fn join_process_confirm(&mut self, message: &Element) {
+    pub fn process_confirm(&mut self, message: &Element) {
         if message.get("crm_task") != Some("join_confirm") {
             return;
         }
         let from = message.get("src").unwrap_or("").to_owned();
-        let Some(id) = self.group.peers().by_name(&from).map(|peer| peer.id) else { return };
+        let Some(id) = self.cx.group.peers().by_name(&from).map(|peer| peer.id) else { return };
         if self.nodes.phase(id) != Phase::Finalized {
             let text = format!(
                 "Ignoring out-of-sequence join-{} confirmation from {from} (currently {:?})",
                 self.join.id,
                 self.nodes.phase(id)
             );
-            self.log(Priority::Info, text);
+            self.cx.log(Priority::Info, text);
             return;
         }
         let join_id = Self::message_join_id(message);
         if join_id != self.join.id {
-            self.nodes.set_phase(id, Phase::Nack);
+            self.nodes.join_step(id, JoinStep::Outdated);
             return;
         }
-        self.nodes.set_phase(id, Phase::Confirmed);
-        self.log(
+        self.nodes.join_step(id, JoinStep::Confirmed);
+        self.cx.log(
             Priority::Info,
             format!("Updating node state to member for {from} | join-{join_id}"),
         );
-        let xpath = if self.options.shutdown_lock {
+        let xpath = if self.cx.options.shutdown_lock {
             format!(
                 "//node_state[@uname='{from}']//lrm_rsc_op|//node_state[@uname='{from}']\
                  //lrm_resource[not(@shutdown-lock)]"
@@ -407,15 +463,15 @@ impl Controller {
         } else {
             format!("//node_state[@uname='{from}']/lrm")
         };
-        self.cib_delete_xpath("operation history", xpath, cib_option::SCOPE_LOCAL);
-        let state = if self.is_own(&from) {
+        self.operations().delete_state("operation history", xpath, cib_option::SCOPE_LOCAL);
+        let state = if self.cx.is_own(&from) {
             Some(self.executor_state("do_dc_join_ack"))
         } else {
             envelope::data(message).cloned()
         };
         let Some(state) = state else { return };
         let status = Element::new("status").with_child(state);
-        self.cib_modify(
+        self.cx.out.cib_modify(
             CibCall::JoinConfirmed { join_id },
             "status",
             cib_option::SCOPE_LOCAL | cib_option::CAN_CREATE,
@@ -423,13 +479,20 @@ impl Controller {
         );
     }
 
-    /// Whether the membership changed since offers were made.
-    pub(in crate::controld) fn join_is_outdated(&self) -> bool {
-        self.ring_seq != self.join.offered_seq
-    }
-
-    /// Completes the round by writing the DC's id and the quorum state to the CIB.
-    pub(in crate::controld) fn join_final(&mut self) {
-        self.write_quorum(true);
+    /// Before scheduling, repeats the round if it does not match the membership.
+    pub fn check_confirmed(&mut self) {
+        let n_active = self.cx.group.peers().n_active();
+        let n_confirmed = self.nodes.count(Phase::Confirmed);
+        let n_finalized = self.nodes.count(Phase::Finalized);
+        if n_finalized > 0 {
+            let text = format!("{n_finalized} cluster nodes failed to confirm their join");
+            self.cx.log(Priority::Error, text);
+        }
+        if n_confirmed > n_active {
+            self.cx.log(Priority::Warning, "More join confirmations than active peers");
+            self.cx.fsm.queue_input(FsmInput::Election, Cause::Internal, "do_state_transition");
+        } else if n_confirmed < n_active && self.cx.quorum.ring != self.join.offered_seq {
+            self.cx.fsm.queue_input(FsmInput::NodeJoin, Cause::Internal, "do_state_transition");
+        }
     }
 }

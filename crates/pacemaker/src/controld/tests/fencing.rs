@@ -344,7 +344,7 @@ fn a_new_transition_waits_for_the_fencing_that_the_last_one_began() {
     assert_eq!(cluster.device.waiting.len(), 1);
     // All nodes rejoin, and the scheduler runs again.
     let now = cluster.now();
-    cluster.nodes[0].core.reset_graph();
+    cluster.nodes[0].core.engine().reset_graph();
     cluster.nodes[0].core.handle_input(now, Input::CibReplaced(4));
     cluster.drain(0);
     cluster.run();

@@ -120,7 +120,7 @@ fn a_remote_node_that_outlives_its_connection_host_keeps_its_attributes() {
         cluster.start();
         cluster.wait(Duration::from_secs(1));
         let connected = xml::parse("<remote_state id='rem1' in_ccm='true' src='n3'/>").unwrap();
-        cluster.nodes[1].core.remote_node_changed(&connected);
+        cluster.nodes[1].core.operations().remote_node_changed(&connected);
         cluster.crash(2);
         cluster.wait(Duration::from_secs(30));
         cluster.nodes[1].core.feature_set.follow_dc(set.parse().unwrap());

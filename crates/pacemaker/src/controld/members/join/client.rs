@@ -3,42 +3,25 @@
 //! Source: `spec/pacemaker-cluster.md` §5 (client).
 
 use super::*;
-use crate::controld::members::feature_set::{FeatureSetNegotiation, digest_escaping};
+use crate::controld::nodes::node_state::StateFields;
 
-impl Controller {
-    // --- the joining node's side --------------------------------------------------------------
+/// The DC rejected the join request.
+pub struct Rejected;
 
+impl JoinHandler<'_> {
     /// Broadcasts that this node is ready to join.
-    pub(in crate::controld) fn join_announce(&mut self) {
-        self.unset_dc();
-        let announce = self.request("join_announce", None, "dc", "crmd", None);
-        self.send_peer(None, &announce);
-    }
-
-    /// Accepts a join offer, or exits if the DC's feature set is unsupported.
-    pub(in crate::controld) fn join_check_offer(&mut self, message: &Element) {
-        if FeatureSet::of(message).is_none_or(FeatureSetNegotiation::can_follow) {
-            self.queue_message_input(FsmInput::JoinOffer, message, "handle_request");
-            return;
-        }
-        let text = format!(
-            "This node cannot join: the DC {} uses feature set {}, but this version of Quorate \
-             supports only up to {}. Upgrade this node.",
-            message.get("src").unwrap_or(""),
-            message.get("crm_feature_set").unwrap_or(""),
-            FeatureSet::MAX
-        );
-        self.log(Priority::Error, text);
-        self.flags.stay_down = true;
-        self.halt(100);
+    pub fn announce(&mut self) {
+        self.cx.unset_dc();
+        let announce = self.cx.request("join_announce", None, "dc", "crmd", None);
+        self.cx.send_peer(None, &announce);
     }
 
     /// Accepts the sender as DC unless there already is a different one.
-    pub(super) fn update_dc(&mut self, message: &Element) -> bool {
+    pub fn update_dc(&mut self, message: &Element) -> bool {
         let from = message.get("src").unwrap_or("").to_owned();
-        let known = self.dc_name.clone();
-        let wrong = if self.flags.is_dc {
-            !self.is_own(&from)
+        let known = self.cx.dc_name.clone();
+        let wrong = if self.cx.flags.is_dc {
+            !self.cx.is_own(&from)
         } else {
             known.as_deref().is_some_and(|dc| !dc.eq_ignore_ascii_case(&from))
         };
@@ -47,53 +30,32 @@ impl Controller {
                 "Not updating DC to {from}: we are using {}",
                 known.as_deref().unwrap_or("ourselves")
             );
-            self.log(Priority::Warning, text);
+            self.cx.log(Priority::Warning, text);
             let actions = Actions::of(&[Action::ClJoinQuery, Action::DcTimerStart]);
-            self.queue_actions(actions, None);
+            self.cx.fsm.queue_actions(actions, None);
             return false;
         }
         if known.is_none() {
             let version = message.get("version").unwrap_or("");
-            self.log(Priority::Info, format!("Set DC to {from} ({version})"));
+            self.cx.log(Priority::Info, format!("Set DC to {from} ({version})"));
         }
-        self.dc_name = Some(from.clone());
-        if let Some(id) = self.group.peers().by_name(&from).map(|peer| peer.id) {
+        *self.cx.dc_name = Some(from.clone());
+        if let Some(id) = self.cx.group.peers().by_name(&from).map(|peer| peer.id) {
             let leaving = message.get("dc-leaving") == Some("true");
-            self.nodes.set_expected(id, if leaving { Expected::Down } else { Expected::Member });
+            self.nodes.dc_accepted(id, leaving);
         }
         true
     }
 
-    pub(in crate::controld) fn unset_dc(&mut self) {
-        if let Some(dc) = self.dc_name.take() {
-            self.log(Priority::Info, format!("Unset DC {dc}"));
-        }
-    }
-
-    pub(in crate::controld) fn join_request(&mut self, offer: &Element) {
-        if !self.update_dc(offer) {
-            return;
-        }
-        self.timers.dc = None;
-        self.feature_set.follow_dc(FeatureSet::of(offer).unwrap_or(FeatureSet::MIN));
-        self.executors.set_escaping(digest_escaping(offer));
-        self.cib(CibCall::JoinQuery { offer: offer.clone() }, CibRequest::root());
-    }
-
     /// Sends the join request with the local CIB version.
-    pub(in crate::controld) fn on_join_query_reply(
-        &mut self,
-        offer: &Element,
-        rc: i32,
-        output: Option<&Element>,
-    ) {
+    pub fn on_query_reply(&mut self, offer: &Element, rc: i32, output: Option<&Element>) {
         let from = offer.get("src").unwrap_or("").to_owned();
         let Some(cib) = output.filter(|_| rc == 0) else {
-            self.log(Priority::Error, format!("Could not query CIB for a join: error {rc}"));
-            self.raise_error(FsmInput::Error, "join_query_callback");
+            self.cx.log(Priority::Error, format!("Could not query CIB for a join: error {rc}"));
+            self.cx.fsm.raise_error(FsmInput::Error, "join_query_callback");
             return;
         };
-        if self.dc_name.as_deref() != Some(from.as_str()) {
+        if self.cx.dc_name.as_deref() != Some(from.as_str()) {
             return;
         }
         let mut tuple = Element::new("generation_tuple");
@@ -101,85 +63,93 @@ impl Controller {
             tuple.set(name, value);
         }
         let join_id = offer.get("join_id").unwrap_or("").to_owned();
-        let mut request = self.request("join_request", Some(&from), "dc", "crmd", Some(tuple));
+        let mut request = self.cx.request("join_request", Some(&from), "dc", "crmd", Some(tuple));
         request.set("join_id", join_id);
-        request.set("crm_feature_set", self.feature_set.current().to_string());
+        request.set("crm_feature_set", self.cx.feature_set.current().to_string());
         self.join.quorum_history.write_to(&mut request);
-        self.send_peer(Some(&from), &request);
+        self.cx.send_peer(Some(&from), &request);
     }
 
     /// Handles the DC's acknowledgement or rejection.
-    pub(in crate::controld) fn join_result(&mut self, message: &Element) {
+    pub fn on_result(&mut self, message: &Element) -> Result<(), Rejected> {
         if message.get("crm_task") != Some("join_ack_nack") {
-            return;
+            return Ok(());
         }
         let from = message.get("src").unwrap_or("").to_owned();
         if message.get("join_ack_nack") != Some("true") {
-            self.log(
+            self.cx.log(
                 Priority::Error,
                 format!("The DC {from} rejected the join request; not retrying. See the DC's log"),
             );
-            self.flags.stay_down = true;
-            self.raise_error(FsmInput::Error, "do_cl_join_finalize_respond");
-            return;
+            return Err(Rejected);
         }
-        if self.is_own(&from) && !self.flags.is_dc {
-            return;
+        if self.cx.is_own(&from) && !self.cx.flags.is_dc {
+            return Ok(());
         }
         if !self.update_dc(message) {
-            return;
+            return Ok(());
         }
-        self.read_remote_hosts(message);
-        self.join_confirm(message);
+        self.operations().read_remote_hosts(message);
+        self.confirm(message);
+        Ok(())
     }
 
     /// Sends the join confirmation with the full operation history.
-    fn join_confirm(&mut self, ack: &Element) {
+    fn confirm(&mut self, ack: &Element) {
         let from = ack.get("src").unwrap_or("").to_owned();
         let join_id = ack.get("join_id").unwrap_or("").to_owned();
-        if self.dc_name.as_deref() != Some(from.as_str()) {
+        if self.cx.dc_name.as_deref() != Some(from.as_str()) {
             return;
         }
-        let own = self.own_name().to_owned();
-        let feature_set = self.feature_set.current().to_string();
-        self.set_attribute(&own, "#feature-set", Some(&feature_set));
+        let own = self.cx.own_name().to_owned();
+        let feature_set = self.cx.feature_set.current().to_string();
+        self.operations().set_attribute(&own, "#feature-set", Some(&feature_set));
         let state = self.executor_state("do_cl_join_finalize_respond");
-        let mut confirm = self.request("join_confirm", Some(&from), "dc", "crmd", Some(state));
+        let mut confirm = self.cx.request("join_confirm", Some(&from), "dc", "crmd", Some(state));
         confirm.set("join_id", join_id);
         if !self.join.start_state_applied {
             self.join.start_state_applied = true;
             self.apply_start_state();
         }
-        self.flags.join_ok = true;
+        self.join.has_joined = true;
         self.change_quorum_history(|history| history.joined(ack));
-        self.send_peer(Some(&from), &confirm);
-        self.executors.local.hold_history(self.now);
-        self.catch_up_remote_nodes(&from);
-        if !self.flags.is_dc {
-            self.queue_input(FsmInput::NotDc, Cause::Internal, "do_cl_join_finalize_respond");
+        self.cx.send_peer(Some(&from), &confirm);
+        self.operations().hold_history();
+        self.operations().catch_up_remote_nodes(&from);
+        if !self.cx.flags.is_dc {
+            self.cx.fsm.queue_input(
+                FsmInput::NotDc,
+                Cause::Internal,
+                "do_cl_join_finalize_respond",
+            );
         }
     }
 
     /// Applies `PCMK_node_start_state`: standby or online.
-    pub(super) fn apply_start_state(&mut self) {
-        let standby = match self.setup.start_state.as_deref() {
+    fn apply_start_state(&mut self) {
+        let standby = match self.cx.setup.start_state.as_deref() {
             Some("standby") => "on",
             Some("online") => "off",
             _ => return,
         };
-        let (uuid, name) = (self.own_uuid(), self.own_name().to_owned());
-        self.write_standby(Element::new("node").with("id", uuid).with("uname", name), standby);
+        let (uuid, name) = (self.cx.own_uuid(), self.cx.own_name().to_owned());
+        let node = Element::new("node").with("id", uuid).with("uname", name);
+        self.cx.out.write_standby(node, standby);
     }
 
-    /// Sets the permanent `standby` attribute. `node` is a `<node>` element with an `id`.
-    pub(in crate::controld) fn write_standby(&mut self, node: Element, value: &str) {
-        let set = format!("nodes-{}", node.id().unwrap_or_default());
-        let attribute = Element::new("nvpair")
-            .with("id", format!("{set}-standby"))
-            .with("name", "standby")
-            .with("value", value);
-        let attributes = Element::new("instance_attributes").with("id", set).with_child(attribute);
-        let nodes = Element::new("nodes").with_child(node.with_child(attributes));
-        self.cib_modify(CibCall::Plain("start state"), "nodes", cib_option::CAN_CREATE, nodes);
+    /// This node's `<node_state>` with its full history, for a join.
+    pub(super) fn executor_state(&mut self, origin: &str) -> Element {
+        let (uuid, own) = (self.cx.own_uuid(), self.cx.own_name().to_owned());
+        let fields = StateFields { cluster: true, peer: true, ..StateFields::default() };
+        self.cx
+            .group
+            .peers()
+            .get(self.cx.group.own_id())
+            .cloned()
+            .and_then(|peer| {
+                self.nodes.node_state(&peer, fields, self.cx.feature_set.current(), origin)
+            })
+            .unwrap_or_else(|| Element::new("node_state").with("id", uuid).with("uname", own))
+            .with_child(self.operations.full_history())
     }
 }

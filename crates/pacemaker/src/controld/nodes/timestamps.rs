@@ -14,13 +14,13 @@ const JUST_NOW: u64 = 1;
 
 /// Seconds since the epoch, by node.
 #[derive(Debug, Default)]
-pub(in crate::controld) struct MembershipTimes {
+pub(super) struct MembershipTimes {
     ring: BTreeMap<NodeId, u64>,
     controllers: BTreeMap<NodeId, u64>,
 }
 
 impl MembershipTimes {
-    pub(in crate::controld) fn changed(&mut self, epoch: u64, change: &PeerChange) {
+    pub(super) fn changed(&mut self, epoch: u64, change: &PeerChange) {
         let (id, is_member) = (change.peer.id, change.peer.state == Some(State::Member));
         match change.what {
             Change::Name => {}
@@ -46,12 +46,12 @@ impl MembershipTimes {
     }
 
     /// When the node joined the ring.
-    pub(in crate::controld) fn in_ring(&self, id: NodeId) -> u64 {
+    pub(super) fn in_ring(&self, id: NodeId) -> u64 {
         self.ring.get(&id).copied().unwrap_or(JUST_NOW)
     }
 
     /// When the node's controller joined the group.
-    pub(in crate::controld) fn in_group(&self, id: NodeId) -> u64 {
+    pub(super) fn in_group(&self, id: NodeId) -> u64 {
         self.controllers.get(&id).copied().unwrap_or(JUST_NOW)
     }
 }

@@ -5,19 +5,12 @@
 
 use std::time::Duration;
 
-use base::log::Priority;
 use cib::presence::MembershipAttr;
 use pacemaker_client::remote::proxy::ToRemote;
-use xml::Element;
 
-use crate::alerts;
-use crate::controld::core::{CibCall, Controller};
+use super::*;
 use crate::controld::executor::connection::RemoteNodeEvent;
-use crate::controld::nodes::ConnectionHost;
-use crate::controld::output::RemoteAction;
-use crate::controld::output::{CibRequest, Output, cib_option};
 use crate::controld::transition::action::GraphAction;
-use crate::controld::transition::graph::{Completion, INFINITY};
 
 /// `<node_state>` attribute: fencing of this remote node is in progress.
 const FENCING: &str = "node_fencing";
@@ -25,36 +18,43 @@ const FENCING: &str = "node_fencing";
 /// The tolerance that Pacemaker applies to a remote daemon's uptime.
 const UPTIME_TOLERANCE: Duration = Duration::from_secs(20);
 
-impl Controller {
+/// The cluster node that holds, or last held, a remote node's connection.
+#[derive(Debug)]
+pub(super) struct ConnectionHost {
+    name: String,
+    lost_at: Option<Time>,
+}
+
+impl OperationsHandler<'_> {
     /// Cluster nodes have numeric ids; a remote node's id is its name.
-    pub(in crate::controld) fn is_remote_node(&self, name: &str) -> bool {
-        self.executors.remote(name).is_some()
-            || self.node_cache.contains_key(name) && self.group.peers().by_name(name).is_none()
+    pub fn is_remote_node(&self, name: &str) -> bool {
+        self.state.executors.remote(name).is_some()
+            || self.engine.has_node(name) && self.cx.group.peers().by_name(name).is_none()
     }
 
     // --- the host of a connection -------------------------------------------------------------
 
     /// Handles a state change of a node whose connection this controller holds.
-    pub(in crate::controld) fn on_remote_node_event(&mut self, node: &str, event: RemoteNodeEvent) {
-        let (now, is_leaving) = (self.now, self.flags.shutdown);
-        let Some(remote) = self.executors.remote_mut(node) else { return };
+    pub(super) fn on_remote_node_event(&mut self, node: &str, event: RemoteNodeEvent) {
+        let (now, is_leaving) = (self.cx.now, self.cx.flags.shutdown);
+        let Some(remote) = self.state.executors.remote_mut(node) else { return };
         match event {
             RemoteNodeEvent::Up => {
                 remote.executor.reset(false);
-                self.drain_executor_outputs();
+                self.drain_outputs();
                 self.remote_node_up(node);
             }
             RemoteNodeEvent::Adopted => {
                 remote.executor.reset(false);
                 // Query the DC: the local CIB may still have the history from before the node
                 // restarted.
-                let dc = self.dc_name.clone().unwrap_or_default();
+                let dc = self.cx.dc_name.clone().unwrap_or_default();
                 let request = self.history_query(node, &dc);
-                self.cib(CibCall::Adopted { node: node.to_owned() }, request);
+                self.cx.out.cib(CibCall::Adopted { node: node.to_owned() }, request);
             }
             RemoteNodeEvent::Down => {
                 remote.executor.reset(true);
-                self.drain_executor_outputs();
+                self.drain_outputs();
                 self.remote_node_down(node, "/transient_attributes");
             }
             RemoteNodeEvent::HandedOver => remote.executor.reset(true),
@@ -65,17 +65,41 @@ impl Controller {
 
     /// After a join, fetches the history of our remote nodes from the DC. Recent results may have
     /// been written to a CIB that was discarded.
-    pub(in crate::controld) fn catch_up_remote_nodes(&mut self, dc: &str) {
-        let held: Vec<String> = self.executors.held().map(str::to_owned).collect();
+    pub fn catch_up_remote_nodes(&mut self, dc: &str) {
+        let held: Vec<String> = self.state.executors.held().map(str::to_owned).collect();
         for node in held {
             let request = self.history_query(&node, dc);
-            self.cib(CibCall::Rejoined { node }, request);
+            self.cx.out.cib(CibCall::Rejoined { node }, request);
+        }
+    }
+
+    /// Handles the history of a remote node whose connection migrated here.
+    pub fn on_adopted_history(&mut self, node: &str, lrm: Option<&Element>) {
+        if let (Some(executor), Some(lrm)) = (self.state.executors.of(node), lrm) {
+            executor.adopt(self.cx.now, lrm);
+        }
+        self.drain_outputs();
+    }
+
+    /// Handles the reply to a query of [`catch_up_remote_nodes`](Self::catch_up_remote_nodes).
+    pub fn on_rejoined_history(&mut self, node: &str, lrm: Option<&Element>) {
+        let remote = self.state.executors.remote_mut(node).filter(|r| r.connection.is_open());
+        if let (Some(remote), Some(lrm)) = (remote, lrm) {
+            remote.executor.catch_up(self.cx.now, lrm);
+        }
+        self.drain_outputs();
+    }
+
+    /// Closes the links to all remote nodes before the controller exits.
+    pub fn close_connections(&mut self) {
+        for node in self.state.executors.held() {
+            self.cx.out.push(Output::Remote(node.to_owned(), RemoteAction::Close));
         }
     }
 
     /// A query for a remote node's history in the DC's CIB.
     fn history_query(&self, node: &str, dc: &str) -> CibRequest {
-        let is_own = dc.is_empty() || self.is_own(dc);
+        let is_own = dc.is_empty() || self.cx.is_own(dc);
         CibRequest {
             op: "cib_query",
             section: Some(format!("//node_state[@uname='{node}']/lrm")),
@@ -87,7 +111,7 @@ impl Controller {
     }
 
     fn remote_node_up(&mut self, node: &str) {
-        self.log(Priority::Info, format!("Announcing Pacemaker Remote node {node}"));
+        self.cx.log(Priority::Info, format!("Announcing Pacemaker Remote node {node}"));
         let keeps_attributes = self.outlived_its_host(node);
         if !keeps_attributes {
             self.purge_attributes(node);
@@ -95,17 +119,17 @@ impl Controller {
         self.apply_remote_start_state(node);
         let state = format!("//node_state[@uname='{node}']");
         let unlocked = format!("{state}//lrm_rsc_op|{state}//lrm_resource[not(@shutdown-lock)]");
-        let old = match (self.options.shutdown_lock, keeps_attributes) {
+        let old = match (self.cx.options.shutdown_lock, keeps_attributes) {
             (true, true) => unlocked,
             (true, false) => format!("{unlocked}|{state}/transient_attributes"),
             (false, true) => format!("{state}/lrm"),
             (false, false) => format!("{state}/*"),
         };
-        self.cib_delete_xpath("earlier state of a remote node", old, 0);
+        self.delete_state("earlier state of a remote node", old, 0);
         // This update marks the node as remote in the attribute managers.
         self.set_attribute(node, "probe_complete", None);
         self.announce_remote_state(node, true);
-        let here = MembershipAttr::Ring.value(self.feature_set.current(), Some(self.epoch()));
+        let here = MembershipAttr::Ring.value(self.cx.feature_set.current(), Some(self.cx.epoch()));
         let state = remote_state(node, "remote_node_up").with("in_ccm", here);
         self.write_remote_state(node, state.with("node_fenced", "0").with(FENCING, "0"));
     }
@@ -114,46 +138,46 @@ impl Controller {
     /// lost. Its transient attributes are then still valid (`spec/versions.md` §9).
     fn outlived_its_host(&self, node: &str) -> bool {
         let uptime =
-            self.executors.remote(node).and_then(|remote| remote.connection.report().uptime);
-        let lost_at = self.remote_hosts.get(node).and_then(|host| host.lost_at);
-        self.feature_set.current().has_shared_remote_hosts()
+            self.state.executors.remote(node).and_then(|remote| remote.connection.report().uptime);
+        let lost_at = self.state.remote_hosts.get(node).and_then(|host| host.lost_at);
+        self.cx.feature_set.current().has_shared_remote_hosts()
             && uptime.zip(lost_at).is_some_and(|(uptime, lost_at)| {
-                uptime.saturating_add(UPTIME_TOLERANCE) >= self.now.mono.since(lost_at)
+                uptime.saturating_add(UPTIME_TOLERANCE) >= self.cx.now.mono.since(lost_at)
             })
     }
 
     /// Records that a cluster node was lost with the remote connections that it held.
-    pub(super) fn on_connection_host_lost(&mut self, name: &str) {
-        for host in self.remote_hosts.values_mut().filter(|host| host.name == name) {
-            host.lost_at.get_or_insert(self.now.mono);
+    pub fn on_connection_host_lost(&mut self, name: &str) {
+        for host in self.state.remote_hosts.values_mut().filter(|host| host.name == name) {
+            host.lost_at.get_or_insert(self.cx.now.mono);
         }
     }
 
     /// Applies the remote node's `PCMK_node_start_state`: standby or online.
     fn apply_remote_start_state(&mut self, node: &str) {
-        let report = self.executors.remote(node).map(|remote| remote.connection.report());
+        let report = self.state.executors.remote(node).map(|remote| remote.connection.report());
         let standby = match report.and_then(|report| report.start_state.as_deref()) {
             Some("standby") => "true",
             Some("online") => "false",
             _ => return,
         };
         let element = Element::new("node").with("type", "remote");
-        self.write_standby(element.with("id", node).with("uname", node), standby);
+        self.cx.out.write_standby(element.with("id", node).with("uname", node), standby);
     }
 
     /// Marks a remote node down and deletes `below`, an XPath relative to its `<node_state>`.
     fn remote_node_down(&mut self, node: &str, below: &str) {
         self.purge_attributes(node);
         let xpath = format!("//node_state[@uname='{node}']{below}");
-        self.cib_delete_xpath("state of a remote node", xpath, 0);
+        self.delete_state("state of a remote node", xpath, 0);
         self.announce_remote_state(node, false);
-        let gone = MembershipAttr::Ring.value(self.feature_set.current(), None);
+        let gone = MembershipAttr::Ring.value(self.cx.feature_set.current(), None);
         let state = remote_state(node, "remote_node_down").with("in_ccm", gone);
         self.write_remote_state(node, state);
     }
 
     fn purge_attributes(&mut self, node: &str) {
-        self.output(Output::Attrd(
+        self.cx.out.push(Output::Attrd(
             Element::new("create_attrd_op")
                 .with("t", "attrd")
                 .with("src", "crmd")
@@ -165,50 +189,50 @@ impl Controller {
     /// Sends the state to the DC, or to all controllers if the feature set requires it.
     fn announce_remote_state(&mut self, node: &str, up: bool) {
         let state = if up { "member" } else { "lost" };
-        self.alert(&alerts::Event::Node { name: node, id: 0, state });
-        let own = self.own_name().to_owned();
-        let is_shared = self.feature_set.current().has_shared_remote_hosts();
-        let to = self.dc_name.clone().filter(|_| !is_shared);
-        let mut message = self.request("remote_state", to.as_deref(), "crmd", "crmd", None);
+        self.cx.alert(&alerts::Event::Node { name: node, id: 0, state });
+        let own = self.cx.own_name().to_owned();
+        let is_shared = self.cx.feature_set.current().has_shared_remote_hosts();
+        let to = self.cx.dc_name.clone().filter(|_| !is_shared);
+        let mut message = self.cx.request("remote_state", to.as_deref(), "crmd", "crmd", None);
         message.set("id", node);
         message.set("in_ccm", if up { "true" } else { "false" });
         if is_shared && up {
             message.set("connection_host", own.as_str());
         }
-        if is_shared || !self.flags.is_dc {
-            self.send_peer(to.as_deref(), &message);
+        if is_shared || !self.cx.flags.is_dc {
+            self.cx.send_peer(to.as_deref(), &message);
         }
         message.set("src", own);
         self.remote_node_changed(&message);
     }
 
     /// Answers a remote node's shutdown request.
-    pub(in crate::controld) fn remote_shutdown(&mut self, node: &str, granted: bool) {
+    pub(super) fn remote_shutdown(&mut self, node: &str, granted: bool) {
         let answer = if granted {
-            self.log(Priority::Notice, format!("Remote node {node} requested shutdown"));
-            let now = self.now.epoch.to_string();
+            self.cx.log(Priority::Notice, format!("Remote node {node} requested shutdown"));
+            let now = self.cx.now.epoch.to_string();
             self.set_attribute(node, "shutdown", Some(&now));
             ToRemote::ShutdownAck
         } else {
             let text = format!("Remote node {node} is shutting down in maintenance mode");
-            self.log(Priority::Notice, text);
+            self.cx.log(Priority::Notice, text);
             ToRemote::ShutdownNack
         };
-        self.output(Output::Remote(node.to_owned(), RemoteAction::Proxy(answer)));
+        self.cx.out.push(Output::Remote(node.to_owned(), RemoteAction::Proxy(answer)));
     }
 
-    pub(in crate::controld) fn on_remote_shutdown_request(&mut self, node: &str) {
-        if let Some(remote) = self.executors.remote_mut(node) {
+    pub fn on_remote_shutdown_request(&mut self, node: &str) {
+        if let Some(remote) = self.state.executors.remote_mut(node) {
             remote.connection.handle_shutdown_request();
         }
-        self.drain_executor_outputs();
+        self.drain_outputs();
     }
 
     /// Sends the watchdog timeout when a tool on a remote node connects. The remote daemon exits if
     /// its own watchdog does not match. Guest nodes have no watchdog.
-    pub(in crate::controld) fn on_remote_session(&mut self, node: &str) {
-        let is_guest = self.executors.remote(node).is_none_or(|r| r.connection.is_guest());
-        let Some(timeout) = self.options.watchdog_timeout.clone().filter(|_| !is_guest) else {
+    pub fn on_remote_session(&mut self, node: &str) {
+        let is_guest = self.state.executors.remote(node).is_none_or(|r| r.connection.is_guest());
+        let Some(timeout) = self.cx.options.watchdog_timeout.clone().filter(|_| !is_guest) else {
             return;
         };
         let check = Element::new("lrmd_command")
@@ -221,18 +245,21 @@ impl Controller {
                 Element::new("lrmd_calldata")
                     .with_child(Element::new("lrmd_op").with("lrmd_watchdog", timeout)),
             );
-        self.output(Output::Remote(node.to_owned(), RemoteAction::Command(0, check)));
+        self.cx.out.push(Output::Remote(node.to_owned(), RemoteAction::Command(0, check)));
     }
 
     /// Applies a `maintenance_nodes` action to the connections held here.
-    pub(in crate::controld) fn maintain_remote_nodes(&mut self, action: &Element) {
+    pub fn maintain_remote_nodes(&mut self, action: &Element) {
         let nodes = action.children_named("maintenance").flat_map(|m| m.children_named("node"));
         for node in nodes {
             let (Some(name), Some(value)) = (node.id(), node.get("node_in_maintenance")) else {
                 continue;
             };
-            let Some(remote) =
-                self.executors.remote_mut(name).filter(|remote| remote.connection.is_active())
+            let Some(remote) = self
+                .state
+                .executors
+                .remote_mut(name)
+                .filter(|remote| remote.connection.is_active())
             else {
                 continue;
             };
@@ -245,47 +272,46 @@ impl Controller {
     // --- the DC -------------------------------------------------------------------------------
 
     /// Handles a `remote_state` message. The sender writes the node's state to the CIB.
-    pub(in crate::controld) fn remote_node_changed(&mut self, message: &Element) {
+    pub fn remote_node_changed(&mut self, message: &Element) {
         let Some(name) = message.get("id").filter(|name| !name.is_empty()) else { return };
         let up = message.get("in_ccm") == Some("true");
         let host = message.get("src").unwrap_or("").to_owned();
         if up {
             let connected = message.get("connection_host").unwrap_or(&host).to_owned();
-            self.remote_hosts
+            self.state
+                .remote_hosts
                 .insert(name.to_owned(), ConnectionHost { name: connected, lost_at: None });
         } else {
-            self.remote_hosts.remove(name);
+            self.state.remote_hosts.remove(name);
         }
-        if !self.flags.is_dc {
+        if !self.cx.flags.is_dc {
             return;
         }
         let state = if up { "member" } else { "lost" };
-        if !self.is_own(&host) {
-            self.alert(&alerts::Event::Node { name, id: 0, state });
+        if !self.cx.is_own(&host) {
+            self.cx.alert(&alerts::Event::Node { name, id: 0, state });
         }
-        self.log(
+        self.cx.log(
             Priority::Notice,
             format!("Remote node {name} state is now {state} | connected by {host}"),
         );
         if up {
-            self.abort_transition(
-                INFINITY,
-                Completion::Restart,
-                "Pacemaker Remote node integrated",
-            );
-        } else if self.graph.down_action(name).is_none() {
-            self.abort_transition(INFINITY, Completion::Restart, "Node failure");
-            self.fail_incompletable(name, name);
+            self.engine().abort("Pacemaker Remote node integrated");
+        } else if self.engine.down_action(name).is_none() {
+            self.engine().abort("Node failure");
+            self.engine().fail_incompletable(name, name);
         }
     }
 
     /// Adds the host of each remote connection to a join acknowledgement.
-    pub(super) fn add_remote_hosts(&self, ack: &mut Element) {
-        if self.remote_hosts.is_empty() || !self.feature_set.current().has_shared_remote_hosts() {
+    pub fn add_remote_hosts(&self, ack: &mut Element) {
+        if self.state.remote_hosts.is_empty()
+            || !self.cx.feature_set.current().has_shared_remote_hosts()
+        {
             return;
         }
         let mut nodes = Element::new("nodes");
-        for (node, host) in &self.remote_hosts {
+        for (node, host) in &self.state.remote_hosts {
             nodes.push(
                 Element::new("node")
                     .with("id", node.as_str())
@@ -297,11 +323,11 @@ impl Controller {
     }
 
     /// Reads the host of each remote connection from a join acknowledgement.
-    pub(super) fn read_remote_hosts(&mut self, ack: &Element) {
+    pub fn read_remote_hosts(&mut self, ack: &Element) {
         let nodes = ack.children_named("nodes").flat_map(|nodes| nodes.children_named("node"));
         for node in nodes {
             if let (Some(name), Some(host)) = (node.id(), node.get("connection_host")) {
-                self.remote_hosts.insert(
+                self.state.remote_hosts.insert(
                     name.to_owned(),
                     ConnectionHost { name: host.to_owned(), lost_at: None },
                 );
@@ -311,27 +337,27 @@ impl Controller {
 
     /// Records that fencing is in progress, in case the DC changes. The connection is stopped at
     /// the same time, so the next DC would otherwise see a clean stop.
-    pub(in crate::controld) fn remote_fencing_begins(&mut self, name: &str) {
+    pub fn remote_fencing_begins(&mut self, name: &str) {
         let state = remote_state(name, "remote_fencing_begins").with(FENCING, "1");
         self.write_remote_state(name, state);
     }
 
     /// Records that a remote node was fenced and deletes its history and attributes.
-    pub(in crate::controld) fn remote_node_fenced(&mut self, name: &str) {
-        let now = self.now.epoch.to_string();
+    pub fn remote_node_fenced(&mut self, name: &str) {
+        let now = self.cx.now.epoch.to_string();
         let state = remote_state(name, "send_stonith_update").with("node_fenced", now);
         self.write_remote_state(name, state.with(FENCING, "0"));
         let xpath = format!("//node_state[@uname='{name}']/*");
-        self.cib_delete_xpath("remote node's state", xpath, 0);
+        self.delete_state("remote node's state", xpath, 0);
     }
 
     /// Marks guest nodes down after their virtual machine or container has stopped.
-    pub(in crate::controld) fn guest_nodes_down(&mut self, action: &GraphAction) {
+    pub fn guest_nodes_down(&mut self, action: &GraphAction) {
         let downed = action.xml.child("downed");
         let nodes = downed.into_iter().flat_map(|downed| downed.children_named("node"));
         let names: Vec<String> = nodes.filter_map(Element::id).map(str::to_owned).collect();
         for name in names {
-            self.log(Priority::Notice, format!("Guest node {name} went down with its host"));
+            self.cx.log(Priority::Notice, format!("Guest node {name} went down with its host"));
             self.remote_node_down(&name, "/*");
         }
     }
@@ -339,7 +365,16 @@ impl Controller {
     fn write_remote_state(&mut self, name: &str, state: Element) {
         let status = Element::new("status").with_child(state);
         let call = CibCall::Down { target: name.to_owned() };
-        self.cib_modify(call, "status", cib_option::CAN_CREATE, status);
+        self.cx.out.cib_modify(call, "status", cib_option::CAN_CREATE, status);
+    }
+
+    /// Closes the link to a fenced remote node unless it was opened after `ended` (local clock).
+    pub fn drop_connection(&mut self, target: &str, ended: Option<Time>) {
+        let now = self.cx.now;
+        if let Some(remote) = self.state.executors.remote_mut(target) {
+            remote.connection.fenced(now, ended);
+            self.drain_outputs();
+        }
     }
 }
 

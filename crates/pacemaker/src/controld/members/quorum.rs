@@ -1,0 +1,12 @@
+//! What the controller knows about quorum.
+
+/// The latest notification of Corosync's quorum service.
+#[derive(Debug, Default)]
+pub(in crate::controld) struct Quorum {
+    pub is_quorate: bool,
+    /// This controller has seen quorum since it started.
+    pub ever_quorate: bool,
+    /// The value that this node wrote to the CIB since it became DC.
+    pub written: Option<bool>,
+    pub ring: u64,
+}
