@@ -124,8 +124,8 @@ impl Scheduler {
 
     /// Members of a template or tag.
     pub(crate) fn tagged(&self, id: &str) -> Option<Vec<EcoString>> {
-        if let Some(members) = self.templates.get(id) {
-            return (!members.is_empty()).then(|| members.clone());
+        if let Some(members) = self.templates.users(id) {
+            return (!members.is_empty()).then(|| members.to_vec());
         }
         self.state.tags.get(id).cloned()
     }

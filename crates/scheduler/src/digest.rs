@@ -218,9 +218,7 @@ impl Scheduler {
         history: Option<&Element>,
         want_secure: bool,
     ) -> Digests {
-        let expired = history.and_then(Element::id).is_some_and(|id| {
-            !self.force_reschedule.is_empty() && self.force_reschedule.contains(&(node, id.into()))
-        });
+        let expired = history.is_some_and(|entry| self.deferred.must_reschedule(node, entry));
         let old_restart = match history {
             Some(_) if expired => Some(EXPIRED),
             Some(history) => history.get("op-restart-digest"),

@@ -505,8 +505,9 @@ impl Scheduler {
                 self.state.rscs[rsc].stop_if_failed = true;
                 let launcher = self.state.rscs[rsc].launcher;
                 if self.state.is_bundled(rsc) {
-                    let container = launcher.or_else(|| self.container_of_child(rsc));
-                    self.stop_needed.extend(container);
+                    if let Some(container) = launcher.or_else(|| self.container_of_child(rsc)) {
+                        self.deferred.stop(container);
+                    }
                 } else if let Some(launcher) = launcher {
                     self.stop_action(launcher, node, false);
                 } else if known_active {

@@ -43,6 +43,7 @@ mod actions;
 mod attrs;
 mod bundle;
 mod cluster_state;
+mod deferred;
 mod failcount;
 mod graph;
 mod history;
@@ -53,20 +54,20 @@ mod orderings;
 mod placement;
 mod resource;
 pub mod summary;
+mod templates;
 mod unpack;
 mod values;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use cib::FeatureSet;
 use ecow::EcoString;
-use hashbrown::{HashMap, HashSet};
+use hashbrown::HashMap;
 use xml::Element;
 
 use crate::action::{Action, Ordering};
 use crate::constraints::{Colocation, Location};
-use crate::ids::{ActIx, Arena, ColIx, LocIx, NodeIx, RscIx};
+use crate::ids::{ActIx, Arena, ColIx, LocIx};
 use crate::model::{Message, MessageKind, Severity};
 use crate::trace::Origin;
 
@@ -113,7 +114,8 @@ pub fn status(cib: &Arc<Element>, input: Input) -> ClusterState {
 ///
 /// The stages cannot borrow separate parts of it, because the specification interleaves them:
 /// unpacking a failure creates actions, creating an action can fence a node, and applying an
-/// ordering can unassign a resource. Action ids depend on that order.
+/// ordering can unassign a resource. Action ids depend on that order. State that only
+/// one or two stages use has its own type with private fields.
 #[derive(Default)]
 struct Scheduler {
     state: ClusterState,
@@ -130,23 +132,9 @@ struct Scheduler {
     locations: Arena<LocIx, Location>,
     colocations: Arena<ColIx, Colocation>,
     orderings: Vec<Ordering>,
-    templates: BTreeMap<EcoString, Vec<EcoString>>,
-    template_xml: HashMap<EcoString, Arc<Element>>,
-    /// Bundle containers that must stop because of `on-fail=restart-container`.
-    stop_needed: Vec<RscIx>,
-    /// History entries whose recurring operation must be rescheduled.
-    force_reschedule: HashSet<(NodeIx, EcoString)>,
-    /// Deferred parameter checks of bundle connections: resource, node, history entry, and whether
-    /// the entry is a failure.
-    param_checks: Vec<(RscIx, NodeIx, Arc<Element>, bool)>,
-    /// The current recursion depth of flag propagation.
-    update_depth: u32,
-    /// The number of action updates so far.
-    update_steps: u64,
-    /// Propagation did not converge and was aborted.
-    update_aborted: bool,
-    /// The total number of steps taken by cycle searches.
-    loop_steps: u32,
+    templates: templates::Templates,
+    deferred: deferred::Deferred,
+    limits: orderings::Limits,
     /// Lines of `crm_simulate -s` and `-U`.
     score_lines: Vec<scores::ScoreLine>,
     digest_cache: HashMap<digest::Operation, Arc<digest::Parameters>>,

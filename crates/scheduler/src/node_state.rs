@@ -33,7 +33,7 @@ impl Scheduler {
         }
         while self.unpack_histories(&states, false) {}
         self.unpack_histories(&states, self.state.options.fencing);
-        for container in std::mem::take(&mut self.stop_needed) {
+        for container in self.deferred.take_stops() {
             if let Some(node) = self.state.current_node(container) {
                 self.stop_action(container, node, false);
             }

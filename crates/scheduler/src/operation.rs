@@ -11,6 +11,7 @@ use xml::Element;
 use crate::Scheduler;
 use crate::action::OnFail;
 use crate::action_meta::action_meta;
+use crate::deferred::ParamCheck;
 use crate::digest::Change;
 use crate::failcount::target_rc;
 use crate::history::cmp_ops_on;
@@ -252,7 +253,8 @@ impl Scheduler {
         }
         if !expired && is_last_failure && matches!(entry.task.as_str(), "start" | "monitor") {
             if self.state.is_uname_connection(rsc) {
-                self.param_checks.push((rsc, entry.node, entry.xml.clone(), true));
+                let (node, op) = (entry.node, entry.xml.clone());
+                self.deferred.check_params(ParamCheck { rsc, node, op, is_failure: true });
             } else {
                 let digests = self.compare_digests(rsc, entry.node, &entry.xml.clone());
                 clear |= matches!(digests.change, Change::Restart | Change::Mismatch);
@@ -307,7 +309,7 @@ impl Scheduler {
         }
         let n = &self.state.nodes[entry.node];
         if n.online && !n.unclean {
-            self.force_reschedule.insert((entry.node, entry.id().into()));
+            self.deferred.reschedule(entry.node, entry.id());
             return true;
         }
         false

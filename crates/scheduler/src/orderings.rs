@@ -4,10 +4,12 @@
 
 mod collective;
 mod flags;
+mod limits;
 mod probes;
 mod update;
 
 pub(crate) use flags::base_task;
+pub(crate) use limits::Limits;
 
 use crate::Scheduler;
 use crate::action::{End, flag, rel};
@@ -15,9 +17,6 @@ use crate::ids::{ActIx, RscIx};
 use crate::model::Role;
 use crate::text::{op_key, parse_op_key};
 use crate::trace::Origin;
-
-/// After this many steps, the cycle search gives up and reports no cycle.
-const LOOP_STEPS_MAX: u32 = 5_000_000;
 
 /// The actions to which one side of an ordering refers.
 #[derive(Clone, Copy)]
@@ -193,8 +192,7 @@ impl Scheduler {
 
     fn makes_loop(&mut self, start: ActIx, ix: ActIx, at: usize) -> bool {
         let input = self.actions[ix].before[at];
-        self.loop_steps = self.loop_steps.saturating_add(1);
-        if self.actions[input.action].is(flag::DETECT_LOOP) || self.loop_steps > LOOP_STEPS_MAX {
+        if !self.limits.count_loop_step() || self.actions[input.action].is(flag::DETECT_LOOP) {
             return false;
         }
         if !self.accept_input(ix, at) {

@@ -89,19 +89,9 @@ impl Scheduler {
         unpack_blocks(&xml, "utilization", None, &input, false, &mut found);
         self.state.recheck_at(input.next_change.get());
         self.state.rscs[ix].utilization = to_numbers(found);
-        self.register_template(ix);
-        Some(ix)
-    }
-
-    fn register_template(&mut self, rsc: RscIx) {
         // `expand_template` keeps the `template` attribute for this purpose.
-        let r = &self.state.rscs[rsc];
-        let Some(template) = r.xml.get("template").map(EcoString::from) else { return };
-        let id: EcoString = r.xml.id().unwrap_or("").into();
-        let list = self.templates.entry(template).or_default();
-        if !list.contains(&id) {
-            list.push(id);
-        }
+        self.templates.add_user(&self.state.rscs[ix].xml);
+        Some(ix)
     }
 
     fn expand_template(&mut self, xml: &Arc<Element>) -> Option<Arc<Element>> {
@@ -109,7 +99,7 @@ impl Scheduler {
         if xml.id() == Some(name) {
             return None;
         }
-        let Some(template) = self.template_xml.get(name).cloned() else {
+        let Some(template) = self.templates.definition(name) else {
             let text = format!("No template named '{name}'");
             self.add_message(Severity::ConfigError, "unpack_template", text);
             return None;

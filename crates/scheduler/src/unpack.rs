@@ -234,18 +234,8 @@ impl Scheduler {
     }
 
     fn unpack_resources(&mut self, resources: &Element) {
-        for xml in resources.children_named("template") {
-            if let Some(id) = xml.id() {
-                self.template_xml.insert(id.into(), Arc::new(xml.clone()));
-            }
-        }
+        self.templates.read(resources);
         for xml in resources.shared_children() {
-            if xml.name() == "template" {
-                if let Some(id) = xml.id() {
-                    self.templates.entry(id.into()).or_default();
-                }
-                continue;
-            }
             if !is_resource(xml.name()) {
                 continue;
             }

@@ -10,6 +10,7 @@ use xml::Element;
 
 use crate::Scheduler;
 use crate::action::{End, flag, rel};
+use crate::deferred::ParamCheck;
 use crate::digest::Change;
 use crate::history::{active_window, sorted_ops};
 use crate::ids::{ActIx, NodeIx, RscIx};
@@ -83,16 +84,11 @@ impl Scheduler {
             if (i as i64) < start {
                 continue;
             }
-            let is_unhandled = i + 1 == ops.len() && self.is_expired_failure(node, op);
+            let is_unhandled = i + 1 == ops.len() && self.deferred.must_reschedule(node, op);
             if !(is_unhandled && self.reschedule(rsc, node, op)) {
                 self.check_op(rsc, node, op);
             }
         }
-    }
-
-    fn is_expired_failure(&self, node: NodeIx, op: &Element) -> bool {
-        !self.force_reschedule.is_empty()
-            && op.id().is_some_and(|id| self.force_reschedule.contains(&(node, id.into())))
     }
 
     /// Reschedules a recurring operation whose failure expired before it was handled. Executors
@@ -125,7 +121,7 @@ impl Scheduler {
             return;
         }
         if self.state.is_uname_connection(rsc) {
-            self.param_checks.push((rsc, node, op.clone(), false));
+            self.deferred.check_params(ParamCheck { rsc, node, op: op.clone(), is_failure: false });
         } else if self.config_changed(rsc, node, op)
             && self.check_failcount(rsc, node, false).0 != 0
         {
@@ -136,8 +132,8 @@ impl Scheduler {
     /// Runs the parameter checks of bundle connections, which were deferred until the host was
     /// assigned.
     pub(crate) fn check_deferred_params(&mut self) {
-        for (rsc, node, op, failure) in std::mem::take(&mut self.param_checks) {
-            if failure {
+        for ParamCheck { rsc, node, op, is_failure } in self.deferred.take_param_checks() {
+            if is_failure {
                 let digests = self.compare_digests(rsc, node, &op);
                 if matches!(digests.change, Change::Restart | Change::Mismatch) {
                     self.clear_failcount_action(rsc, node);

@@ -6,42 +6,31 @@ use crate::action::{flag, rel};
 use crate::ids::{ActIx, NodeIx, RscIx};
 use crate::model::{Role, Severity, Variant};
 use crate::orderings::flags::completed_task;
+use crate::orderings::limits::Exceeded;
 use crate::text::{notify_key, op_key, parse_op_key};
 
 /// Result bit: the `first` action of a relation changed.
 pub(crate) const FIRST: u8 = 1;
-/// The recursion limit, far above what a realistic configuration needs.
-const DEPTH_MAX: u32 = 50_000;
-
-/// Propagation is aborted after this many updates plus [`STEPS_PER_ACTION`] per action, because two
-/// relations can undo each other's changes indefinitely.
-const STEPS_MIN: u64 = 1_000_000;
-/// See [`STEPS_MIN`].
-const STEPS_PER_ACTION: u64 = 200;
-
 /// Result bit: the `then` action of a relation changed.
 pub(crate) const THEN: u8 = 2;
 
 impl Scheduler {
     /// Updates an action's flags from its predecessors and propagates any change.
     pub(crate) fn update_action(&mut self, then: ActIx) {
-        self.update_steps += 1;
-        let over_limit =
-            self.update_steps > STEPS_MIN + STEPS_PER_ACTION * self.actions.len() as u64;
-        if self.update_depth >= DEPTH_MAX || over_limit {
-            if !self.update_aborted {
-                self.update_aborted = true;
+        match self.limits.begin_update(self.actions.len()) {
+            Ok(()) => {
+                self.update_action_here(then);
+                self.limits.end_update();
+            }
+            Err(Exceeded { is_first: true }) => {
                 let text = format!(
                     "Could not apply the orderings of {}: they do not converge. Check the constraints for cycles",
                     self.actions[then].key
                 );
                 self.add_message(Severity::Error, "update_action", text);
             }
-            return;
+            Err(Exceeded { is_first: false }) => {}
         }
-        self.update_depth += 1;
-        self.update_action_here(then);
-        self.update_depth -= 1;
     }
 
     fn update_action_here(&mut self, then: ActIx) {

@@ -1,0 +1,56 @@
+//! Work that is found while the history is read, but can only be done by a later stage.
+
+use std::sync::Arc;
+
+use ecow::EcoString;
+use hashbrown::HashSet;
+use xml::Element;
+
+use crate::ids::{NodeIx, RscIx};
+
+/// A comparison of a bundle connection's parameters, which needs the assigned host.
+pub(crate) struct ParamCheck {
+    pub rsc: RscIx,
+    pub node: NodeIx,
+    /// The history entry.
+    pub op: Arc<Element>,
+    pub is_failure: bool,
+}
+
+#[derive(Default)]
+pub(crate) struct Deferred {
+    stops: Vec<RscIx>,
+    /// History entries by node and id.
+    reschedules: HashSet<(NodeIx, EcoString)>,
+    param_checks: Vec<ParamCheck>,
+}
+
+impl Deferred {
+    /// A bundle container must stop because of `on-fail=restart-container`. Its node is known only
+    /// after all histories have been read.
+    pub(crate) fn stop(&mut self, container: RscIx) {
+        self.stops.push(container);
+    }
+
+    pub(crate) fn take_stops(&mut self) -> Vec<RscIx> {
+        std::mem::take(&mut self.stops)
+    }
+
+    /// The recurring operation of this history entry must be rescheduled.
+    pub(crate) fn reschedule(&mut self, node: NodeIx, entry_id: &str) {
+        self.reschedules.insert((node, entry_id.into()));
+    }
+
+    pub(crate) fn must_reschedule(&self, node: NodeIx, entry: &Element) -> bool {
+        !self.reschedules.is_empty()
+            && entry.id().is_some_and(|id| self.reschedules.contains(&(node, id.into())))
+    }
+
+    pub(crate) fn check_params(&mut self, check: ParamCheck) {
+        self.param_checks.push(check);
+    }
+
+    pub(crate) fn take_param_checks(&mut self) -> Vec<ParamCheck> {
+        std::mem::take(&mut self.param_checks)
+    }
+}
