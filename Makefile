@@ -3,8 +3,8 @@
 CARGO   ?= cargo
 PREFIX  ?= /usr
 DESTDIR ?=
-# What is built. `release` is optimized and takes minutes, for packages and installations; `dev` is built
-# quickly, and is what the demo and the tests of clusters run. `make PROFILE=… TARGET` takes another.
+# The cargo profile. Packages and installations use `release`, which takes minutes to build. The demo
+# and the cluster tests use `dev`. Override it with `make PROFILE=… TARGET`.
 QUICK   := $(if $(filter undefined,$(origin PROFILE)),dev,$(PROFILE))
 PROFILE ?= release
 OUT      = target/$(if $(filter dev,$(PROFILE)),debug,$(PROFILE))
@@ -16,14 +16,14 @@ all:
 	$(CARGO) build --profile $(PROFILE) -p quorate
 
 help:
-	@echo 'make demo [KEEP=1]   three hosts, a web page, a power cut: watch it fail over'
-	@echo 'make test            format, lints, unit tests, simulation, one cluster: 10 minutes'
-	@echo 'make test-clusters, test-machines, test-more, test-all   the other tests (docs/testing.md)'
-	@echo 'make acceptance      SCENARIO=NAME: one of the scenarios on whole clusters; all without (as root)'
-	@echo 'make fuzz            TARGET=NAME TIME=SECONDS: random input at every parser (docs/testing.md)'
-	@echo 'make bench           measurements compared with Debian'"'"'s own stack'
-	@echo 'make install [PREFIX=/usr]   puts what was built onto this machine; DESTDIR=DIR: into a folder'
-	@echo 'make deb, make rpm   packages for distributions, into target/packages (docs/install.md)'
+	@echo 'make demo [KEEP=1]   start three hosts, power one off, and show a web page failing over'
+	@echo 'make test            run the linters, unit tests, simulation and the demo (10 minutes)'
+	@echo 'make test-clusters, test-machines, test-more, test-all   run the other tests (docs/testing.md)'
+	@echo 'make acceptance      run all cluster scenarios, or one with SCENARIO=NAME (as root)'
+	@echo 'make fuzz            fuzz the parsers; select with TARGET=NAME TIME=SECONDS (docs/testing.md)'
+	@echo 'make bench           compare performance with the Debian packages'
+	@echo 'make install [PREFIX=/usr]   install the build on this machine, or below DESTDIR=DIR'
+	@echo 'make deb, make rpm   build distribution packages in target/packages (docs/install.md)'
 
 demo acceptance: PROFILE = $(QUICK)
 
@@ -36,7 +36,7 @@ tree: all
 	@$(OUT)/quorate install --root $(TREE) >/dev/null
 	@rm -rf $(TREE)/etc/corosync/corosync.conf $(TREE)/etc/default
 
-# Everything, as packages have it.
+# The complete tree that the packages are built from.
 PACKED = $(CURDIR)/target/packed
 .PHONY: packed
 packed: all

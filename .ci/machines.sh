@@ -1,21 +1,21 @@
 # shellcheck shell=bash
-# Debian machines with systemd as process 1, for what hosts in namespaces cannot show: packages,
-# units, reboots. To be sourced by a bash script that runs as root.
+# Debian machines with systemd as process 1, for testing packages, units and reboots, which the
+# lab's hosts cannot do. Source this file from a bash script that runs as root.
 #
-# SUITE=trixie in the environment has them run Debian 13 instead of 12.
+# SUITE=trixie selects Debian 13 instead of 12.
 #
 #   machines_possible      fails and prints the reason if machines cannot run here
-#   machines_base DIR      a system to boot from, made once; DEBS are in its package cache
-#   machines_begin DIR N   boots m1..mN over it (10.0.0.1 …) and waits for them
-#   on m1 COMMAND…         runs a command there
+#   machines_base DIR      creates the base system unless it exists, with DEBS in its package cache
+#   machines_begin DIR N   boots m1..mN on overlays of it (10.0.0.1 …) and waits for them
+#   on m1 COMMAND…         runs a command on m1
 #   power_off m1, power_on m1, reboot m1
-#   within SECONDS COMMAND…            until it succeeds
-#   says m1 PATTERN COMMAND…           whether it prints that
+#   within SECONDS COMMAND…            repeats the command until it succeeds
+#   says m1 PATTERN COMMAND…           succeeds if the command's output matches PATTERN
 #
 # The script must run in its own namespaces (machines_apart), so that all machines end with it.
 
 export SUITE=${SUITE:-bookworm}
-# Where the system to boot from is kept.
+# The base system, which all machines boot from.
 base=$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../target/machines/$SUITE
 
 # Packages that are installed, and packages that machines can install without a network.
@@ -25,11 +25,11 @@ DEBS=(corosync corosync-qdevice pacemaker pacemaker-cli-utils crmsh resource-age
 machines_possible() {
     local tool
     for tool in debootstrap systemd-nspawn nsenter ip; do
-        command -v $tool >/dev/null || { echo "no $tool here"; return 1; }
+        command -v $tool >/dev/null || { echo "$tool is not installed"; return 1; }
     done
     [ "$(id -u)" = 0 ] || { echo "not root"; return 1; }
     unshare --mount sh -c 'mount -t cgroup2 none /mnt' 2>/dev/null ||
-        { echo "no cgroups of version 2 to be mounted"; return 1; }
+        { echo "cannot mount cgroup2"; return 1; }
 }
 
 # Restarts the calling script in new process, mount and network namespaces.
@@ -52,7 +52,7 @@ create_base() {
         chroot "$base" apt-get update -qq >>"$base.log" 2>&1 &&
         chroot "$base" apt-get install -y --download-only "${DEBS[@]}" >>"$base.log" 2>&1 &&
         touch "$base/.whole" && return 0
-    echo "no system to boot from:"
+    echo "cannot create the base system:"
     tail -n 5 "$base.log"
     return 1
 }
@@ -100,7 +100,7 @@ power_on() {
         case $state in running | degraded) return 0 ;; esac
         sleep 0.5
     done
-    echo "$name does not come up:"
+    echo "$name did not boot within 60 s:"
     tail -n 20 "$MACHINES/$name/console"
     return 1
 }
@@ -154,7 +154,7 @@ reboot() {
             case $(on "$1" systemctl is-system-running 2>/dev/null) in running | degraded) return 0 ;; esac
         sleep 0.5
     done
-    echo "$1 does not come back"
+    echo "$1 did not reboot within 120 s"
     return 1
 }
 

@@ -1,4 +1,4 @@
-//! Lines of the crm language: words, definitions, and the configuration they make.
+//! Fuzzes the crm language: splitting lines, parsing definitions, and building the configuration.
 #![no_main]
 
 use crm::grammar::{AgentResolver, parse};

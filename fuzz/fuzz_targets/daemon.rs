@@ -80,7 +80,7 @@ fn serve() {
 }
 
 fn start() {
-    // SAFETY: no memory is involved; the process has one thread yet.
+    // SAFETY: no memory is involved; the process still has only one thread.
     let done = unsafe {
         libc::unshare(libc::CLONE_NEWNET) == 0
             || libc::unshare(libc::CLONE_NEWUSER | libc::CLONE_NEWNET) == 0

@@ -1,4 +1,4 @@
-//! ISO 8601 in the dialect of rules: times and durations, and sums of them.
+//! Fuzzes the parsing and addition of ISO 8601 dates and durations, as rules use them.
 #![no_main]
 
 use base::dates::{DateTime, Duration};

@@ -1,5 +1,5 @@
-//! Patches of both formats: any text as a patch of any document, and between made-up documents,
-//! where what was compared must come out.
+//! Fuzzes both patch formats. Any text is applied as a patch to any document, and the patch between
+//! two generated documents must turn one into the other.
 #![no_main]
 
 use std::sync::Arc;

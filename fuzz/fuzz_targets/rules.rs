@@ -1,4 +1,4 @@
-//! Rules, with attributes to look at and a time to be in.
+//! Fuzzes the evaluation of rules, with node attributes and a current time.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;

@@ -1,4 +1,4 @@
-//! Changed texts of documents through the scheduler: the seeds are conformance cases.
+//! Fuzzes the scheduler with mutated CIBs. The seeds are the conformance cases.
 #![no_main]
 
 use std::sync::Arc;

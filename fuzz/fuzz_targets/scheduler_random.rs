@@ -1,4 +1,4 @@
-//! Made-up clusters through the scheduler, twice, with the plan executed in between.
+//! Schedules a generated cluster, simulates the plan, and schedules the result again.
 #![no_main]
 
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! How targets read their input as a row of decisions.
+//! Lets a target read its input as a sequence of decisions.
 #![allow(dead_code, reason = "each target uses a part")]
 
 /// Numbers at which lengths, counters and sequences tend to break.
@@ -48,7 +48,7 @@ impl<'a> Script<'a> {
         from[self.below(from.len())]
     }
 
-    /// Mostly a small number, at times one from the edges, at times any.
+    /// Usually a small number, sometimes a boundary value or an arbitrary one.
     pub fn number(&mut self) -> u32 {
         match self.byte() {
             small @ 0..200 => u32::from(small % 40),
@@ -57,7 +57,7 @@ impl<'a> Script<'a> {
         }
     }
 
-    /// At most so many bytes.
+    /// Bytes, up to the given length.
     pub fn bytes(&mut self, most: usize) -> &'a [u8] {
         let (taken, rest) = self.0.split_at(most.min(self.0.len()));
         self.0 = rest;

@@ -1,4 +1,4 @@
-//! Compressed messages of peers, in every model; and every message packed and unpacked again.
+//! Fuzzes decompression in every model, and checks that every message survives a round trip.
 #![no_main]
 
 use knet::compress::decompress;
@@ -12,7 +12,7 @@ fuzz_target!(|data: &[u8]| {
     }
     let model = Model::from_wire(first & 7).unwrap_or_default();
     let how = Compression { model, threshold: 1, level: i32::from(first >> 4) };
-    // Twice, so that there is something to find.
+    // Repeat the input, so that it can be compressed.
     let message = [data, data].concat();
     if let Some(packed) = how.compress(&message) {
         assert!(decompress(first & 7, &packed).is_some_and(|again| again == message));

@@ -1,4 +1,4 @@
-//! The XML parser; what was read can be written and read again.
+//! Fuzzes the XML parser. Every accepted document must round-trip.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;

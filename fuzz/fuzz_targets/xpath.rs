@@ -1,4 +1,4 @@
-//! XPath expressions, on a small document that has something of everything.
+//! Fuzzes XPath expressions on a small document with every kind of node.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
