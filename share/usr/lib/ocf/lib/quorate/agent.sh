@@ -1,8 +1,7 @@
-# What the agents of provider "pacemaker" share. Sourced, never run. POSIX shell.
+# Shared functions of the agents of provider "pacemaker". Sourced, not executed. POSIX shell.
 #
-# The helper library of the package resource-agents is used when it is installed (administrators
-# know its log lines); what it would provide is defined here when it is not, so that these agents
-# need no other package.
+# If the package resource-agents is installed, its shell library is used, so that log lines look as
+# usual. Otherwise replacements are defined here, so that these agents need no other package.
 
 : "${OCF_ROOT:=/usr/lib/ocf}"
 : "${OCF_FUNCTIONS_DIR:=$OCF_ROOT/lib/heartbeat}"
@@ -44,7 +43,7 @@ fi
 HA_VARRUN=${HA_VARRUN%/}
 : "${OCF_RESOURCE_INSTANCE:=default}"
 
-# The instance's name for files: anonymous clone instances share one without number.
+# The resource's name in file names. Anonymous clone instances omit the instance number.
 instance_name() {
     if ocf_is_true "${OCF_RESKEY_CRM_meta_globally_unique:-false}"; then
         echo "$OCF_RESOURCE_INSTANCE"
@@ -60,7 +59,7 @@ is_number() {
     return 0
 }
 
-# Whether a file could be made in the directory of a path.
+# Whether the directory of a path is writable.
 can_write_beside() {
     dir=$(dirname "$1")
     [ -d "$dir" ] && [ -w "$dir" ] && [ -x "$dir" ]
