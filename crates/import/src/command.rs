@@ -6,6 +6,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use base::CrmExit;
+use base::options::{UsageError, flag, value};
 use base::text::{escape_for_terminal, escape_lines};
 
 use crate::input::{ImportError, Input, decode};
@@ -50,26 +51,14 @@ struct Options {
 }
 
 fn parse(args: &[String]) -> Result<Options, String> {
-    let mut options = Options::default();
-    let mut args = args.iter();
-    let mut only_files = false;
-    while let Some(arg) = args.next() {
-        match arg.as_str() {
-            _ if only_files || !arg.starts_with('-') || arg == "-" => {
-                options.files.push(arg.clone())
-            }
-            "--" => only_files = true,
-            "-h" | "--help" => options.help = true,
-            "-o" | "--output" => {
-                let value = args.next().ok_or_else(|| format!("`{arg}` needs a folder"))?;
-                options.output = Some(value.clone());
-            }
-            _ => match arg.strip_prefix("--output=") {
-                Some(value) => options.output = Some(value.to_owned()),
-                None => return Err(format!("unknown option `{arg}`; see --help")),
-            },
-        }
-    }
+    let known = [value("output", 'o', "DIR", "", ""), flag("help", 'h', "", "")];
+    let parsed = base::options::parse(&known, args).map_err(|error| match error {
+        UsageError::MissingArgument(option) => format!("`{option}` needs a folder"),
+        UsageError::Unknown(option) => format!("unknown option `{option}`; see --help"),
+        UsageError::UnexpectedArgument(_) => error.to_string(),
+    })?;
+    let output = parsed.value("output").map(str::to_owned);
+    let options = Options { output, help: parsed.has("help"), files: parsed.rest };
     if options.output.as_ref().is_some_and(String::is_empty) {
         return Err("`--output` needs a folder".to_owned());
     }
@@ -154,9 +143,8 @@ fn write(folder: &Path, imported: &Imported) -> Result<(), String> {
         let path = folder.join(name);
         if fs::read(&path).is_ok_and(|old| old != text.as_bytes()) {
             return Err(format!(
-                "{} already exists with different content: move it away, or choose another \
-                 folder with --output. \
-                 Nothing was written",
+                "{} already exists with different content: move it away, or choose another folder \
+                 with --output. Nothing was written",
                 path.display()
             ));
         }
@@ -184,7 +172,7 @@ fn inputs(files: &[String]) -> Result<Vec<Input>, ImportError> {
             _ => (None, arg.as_str()),
         };
         if node == Some("") {
-            return Err(ImportError::whole(arg, "the name of the node is missing in front of `=`"));
+            return Err(ImportError::whole(arg, "the node name before `=` is missing"));
         }
         let text = read(Path::new(path), path)?;
         let reading = 1 + found.iter().filter(|known| known.path == path).count();

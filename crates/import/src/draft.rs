@@ -61,14 +61,13 @@ impl Hosts {
         self.address(name).unwrap_or_else(|| name.to_owned())
     }
 
-    /// Records the outcome of each line.
     pub fn record_outcome(&self, ledger: &mut Ledger) {
         for (at, (directive, address, _)) in self.lines.iter().enumerate() {
             match self.used.get(&at) {
                 Some(name) => {
                     ledger.carried(*directive, format!("{address} is the address of {name}"))
                 }
-                None => ledger.not_needed(*directive, "no node's name lacked an address"),
+                None => ledger.not_needed(*directive, "no node needed an address from this file"),
             }
         }
     }

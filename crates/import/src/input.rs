@@ -23,7 +23,6 @@ impl Input {
     }
 }
 
-/// An error that aborts the import.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{file}{}: {why}", line.map(|line| format!(":{line}")).unwrap_or_default())]
 pub struct ImportError {
@@ -50,23 +49,18 @@ impl ImportError {
 pub enum Kind {
     /// `cluster.conf` of cman.
     Cman,
-    /// A saved CIB.
     Cib,
     /// `cluster.conf` of OCFS2.
     O2cb,
     /// `corosync.conf`, or a file of `service.d`.
     Corosync,
-    /// `keepalived.conf`.
     Keepalived,
-    /// `authkeys` of Heartbeat.
     Authkeys,
     /// `ha.cf` of Heartbeat.
     HaCf,
-    /// `haresources` of Heartbeat.
     Haresources,
     /// Text for the crm shell.
     Crm,
-    /// A `hosts` file.
     Hosts,
 }
 
@@ -337,7 +331,7 @@ pub fn placeholder(value: &str) -> Option<String> {
         || value.split([' ', ':', '/', ',']).any(is_uppercase_placeholder);
     is_template.then(|| {
         format!(
-            "`{value}` is a placeholder of a template: put in the real value, then repeat the \
+            "`{value}` is a placeholder of a template: insert the real value, then repeat the \
                  import"
         )
     })

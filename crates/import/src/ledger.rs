@@ -17,7 +17,6 @@ pub enum List {
     Different,
     /// Not converted.
     Dropped,
-    /// Requires manual work.
     Manual,
     /// Converted with the same behaviour.
     Carried,
@@ -167,7 +166,6 @@ impl Ledger {
         &self.notes
     }
 
-    /// Whether a directive has an outcome.
     pub fn has_outcome(&self, directive: Directive) -> bool {
         self.entries[directive.0].outcome.is_some()
     }
@@ -176,7 +174,6 @@ impl Ledger {
 /// The file that directives are read from.
 #[derive(Clone, Copy, Debug)]
 pub struct File<'a> {
-    /// Its name for the report.
     pub name: &'a str,
     /// Counts from 1 if the same file is read for several nodes.
     pub reading: usize,

@@ -34,14 +34,12 @@ pub fn applets() -> Vec<Applet> {
     vec![Applet { name: "import", dir: "", run: command::run }]
 }
 
-/// The result of an import.
 #[derive(Clone, Debug)]
 pub struct Imported {
     /// The cluster's name, if it had one.
     pub name: Option<String>,
     /// `None` if the input does not identify the nodes.
     pub corosync_conf: Option<String>,
-    /// Definitions for the crm shell.
     pub definitions: String,
     /// The outcome of each directive, and migration instructions.
     pub report: String,
@@ -57,7 +55,7 @@ pub struct Imported {
 /// # Errors
 /// Invalid input, with the file and, if known, the line.
 pub fn import(inputs: Vec<Input>, include: Include<'_>) -> Result<Imported, ImportError> {
-    let inputs = recognized(inputs)?;
+    let inputs = detect_kinds(inputs)?;
     let mut draft = Draft::default();
     draft.hosts = Hosts::read(&inputs, &mut draft.ledger);
     let configuration = plugin::configuration(&mut draft, &inputs)?;
@@ -87,7 +85,7 @@ pub fn import(inputs: Vec<Input>, include: Include<'_>) -> Result<Imported, Impo
         }
         Some(configuration) => {
             let why = "the resources are in the other files; a CIB belongs to a cluster with \
-                       Pacemaker. Import it alone";
+                       Pacemaker. Import the CIB separately";
             return Err(ImportError::whole(&configuration.path, why));
         }
         None => {
@@ -112,7 +110,7 @@ fn has_script(draft: &Draft) -> bool {
     draft.cluster.resources.primitives.iter().any(model::Primitive::can_be_slow)
 }
 
-fn recognized(inputs: Vec<Input>) -> Result<Vec<(Kind, Input)>, ImportError> {
+fn detect_kinds(inputs: Vec<Input>) -> Result<Vec<(Kind, Input)>, ImportError> {
     let mut found = Vec::new();
     for input in inputs {
         let Some(kind) = input::kind(&input.text) else {
@@ -122,9 +120,8 @@ fn recognized(inputs: Vec<Input>) -> Result<Vec<(Kind, Input)>, ImportError> {
             return Err(ImportError::whole(&input.path, why));
         };
         if kind == Kind::O2cb {
-            let why = "this is the cluster.conf of OCFS2, not of a cluster with services: there \
-                       is nothing to import. \
-                       /etc/ocfs2/cluster.conf stays as it is";
+            let why = "this is the cluster.conf of OCFS2, not of a cluster with services: there is \
+                       nothing to import. /etc/ocfs2/cluster.conf stays as it is";
             return Err(ImportError::whole(&input.path, why));
         }
         found.push((kind, input));
@@ -146,8 +143,8 @@ fn system(inputs: &[(Kind, Input)]) -> Result<System, ImportError> {
         match found {
             Some((known, other)) if known != system => {
                 let why = format!(
-                    "a file of {system}, and {other} is one of {known}: import each cluster by \
-                     itself, into a folder of its own"
+                    "this file belongs to {system}, but {other} belongs to {known}: import each \
+                     cluster separately, into its own folder"
                 );
                 return Err(ImportError::whole(&input.path, why));
             }

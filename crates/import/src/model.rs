@@ -29,7 +29,6 @@ pub struct Cluster {
     pub lacks_nodes: bool,
     /// Keys of the section `totem`.
     pub totem: Settings,
-    /// Whether packets are encrypted.
     pub is_encrypted: bool,
     /// Keys of `totem.interface`, by the link's number.
     pub links: Vec<(u8, Settings)>,
@@ -48,7 +47,6 @@ pub struct Cluster {
     pub files: Vec<(String, String)>,
 }
 
-/// The configuration of resources.
 #[derive(Clone, Debug, Default)]
 pub struct Resources {
     /// Resources and fence devices.
@@ -64,11 +62,8 @@ pub struct Resources {
     pub alerts: Vec<Alert>,
     /// Each node's capacity, if there are exclusive services.
     pub capacity: Option<u32>,
-    /// Cluster properties.
     pub properties: Settings,
-    /// Resource defaults.
     pub defaults: Settings,
-    /// Operation defaults.
     pub operations: Settings,
     /// All services, for rules that apply to each of them.
     pub services: Vec<Service>,
@@ -76,11 +71,9 @@ pub struct Resources {
     pub text: Option<String>,
 }
 
-/// An alert agent and its recipients.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Alert {
     pub id: String,
-    /// Path of the agent.
     pub path: String,
     /// Parameters of the agent.
     pub attributes: Settings,
@@ -116,7 +109,6 @@ impl Primitive {
         self
     }
 
-    /// Adds a recurring monitor.
     #[must_use]
     pub fn monitor(self, interval: &str) -> Primitive {
         self.op("monitor", &[("interval", interval)])
@@ -172,21 +164,28 @@ pub enum Score {
     Attribute(String),
 }
 
-/// The condition of a location rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Condition {
     /// Attribute, comparison (`eq`, `ne`, `gt`), value.
     Is(String, &'static str, String),
-    /// The attribute is defined.
     Defined(String),
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Constraint {
-    /// A preference for a node.
-    Location { id: String, resource: String, score: Score, node: String },
+    Location {
+        id: String,
+        resource: String,
+        score: Score,
+        node: String,
+    },
     /// A preference for the nodes that match a condition.
-    Rule { id: String, resource: String, score: Score, test: Condition },
+    Rule {
+        id: String,
+        resource: String,
+        score: Score,
+        test: Condition,
+    },
     /// A resource runs only where the other one does.
     Colocation {
         id: String,
@@ -218,7 +217,6 @@ pub enum Failback {
     AlwaysStays,
 }
 
-/// A service in the new cluster.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Service {
     /// The group, or the only member.
@@ -329,7 +327,6 @@ impl Cluster {
         Some(target)
     }
 
-    /// A resource by its id.
     pub fn primitive(&mut self, id: &str) -> Option<&mut Primitive> {
         self.resources.primitives.iter_mut().find(|primitive| primitive.id == id)
     }

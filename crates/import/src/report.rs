@@ -27,7 +27,6 @@ impl fmt::Display for System {
     }
 }
 
-/// Maximum line width.
 const WIDTH: usize = 100;
 
 const LISTS: &[(List, &str)] = &[
@@ -182,17 +181,16 @@ fn change_over(out: &mut String, system: System, cluster: &Cluster) {
         format!(
             "On {all}: stop {stop}, and keep it from starting at boot (`systemctl disable`, \
              `chkconfig … off`): two systems \
-             would fight for the same addresses. From here on the services are down."
+             would claim the same addresses. From here on the services are down."
         ),
         format!(
             "On {all}: `systemctl enable --now pacemaker`. On {first}: `crm configure load update \
-             cluster.crm`, then look: \
-             `crm_mon -1`, `quorate survive`. (`quorate cluster create --from FOLDER` does the \
-             first node's part.)"
+             cluster.crm`, then check with `crm_mon -1`, `quorate survive`. (`quorate cluster \
+             create --from FOLDER` does the first node's part.)"
         ),
         format!(
-            "Cut the power of {first} once, and see the services move, before you remove the old \
-             packages."
+            "Cut the power of {first} once, and check that the services move, before you remove \
+             the old packages."
         ),
     ];
     for (n, step) in steps.iter().enumerate() {

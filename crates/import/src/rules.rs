@@ -87,10 +87,9 @@ pub fn check_script(ledger: &mut Ledger, name: &str) {
     ledger.to_do(
         Risk::Service,
         format!(
-            "{name}: it must not start at boot. Try it: `start`, `status` (exit status 0), `stop`, \
-             `status` (3), `stop` (0). A script whose `status` always gives 0 looks active on \
-             every \
-             node, and the cluster stops it everywhere"
+            "{name}: it must not start at boot. Test it: `start`, `status` (exit status 0), \
+             `stop`, `status` (3), `stop` (0). A script whose `status` always gives 0 looks active \
+             on every node, and the cluster stops it everywhere"
         ),
     );
 }
@@ -114,10 +113,10 @@ pub fn watch_link(cluster: &mut Cluster, interface: &str) -> String {
 
 /// Adds a promotable clone for a DRBD device and returns its ID.
 pub fn drbd(cluster: &mut Cluster, ledger: &mut Ledger, resource: &str) -> String {
-    let is_it = |one: &&Primitive| {
+    let is_match = |one: &&Primitive| {
         one.agent == "ocf:linbit:drbd" && one.get("drbd_resource") == Some(resource)
     };
-    let known = cluster.resources.primitives.iter().find(is_it).map(|one| one.id.clone());
+    let known = cluster.resources.primitives.iter().find(is_match).map(|one| one.id.clone());
     if let Some(known) = known {
         let clones = &cluster.resources.clones;
         let clone = clones.iter().find(|clone| clone.members.contains(&known));
@@ -132,10 +131,8 @@ pub fn drbd(cluster: &mut Cluster, ledger: &mut Ledger, resource: &str) -> Strin
         Risk::Data,
         format!(
             "DRBD {resource}: the cluster starts it now. Keep DRBD's own service from starting at \
-             boot \
-             (`systemctl disable drbd`), take `become-primary-on` out of its configuration, and \
-             install \
-             drbd-utils, which has the agent"
+             boot (`systemctl disable drbd`), remove `become-primary-on` from its configuration, \
+             and install drbd-utils, which has the agent"
         ),
     );
     cluster.add_clone(&id, vec![pair("promotable", "true"), pair("notify", "true")])
@@ -153,8 +150,7 @@ pub fn new_key(ledger: &mut Ledger) {
     ledger.to_do(
         Risk::Service,
         "make a key for the ring with `corosync-keygen`, and copy /etc/corosync/authkey to all \
-         nodes, \
-         mode 0400 (`quorate cluster create --from` makes one)",
+         nodes, mode 0400 (`quorate cluster create --from` makes one)",
     );
 }
 
@@ -165,7 +161,7 @@ pub fn log_folder(cluster: &Cluster, ledger: &mut Ledger) {
     if let Some(folder) = folder.filter(|folder| !matches!(*folder, "" | "/var/log")) {
         ledger.to_do(
             Risk::Service,
-            format!("the log's folder must be there on all nodes: `mkdir -p {folder}`"),
+            format!("the log folder must exist on all nodes: `mkdir -p {folder}`"),
         );
     }
 }
@@ -189,8 +185,7 @@ pub fn finish(cluster: &mut Cluster, ledger: &mut Ledger, had_no_timeouts: bool)
                 Risk::Service,
                 format!(
                     "{}: a start or stop that takes longer than 180 s fails now; the old cluster \
-                     waited. If \
-                     it needs more: `crm configure op_defaults timeout=600s`",
+                     waited. If it needs more: `crm configure op_defaults timeout=600s`",
                     one.id
                 ),
             );
@@ -210,9 +205,8 @@ fn stickiness(cluster: &mut Cluster, ledger: &mut Ledger) {
             List::Different,
             Risk::Service,
             format!(
-                "{} has {} resources: the scores of the import are made for up to {MEMBERS_MAX}. \
-                 Look with \
-                 `quorate whatif` whether it moves as it should",
+                "{} has {} resources: the generated scores work for up to {MEMBERS_MAX}. Check \
+                 with `quorate whatif` whether it moves as it should",
                 service.target, service.size
             ),
         );
@@ -254,8 +248,7 @@ fn fencing(cluster: &mut Cluster, ledger: &mut Ledger) {
     let text = if data.is_empty() {
         format!(
             "the files have no fence device, so fencing is off (stonith-enabled=false). A node \
-             that hangs \
-             can keep its services while another node starts them. {advice}"
+             that hangs can keep its services while another node starts them. {advice}"
         )
     } else {
         format!(
@@ -270,8 +263,8 @@ fn fencing(cluster: &mut Cluster, ledger: &mut Ledger) {
     ledger.note(
         List::Different,
         Risk::Service,
-        "without fencing, a resource that does not stop waits for a person: `crm resource cleanup \
-         NAME`",
+        "without fencing, a resource that fails to stop stays blocked until you run `crm resource \
+         cleanup NAME`",
     );
 }
 
@@ -291,7 +284,8 @@ pub fn quorum(cluster: &mut Cluster, ledger: &mut Ledger) {
     let at = cluster.quorum.iter().position(|(name, _)| name == "two_node").map_or(0, |at| at + 1);
     cluster.quorum.insert(at, pair("wait_for_all", "0"));
     let why = if cluster.resources.properties.contains(&pair("stonith-enabled", "true")) {
-        "it ends a series of mutual fencing when the network between the nodes is cut"
+        "it prevents the nodes from fencing each other repeatedly when the network between the \
+         nodes is cut"
     } else {
         "it stops both nodes from starting everything when they do not see each other at boot"
     };
@@ -300,8 +294,7 @@ pub fn quorum(cluster: &mut Cluster, ledger: &mut Ledger) {
         Risk::Low,
         format!(
             "a node that starts alone does not wait for the other one (wait_for_all: 0), as \
-             before. Safer is \
-             `wait_for_all: 1` in corosync.conf: {why}"
+             before. Safer is `wait_for_all: 1` in corosync.conf: {why}"
         ),
     );
 }

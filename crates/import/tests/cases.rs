@@ -273,8 +273,8 @@ fn significant_lines(text: &str) -> Vec<(usize, &str)> {
             || line.starts_with("<?");
         let is_container = line.starts_with('<') && !line.contains('=') && !line.ends_with("/>");
         // A multi-line crm definition is registered under its first line.
-        let goes_on = line.ends_with('\\') || line.contains("=\"") && !line.starts_with('<');
-        if !(line.is_empty() || is_mark || is_container || goes_on || matches!(line, "}" | "{")) {
+        let continues = line.ends_with('\\') || line.contains("=\"") && !line.starts_with('<');
+        if !(line.is_empty() || is_mark || is_container || continues || matches!(line, "}" | "{")) {
             found.push((n + 1, line));
         }
     }

@@ -86,7 +86,7 @@ fn heartbeat() {
     one(
         "crm yes",
         "a httpd",
-        &["haresources is not read", "cib.xml as one more file"],
+        &["haresources is not read", "cib.xml as an additional file"],
         &["service:httpd"],
     );
     one("serial /dev/ttyS0\nbaud 19200", "a httpd", &["ring needs a network"], &[]);
@@ -315,7 +315,7 @@ fn fencing() {
     );
     let manual = "<method name='1'><device name='m' nodename='x'/></method>";
     check(
-        "a person",
+        "an administrator",
         &[(
             "cluster.conf",
             &file("<fencedevice name='m' agent='fence_manual'/>", [manual, manual]),
@@ -461,12 +461,12 @@ fn plug_in() {
 #[test]
 fn errors_name_file_and_line() {
     for (files, place, why) in [
-        (vec![("ha.cf", "node a b\ndeadtime soon")], "ha.cf:2", "wants a time"),
+        (vec![("ha.cf", "node a b\ndeadtime soon")], "ha.cf:2", "needs a time"),
         (vec![("ha.cf", HA), ("r", "a {{ vip }}")], "r:1", "placeholder"),
         (vec![("ha.cf", HA), ("r", "a VIRTUAL_IP httpd")], "r:1", "placeholder"),
         (vec![("ha.cf", HA), ("r", "a IPaddr::10.0.0")], "r:1", "not an IP address"),
         (vec![("k", "vrrp_instance V {\n priority <N>\n}")], "k:2", "placeholder"),
-        (vec![("k", "vrrp_instance V {\n priority high\n}")], "k:2", "wants a number"),
+        (vec![("k", "vrrp_instance V {\n priority high\n}")], "k:2", "needs a number"),
         (vec![("c", "<cluster name='x'>\n<clusternodes>")], "c:", "column"),
         (
             vec![(
@@ -478,7 +478,7 @@ fn errors_name_file_and_line() {
         ),
         (vec![("o", "cluster:\n name = x\nnode:\n name = y")], "o", "OCFS2"),
         (vec![("e", "# nothing")], "e", "neither"),
-        (vec![("ha.cf", HA), ("k", "vrrp_instance V {\n}")], "k", "each cluster by itself"),
+        (vec![("ha.cf", HA), ("k", "vrrp_instance V {\n}")], "k", "each cluster separately"),
         (vec![("corosync.conf", "totem {\n version: 2")], "corosync.conf:1", "never closed"),
     ] {
         let error =

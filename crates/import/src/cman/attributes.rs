@@ -19,7 +19,7 @@ pub(super) struct Attributes {
     ids: BTreeMap<Location, Directive>,
 }
 
-fn place(element: &Element, name: &str) -> Location {
+fn location(element: &Element, name: &str) -> Location {
     (element.line().unwrap_or(0), element.column().unwrap_or(0), name.to_owned())
 }
 
@@ -41,17 +41,16 @@ impl Attributes {
                 }
                 let text = format!("{name}=\"{}\"", shown(name, value));
                 let id = ledger.read(&input.file(), line, element.name(), &text);
-                attrs.ids.insert(place(element, name), id);
+                attrs.ids.insert(location(element, name), id);
             }
             if element.attrs().len() == 0 && element.is_leaf() {
                 let id = ledger.read(&input.file(), line, element.name(), "");
-                attrs.ids.insert(place(element, ""), id);
+                attrs.ids.insert(location(element, ""), id);
             }
         }
         Ok(attrs)
     }
 
-    /// Builds an error located at an element.
     pub(super) fn error_at(&self, element: &Element, why: impl Into<String>) -> ImportError {
         let line = element.line().and_then(|line| usize::try_from(line).ok());
         ImportError { file: self.path.clone(), line, why: why.into() }
@@ -63,10 +62,10 @@ impl Attributes {
         ledger: &mut Ledger,
         element: &Element,
         name: &str,
-        say: impl FnOnce(&mut Ledger, Directive),
+        record: impl FnOnce(&mut Ledger, Directive),
     ) {
-        if let Some(id) = self.ids.get(&place(element, name)) {
-            say(ledger, *id);
+        if let Some(id) = self.ids.get(&location(element, name)) {
+            record(ledger, *id);
         }
     }
 
@@ -88,16 +87,16 @@ impl Attributes {
         &self,
         ledger: &mut Ledger,
         element: &Element,
-        say: impl Fn(&mut Ledger, Directive),
+        record: impl Fn(&mut Ledger, Directive),
     ) {
-        let (line, column, _) = place(element, "");
+        let (line, column, _) = location(element, "");
         let from = (line, column, String::new());
         for ((at, start, _), id) in self.ids.range(from..) {
             if (*at, *start) != (line, column) {
                 break;
             }
             if !ledger.has_outcome(*id) {
-                say(ledger, *id);
+                record(ledger, *id);
             }
         }
     }
@@ -107,18 +106,18 @@ impl Attributes {
         &self,
         ledger: &mut Ledger,
         element: &Element,
-        say: impl Fn(&mut Ledger, Directive),
+        record: impl Fn(&mut Ledger, Directive),
     ) {
         for part in element.descendants() {
-            self.rest(ledger, part, &say);
+            self.rest(ledger, part, &record);
         }
     }
 
     /// Records the outcome of all remaining directives.
-    pub(super) fn all(&self, ledger: &mut Ledger, say: impl Fn(&mut Ledger, Directive)) {
+    pub(super) fn all(&self, ledger: &mut Ledger, record: impl Fn(&mut Ledger, Directive)) {
         for id in self.ids.values() {
             if !ledger.has_outcome(*id) {
-                say(ledger, *id);
+                record(ledger, *id);
             }
         }
     }

@@ -26,9 +26,8 @@ pub(super) fn import(draft: &mut Draft, services: &[(&str, bool)]) {
     ledger.note(
         List::Carried,
         Risk::Low,
-        "exclusive services: each node has room for as many shares as there are other services \
-         (placement-strategy=utilization). A service that you add needs `utilization services=1`, \
-         and each node \
-         one more",
+        "exclusive services use placement-strategy=utilization: each node's capacity is the number \
+         of other services. For each service that you add, set `utilization services=1` and raise \
+         each node's capacity by 1",
     );
 }

@@ -27,8 +27,7 @@ const RENAMED: &[(&str, &str)] = &[
 /// Attributes that do not become device parameters.
 const NO_PARAMETERS: &[&str] = &["name", "agent", "option", "action"];
 
-/// A node's use of a device.
-struct Use {
+struct DeviceUse {
     node: String,
     /// Parameters of the device and of this reference, under their new names, excluding the plug.
     params: Settings,
@@ -48,7 +47,7 @@ pub(super) fn import(
         .children_named("clusternodes")
         .flat_map(|all| all.children_named("clusternode"))
         .collect();
-    let mut uses: Vec<(&str, Vec<Use>)> = Vec::new();
+    let mut uses: Vec<(&str, Vec<DeviceUse>)> = Vec::new();
     // For each node, the names of the devices of each level.
     let mut levels: Vec<(String, Vec<Vec<String>>)> = Vec::new();
     for node in nodes {
@@ -61,7 +60,7 @@ pub(super) fn import(
                 let wanted = used.get("name").unwrap_or("");
                 let device = devices.iter().find(|device| device.get("name") == Some(wanted));
                 let Some(device) = device else {
-                    let why = format!("no fencedevice is called `{wanted}`");
+                    let why = format!("there is no fencedevice named `{wanted}`");
                     return Err(attrs.error_at(used, why));
                 };
                 let at = uses.iter().position(|(known, _)| *known == wanted).unwrap_or_else(|| {
@@ -103,7 +102,7 @@ pub(super) fn import(
 }
 
 /// Adds a node's reference to a device.
-fn take(uses: &mut Vec<Use>, node: &str, device: &Element, used: &Element) {
+fn take(uses: &mut Vec<DeviceUse>, node: &str, device: &Element, used: &Element) {
     let mut params: Settings = Vec::new();
     let mut plugs = Vec::new();
     let own = |name: &str| used.has(name);
@@ -127,7 +126,7 @@ fn take(uses: &mut Vec<Use>, node: &str, device: &Element, used: &Element) {
             plugs.retain(|plug| !known.plugs.contains(plug));
             known.plugs.extend(plugs);
         }
-        None => uses.push(Use { node: node.to_owned(), params, plugs }),
+        None => uses.push(DeviceUse { node: node.to_owned(), params, plugs }),
     }
 }
 
@@ -136,7 +135,7 @@ fn make(
     draft: &mut Draft,
     name: &str,
     agent: &str,
-    uses: &[Use],
+    uses: &[DeviceUse],
     ids: &mut BTreeMap<(String, String), String>,
 ) {
     let Draft { cluster, ledger, .. } = draft;
@@ -150,10 +149,9 @@ fn make(
         ledger.to_do(
             Risk::Service,
             format!(
-                "{id}: as before, services move only when a person has confirmed that the node is \
-                 off: `meatclient -c \
-                 NODE` (install cluster-glue). A device that does it by itself: `quorate cluster \
-                 add-fence`"
+                "{id}: as before, services move only when an administrator has confirmed that the \
+                 node is off: `meatclient -c NODE` (install cluster-glue). To fence automatically, \
+                 add a device with `quorate cluster add-fence`"
             ),
         );
         return;
@@ -234,7 +232,7 @@ fn record_outcome(
     draft: &mut Draft,
     attrs: &Attributes,
     root: &Element,
-    uses: &[(&str, Vec<Use>)],
+    uses: &[(&str, Vec<DeviceUse>)],
 ) {
     let ledger = &mut draft.ledger;
     for devices in root.children_named("fencedevices") {
@@ -267,7 +265,7 @@ fn record_outcome(
                     if device.get("domain").is_some_and(|domain| domain.contains(' ')) {
                         attrs.one(ledger, device, "domain", |ledger, id| {
                             let what = "a command in place of the guest's name never worked: its \
-                                        last word is taken";
+                                        last word is used as the name";
                             ledger.different(id, Risk::Service, what);
                         });
                     }

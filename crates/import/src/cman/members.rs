@@ -57,7 +57,6 @@ pub(super) struct Inherited {
     pub has_locks: bool,
 }
 
-/// The result of converting an element.
 pub(super) enum Converted {
     /// Resources in start order: primitive, preferred ID, kind.
     Resources(Vec<(Primitive, String, &'static str)>),
@@ -119,7 +118,7 @@ const OWN: &[&str] = &[
     "named_working_dir",
 ];
 
-pub(super) fn made(
+pub(super) fn convert(
     branch: &Branch<'_>,
     above: &Inherited,
     ledger: &mut Ledger,
@@ -154,8 +153,8 @@ pub(super) fn made(
                     crate::ledger::List::Different,
                     Risk::Service,
                     format!(
-                        "{name}: processes that use the file system are ended when it is \
-                             unmounted (force_unmount was off)"
+                        "{name}: processes that use the file system are killed when it is \
+                         unmounted (force_unmount was off)"
                     ),
                 );
             }
@@ -167,8 +166,8 @@ pub(super) fn made(
                 ledger.to_do(
                     Risk::Data,
                     format!(
-                        "{name}: no kernel has GFS any more. Convert {} with `gfs2_convert` \
-                             first, and save it before",
+                        "{name}: current kernels do not support GFS. Back up {}, then convert it \
+                         with `gfs2_convert`",
                         get("device")
                     ),
                 );
@@ -239,13 +238,12 @@ pub(super) fn made(
                 ledger.to_do(
                     Risk::Service,
                     format!(
-                        "{name}: the agent needs a number for the file system, the same on all \
-                         nodes, which rgmanager \
-                         made itself: `crm resource param {name} set fsid 1`"
+                        "{name}: the agent needs an fsid that is the same on all nodes. rgmanager \
+                         generated it; now set it with `crm resource param {name} set fsid 1`"
                     ),
                 );
             }
-            ledger.to_do(Risk::Service, "the NFS server runs from boot on all nodes: leave it so");
+            ledger.to_do(Risk::Service, "keep starting the NFS server at boot on all nodes");
             one(agent, name, "export")
         }
         "nfsserver" => {
@@ -274,8 +272,7 @@ pub(super) fn made(
                 Risk::Data,
                 format!(
                     "volume group {0}: `volume_list` in /etc/lvm/lvm.conf on all nodes must name \
-                     the group of the root \
-                     file system, and neither {0} nor `@HOST`",
+                     the group of the root file system, and neither {0} nor `@HOST`",
                     get("vg_name")
                 ),
             );
@@ -288,7 +285,7 @@ pub(super) fn made(
             ledger.to_do(
                 Risk::Service,
                 format!(
-                    "{name}: rgmanager made an smb.conf of a template. Write one with the \
+                    "{name}: rgmanager generated smb.conf from a template. Write one with the \
                      service's address in \
                      `interfaces`, the same on all nodes. On Debian the service is called smbd"
                 ),
@@ -322,9 +319,9 @@ fn plain(
 ) -> Primitive {
     let get = |name: &str| branch.get(name).unwrap_or("");
     let name = branch.name();
-    let mut made = Primitive::new(agent);
+    let mut primitive = Primitive::new(agent);
     for (old, new) in renamed {
-        made = made.param(new, get(old));
+        primitive = primitive.param(new, get(old));
     }
     let mut seen: Vec<&str> = Vec::new();
     for (attribute, value) in branch.parts().flat_map(Element::attrs) {
@@ -334,7 +331,7 @@ fn plain(
             && !seen.contains(&attribute);
         if is_plain {
             seen.push(attribute);
-            made = made.param(attribute, value);
+            primitive = primitive.param(attribute, value);
         }
     }
     match branch.kind() {
@@ -343,7 +340,7 @@ fn plain(
             if !(root.is_empty() && file.is_empty()) {
                 let root = if root.is_empty() { "/etc/httpd" } else { root.trim_end_matches('/') };
                 let file = if file.is_empty() { "conf/httpd.conf" } else { file };
-                made = made.param("configfile", format!("{root}/{file}"));
+                primitive = primitive.param("configfile", format!("{root}/{file}"));
             }
             ledger.to_do(
                 Risk::Service,
@@ -355,9 +352,9 @@ fn plain(
         }
         "mysql" if !get("listen_address").is_empty() => {
             let bind = format!("--bind-address={}", get("listen_address"));
-            match made.params.iter_mut().find(|(name, _)| name == "additional_parameters") {
+            match primitive.params.iter_mut().find(|(name, _)| name == "additional_parameters") {
                 Some((_, value)) => *value = format!("{value} {bind}"),
-                None => made = made.param("additional_parameters", bind),
+                None => primitive = primitive.param("additional_parameters", bind),
             }
         }
         "postgres-8" => {
@@ -365,30 +362,30 @@ fn plain(
             let mut words = get("postmaster_options").split_whitespace();
             while let Some(word) = words.next() {
                 match word.strip_prefix("-D") {
-                    Some("") => made = made.param("pgdata", words.next().unwrap_or("")),
-                    Some(folder) => made = made.param("pgdata", folder),
+                    Some("") => primitive = primitive.param("pgdata", words.next().unwrap_or("")),
+                    Some(folder) => primitive = primitive.param("pgdata", folder),
                     None => rest.push(word),
                 }
             }
-            made = made.param("start_opt", rest.join(" "));
+            primitive = primitive.param("start_opt", rest.join(" "));
         }
         "tomcat-5" | "tomcat-6" => ledger.to_do(
             Risk::Service,
             format!(
-                "{name}: the agent needs to know where Java and Tomcat are: `crm resource \
+                "{name}: the agent needs the paths of Java and Tomcat: `crm resource \
                      param {name} set java_home DIR`, and catalina_home"
             ),
         ),
         "named" if get("named_options").contains("-t") => {
-            made = made.param("named_rootdir", get("named_working_dir"));
+            primitive = primitive.param("named_rootdir", get("named_working_dir"));
         }
         "ASEHAagent" => ledger.to_do(
             Risk::Service,
-            format!("{name}: give it db_user and db_passwd, which were in {}", get("login_file")),
+            format!("{name}: set db_user and db_passwd, which were in {}", get("login_file")),
         ),
         _ => {}
     }
-    made.monitor("30s")
+    primitive.monitor("30s")
 }
 
 fn oracle(branch: &Branch<'_>, ledger: &mut Ledger) -> Vec<(Primitive, String, &'static str)> {
@@ -427,13 +424,13 @@ fn guest(branch: &Branch<'_>, ledger: &mut Ledger) -> Primitive {
         }
         (file, _) => file.to_owned(),
     };
-    let mut made = Primitive::new("VirtualDomain")
+    let mut primitive = Primitive::new("VirtualDomain")
         .param("config", config)
         .param("hypervisor", get("hypervisor_uri"))
         .param("monitor_scripts", get("status_program"))
         .monitor("30s");
     if get("migrate") != "pause" {
-        made.meta.push(crate::model::pair("allow-migrate", "true"));
+        primitive.meta.push(crate::model::pair("allow-migrate", "true"));
     }
     let pairs: Vec<(&str, &str)> = get("migration_mapping")
         .split(',')
@@ -444,16 +441,16 @@ fn guest(branch: &Branch<'_>, ledger: &mut Ledger) -> Primitive {
     match suffixes.as_slice() {
         [] => {}
         [Some(suffix), rest @ ..] if rest.iter().all(|other| *other == Some(suffix)) => {
-            made = made.param("migration_network_suffix", suffix);
+            primitive = primitive.param("migration_network_suffix", suffix);
         }
         _ => ledger.to_do(
             Risk::Low,
             format!(
                 "{name}: guests migrated over {}. The agent can only add a suffix to a node's name \
-                 (migration_network_suffix): give the hosts such names",
+                 (migration_network_suffix): define host names with such a suffix",
                 get("migration_mapping")
             ),
         ),
     }
-    made
+    primitive
 }

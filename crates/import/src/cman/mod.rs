@@ -28,9 +28,8 @@ pub fn import(draft: &mut Draft, input: &Input, others: &[&Input]) -> Result<(),
         let their = Attributes::new(other, &parse(other)?, &mut draft.ledger)?;
         if other.text.split_whitespace().ne(input.text.split_whitespace()) {
             let why = format!(
-                "it is not the same as {}: cman needs the same file on all nodes. Import the one \
-                 with the higher \
-                 config_version alone",
+                "it is not the same as {}: cman needs the same file on all nodes. Import only the \
+                 one with the higher config_version",
                 input.path
             );
             return Err(ImportError::whole(&other.path, why));
@@ -46,14 +45,13 @@ pub fn import(draft: &mut Draft, input: &Input, others: &[&Input]) -> Result<(),
     if !draft.cluster.resources.primitives.iter().any(is_device) {
         draft.ledger.headline(
             Risk::Service,
-            "without a fence device, cman waited at a node's death until a person said \
-             `fence_ack_manual`; now the services \
-             start on another node at once, also when the first one is only cut off and still \
-             runs them",
+            "without a fence device, cman waited after a node failure until an administrator ran \
+             `fence_ack_manual`. Now the services start on another node at once, even if the first \
+             one is only cut off and still runs them",
         );
     }
     for part in root.children() {
-        elsewhere(draft, &attrs, part);
+        other_programs(draft, &attrs, part);
     }
     if draft.cluster.is_encrypted {
         rules::new_key(&mut draft.ledger);
@@ -69,7 +67,7 @@ fn parse(input: &Input) -> Result<Element, ImportError> {
 }
 
 /// Handles the sections that configure other programs.
-fn elsewhere(draft: &mut Draft, attrs: &Attributes, part: &Element) {
+fn other_programs(draft: &mut Draft, attrs: &Attributes, part: &Element) {
     let ledger = &mut draft.ledger;
     let text = match part.name() {
         "dlm" | "gfs_controld" | "group" => {

@@ -35,7 +35,9 @@ pub(super) fn import(
         &["name"],
         "cluster_name; GFS2 file systems have it in their lock table",
     );
-    attrs.rest(ledger, root, |ledger, id| ledger.not_needed(id, "corosync.conf has none"));
+    attrs.rest(ledger, root, |ledger, id| {
+        ledger.not_needed(id, "corosync.conf has no such setting")
+    });
     nodes(draft, attrs, root)?;
     let none = Element::new("none");
     let part = |name: &str| root.child(name).unwrap_or(&none).clone();
@@ -78,8 +80,7 @@ fn nodes(draft: &mut Draft, attrs: &Attributes, root: &Element) -> Result<(), Im
             } else {
                 attrs.one(ledger, alternative, "name", |ledger, id| {
                     let why = "not all nodes have an altname, and a second link needs an address \
-                               of each. Add the \
-                               missing ones to corosync.conf as ring1_addr";
+                               of each. Add the missing ones to corosync.conf as ring1_addr";
                     ledger.dropped(id, Risk::Service, why);
                 });
             }
@@ -132,7 +133,7 @@ fn totem(draft: &mut Draft, attrs: &Attributes, totem: &Element) -> Result<(), I
             attrs.carried(ledger, totem, &["consensus"], "consensus");
         } else {
             attrs.one(ledger, totem, "consensus", |ledger, id| {
-                let what = "consensus must be 1.2 × token at least, and is that by default";
+                let what = "consensus must be at least 1.2 × token, which is the default";
                 ledger.different(id, Risk::Low, what);
             });
         }
@@ -181,9 +182,8 @@ fn keyfile(draft: &mut Draft, file: &str) {
     draft.ledger.to_do(
         Risk::Service,
         format!(
-            "{file} stays the ring's key if it has 128 bytes or more on all nodes. If not: take \
-             `keyfile` out of \
-             corosync.conf, and make a new one with `corosync-keygen`"
+            "{file} stays the ring's key if it has 128 bytes or more on all nodes. Otherwise \
+             remove `keyfile` from corosync.conf and create a new key with `corosync-keygen`"
         ),
     );
 }
@@ -202,9 +202,9 @@ fn quorum(draft: &mut Draft, attrs: &Attributes, cman: &Element, has_disk: bool)
         ledger.note(
             List::Carried,
             Risk::Service,
-            "cman had no two_node: when one of the two nodes dies, the other one has no quorum \
-             and stops its \
-             services, as before. If it is to go on: `two_node: 1` in corosync.conf, and fencing",
+            "cman had no two_node: when one of the two nodes dies, the other one has no quorum and \
+             stops its services, as before. To keep them running, set `two_node: 1` in \
+             corosync.conf and configure fencing",
         );
     }
     if !is_pair && two {
@@ -216,7 +216,7 @@ fn quorum(draft: &mut Draft, attrs: &Attributes, cman: &Element, has_disk: bool)
         ledger,
         cman,
         &["two_node"],
-        "two_node, and wait_for_all: 0: a node alone starts the services",
+        "two_node, and wait_for_all: 0: a single node starts the services",
     );
     if let Some(expected) = cman.get("expected_votes") {
         let is_own = expected.parse::<u32>().is_ok_and(|expected| expected != votes);
@@ -264,8 +264,8 @@ fn daemon(draft: &mut Draft, attrs: &Attributes, daemon: &Element) {
                 ledger,
                 daemon,
                 &["post_join_delay"],
-                "wait_for_all: 1: nothing starts, and no node is fenced, until all nodes were \
-                 there",
+                "wait_for_all: 1: nothing starts, and no node is fenced, until all nodes have \
+                 joined once",
             );
         }
         Some(delay) if delay > DC_DEADTIME => {
@@ -287,11 +287,9 @@ fn daemon(draft: &mut Draft, attrs: &Attributes, daemon: &Element) {
     if is_on(daemon, "clean_start") {
         cluster.resources.properties.push(pair("startup-fencing", "false"));
         attrs.one(ledger, daemon, "clean_start", |ledger, id| {
-            let what = "startup-fencing=false: nodes that are not seen at the start are taken for \
-                        off, as before. If \
-                        one of them runs its services, DATA CAN BE LOST. Safer: `crm configure \
-                        property \
-                        startup-fencing=true`";
+            let what = "startup-fencing=false: nodes that are not seen at the start are assumed to \
+                        be off, as before. If one of them runs its services, DATA CAN BE LOST. \
+                        Safer: `crm configure property startup-fencing=true`";
             ledger.different(id, Risk::Data, what);
         });
     }
@@ -361,16 +359,17 @@ fn logging(draft: &mut Draft, attrs: &Attributes, logging: &Element) {
         } else if is_on(daemon, "debug") {
             attrs.rest(ledger, daemon, |ledger, id| {
                 let what = format!(
-                    "{name} is gone. If you need as much detail from what replaces it: \
-                     PCMK_debug=yes in \
-                     /etc/default/pacemaker (/etc/sysconfig/pacemaker)"
+                    "{name} no longer exists. For debug logs of its replacement, set \
+                     PCMK_debug=yes in /etc/default/pacemaker (/etc/sysconfig/pacemaker)"
                 );
                 ledger.by_hand(id, Risk::Low, what);
             });
         } else {
-            attrs.rest(ledger, daemon, |ledger, id| ledger.not_needed(id, "this daemon is gone"));
+            attrs.rest(ledger, daemon, |ledger, id| {
+                ledger.not_needed(id, "this daemon no longer exists")
+            });
         }
     }
-    attrs.rest(ledger, logging, |ledger, id| ledger.not_needed(id, "not a setting of the log"));
+    attrs.rest(ledger, logging, |ledger, id| ledger.not_needed(id, "not a logging setting"));
     cluster.logging = own;
 }

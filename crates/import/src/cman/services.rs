@@ -7,7 +7,7 @@ use xml::Element;
 use super::attributes::Attributes;
 use super::domains::{self, Domain};
 use super::exclusive;
-use super::members::{Branch, Converted, Inherited, made};
+use super::members::{Branch, Converted, Inherited, convert};
 use super::ring::is_on;
 use crate::draft::Draft;
 use crate::input::ImportError;
@@ -22,7 +22,6 @@ const START_ORDER: &[&str] =
 /// Attributes by which a `ref` finds its definition.
 const PRIMARY: &[&str] = &["name", "address", "InstanceName", "SID"];
 
-/// A service under construction.
 #[derive(Default)]
 struct ServiceBuilder {
     members: Vec<String>,
@@ -119,8 +118,9 @@ fn only_starts_drbd(
             && one.children.is_empty()
     };
     let has_agent = manager.descendants().any(|one| one.name() == "drbd");
-    let is_it = has_agent && !branch.children.is_empty() && branch.children.iter().all(is_script);
-    if is_it {
+    let has_only_scripts =
+        has_agent && !branch.children.is_empty() && branch.children.iter().all(is_script);
+    if has_only_scripts {
         let parts = branch.parts().chain(branch.children.iter().flat_map(Branch::parts));
         for part in parts {
             attrs.rest(&mut draft.ledger, part, |ledger, id| {
@@ -128,7 +128,7 @@ fn only_starts_drbd(
             });
         }
     }
-    is_it
+    has_only_scripts
 }
 
 fn mount_points(branch: &Branch<'_>) -> Vec<String> {
@@ -143,15 +143,18 @@ impl<'a> Shared<'a> {
         let definition = match element.get("ref") {
             None => None,
             Some(wanted) => {
-                let is_it = |known: &&&Element| {
+                let has_only_scripts = |known: &&&Element| {
                     known.name() == element.name()
                         && PRIMARY.iter().any(|primary| known.get(primary) == Some(wanted))
                 };
-                let found = self.definitions.iter().find(is_it).copied().ok_or_else(|| {
-                    let why =
-                        format!("no `{}` in <resources> is called \"{wanted}\"", element.name());
-                    attrs.error_at(element, why)
-                })?;
+                let found =
+                    self.definitions.iter().find(has_only_scripts).copied().ok_or_else(|| {
+                        let why = format!(
+                            "no `{}` in <resources> is called \"{wanted}\"",
+                            element.name()
+                        );
+                        attrs.error_at(element, why)
+                    })?;
                 Some(found)
             }
         };
@@ -282,8 +285,7 @@ fn service(
         meta.push(pair("target-role", "Stopped"));
         attrs.one(ledger, branch.element, "autostart", |ledger, id| {
             let what = "target-role=Stopped: `crm resource start` starts it; from then on it \
-                        starts after a restart of \
-                        the whole cluster, too";
+                        starts after a restart of the whole cluster, too";
             ledger.different(id, Risk::Service, what);
         });
     }
@@ -425,17 +427,13 @@ fn take(
         build.non_critical.append(&mut own.non_critical);
         return Ok(());
     }
-    let made = made(branch, above, &mut draft.ledger)
+    let converted = convert(branch, above, &mut draft.ledger)
         .map_err(|why| attrs.error_at(branch.element, why))?;
-    match made {
+    match converted {
         Converted::Nothing => {
             for part in branch.parts() {
                 attrs.rest(&mut draft.ledger, part, |ledger, id| {
-                    ledger.carried(
-                        id,
-                        "what is in it \
-                    is exported",
-                    )
+                    ledger.carried(id, "the resources nested in it are exported")
                 });
             }
         }
@@ -445,8 +443,7 @@ fn take(
                 attrs.rest(ledger, part, |ledger, id| {
                     let what = format!(
                         "`{}` is an agent of your own in /usr/share/cluster: nothing starts {} \
-                         now. Make it a resource \
-                         of {group}, for instance with ocf:quorate:Script",
+                         now. Make it a resource of {group}, for instance with ocf:quorate:Script",
                         branch.kind(),
                         branch.name()
                     );
@@ -472,9 +469,8 @@ fn take(
                 };
                 if let Some((.., other)) = shared.started.iter().find(same) {
                     let why = format!(
-                        "{} is in the service {other} already, and a resource can be in one \
-                         group. Give it a service of \
-                         its own that both depend on, then repeat the import",
+                        "{} is in the service {other} already, and a resource can be in one group. \
+                         Give it a service of its own that both depend on, then repeat the import",
                         branch.name()
                     );
                     return Err(attrs.error_at(branch.element, why));
@@ -526,7 +522,7 @@ fn not_needed(draft: &mut Draft, attrs: &Attributes, part: &Element) {
     ];
     for name in NOT_NEEDED {
         attrs.one(&mut draft.ledger, part, name, |ledger, id| {
-            ledger.not_needed(id, "the agent does it by itself");
+            ledger.not_needed(id, "the agent does this automatically");
         });
     }
     attrs.one(&mut draft.ledger, part, "self_fence", |ledger, id| {
@@ -534,16 +530,14 @@ fn not_needed(draft: &mut Draft, attrs: &Attributes, part: &Element) {
     });
     for name in ["__max_failures", "__failure_expire_time"] {
         attrs.one(&mut draft.ledger, part, name, |ledger, id| {
-            let why = "a number of failed checks that is ignored has no counterpart. A longer \
-                       interval of `op monitor` \
-                       comes near";
+            let why = "ignoring a number of failed checks has no counterpart. A longer `op \
+                       monitor` interval has a similar effect";
             ledger.dropped(id, Risk::Service, why);
         });
     }
     attrs.one(&mut draft.ledger, part, "__enforce_timeouts", |ledger, id| {
         let what = "set the timeouts that the agent of rgmanager had in its meta-data: `op start \
-                    timeout=…`, `op stop \
-                    timeout=…`; without them it is 180 s";
+                    timeout=…`, `op stop timeout=…`; without them it is 180 s";
         ledger.by_hand(id, Risk::Low, what);
     });
 }
@@ -572,19 +566,16 @@ fn link(
                     ledger,
                     part,
                     &["monitor_link"],
-                    "a clone of ethmonitor, and a rule \
-                    for the service",
+                    "a clone of ethmonitor, and a rule for the service",
                 );
             }
         }
         None if is_watched => ledger.to_do(
             Risk::Service,
             format!(
-                "{id}: rgmanager moved the service when the network card lost its link. Which \
-                 card it is, the file does \
-                 not say: add a clone of ocf:heartbeat:ethmonitor for it, and `location … rule \
-                 -inf: NAME eq 0` \
-                 (docs/import.md)"
+                "{id}: rgmanager moved the service when the network card lost its link. The file \
+                 does not name the card: add a clone of ocf:heartbeat:ethmonitor for it, and \
+                 `location … rule -inf: NAME eq 0` (docs/import.md)"
             ),
         ),
         _ => {}
@@ -720,14 +711,14 @@ fn heuristics(draft: &mut Draft, attrs: &Attributes, root: &Element) {
     let targets: Vec<String> =
         cluster.resources.services.iter().map(|one| one.target.clone()).collect();
     for disk in root.children_named("quorumd") {
-        let what = "a quorum disk has no counterpart: when the nodes do not see each other, \
-                    fencing alone decides now \
-                    which one goes on. Safer: a third machine as quorum device (corosync-qnetd, \
-                    section `device` in \
-                    `quorum` of corosync.conf), or sbd on the same disk (docs/fencing.md)";
+        let what = "a quorum disk has no counterpart: when the nodes lose contact, only fencing \
+                    now decides which one continues. Safer: a third machine as quorum device \
+                    (corosync-qnetd, section `device` in `quorum` of corosync.conf), or sbd on the \
+                    same disk (docs/fencing.md)";
         ledger.headline(Risk::Data, what);
-        attrs
-            .rest(ledger, disk, |ledger, id| ledger.dropped(id, Risk::Data, "see the first lines"));
+        attrs.rest(ledger, disk, |ledger, id| {
+            ledger.dropped(id, Risk::Data, "see the top of this report")
+        });
         for (n, heuristic) in disk.children_named("heuristic").enumerate() {
             let program = heuristic.get("program").unwrap_or("");
             if program.is_empty() {
@@ -749,8 +740,10 @@ fn heuristics(draft: &mut Draft, attrs: &Attributes, root: &Element) {
                 let test = Condition::Is(name.clone(), "eq", "0".into());
                 cluster.rule(&format!("{target}-{name}"), target, Score::Never, test);
             }
-            let what =
-                format!("{id}: services leave a node that fails it; rgmanager's node restarted");
+            let what = format!(
+                "{id}: services move away from a node where this check fails; rgmanager rebooted \
+                 that node"
+            );
             attrs.rest(ledger, heuristic, |ledger, id| {
                 ledger.different(id, Risk::Service, what.clone())
             });
@@ -787,30 +780,26 @@ fn report(
                 Risk::Service,
                 format!(
                     "{target} moves at the first failure (migration-threshold=1), and may use the \
-                 node again after 60 s \
-                 (failure-timeout). It prefers that node, so it returns then, and may fail again, \
-                 once a minute at the \
-                 most; rgmanager went back only when a node joined"
+                     node again after 60 s (failure-timeout). It prefers that node, so it returns \
+                     then, and may fail again, once a minute at the most; rgmanager went back only \
+                     when a node joined"
                 ),
             ),
             "relocate" => ledger.carried(id, "migration-threshold=1 failure-timeout=60s"),
-            "disable" => ledger.carried(
-                id,
-                "on-fail=stop: it stays stopped until `crm resource \
-            cleanup`",
-            ),
+            "disable" => {
+                ledger.carried(id, "on-fail=stop: it stays stopped until `crm resource cleanup`")
+            }
             "restart-disable" if element.has("max_restarts") => ledger.different(
                 id,
                 Risk::Service,
-                "a failed start leaves it stopped; that it stops after a number of restarts has no \
-             counterpart",
+                "a failed start leaves it stopped; stopping after a number of restarts has no \
+                 counterpart",
             ),
             "restart-disable" => {
                 ledger.carried(id, "a failed start leaves it stopped (on-fail=stop)")
             }
-            _ => {
-                ledger.carried(id, "it is started again where it is; on another node if that fails")
-            }
+            _ => ledger
+                .carried(id, "it is restarted on the same node, and on another node if that fails"),
         }
     });
     if element.get("max_restarts").is_some_and(|text| text != "0") {
@@ -841,7 +830,7 @@ fn report(
         ledger.dropped(
             id,
             Risk::Low,
-            "priorities of services were for scripts in S-Lang, which are gone",
+            "service priorities were for S-Lang scripts, which are not supported",
         );
     });
     let is_own = |name: &str| matches!(name, "depend" | "depend_mode");
@@ -857,7 +846,7 @@ fn record_outcome(draft: &mut Draft, attrs: &Attributes, manager: &Element, shar
         attrs.carried(ledger, manager, &["disabled"], "stop-all-resources=true");
     }
     attrs.one(ledger, manager, "central_processing", |ledger, id| {
-        let why = "scripts in S-Lang decided where services run. For `follow_service`: `crm \
+        let why = "S-Lang scripts decided where services run. For `follow_service`: `crm \
                    configure colocation`";
         ledger.dropped(id, Risk::Service, why);
     });
@@ -866,8 +855,8 @@ fn record_outcome(draft: &mut Draft, attrs: &Attributes, manager: &Element, shar
     });
     for events in manager.children_named("events") {
         attrs.below(ledger, events, |ledger, id| {
-            let why = "scripts in S-Lang have no counterpart. Read what it does: `follow_service` \
-                       is a colocation";
+            let why = "S-Lang scripts have no counterpart. Check what this one does; \
+                       `follow_service` corresponds to a colocation";
             ledger.dropped(id, Risk::Service, why);
         });
     }

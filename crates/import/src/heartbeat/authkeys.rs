@@ -55,20 +55,16 @@ pub(super) fn import(draft: &mut Draft, inputs: &[&Input]) -> Result<(), ImportE
                 "md5" | "sha1" => ledger.different(
                     directive,
                     Risk::Low,
-                    "packets are encrypted now (aes256, sha256), with a new key: Corosync's has \
-                     at least \
-                     128 random bytes",
+                    "packets are encrypted now (aes256, sha256), with a new key: Corosync's has at \
+                     least 128 random bytes",
                 ),
                 "crc" => {
-                    ledger.carried(
-                        directive,
-                        "packets are neither signed nor encrypted, as \
-                        before",
-                    );
+                    ledger
+                        .carried(directive, "packets are neither signed nor encrypted, as before");
                     is_encrypted = false;
                 }
                 other => {
-                    let why = format!("`{other}` is not a method; there are md5, sha1 and crc");
+                    let why = format!("unknown method `{other}`; expected md5, sha1 or crc");
                     return Err(ImportError::at(&input.file(), line, why));
                 }
             }

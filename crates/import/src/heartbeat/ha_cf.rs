@@ -31,8 +31,8 @@ pub(super) fn import(
         draft.cluster.lacks_nodes = true;
         draft.ledger.to_do(
             Risk::Service,
-            "ha.cf is missing: the nodes are in it, so there is no corosync.conf. Repeat the \
-             import with it",
+            "ha.cf, which lists the nodes, is missing, so no corosync.conf was written. Repeat the \
+             import with ha.cf",
         );
         return Ok(node);
     };
@@ -43,10 +43,9 @@ pub(super) fn import(
         draft.ledger.to_do(
             Risk::Service,
             format!(
-                "{}: no `node` line names the nodes, so there is no corosync.conf. With \
-                 `autojoin` their \
-                 names are in /var/lib/heartbeat/hostcache: write them into ha.cf, then repeat \
-                 the import",
+                "{}: no `node` line names the nodes, so there is no corosync.conf. With `autojoin` \
+                 their names are in /var/lib/heartbeat/hostcache: write them into ha.cf, then \
+                 repeat the import",
                 first.path
             ),
         );
@@ -73,9 +72,8 @@ pub(super) fn import(
         draft.ledger.note(
             List::Different,
             Risk::Service,
-            "ha.cf names more than two nodes: all of them can take over the services now. `crm \
-             configure \
-             location` with -inf keeps one out",
+            "ha.cf names more than two nodes: all of them can take over the services now. To \
+             exclude a node, use `crm configure location` with -inf",
         );
     }
     Ok(node)
@@ -95,9 +93,11 @@ fn names(draft: &mut Draft, own: &[Line]) {
             }
         }
         if added.is_empty() {
-            ledger.no_effect(line.directive, "the node is there already, or the line names none");
+            ledger
+                .no_effect(line.directive, "the node is already listed, or the line names no node");
         } else {
-            let text = format!("node {}; `uname -n` must say the same there", added.join(", "));
+            let text =
+                format!("node {}; `uname -n` must print the same name there", added.join(", "));
             ledger.carried(line.directive, text);
         }
     }
@@ -188,7 +188,7 @@ fn addresses(draft: &mut Draft, media: &[Medium]) {
             let known = match peers.as_slice() {
                 [] => String::new(),
                 peers => format!(
-                    " ({} of them; the file does not say whose)",
+                    " ({} of them; the file does not name their nodes)",
                     match peers {
                         [one] => format!("{one} is one"),
                         more => format!("{} are some", more.join(", ")),
@@ -197,15 +197,13 @@ fn addresses(draft: &mut Draft, media: &[Medium]) {
             };
             let text = if link == 0 {
                 format!(
-                    "{interface} was the heartbeat's network: put each node's address on \
-                     {interface} in place \
-                     of its name into corosync.conf, as ring0_addr{known}"
+                    "{interface} was the heartbeat's network: in corosync.conf, replace each \
+                     node's name in ring0_addr with its address on {interface}{known}"
                 )
             } else {
                 format!(
                     "{interface} was a second network for heartbeats: add each node's address on \
-                     {interface} to \
-                     corosync.conf, as ring{link}_addr{known}"
+                     {interface} to corosync.conf, as ring{link}_addr{known}"
                 )
             };
             ledger.by_hand(*directive, Risk::Low, text);
@@ -238,7 +236,10 @@ fn times(draft: &mut Draft, file: &File<'_>, own: &[Line]) -> Result<(), ImportE
         ),
         Some(line) => ledger.carried(
             line.directive,
-            format!("token: {token}; with consensus (1.2 × token) it is the same time of silence"),
+            format!(
+                "token: {token}; together with consensus (1.2 × token), a failed node is \
+                     detected after the same time"
+            ),
         ),
         None => ledger.note(
             List::Carried,
@@ -273,17 +274,17 @@ fn directive(
             id,
             Risk::Service,
             "a ring needs a network, not a serial line. With a single network between the nodes, \
-             its loss \
-             separates them: connect a second one, and add its addresses as ring1_addr",
+             its loss separates them: connect a second one, and add its addresses as ring1_addr",
         ),
         "udpport" => ledger.by_hand(
             id,
             Risk::Low,
-            "the ring has a port of its own, 5405/udp, so that both can be installed at once: \
-             open it in the \
-             firewall between the nodes",
+            "the ring has a port of its own, 5405/udp, so that both can be installed at once: open \
+             it in the firewall between the nodes",
         ),
-        "keepalive" => ledger.not_needed(id, "the token runs all the time"),
+        "keepalive" => {
+            ledger.not_needed(id, "the token circulates continuously and replaces heartbeats")
+        }
         "initdead" => {
             let wait = time(file, line)?;
             if wait != DC_DEADTIME && !has_cib {
@@ -292,10 +293,7 @@ fn directive(
             let wait = rules::interval(wait);
             ledger.carried(
                 id,
-                format!(
-                    "dc-deadtime={wait}: how long a node that starts waits for \
-                                        others"
-                ),
+                format!("dc-deadtime={wait}: how long a node that starts waits for others"),
             );
         }
         "auto_failback" | "failback" => {
@@ -326,9 +324,9 @@ fn directive(
             ledger.different(
                 id,
                 Risk::Service,
-                "watchdog_device: the engine feeds it, and the machine restarts 6 s after the \
-                 engine hangs, \
-                 not a minute. Its kernel module must be loaded at boot",
+                "watchdog_device: the engine feeds the watchdog, which resets the machine 6 s \
+                 after the engine hangs instead of after a minute. Its kernel module must be \
+                 loaded at boot",
             );
         }
         "crm" | "pacemaker" => {
@@ -343,9 +341,9 @@ fn directive(
             "any" | "other" => ledger.dropped(
                 id,
                 Risk::Service,
-                "a machine joins with a code now (`quorate cluster code`, `quorate cluster \
-                 join`). All nodes of \
-                 today must be in corosync.conf: compare it with /var/lib/heartbeat/hostcache",
+                "a machine joins with a code now (`quorate cluster code`, `quorate cluster join`). \
+                 All current nodes must be in corosync.conf: compare it with \
+                 /var/lib/heartbeat/hostcache",
             ),
             _ => ledger.carried(id, "only nodes of corosync.conf are in the cluster"),
         },
@@ -363,7 +361,9 @@ fn directive(
         }
         "logfile" | "logfacility" | "node" | "deadtime" | "warntime" | "bcast" | "mcast"
         | "mcast6" | "ucast" | "ucast6" => {}
-        "debugfile" | "use_logd" | "conn_logd_time" => ledger.not_needed(id, "there is one log"),
+        "debugfile" | "use_logd" | "conn_logd_time" => {
+            ledger.not_needed(id, "there is only one log file")
+        }
         "apiauth"
         | "hopfudge"
         | "hbgenmethod"
@@ -388,7 +388,7 @@ fn directive(
 
 fn stickiness(fails_back: bool) -> &'static str {
     if fails_back {
-        "resource-stickiness=1: services go back when their node does"
+        "resource-stickiness=1: services move back when their node returns"
     } else {
         "resource-stickiness=1000: services stay until their node fails"
     }
@@ -422,9 +422,8 @@ fn respawn(draft: &mut Draft, node: &mut Node, line: &Line) {
             id,
             Risk::Data,
             "dopd notified DRBD that its peer is out of date. In the DRBD resource: `fencing \
-             resource-only;`, and the \
-             handlers `fence-peer \"/usr/lib/drbd/crm-fence-peer.9.sh\";` and `unfence-peer \
-             \"/usr/lib/drbd/crm-unfence-peer.9.sh\";`, which come with DRBD",
+             resource-only;`, and the handlers `fence-peer \"/usr/lib/drbd/crm-fence-peer.9.sh\";` \
+             and `unfence-peer \"/usr/lib/drbd/crm-unfence-peer.9.sh\";`, which come with DRBD",
         ),
         "ccm" | "cib" | "crmd" | "lrmd" | "stonithd" | "attrd" | "pengine" | "mgmtd" => {
             ledger.not_needed(id, "the resource manager starts its own daemons");
@@ -441,8 +440,8 @@ fn respawn(draft: &mut Draft, node: &mut Node, line: &Line) {
                 id,
                 Risk::Low,
                 format!(
-                    "clone of {resource}. It is always started again; exit status 100 meant \
-                         not to"
+                    "clone of {resource}. It is always restarted; under Heartbeat, exit status 100 \
+                     prevented that"
                 ),
             );
         }

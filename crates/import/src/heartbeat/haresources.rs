@@ -1,6 +1,6 @@
 //! Converts `haresources`. Each line names a preferred node and resources that move together.
 
-use super::scripts::{Converted, made};
+use super::scripts::{Converted, convert};
 use super::{Node, refuse_templates};
 use crate::draft::Draft;
 use crate::input::{ImportError, Input};
@@ -56,8 +56,7 @@ pub(super) fn import(draft: &mut Draft, inputs: &[&Input], node: &Node) -> Resul
     let Some((first, others)) = inputs.split_first() else {
         draft.ledger.to_do(
             Risk::Service,
-            "haresources is missing: the resources are in it. Repeat the import with it as one \
-             more file",
+            "haresources, which lists the resources, is missing. Repeat the import and include it",
         );
         return Ok(());
     };
@@ -97,8 +96,7 @@ fn compare(
             let Some(own) = same else {
                 let why = format!(
                     "the resources are not those of {}: Heartbeat needs the same haresources on \
-                     all nodes. Correct \
-                     one of the files, then repeat the import",
+                     all nodes. Correct one of the files, then repeat the import",
                     first.path
                 );
                 return Err(ImportError::at(&other.file(), line.number, why));
@@ -149,13 +147,13 @@ fn service(
     let mut devices = Vec::new();
     let mut addresses: Vec<String> = Vec::new();
     for (id, word) in &line.resources {
-        let made = made(word, has_ldirectord)
+        let converted = convert(word, has_ldirectord)
             .map_err(|why| ImportError::at(&input.file(), line.number, why))?;
         let Draft { cluster, ledger, .. } = draft;
-        let (agent, preferred_id, kind, look) = match made {
+        let (agent, preferred_id, kind, review_note) = match converted {
             Converted::Resource(agent, preferred_id, kind) => (agent, preferred_id, kind, None),
-            Converted::NeedsReview(agent, preferred_id, kind, look) => {
-                (agent, preferred_id, kind, Some(look))
+            Converted::NeedsReview(agent, preferred_id, kind, review_note) => {
+                (agent, preferred_id, kind, Some(review_note))
             }
             Converted::Nothing(why) => {
                 ledger.dropped(*id, Risk::Service, why);
@@ -188,16 +186,16 @@ fn service(
         if let Some(name) = has_service {
             rules::check_script(ledger, &name);
         }
-        if let Some(look) = look {
-            ledger.to_do(Risk::Service, format!("{resource}: {look}"));
+        if let Some(review_note) = review_note {
+            ledger.to_do(Risk::Service, format!("{resource}: {review_note}"));
         }
         match watched {
             Some(interval) => ledger.different(
                 *id,
                 Risk::Low,
                 format!(
-                    "{resource} ({agent_name}) is watched every {interval}; Heartbeat never \
-                         looked again"
+                    "{resource} ({agent_name}) is monitored every {interval}; Heartbeat did not \
+                     monitor it"
                 ),
             ),
             None => ledger.carried(*id, format!("{resource} ({agent_name})")),
@@ -247,8 +245,7 @@ fn place(
             Risk::Data,
             format!(
                 "an error in the old cluster: haresources names another owner on the other node, \
-                 so Heartbeat would \
-                 have started {target} on both. It now has no preferred node"
+                 so Heartbeat would have started {target} on both. It now has no preferred node"
             ),
         );
     } else if cluster.has_node(owner) || cluster.lacks_nodes {
@@ -267,8 +264,7 @@ fn place(
             Risk::Service,
             format!(
                 "{owner} is not a node of ha.cf: the resources had no preferred node, and with \
-                 auto_failback on they did not \
-                 start by themselves. They start now, on any node"
+                 auto_failback on they did not start by themselves. They start now, on any node"
             ),
         );
     }

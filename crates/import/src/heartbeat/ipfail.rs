@@ -19,9 +19,9 @@ pub(super) fn import(draft: &mut Draft, node: &Node) {
     let count = hosts.len() + node.ping_groups.len();
     let Some(ipfail) = node.ipfail else {
         all(ledger, &directives, |ledger, id| {
-            let why = "ipfail did not run, so nothing moved when a ping node was lost. To have \
-                       that now: a clone \
-                       of ocf:pacemaker:ping (`crm ra info ocf:pacemaker:ping`)";
+            let why = "ipfail did not run, so nothing moved when a ping node was lost. To move \
+                       services in that case, add a clone of ocf:pacemaker:ping (`crm ra info \
+                       ocf:pacemaker:ping`)";
             ledger.no_effect(id, why);
         });
         return;
@@ -33,9 +33,8 @@ pub(super) fn import(draft: &mut Draft, node: &Node) {
     }
     if count > PINGS_MAX {
         let why = format!(
-            "with more than {PINGS_MAX} ping nodes their scores are infinity together, so \
-             services do not move \
-             when one is lost. Choose {PINGS_MAX}, and repeat the import"
+            "with more than {PINGS_MAX} ping nodes their scores add up to INFINITY, so services do \
+             not move when one is lost. Choose {PINGS_MAX}, and repeat the import"
         );
         ledger.dropped(ipfail, Risk::Service, why.clone());
         all(ledger, &directives, |ledger, id| ledger.dropped(id, Risk::Service, why.clone()));
@@ -73,7 +72,7 @@ pub(super) fn import(draft: &mut Draft, node: &Node) {
         );
     }
     for (id, hosts) in &node.pings {
-        ledger.carried(*id, format!("a clone of ping looks at {}", hosts.join(", ")));
+        ledger.carried(*id, format!("a clone of ping checks {}", hosts.join(", ")));
     }
     if let Some((id, time)) = node.deadping {
         ledger.carried(id, format!("attempts and timeout of ping: {} in all", interval(time)));
@@ -102,6 +101,6 @@ fn add(cluster: &mut Cluster, mut agent: Primitive, name: &str, dead_time: Optio
 }
 
 /// Records the same outcome for several directives.
-fn all(ledger: &mut Ledger, directives: &[Directive], say: impl Fn(&mut Ledger, Directive)) {
-    directives.iter().for_each(|directive| say(ledger, *directive));
+fn all(ledger: &mut Ledger, directives: &[Directive], record: impl Fn(&mut Ledger, Directive)) {
+    directives.iter().for_each(|directive| record(ledger, *directive));
 }

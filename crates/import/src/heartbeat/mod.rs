@@ -29,9 +29,6 @@ impl Line {
 }
 
 /// Imports a Heartbeat cluster. `has_cib` is true if the input also includes a CIB.
-///
-/// # Errors
-/// Invalid input.
 pub fn import(
     draft: &mut Draft,
     inputs: &[(Kind, Input)],
@@ -49,8 +46,7 @@ pub fn import(
             draft.ledger.to_do(
                 Risk::Service,
                 "the resources are in the cluster's CIB, not in haresources: repeat the import \
-                 with \
-                 /var/lib/heartbeat/crm/cib.xml as one more file",
+                 with /var/lib/heartbeat/crm/cib.xml as an additional file",
             );
             draft.cluster.resources.properties.clear();
         }
@@ -105,7 +101,7 @@ fn time(file: &File<'_>, line: &Line) -> Result<u64, ImportError> {
     rules::milliseconds(&line.args.concat()).ok_or_else(|| {
         let what = line.args.join(" ");
         let why =
-            format!("{} wants a time, as `10` (seconds) or `1500ms`, not `{what}`", line.name);
+            format!("{} needs a time such as `10` (seconds) or `1500ms`, not `{what}`", line.name);
         ImportError::at(file, line.number, why)
     })
 }
@@ -113,7 +109,7 @@ fn time(file: &File<'_>, line: &Line) -> Result<u64, ImportError> {
 /// Parses a directive's boolean argument.
 fn boolean(file: &File<'_>, line: &Line) -> Result<bool, ImportError> {
     rules::boolean(line.arg(0)).ok_or_else(|| {
-        let why = format!("{} wants `on` or `off`, not `{}`", line.name, line.arg(0));
+        let why = format!("{} needs `on` or `off`, not `{}`", line.name, line.arg(0));
         ImportError::at(file, line.number, why)
     })
 }

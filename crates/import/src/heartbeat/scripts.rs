@@ -6,7 +6,6 @@ use std::net::IpAddr;
 use crate::model::Primitive;
 use crate::rules;
 
-/// The result of converting a script.
 pub(super) enum Converted {
     /// A resource, its preferred ID, and its kind.
     Resource(Primitive, String, &'static str),
@@ -45,7 +44,7 @@ const CUSTOM_SCRIPTS: &[(&str, &str)] = &[
 ];
 
 /// Converts one `haresources` entry. Fails on an invalid address.
-pub(super) fn made(word: &str, has_ldirectord: bool) -> Result<Converted, String> {
+pub(super) fn convert(word: &str, has_ldirectord: bool) -> Result<Converted, String> {
     if word.split(['/', ':']).next().is_some_and(|first| first.parse::<IpAddr>().is_ok()) {
         return address(word, false);
     }
@@ -64,25 +63,25 @@ pub(super) fn made(word: &str, has_ldirectord: bool) -> Result<Converted, String
     {
         let params = names.iter().enumerate();
         let is_last = |at: usize| at + 1 == names.len();
-        let mut made = params.fold(Primitive::new(agent), |made, (at, name)| {
+        let mut primitive = params.fold(Primitive::new(agent), |primitive, (at, name)| {
             // `LinuxSCSI::0:1:2` has one argument, and a mail subject may contain the separator.
             let value = if is_last(at) {
                 args.get(at..).unwrap_or_default().join("::")
             } else {
                 arg(at).into()
             };
-            made.param(name, value)
+            primitive.param(name, value)
         });
         if let Some(interval) = interval {
-            made = made.monitor(interval);
+            primitive = primitive.monitor(interval);
         }
         let preferred_id = if name == "MailTo" { "mail".to_owned() } else { name.to_lowercase() };
-        return resource(made, &preferred_id, "script");
+        return resource(primitive, &preferred_id, "script");
     }
     match name {
         "IPaddr" | "IPaddr2" => address(rest, name == "IPaddr2" && has_ldirectord),
         "Filesystem" => {
-            let made = Primitive::new("Filesystem")
+            let primitive = Primitive::new("Filesystem")
                 .param("device", arg(0))
                 .param("directory", arg(1))
                 .param("fstype", arg(2))
@@ -90,61 +89,59 @@ pub(super) fn made(word: &str, has_ldirectord: bool) -> Result<Converted, String
                 .monitor("20s");
             let last = arg(1).trim_end_matches('/').rsplit('/').next().unwrap_or("");
             let last = if last.is_empty() { "root" } else { last };
-            resource(made, &format!("fs-{last}"), "fs")
+            resource(primitive, &format!("fs-{last}"), "fs")
         }
         "drbddisk" | "drbdupper" if !arg(0).is_empty() => Ok(Converted::Drbd(arg(0).to_owned())),
         "LVM" => {
-            let made = Primitive::new("LVM-activate")
+            let primitive = Primitive::new("LVM-activate")
                 .param("vgname", arg(0))
                 .param("vg_access_mode", "system_id")
                 .monitor("30s");
             let why = format!(
-                "volume group {}: put `system_id_source = \"uname\"` into /etc/lvm/lvm.conf on \
-                 all nodes, then \
-                 `vgchange --systemid $(uname -n) {}` where it is active",
+                "volume group {}: put `system_id_source = \"uname\"` into /etc/lvm/lvm.conf on all \
+                 nodes, then `vgchange --systemid $(uname -n) {}` where it is active",
                 arg(0),
                 arg(0)
             );
-            Ok(Converted::NeedsReview(made, format!("lvm-{}", arg(0)), "lvm", why))
+            Ok(Converted::NeedsReview(primitive, format!("lvm-{}", arg(0)), "lvm", why))
         }
         "Raid1" => {
-            let made = Primitive::new("mdraid")
+            let primitive = Primitive::new("mdraid")
                 .param("mdadm_conf", arg(0))
                 .param("md_dev", arg(1))
                 .monitor("30s");
             let why = format!(
-                "{} is a raidtab, perhaps: the agent reads an mdadm.conf. `mdadm --detail --scan` \
+                "{} may be a raidtab, but the agent reads an mdadm.conf. `mdadm --detail --scan` \
                  writes one",
                 arg(0)
             );
-            Ok(Converted::NeedsReview(made, "raid".to_owned(), "raid", why))
+            Ok(Converted::NeedsReview(primitive, "raid".to_owned(), "raid", why))
         }
         "SendArp" => {
             let (ip, nic) = rest.split_once('/').unwrap_or((rest, ""));
-            let made = Primitive::new("SendArp").param("ip", ip).param("nic", nic);
-            resource(made, &format!("arp-{ip}"), "arp")
+            let primitive = Primitive::new("SendArp").param("ip", ip).param("nic", nic);
+            resource(primitive, &format!("arp-{ip}"), "arp")
         }
         "WAS" => {
             let is_port = arg(0).parse::<u16>().is_ok();
-            let made = Primitive::new("WAS").param(if is_port { "port" } else { "config" }, arg(0));
-            resource(made.monitor("30s"), "was", "script")
+            let primitive =
+                Primitive::new("WAS").param(if is_port { "port" } else { "config" }, arg(0));
+            resource(primitive.monitor("30s"), "was", "script")
         }
         "LVSSyncDaemonSwap" => Ok(Converted::Nothing(
-            "no agent does it. Start both sync daemons at boot on all nodes: `ipvsadm \
-             --start-daemon master` and \
-             `ipvsadm --start-daemon backup`",
+            "there is no agent for this. Start both sync daemons at boot on all nodes: `ipvsadm \
+             --start-daemon master` and `ipvsadm --start-daemon backup`",
         )),
         "OCF" => {
             let (kind, settings) = (arg(0), arg(1));
             let why = format!(
-                "the parameters are in /etc/ha.d/conf/OCF/{kind}/{settings}: give each by `crm \
-                 resource param \
-                 NAME set PARAMETER VALUE`"
+                "the parameters are in /etc/ha.d/conf/OCF/{kind}/{settings}: set each with `crm \
+                 resource param NAME set PARAMETER VALUE`"
             );
-            let made = Primitive::new(&format!("ocf:heartbeat:{kind}")).monitor("30s");
+            let primitive = Primitive::new(&format!("ocf:heartbeat:{kind}")).monitor("30s");
             let preferred_id =
                 if settings.is_empty() { kind.to_lowercase() } else { settings.to_owned() };
-            Ok(Converted::NeedsReview(made, preferred_id, "script", why))
+            Ok(Converted::NeedsReview(primitive, preferred_id, "script", why))
         }
         _ if args.is_empty() => {
             let agent = CUSTOM_SCRIPTS.iter().find(|(known, _)| *known == name);
@@ -155,14 +152,13 @@ pub(super) fn made(word: &str, has_ldirectord: bool) -> Result<Converted, String
             };
             let why = format!(
                 "{name} is a script of your own.{agent} If it is in /etc/ha.d/resource.d and not \
-                 in /etc/init.d, \
-                 the agent is `lsb:/etc/ha.d/resource.d/{name}`"
+                 in /etc/init.d, the agent is `lsb:/etc/ha.d/resource.d/{name}`"
             );
             Ok(Converted::NeedsReview(rules::service(name), name.to_owned(), "service", why))
         }
         _ => {
             let path = format!("/etc/ha.d/resource.d/{name} {}", args.join(" "));
-            let made = Primitive::new("ocf:quorate:Script")
+            let primitive = Primitive::new("ocf:quorate:Script")
                 .param("start", format!("{path} start"))
                 .param("stop", format!("{path} stop"))
                 .param("status", format!("{path} status"))
@@ -174,10 +170,9 @@ pub(super) fn made(word: &str, has_ldirectord: bool) -> Result<Converted, String
             );
             let why = format!(
                 "{name} is a script of your own, called with its arguments as before. It must be \
-                 on all nodes; if it \
-                 is in /etc/init.d, correct the path. {agent}"
+                 on all nodes; if it is in /etc/init.d, correct the path. {agent}"
             );
-            Ok(Converted::NeedsReview(made, name.to_owned(), "script", why))
+            Ok(Converted::NeedsReview(primitive, name.to_owned(), "script", why))
         }
     }
 }
@@ -189,24 +184,24 @@ fn address(text: &str, is_balanced: bool) -> Result<Converted, String> {
     if ip.parse::<IpAddr>().is_err() {
         return Err(format!("`{ip}` is not an IP address"));
     }
-    let mut made = Primitive::new("IPaddr2").param("ip", ip);
+    let mut primitive = Primitive::new("IPaddr2").param("ip", ip);
     let (mut nic, mut label, mut broadcast) = ("", "", "");
     for (at, part) in parts.enumerate() {
         if at == 0
             && let Some(mask) = netmask(part)
         {
-            made = made.param("cidr_netmask", mask);
+            primitive = primitive.param("cidr_netmask", mask);
         } else if part.parse::<IpAddr>().is_ok() {
             broadcast = part;
         } else {
             (nic, label) = part.split_once(':').unwrap_or((part, ""));
         }
     }
-    made = made.param("nic", nic).param("broadcast", broadcast).param("iflabel", label);
+    primitive = primitive.param("nic", nic).param("broadcast", broadcast).param("iflabel", label);
     if is_balanced {
-        made = made.param("lvs_support", "true");
+        primitive = primitive.param("lvs_support", "true");
     }
-    Ok(Converted::Resource(made.monitor("10s"), format!("ip-{ip}"), "ip"))
+    Ok(Converted::Resource(primitive.monitor("10s"), format!("ip-{ip}"), "ip"))
 }
 
 /// The result of converting a Heartbeat script named in a CIB.
@@ -219,9 +214,9 @@ pub enum Script {
 
 /// Converts a resource of class `heartbeat`, given its script and arguments.
 pub fn script(words: &[String]) -> Script {
-    match made(&words.join("::"), false) {
+    match convert(&words.join("::"), false) {
         Ok(Converted::Resource(agent, ..)) => Script::Agent(agent, None),
-        Ok(Converted::NeedsReview(agent, _, _, look)) => Script::Agent(agent, Some(look)),
+        Ok(Converted::NeedsReview(agent, _, _, note)) => Script::Agent(agent, Some(note)),
         Ok(Converted::Drbd(_) | Converted::Nothing(_)) | Err(_) => Script::None,
     }
 }
@@ -241,7 +236,7 @@ mod tests {
 
     fn params(word: &str) -> String {
         let (Converted::Resource(one, ..) | Converted::NeedsReview(one, ..)) =
-            made(word, false).unwrap()
+            convert(word, false).unwrap()
         else {
             panic!("{word}");
         };
@@ -275,6 +270,6 @@ mod tests {
             params("AFSMount::/vicepa")
                 .contains("start=/etc/ha.d/resource.d/AFSMount /vicepa start")
         );
-        assert!(made("IPaddr::10.0.0", false).is_err());
+        assert!(convert("IPaddr::10.0.0", false).is_err());
     }
 }

@@ -68,18 +68,16 @@ pub(super) fn host(draft: &mut Draft, line: &Line) {
     }
     if known.is_none() || !left.is_empty() {
         let text = format!(
-            "{id}: the names of its arguments are not known here. `stonith -t {kind} -n` lists \
-             them: give {} by \
-             `crm resource param {id} set NAME VALUE`",
+            "{id}: the import does not know its parameter names. `stonith -t {kind} -n` lists \
+             them: set {} with `crm resource param {id} set NAME VALUE`",
             if left.is_empty() { "them".to_owned() } else { format!("the last {}", left.len()) }
         );
         ledger.to_do(Risk::Data, text);
     }
     if matches!(short, "ssh" | "null") {
         let text = format!(
-            "{id}: this device protects nothing: it cannot switch off a node that hangs, and data \
-             can be lost. \
-             Replace it: `quorate cluster add-fence`"
+            "{id}: this device protects nothing: it cannot power off a node that hangs, and data \
+             can be lost. Replace it: `quorate cluster add-fence`"
         );
         ledger.different(line.directive, Risk::Data, text);
         return;

@@ -41,15 +41,13 @@ pub(super) fn import(draft: &mut Draft, hosts: &[Host], targets: &[(String, Vec<
     draft.ledger.to_do(
         Risk::Service,
         format!(
-            "the load balancer, one of two ways. (1) It stays with keepalived, and nothing else \
-             changes: copy {} to \
-             /etc/keepalived/keepalived.conf on its node, and run `keepalived --check` on all \
-             nodes from boot. It has no \
-             vrrp blocks any more, as the cluster moves the addresses. (2) The agent \
-             ocf:heartbeat:ldirectord behind the \
+            "set up the load balancer in one of two ways. (1) It stays with keepalived, and \
+             nothing else changes: copy {} to /etc/keepalived/keepalived.conf on its node, and run \
+             `keepalived --check` on all nodes from boot. It has no vrrp blocks any more, as the \
+             cluster moves the addresses. (2) The agent ocf:heartbeat:ldirectord behind the \
              addresses of {service}, with ldirectord.cf on all nodes as /etc/ha.d/ldirectord.cf. \
-             Only the node with the \
-             address has the table then, and connections are lost when it moves",
+             Only the node with the address has the table then, and connections are lost when it \
+             moves",
             names.join(" and ")
         ),
     );
@@ -183,9 +181,8 @@ fn settings(draft: &mut Draft, server: &Statement) -> Vec<String> {
             add("checktype", "external".to_owned());
             let script = check.get("misc_path").map(Statement::rest).unwrap_or_default();
             add("checkcommand", script);
-            let what = "ldirectord.cf: the checkcommand is called with four words, address and \
-                        port of the virtual and of the \
-                        real server, and is one for all real servers";
+            let what = "ldirectord.cf: the checkcommand gets four arguments (address and port of \
+                        the virtual and of the real server), and is the same for all real servers";
             draft.ledger.to_do(Risk::Low, what);
         }
         _ => add("checktype", "connect".to_owned()),

@@ -43,7 +43,7 @@ fn weight(statement: &Statement, from: &[String]) -> Result<Option<(i64, bool)>,
     let Some(text) = at.and_then(|at| from.get(at + 1)) else { return Ok(None) };
     let weight: i64 = text
         .parse()
-        .map_err(|_| statement.error_at(format!("weight wants a number, not `{text}`")))?;
+        .map_err(|_| statement.error_at(format!("weight needs a number, not `{text}`")))?;
     Ok(Some((weight.clamp(-254, 254), is_reversed)))
 }
 
@@ -66,7 +66,7 @@ pub(super) fn read(
                     ledger.dropped(
                         one.directive,
                         Risk::Service,
-                        "BFD has no counterpart: the ring sees that a node is gone",
+                        "BFD has no counterpart: the ring detects failed nodes",
                     );
                 });
                 continue;
@@ -126,7 +126,8 @@ fn agent(
     let text = |name: &str| get(name).map_or("", |one| one.arg(0));
     let time = |name: &str| -> Result<Option<u64>, ImportError> {
         let Some(one) = get(name) else { return Ok(None) };
-        let wrong = || one.error_at(format!("{name} wants seconds, not `{}`", one.arg(0)));
+        let wrong =
+            || one.error_at(format!("{name} needs a number of seconds, not `{}`", one.arg(0)));
         rules::milliseconds(one.arg(0)).map(Some).ok_or_else(wrong)
     };
     let user = host.global("script_user").map_or("", |one| one.arg(0));
@@ -170,10 +171,9 @@ fn agent(
         }
         _ => {
             below(&mut draft.ledger, definition, |ledger, one| {
-                let why = "a number in a file that is added to the priority has no counterpart. A \
-                           node attribute has: \
-                           `attrd_updater -n NAME -U VALUE`, and `location … rule NAME: defined \
-                           NAME`";
+                let why = "a number in a file that is added to the priority has no counterpart. \
+                           Use a node attribute instead: `attrd_updater -n NAME -U VALUE`, and \
+                           `location … rule NAME: defined NAME`";
                 ledger.dropped(one.directive, Risk::Service, why);
             });
             return Ok(None);
@@ -184,8 +184,8 @@ fn agent(
     if let Some(known) = cluster.resources.primitives.iter().find(is_same) {
         if known.get("command") != check.get("command") {
             let what = format!(
-                "{name} has another command in the file of another node; the first one counts \
-                 now, on all nodes"
+                "{name} has another command in the file of another node; all nodes now use the \
+                 first one"
             );
             below(ledger, definition, |ledger, one| {
                 ledger.different(one.directive, Risk::Service, what.clone())
@@ -219,12 +219,10 @@ fn advise(draft: &mut Draft, name: &str, command: &str) {
         draft.ledger.to_do(
             Risk::Low,
             format!(
-                "advice: {name} only asks whether {service} runs. Let the cluster run it, and it \
-                 is started again, not \
-                 only abandoned: `crm configure primitive {service} service:{service} op monitor \
-                 interval=10s`, `crm \
-                 configure clone {service}-clone {service}`, and a colocation of the address with \
-                 {service}-clone"
+                "advice: {name} only checks whether {service} runs. If the cluster manages the \
+                 service, it also restarts it after a failure: `crm configure primitive {service} \
+                 service:{service} op monitor interval=10s`, `crm configure clone {service}-clone \
+                 {service}`, and a colocation of the address with {service}-clone"
             ),
         );
     }

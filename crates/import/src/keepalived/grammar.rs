@@ -13,7 +13,6 @@ pub(super) struct Statement {
     /// Line in its file, from 1, and the last line of its block.
     pub line: usize,
     pub end: usize,
-    /// The file that it is in.
     pub path: String,
     pub words: Vec<String>,
     pub block: Vec<Statement>,
@@ -50,11 +49,10 @@ impl Statement {
         ImportError { file: self.path.clone(), line: Some(self.line), why: why.into() }
     }
 
-    /// Parses the argument as a number.
     pub(super) fn number<N: std::str::FromStr>(&self) -> Result<N, ImportError> {
         let text = self.arg(0);
         text.parse()
-            .map_err(|_| self.error_at(format!("{} wants a number, not `{text}`", self.name())))
+            .map_err(|_| self.error_at(format!("{} needs a number, not `{text}`", self.name())))
     }
 }
 
@@ -194,7 +192,7 @@ impl Reader<'_> {
         let value = self.substitute(input, line, &value)?;
         let directive =
             draft.ledger.read(&input.file(), line, "", &format!("${name}={}", shown(name, &value)));
-        draft.ledger.carried(directive, "its value is written where it was used");
+        draft.ledger.carried(directive, "its value was substituted wherever it was used");
         self.values.insert(name.trim().to_owned(), value);
         Ok(())
     }
@@ -214,8 +212,7 @@ impl Reader<'_> {
             let Some(own) = &self.id else {
                 let why = format!(
                     "the line applies to some nodes only: say which one the file is for, as \
-                     `{wanted}={}`, once for each \
-                     node",
+                     `{wanted}={}`, once for each node",
                     input.path
                 );
                 return Err(ImportError::at(&input.file(), line, why));
@@ -364,7 +361,7 @@ impl Reader<'_> {
             let files = (self.include)(&input.path, &words[1])?;
             let directive = draft.ledger.read(&input.file(), line, "", &words.join(" "));
             if files.is_empty() {
-                draft.ledger.no_effect(directive, "there is no such file here");
+                draft.ledger.no_effect(directive, "the file does not exist on this machine");
                 return Ok(());
             }
             if depth == DEPTH_MAX {
@@ -488,7 +485,7 @@ mod tests {
             ("{\n", 1),
             ("a {\n ip {{ vip }}\n}", 2),
             ("interface <interface>", 1),
-            ("x $NOBODY", 1),
+            ("x $UNDEFINED", 1),
             ("x ${_RANDOM 1 2}", 1),
         ] {
             assert_eq!(parse(text, None).unwrap_err().line, Some(line), "{text:?}");

@@ -38,9 +38,6 @@ impl Host {
 }
 
 /// Imports the files of all nodes.
-///
-/// # Errors
-/// Invalid input.
 pub fn import(
     draft: &mut Draft,
     inputs: &[&Input],
@@ -70,7 +67,7 @@ pub fn import(
     draft.cluster.is_encrypted = true;
     rules::new_key(&mut draft.ledger);
     for host in &hosts {
-        host.top.iter().for_each(|one| elsewhere(&mut draft.ledger, host, one));
+        host.top.iter().for_each(|one| other_statements(&mut draft.ledger, host, one));
     }
     for (directive, id) in excluded {
         let why = format!("it applies only to {}", id.trim_start_matches('^'));
@@ -82,16 +79,16 @@ pub fn import(
 }
 
 /// Records an outcome for all remaining statements in a block.
-fn below(ledger: &mut Ledger, statement: &Statement, say: impl Fn(&mut Ledger, &Statement)) {
+fn below(ledger: &mut Ledger, statement: &Statement, record: impl Fn(&mut Ledger, &Statement)) {
     for one in statement.all() {
         if !ledger.has_outcome(one.directive) {
-            say(ledger, one);
+            record(ledger, one);
         }
     }
 }
 
 /// Handles the statements outside VRRP instances.
-fn elsewhere(ledger: &mut Ledger, host: &Host, top: &Statement) {
+fn other_statements(ledger: &mut Ledger, host: &Host, top: &Statement) {
     match top.name() {
         "global_defs" => {
             for one in &top.block {
@@ -119,8 +116,7 @@ fn elsewhere(ledger: &mut Ledger, host: &Host, top: &Statement) {
             ledger.dropped(
                 one.directive,
                 Risk::Service,
-                "BFD has no counterpart: the ring itself \
-                sees within the token's time that a node is gone",
+                "BFD has no counterpart: the ring detects a failed node within the token timeout",
             );
         }),
         "vrrp_sync_group" => below(ledger, top, |ledger, one| {
@@ -128,8 +124,7 @@ fn elsewhere(ledger: &mut Ledger, host: &Host, top: &Statement) {
         }),
         name => below(ledger, top, |ledger, one| {
             let why = format!(
-                "`{name}` is not a known keepalived keyword: keepalived logs it, and \
-                 goes on without it"
+                "`{name}` is not a known keepalived keyword: keepalived logs and ignores it"
             );
             ledger.no_effect(one.directive, why);
         }),

@@ -54,7 +54,7 @@ pub(super) fn import(
             }
             own[one.host].get_or_insert_with(|| address.to_owned());
             if text.contains('/') {
-                let what = format!("ring0_addr: {address}; the mask behind it was a mistake");
+                let what = format!("ring0_addr: {address}; the netmask after it is invalid there");
                 ledger.different(source.directive, Risk::Low, what);
             } else {
                 ledger.carried(source.directive, format!("ring0_addr: {address}"));
@@ -95,8 +95,8 @@ pub(super) fn import(
             ledger.to_do(
                 Risk::Low,
                 format!(
-                    "{}: put its address on {interface} into corosync.conf, as ring0_addr in \
-                         place of its name",
+                    "{}: in corosync.conf, replace its name in ring0_addr with its address on \
+                     {interface}",
                     host.name
                 ),
             );
@@ -108,8 +108,7 @@ pub(super) fn import(
             Risk::Service,
             format!(
                 "the nodes are called {} after the files. Constraints use these names: repeat the \
-                 import with the \
-                 machines' names (`uname -n`), as `quorate import NODE={} …`",
+                 import with the machines' names (`uname -n`), as `quorate import NODE={} …`",
                 names.join(", "),
                 hosts[0].path
             ),
@@ -137,18 +136,17 @@ pub(super) fn import(
         ledger.to_do(
             Risk::Service,
             format!(
-                "there is no corosync.conf: {} does not say who the other routers are. Repeat the \
-                 import with the \
-                 file of each, as `quorate import NODE=FILE NODE=FILE`",
+                "there is no corosync.conf: {} does not name the other routers. Repeat the import \
+                 with the file of each, as `quorate import NODE=FILE NODE=FILE`",
                 hosts[0].path
             ),
         );
     }
-    silence(draft, groups);
+    detection_time(draft, groups);
     Ok(())
 }
 
-fn silence(draft: &mut Draft, groups: &[Group<'_>]) {
+fn detection_time(draft: &mut Draft, groups: &[Group<'_>]) {
     let Draft { cluster, ledger, .. } = draft;
     let all: Vec<_> = groups.iter().flat_map(|group| &group.instances).collect();
     let silence = all.iter().map(|one| one.silence).min().unwrap_or(3500);
@@ -168,8 +166,8 @@ fn silence(draft: &mut Draft, groups: &[Group<'_>]) {
                 ledger.carried(
                     statement.directive,
                     format!(
-                        "token: {token}; with consensus it is \
-                    the same time of silence, {silence} ms"
+                        "token: {token}; together with consensus, a failed node is detected after \
+                         the same {silence} ms"
                     ),
                 );
             } else {
@@ -186,9 +184,9 @@ fn silence(draft: &mut Draft, groups: &[Group<'_>]) {
         ledger.note(
             List::Carried,
             Risk::Service,
-            "the last router keeps the addresses (no-quorum-policy=ignore). When the network is \
-             cut, both parts have them, \
-             as before. Safer: `crm configure property no-quorum-policy=stop`",
+            "the last router keeps the addresses (no-quorum-policy=ignore). If the network splits, \
+             both partitions have them, as before. Safer: `crm configure property \
+             no-quorum-policy=stop`",
         );
     }
 }

@@ -51,10 +51,10 @@ fn units<'a>(draft: &mut Draft, hosts: &'a [Host], groups: &'a [Group<'a>]) -> V
             });
             let mut members = Vec::new();
             for name in names {
-                let is_it = |group: &Group<'_>| {
+                let is_match = |group: &Group<'_>| {
                     group.instances.iter().any(|one| one.host == host && one.name == name)
                 };
-                members.extend(groups.iter().position(is_it));
+                members.extend(groups.iter().position(is_match));
             }
             if members.is_empty() {
                 continue;
@@ -165,8 +165,8 @@ fn address_resources(
                 List::Different,
                 Risk::Service,
                 format!(
-                    "{}: the files of {} and {} have different addresses; those of {} count now, \
-                     on all nodes",
+                    "{}: the files of {} and {} have different addresses; all nodes now use those \
+                     of {}",
                     first.name,
                     hosts[first.host].name,
                     hosts[other.host].name,
@@ -419,8 +419,8 @@ fn failback(draft: &mut Draft, group: &Group<'_>, has_weights: bool) -> Failback
         let ledger = &mut draft.ledger;
         if one.is_master {
             let why = "with `state MASTER` it has no effect: the addresses go back to the node \
-                       with the highest priority. If \
-                       they are to stay: `crm configure rsc_defaults resource-stickiness=1000`";
+                       with the highest priority. To keep them where they are: `crm configure \
+                       rsc_defaults resource-stickiness=1000`";
             ledger.no_effect(statement.directive, why);
         } else if one.priority < best.priority {
             let why = "it applies to the node with the highest priority only";
@@ -471,8 +471,7 @@ fn check_weight(draft: &mut Draft, group: &Group<'_>, track: &Track) {
             Risk::Service,
             format!(
                 "{}: its weight {} never moves anything: the priorities {first} and {second} are \
-                 further apart. To have it \
-                 move the addresses, the weight must be more than {}",
+                 further apart. To have it move the addresses, the weight must be more than {}",
                 track.name,
                 track.weight,
                 first - second
@@ -481,12 +480,13 @@ fn check_weight(draft: &mut Draft, group: &Group<'_>, track: &Track) {
     }
 }
 
-/// Records the outcome of an instance's statements.
 fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, target: &str) {
     let ledger = &mut draft.ledger;
     let name = statement.name();
     let carried = match name {
-        "interface" => "the card of its addresses, watched by a clone of ethmonitor".to_owned(),
+        "interface" => {
+            "the network card of its addresses, monitored by a clone of ethmonitor".to_owned()
+        }
         "priority" => "the score of a location constraint".to_owned(),
         "virtual_ipaddress" | "virtual_ipaddress_excluded" => {
             for entry in &statement.block {
@@ -503,8 +503,10 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
                     .collect();
                 let ip = entry.name().split('/').next().unwrap_or("");
                 if odd.is_empty() {
-                    ledger
-                        .carried(entry.directive, format!("ip-{ip} (IPaddr2), watched every 10 s"));
+                    ledger.carried(
+                        entry.directive,
+                        format!("ip-{ip} (IPaddr2), monitored every 10 s"),
+                    );
                 } else {
                     let what = format!(
                         "ip-{ip} (IPaddr2), without `{}`, which the agent cannot set",
@@ -525,19 +527,19 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
             return;
         }
         "notify_master" | "notify_backup" | "notify" => {
-            "ocf:quorate:Script, the last of the service".to_owned()
+            "ocf:quorate:Script, the last resource of the service".to_owned()
         }
         "notify_stop" if one.tree.get("notify_backup").is_none() => "ocf:quorate:Script".to_owned(),
         "notify_stop" => {
             ledger.dropped(
                 statement.directive,
                 Risk::Low,
-                "notify_backup is called at every stop, also when the cluster ends on a node",
+                "notify_backup is called at every stop, also when the cluster is stopped on a node",
             );
             return;
         }
         "notify_fault" => {
-            let why = "a node with a fault has the service stopped, which calls notify_backup";
+            let why = "the service is stopped on a node with a fault, which calls notify_backup";
             ledger.dropped(statement.directive, Risk::Low, why);
             return;
         }
@@ -545,7 +547,7 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
         "garp_master_repeat" | "garp_master_refresh" if !statement.arg(0).is_empty() => {
             "arp_count, arp_count_refresh".to_owned()
         }
-        "dont_track_primary" => "its own card is not watched".to_owned(),
+        "dont_track_primary" => "its own network card is not monitored".to_owned(),
         "preempt" => "the addresses go back to the node with the highest priority".to_owned(),
         "state" => {
             let word = statement.arg(0);
@@ -556,7 +558,7 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
                 );
             } else {
                 let why =
-                    format!("`{word}` is neither MASTER nor BACKUP, and was taken for BACKUP");
+                    format!("`{word}` is neither MASTER nor BACKUP, and was treated as BACKUP");
                 ledger.no_effect(statement.directive, why);
             }
             return;
@@ -564,7 +566,7 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
         "preempt_delay" => {
             let why = "the addresses return as soon as the node is back. If that is too early: \
                        `crm configure rsc_defaults \
-                       resource-stickiness=1000`, and `crm resource move` when you like";
+                       resource-stickiness=1000`, and move them manually with `crm resource move`";
             ledger.dropped(statement.directive, Risk::Service, why);
             return;
         }
@@ -575,11 +577,9 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
                 .and_then(|id| id.number::<u8>().ok())
                 .unwrap_or(0);
             let what = format!(
-                "the addresses have the node's own MAC address now, and gratuitous ARP notifies the \
-                 network of a move. For \
-                 devices that ignore it: ocf:heartbeat:iface-macvlan with \
-                 mac=00:00:5e:00:01:{id:02x} in front of the \
-                 addresses"
+                "the addresses have the node's own MAC address now, and gratuitous ARP notifies \
+                 the network of a move. For devices that ignore it: ocf:heartbeat:iface-macvlan \
+                 with mac=00:00:5e:00:01:{id:02x} in front of the addresses"
             );
             below(ledger, statement, |ledger, one| {
                 ledger.different(one.directive, Risk::Service, what.clone())
@@ -595,9 +595,8 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
             return;
         }
         "lvs_sync_daemon_interface" | "lvs_sync_daemon" => {
-            let why = "the kernel's sync daemon keeps connections at a move: start it at boot on \
-                       all nodes, `ipvsadm \
-                       --start-daemon master` and `… backup`";
+            let why = "the kernel's sync daemon keeps connections during a failover: start it at \
+                       boot on all nodes, `ipvsadm --start-daemon master` and `… backup`";
             ledger.by_hand(statement.directive, Risk::Service, why);
             return;
         }
@@ -646,15 +645,15 @@ fn record_outcome(draft: &mut Draft, one: &Instance<'_>, statement: &Statement, 
         | "mcast_src_ip"
         | "preempt_mode" => {
             below(ledger, statement, |ledger, one| {
-                ledger.not_needed(one.directive, "the agents and the ring do it by themselves")
+                ledger
+                    .not_needed(one.directive, "the agents and the ring handle this automatically")
             });
             return;
         }
         _ => {
             below(ledger, statement, |ledger, one| {
                 let why = format!(
-                    "`{name}` is not a known keepalived keyword: keepalived logs it, \
-                     and goes on without it"
+                    "`{name}` is not a known keepalived keyword: keepalived logs and ignores it"
                 );
                 ledger.no_effect(one.directive, why);
             });

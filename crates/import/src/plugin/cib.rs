@@ -21,8 +21,8 @@ pub struct Configuration {
     pub path: String,
 }
 
-/// Resolves unqualified agents to `ocf:heartbeat`, so that the result does not depend on what is
-/// installed.
+/// Leaves agent names unresolved, so that the result does not depend on what is installed.
+/// [`with_provider`] then qualifies them.
 pub(super) struct Heartbeat;
 
 impl AgentResolver for Heartbeat {
@@ -32,7 +32,7 @@ impl AgentResolver for Heartbeat {
 }
 
 /// Options that the cluster writes itself.
-const OWN: &[&str] = &[
+const GENERATED_OPTIONS: &[&str] = &[
     "dc-version",
     "cluster-infrastructure",
     "expected-quorum-votes",
@@ -67,7 +67,7 @@ pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, Im
                 vec![object]
             };
             for part in parts {
-                entry(draft, input, section.name(), part)?;
+                register_object(draft, input, section.name(), part)?;
             }
         }
     }
@@ -77,7 +77,7 @@ pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, Im
             .and_then(Element::line)
             .and_then(|line| usize::try_from(line).ok());
         let id = draft.ledger.read(&input.file(), line.unwrap_or(1), "", "status");
-        draft.ledger.not_needed(id, "the cluster finds out what runs");
+        draft.ledger.not_needed(id, "the cluster probes the resources' state");
     }
     Ok(Configuration { nodes: nodes(&document), document, path: input.path.clone() })
 }
@@ -105,7 +105,7 @@ pub(super) fn nodes(document: &Element) -> Vec<(String, String)> {
     found
 }
 
-fn entry(
+fn register_object(
     draft: &mut Draft,
     input: &Input,
     section: &str,
@@ -115,7 +115,7 @@ fn entry(
     for pair in part.descendants().filter(|pair| pair.name() == "nvpair") {
         let (name, value) = (pair.get("name").unwrap_or(""), pair.get("value").unwrap_or(""));
         let at = pair.line().and_then(|line| usize::try_from(line).ok()).unwrap_or(line);
-        value_of(draft, input, at, name, value)?;
+        check_placeholder(draft, input, at, name, value)?;
     }
     let text = match part.name() {
         "nvpair" => {
@@ -131,7 +131,7 @@ fn entry(
 }
 
 /// Rejects template placeholders, and warns about values that look like one.
-pub(super) fn value_of(
+pub(super) fn check_placeholder(
     draft: &mut Draft,
     input: &Input,
     line: usize,
@@ -147,8 +147,7 @@ pub(super) fn value_of(
             Risk::Service,
             format!(
                 "{}:{line} {name}: `{value}` looks like a placeholder that was never filled in: \
-                 put the real value into \
-                 cluster.crm",
+                 put the real value into cluster.crm",
                 input.path
             ),
         );
@@ -156,24 +155,23 @@ pub(super) fn value_of(
     Ok(())
 }
 
-/// Records the outcome of a CIB object.
 pub(super) fn record_outcome(draft: &mut Draft, id: Directive, section: &str, part: &Element) {
     let ledger = &mut draft.ledger;
     let name = part.get("name").unwrap_or("");
     if section == "crm_config" {
         match name {
-            _ if OWN.contains(&name) => ledger.not_needed(id, "the cluster writes it itself"),
+            _ if GENERATED_OPTIONS.contains(&name) => {
+                ledger.not_needed(id, "the cluster writes it itself")
+            }
             "no-quorum-policy" if part.get("value") == Some("ignore") => {
-                let what = "it stays. With two nodes it is not needed any more, and harmless; \
-                            with more, parts of a cut network \
-                            each start everything: then `crm configure property \
-                            no-quorum-policy=stop`";
+                let what = "it is kept. With two nodes it is unnecessary but harmless. With more, \
+                            every partition starts all resources: to prevent that, run `crm \
+                            configure property no-quorum-policy=stop`";
                 ledger.carried(id, what);
             }
             "stonith-enabled" if part.get("value") == Some("false") => {
                 let what = "fencing stays off: when a node hangs, its services can run twice. \
-                            `quorate cluster add-fence` finds \
-                            a device";
+                            `quorate cluster add-fence` finds a device";
                 ledger.carried(id, what);
             }
             "default-resource-stickiness" | "default-resource-failure-stickiness" => {
@@ -192,17 +190,17 @@ pub(super) fn record_outcome(draft: &mut Draft, id: Directive, section: &str, pa
     };
     match part.name() {
         "master" => ledger.carried(id, "a promotable clone"),
-        "node" => {
-            ledger.carried(id, "its attributes; numbers of nodes are those of corosync.conf now")
-        }
+        "node" => ledger.carried(id, "its attributes; node ids now come from corosync.conf"),
         _ if has("heartbeat", "") => {
             ledger.different(id, Risk::Low, "an agent replaces the Heartbeat script")
         }
         _ if has("ocf", "pingd") => {
             ledger.different(id, Risk::Low, "ocf:pacemaker:ping does what pingd did")
         }
-        _ if has("upstart", "") => ledger.different(id, Risk::Low, "a job of upstart is a service"),
-        _ => ledger.carried(id, "the same"),
+        _ if has("upstart", "") => {
+            ledger.different(id, Risk::Low, "an upstart job becomes a resource of class service")
+        }
+        _ => ledger.carried(id, "unchanged"),
     }
 }
 
@@ -220,10 +218,10 @@ pub(super) fn text(
         status.retain_children(|_| false);
     }
     let old = configuration.nodes.clone();
-    let mut looks = Vec::new();
-    document.for_each_mut(&mut |part| update(part, &old, &mut looks));
-    for look in looks {
-        draft.ledger.to_do(Risk::Service, look);
+    let mut review_notes = Vec::new();
+    document.for_each_mut(&mut |part| modernize(part, &old, &mut review_notes));
+    for note in review_notes {
+        draft.ledger.to_do(Risk::Service, note);
     }
     renumber(&mut document, &draft.cluster);
     if document.get("validate-with").is_none_or(|name| cib::schema::version_of(name).is_none()) {
@@ -239,7 +237,7 @@ pub(super) fn text(
     if let Some(all) =
         document.child_mut("configuration").and_then(|all| all.child_mut("constraints"))
     {
-        one_rule_each(all);
+        split_location_rules(all);
     }
     let is_off = |pair: &Element| {
         pair.get("name") == Some("stonith-enabled")
@@ -266,8 +264,7 @@ pub(super) fn text(
             )
         };
         let advice = "Add a fence device with `quorate cluster add-fence` (docs/fencing.md), then \
-                      `crm configure property \
-                      stonith-enabled=true`";
+                      `crm configure property stonith-enabled=true`";
         draft.ledger.headline(
             risk,
             format!("fencing is off (stonith-enabled=false), as before: {danger}. {advice}"),
@@ -295,11 +292,11 @@ fn with_provider(line: &str) -> String {
 }
 
 /// Brings one element up to date.
-fn update(part: &mut Element, nodes: &[(String, String)], looks: &mut Vec<String>) {
+fn modernize(part: &mut Element, nodes: &[(String, String)], review_notes: &mut Vec<String>) {
     match part.name() {
-        "cluster_property_set" => {
-            part.retain_children(|pair| !pair.get("name").is_some_and(|name| OWN.contains(&name)))
-        }
+        "cluster_property_set" => part.retain_children(|pair| {
+            !pair.get("name").is_some_and(|name| GENERATED_OPTIONS.contains(&name))
+        }),
         "expression" if part.get("attribute") == Some("#id") => {
             let name = nodes
                 .iter()
@@ -313,7 +310,7 @@ fn update(part: &mut Element, nodes: &[(String, String)], looks: &mut Vec<String
         "primitive" | "template" => match part.get("class") {
             Some("upstart") => part.set("class", "service"),
             Some("ocf") if part.get("type") == Some("pingd") => part.set("type", "ping"),
-            Some("heartbeat") => heartbeat(part, looks),
+            Some("heartbeat") => convert_heartbeat_script(part, review_notes),
             _ => {}
         },
         _ => {}
@@ -321,7 +318,7 @@ fn update(part: &mut Element, nodes: &[(String, String)], looks: &mut Vec<String
 }
 
 /// Newer schemas allow only one rule per location constraint.
-fn one_rule_each(constraints: &mut Element) {
+fn split_location_rules(constraints: &mut Element) {
     let mut split = Vec::new();
     for constraint in constraints.shared_children() {
         let rules: Vec<&Element> = constraint.children_named("rule").collect();
@@ -387,7 +384,7 @@ fn promotable(part: &mut Element) {
 }
 
 /// `class="heartbeat"`: a script with numbered parameters.
-fn heartbeat(part: &mut Element, looks: &mut Vec<String>) {
+fn convert_heartbeat_script(part: &mut Element, review_notes: &mut Vec<String>) {
     let mut args: Vec<(u32, String)> = part
         .children_named("instance_attributes")
         .flat_map(|set| set.descendants().filter(|pair| pair.name() == "nvpair"))
@@ -399,13 +396,13 @@ fn heartbeat(part: &mut Element, looks: &mut Vec<String>) {
     let words: Vec<String> = words.collect();
     let id = part.id().unwrap_or("").to_owned();
     let agent = match script(&words) {
-        Script::Agent(agent, look) => {
-            looks.extend(look.map(|look| format!("{id}: {look}")));
+        Script::Agent(agent, note) => {
+            review_notes.extend(note.map(|note| format!("{id}: {note}")));
             agent
         }
         Script::None => {
-            looks.push(format!(
-                "{id}: no agent does what {} did; it is in the result as it was",
+            review_notes.push(format!(
+                "{id}: no agent does what {} did; it was copied unchanged",
                 words.join(" ")
             ));
             return;

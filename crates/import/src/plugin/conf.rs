@@ -14,7 +14,6 @@ use crate::rules;
 /// The default of version 1, in milliseconds.
 const TOKEN: u64 = 1000;
 
-/// A key of a section.
 #[derive(Clone, Debug)]
 struct Key {
     directive: Directive,
@@ -44,9 +43,9 @@ impl Section {
         self.sections.iter().filter(move |section| section.name == name)
     }
 
-    fn each(&self, say: &mut impl FnMut(&Key)) {
-        self.keys.iter().for_each(&mut *say);
-        self.sections.iter().for_each(|section| section.each(say));
+    fn each(&self, visit: &mut impl FnMut(&Key)) {
+        self.keys.iter().for_each(&mut *visit);
+        self.sections.iter().for_each(|section| section.each(visit));
     }
 }
 
@@ -96,8 +95,8 @@ fn read(draft: &mut Draft, input: &Input) -> Result<Section, ImportError> {
                     List::Different,
                     Risk::Low,
                     format!(
-                        "{}:{number} {name}: the text behind `#` is taken for a comment; \
-                             Corosync 1 took it for a part of the value",
+                        "{}:{number} {name}: the text after `#` is treated as a comment; Corosync \
+                         1 treated it as part of the value",
                         file.name
                     ),
                 );
@@ -128,10 +127,9 @@ pub(super) fn import(
     let with_totem = files.iter().position(|(_, file)| file.all("totem").next().is_some());
     let Some(main) = with_totem else {
         draft.cluster.lacks_nodes = true;
-        draft.ledger.to_do(
-            Risk::Service,
-            "corosync.conf is missing: repeat the import with it as one more file",
-        );
+        draft
+            .ledger
+            .to_do(Risk::Service, "corosync.conf is missing: repeat the import and include it");
         for (_, file) in &files {
             file.each(&mut |key| other(&mut draft.ledger, key));
         }
@@ -157,7 +155,7 @@ pub(super) fn import(
             let same = at != main && other_file.all("totem").next().is_some();
             if same {
                 let what = format!(
-                    "{} counts now; nodes of one ring have the same settings",
+                    "{} is used; all nodes of a ring need the same settings",
                     files[main].0.path
                 );
                 draft.ledger.carried(key.directive, what);
@@ -173,9 +171,9 @@ pub(super) fn import(
 /// Reports the keys of obsolete sections.
 fn other(ledger: &mut Ledger, key: &Key) {
     let why = match key.name.as_str() {
-        "ver" => "both ways to start Pacemaker are the same cluster; systemd starts it now",
+        "ver" => "systemd starts Pacemaker now, however it was started before",
         "compatibility" => "it was for versions before 1.0",
-        _ => "services of Corosync 1 are gone, or start by themselves",
+        _ => "the services of Corosync 1 no longer exist or start automatically",
     };
     ledger.not_needed(key.directive, why);
 }
@@ -254,10 +252,8 @@ fn nodes(
                 Risk::Service,
                 format!(
                     "the names of {} are not in the files: without `name:` in the node list each \
-                     node is called what `uname \
-                     -n` says there. Constraints need the same names; with the CIB or \
-                     `NODE=corosync.conf` for each node the \
-                     import fills them in",
+                     node uses the name that `uname -n` prints. Constraints need the same names; \
+                     with the CIB or `NODE=corosync.conf` for each node the import fills them in",
                     unnamed.join(", ")
                 ),
             );
@@ -279,8 +275,7 @@ fn nodes(
             ledger.to_do(
                 Risk::Service,
                 "there is no corosync.conf: the nodes of a multicast ring are not in its file. \
-                 Repeat the import with the \
-                 CIB as one more file",
+                 Repeat the import with the CIB as an additional file",
             );
         } else if cluster.nodes.iter().any(|node| node.addresses.first() == Some(&node.name)) {
             ledger.to_do(
@@ -313,11 +308,12 @@ fn settings(draft: &mut Draft, input: &Input, totem: &Section) -> Result<(), Imp
     if is_old && cluster.is_encrypted {
         ledger.to_do(
             Risk::Service,
-            "the ring's key stays good: /etc/corosync/authkey (128 bytes), the same on all nodes",
+            "the ring's key remains valid: /etc/corosync/authkey (128 bytes), the same on all \
+             nodes",
         );
     }
     let number = |key: &Key| -> Result<u64, ImportError> {
-        let wrong = format!("{} wants a number, not `{}`", key.name, key.value);
+        let wrong = format!("{} needs a number, not `{}`", key.name, key.value);
         key.value.parse().map_err(|_| ImportError::at(&input.file(), key.line, wrong))
     };
     let token = totem.get("token").map(number).transpose()?.unwrap_or(TOKEN);
@@ -345,13 +341,13 @@ fn settings(draft: &mut Draft, input: &Input, totem: &Section) -> Result<(), Imp
                 ledger.carried(id, "link_mode");
             }
             "nodeid" | "clear_node_high_bit" => {
-                ledger.not_needed(id, "the node list has the numbers: 1, 2, …")
+                ledger.not_needed(id, "the node list has the node ids: 1, 2, …")
             }
             "consensus" if number(key)? * 5 < token * 6 => {
                 ledger.different(
                     id,
                     Risk::Low,
-                    "consensus must be 1.2 × token at least, and is that by default",
+                    "consensus must be at least 1.2 × token, which is the default",
                 );
             }
             name if key_status("totem", name) == KeyStatus::Known => {
@@ -359,9 +355,9 @@ fn settings(draft: &mut Draft, input: &Input, totem: &Section) -> Result<(), Imp
                 ledger.carried(id, format!("{name}: {}", key.value));
             }
             name if key_status("totem", name) == KeyStatus::Legacy || name.starts_with("rrp_") => {
-                ledger.not_needed(id, "no version after 1 has it");
+                ledger.not_needed(id, "only Corosync 1 has this key");
             }
-            _ => ledger.no_effect(id, "no version of Corosync has such a key: misspelt, perhaps"),
+            _ => ledger.no_effect(id, "no version of Corosync has such a key; it may be misspelt"),
         }
     }
     for (at, interface) in totem.all("interface").enumerate() {
@@ -427,8 +423,9 @@ fn logging(draft: &mut Draft, file: &Section) {
         for subsystem in logging.all("logger_subsys") {
             let name = subsystem.value("subsys");
             if name == "AMF" || name.is_empty() {
-                subsystem
-                    .each(&mut |key| ledger.not_needed(key.directive, "the subsystem is gone"));
+                subsystem.each(&mut |key| {
+                    ledger.not_needed(key.directive, "the subsystem no longer exists")
+                });
                 continue;
             }
             let is_kept = |key: &&Key| key.name != "tags";
@@ -469,8 +466,7 @@ fn quorum(draft: &mut Draft, file: &Section) {
         for device in quorum.all("device") {
             device.each(&mut |key| {
                 let what = "add the quorum device again when the cluster runs \
-                            (`corosync-qdevice-net-certutil`, section \
-                            `device` in `quorum`)";
+                            (`corosync-qdevice-net-certutil`, section `device` in `quorum`)";
                 ledger.by_hand(key.directive, Risk::Service, what);
             });
         }

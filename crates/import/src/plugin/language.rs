@@ -5,7 +5,7 @@ use crm::session::{Scope, Session};
 use crm::words;
 
 use super::Configuration;
-use super::cib::{Heartbeat, nodes, record_outcome, value_of};
+use super::cib::{Heartbeat, check_placeholder, nodes, record_outcome};
 use crate::draft::Draft;
 use crate::input::{ImportError, Input};
 use crate::ledger::shown;
@@ -30,7 +30,7 @@ pub(super) fn read(draft: &mut Draft, input: &Input) -> Result<Configuration, Im
         // Check values line by line, so that an error has the right line number.
         for word in words::split(text).unwrap_or_default() {
             if let Some((name, value)) = word.split_once('=') {
-                value_of(draft, input, n + 1, name, value)?;
+                check_placeholder(draft, input, n + 1, name, value)?;
             }
         }
         pending.push_str(text);
@@ -71,7 +71,7 @@ fn statement(
     });
     let id = draft.ledger.read(&input.file(), line, "", &(head + &rest.collect::<String>()));
     if all.first().is_none_or(|word| SHELL.contains(&word.as_str())) {
-        draft.ledger.not_needed(id, "it drives the shell, and defines nothing");
+        draft.ledger.not_needed(id, "it is a shell command, not a definition");
         return Ok(None);
     }
     let definition = grammar::parse(&all, &Heartbeat).map_err(|error| refuse(error.to_string()))?;

@@ -11,9 +11,6 @@ use crate::ledger::Risk;
 pub use cib::Configuration;
 
 /// Reads the resources, if a CIB or a text of the crm shell is among the files.
-///
-/// # Errors
-/// Invalid input.
 pub fn configuration(
     draft: &mut Draft,
     inputs: &[(Kind, Input)],
@@ -34,9 +31,6 @@ pub fn configuration(
 }
 
 /// Imports a `corosync.conf` of any version, with files of `service.d`.
-///
-/// # Errors
-/// Invalid input.
 pub fn import(
     draft: &mut Draft,
     inputs: &[&Input],
@@ -47,9 +41,8 @@ pub fn import(
         draft.ledger.to_do(
             Risk::Service,
             "the resources are in the cluster's CIB: repeat the import with \
-             /var/lib/heartbeat/crm/cib.xml or \
-             /var/lib/pacemaker/cib/cib.xml as one more file, or load it into the new cluster \
-             (`crm configure load`)",
+             /var/lib/heartbeat/crm/cib.xml or /var/lib/pacemaker/cib/cib.xml as an additional \
+             file, or load it into the new cluster (`crm configure load`)",
         );
     }
     Ok(())
