@@ -192,7 +192,7 @@ impl Cluster<'_> {
 
     fn without_resources(&mut self) -> io::Result<()> {
         let nodes = self.size.nodes;
-        self.rest()?;
+        self.measure_idle()?;
         self.step("10 changes of an option", |c| {
             c.run_checked(1, "for i in 1 2 3 4 5 6 7 8 9 10; do crm_attribute -t crm_config -n bench -v $i || exit; done")?;
             c.idle(1)
@@ -213,8 +213,8 @@ impl Cluster<'_> {
         })?;
         let output = self.run_checked(1, "crm_mon -1 --output-as=xml")?;
         let running = output.matches(r#" active="true""#).count();
-        self.table.note("instances that run then", self.side, running as f64);
-        self.rest()?;
+        self.table.note("running instances", self.side, running as f64);
+        self.measure_idle()?;
         let dc = self.coordinator()?;
         let victim = (1..=nodes).rev().find(|n| *n != dc).unwrap_or(nodes);
         self.step("a node lost", |c| {
@@ -257,7 +257,7 @@ impl Cluster<'_> {
             .ok_or_else(|| io::Error::other("the page did not come back within a minute"))?;
         if let Some(outage) = client.outage_after(cut) {
             self.table.note(
-                "a web page away when its host is lost, s (token 1 s + consensus 1.2 s)",
+                "downtime of a web page after its host fails, s (token 1 s + consensus 1.2 s)",
                 self.side,
                 outage.as_secs_f64(),
             );
@@ -265,7 +265,7 @@ impl Cluster<'_> {
         Ok(())
     }
 
-    fn rest(&mut self) -> io::Result<()> {
+    fn measure_idle(&mut self) -> io::Result<()> {
         self.step("idle for 10 s", |_| {
             std::thread::sleep(IDLE_PERIOD);
             Ok(Instant::now())
@@ -348,7 +348,6 @@ impl Cluster<'_> {
         Ok(())
     }
 
-    /// Starts a host's daemons.
     fn start(&self, n: usize) -> io::Result<()> {
         self.lab.start_engine(n)?;
         let ipc_buffer_env = self.size.ipc_buffer_env();

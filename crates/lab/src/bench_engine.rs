@@ -221,7 +221,7 @@ pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
             &["messages/s", "MB/s", "engine µs per delivery"],
         ),
         latency: Table::new("latency, 64 B", &["median µs", "p99 µs"]),
-        other: Table::new("by the way", &["value"]),
+        other: Table::new("other measurements", &["value"]),
         baseline: Vec::new(),
     };
     for plan in &plans {
@@ -352,7 +352,7 @@ impl Bench<'_> {
             self.add_ring(wire, count)?;
         }
         let measures = [
-            (1, &["-w", "1"][..], format!("{at}, one message under way")),
+            (1, &["-w", "1"][..], format!("{at}, one message in flight")),
             (count, &["-r", "500"], format!("{at}, 500/s each")),
             (count, &["-r", "20"], format!("{at}, 20/s each")),
         ];
@@ -362,7 +362,7 @@ impl Bench<'_> {
                 if count <= MANY {
                     self.latency_of(sides, label, count, *senders, words)?;
                 } else {
-                    // Neither side is always the first.
+                    // Alternate which side runs first.
                     for side in sides.iter().cycle().skip(turn % sides.len()).take(sides.len()) {
                         self.latency_of(&[*side], label, count, *senders, words)?;
                     }
@@ -482,7 +482,7 @@ impl Bench<'_> {
             output?.first().map(|output| String::from_utf8_lossy(&output.stdout).into_owned());
         let value = |name| output.as_deref().and_then(|text| number(text, name));
         let (Some(p50), Some(p99)) = (value("p50"), value("p99")) else {
-            return Err(io::Error::other("no figure from the bare ring"));
+            return Err(io::Error::other("the bare ring printed no result"));
         };
         eprintln!("  bare sockets: {}, 500/s each: {p50}, {p99}", nodes(count));
         let label = nodes(count);
@@ -548,21 +548,21 @@ impl Bench<'_> {
         Ok(())
     }
 
-    /// What a larger ring costs each of its nodes.
+    /// Measures the cost per node of a larger ring.
     fn growth(&mut self, count: usize) -> io::Result<()> {
         let took = self.form(Transport::Udpu, count)?;
         let at = format!("{} (udpu)", nodes(count));
-        self.note(&format!("growth: start to quorum, s: {at}"), took.as_secs_f64());
+        self.note(&format!("scaling: start to quorum, s: {at}"), took.as_secs_f64());
         std::thread::sleep(Duration::from_secs(3));
         let spent = self.spent(count);
         std::thread::sleep(Duration::from_secs(4));
-        self.note_share(&format!("growth: idle, {at}"), count, spent);
+        self.note_share(&format!("scaling: idle, {at}"), count, spent);
         if let Some(pss) = self.memory() {
-            self.note(&format!("growth: memory of an engine (PSS), MB: {at}"), pss);
+            self.note(&format!("scaling: memory of an engine (PSS), MB: {at}"), pss);
         }
         let running = self.start_load(count, 1, 64, &["-w", "1"])?;
-        self.note_latency(&format!("growth: {at}, one message under way"), running)?;
-        self.flood(&format!("growth: {at}, 1 KiB"), count, 1024, "100");
+        self.note_latency(&format!("scaling: {at}, one message in flight"), running)?;
+        self.flood(&format!("scaling: {at}, 1 KiB"), count, 1024, "100");
         Ok(())
     }
 }
@@ -572,7 +572,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn plans_cover_what_is_promised() {
+    fn plans_cover_the_documented_rings() {
         let full = plans(true);
         assert_eq!(full.len(), 12);
         assert!(full.iter().all(|plan| plan.loads.len() == 4));

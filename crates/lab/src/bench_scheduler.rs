@@ -33,7 +33,6 @@ pub(crate) struct Cost {
     pub(crate) peak_mb: f64,
 }
 
-/// The outcome of a run.
 #[derive(Clone, Copy, Debug)]
 enum Run {
     Done(Cost),

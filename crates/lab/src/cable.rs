@@ -13,6 +13,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
+use crate::xorshift::Xorshift;
+
 /// Large enough for an unsegmented frame and its header.
 const FRAME_MAX: usize = 70_000;
 /// Socket buffer size in bytes, for when the thread is not scheduled.
@@ -111,13 +113,8 @@ fn raise_priority() {
 
 fn forward(ends: &[OwnedFd; 2], impairment: &Impairment, seed: u64) {
     raise_priority();
-    let mut state = seed | 1;
-    let mut rng = move |sides: u32| {
-        state ^= state << 13;
-        state ^= state >> 7;
-        state ^= state << 17;
-        ((state >> 32) as u32) % sides.max(1)
-    };
+    let mut numbers = Xorshift(seed | 1);
+    let mut rng = move |sides: u32| ((numbers.next() >> 32) as u32) % sides.max(1);
     let mut waiting = Waiting::new();
     let mut frames = 0u64;
     let mut buffer = vec![0u8; FRAME_MAX];
@@ -174,7 +171,6 @@ fn wait(ends: &[OwnedFd; 2], timeout: Option<Duration>) -> bool {
         && ends.iter().all(has_interface)
 }
 
-/// Whether the socket still has its interface.
 fn has_interface(end: &OwnedFd) -> bool {
     // SAFETY: all zeros is a value of this structure of integers.
     let mut address: libc::sockaddr_ll = unsafe { std::mem::zeroed() };

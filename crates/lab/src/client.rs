@@ -92,7 +92,7 @@ impl Drop for Client {
     fn drop(&mut self) {
         self.stop.store(true, Ordering::Relaxed);
         if let Some(thread) = self.thread.take() {
-            // It has nothing to report; a panic there would already have been printed.
+            // The thread returns nothing, and a panic in it has already been printed.
             let _ = thread.join();
         }
     }

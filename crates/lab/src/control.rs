@@ -17,7 +17,6 @@ use crate::{acceptance, demo, sandbox};
 /// The director prints this line when it leaves the lab running. Later output is not shown.
 const KEPT: &str = "(lab kept)";
 
-/// Time limit for stopping a lab.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
 fn report_error(what: &str, error: &io::Error) -> i32 {
@@ -187,7 +186,7 @@ pub(crate) fn bench(args: &[String]) -> i32 {
             }
         }
     }
-    // Measurements without hosts are a command of their own.
+    // Benchmarks that need no hosts are separate commands.
     if args.get(1).is_some_and(|what| what == "cib") {
         let run = sandbox::reexec("bench-cib").args(&args[2..]).status();
         return match run {
@@ -289,10 +288,10 @@ fn run(what: &str, args: &[String], keep: bool, holder: &str) -> i32 {
         for line in BufReader::new(stdout).lines().map_while(Result::ok) {
             if line == KEPT {
                 println!("The cluster stays up. Enter a host:  quorate lab enter pacemaker01");
-                println!("Ask for the page from the client:    quorate lab enter client");
-                println!("End it all:                          quorate lab stop");
+                println!("Request the page from the client:    quorate lab enter client");
+                println!("Stop the cluster:                    quorate lab stop");
                 let exe = fs::read_link("/proc/self/exe").unwrap_or_default();
-                println!("(quorate is {} here; as the user who started it)", exe.display());
+                println!("(Run these as the same user; the executable is {})", exe.display());
                 return 0;
             }
             println!("{line}");
@@ -418,7 +417,7 @@ pub(crate) fn host(args: &[String]) -> i32 {
     }
 }
 
-/// `lab-init NAME DISK TREE SHARED hide|show`: the first process of a host. It reaps orphans, no more.
+/// `lab-init NAME DISK TREE SHARED hide|show`: the first process of a host. It only reaps orphans.
 pub(crate) fn init(args: &[String]) -> i32 {
     let [_, name, disk, tree, shared, hide] = args else {
         return report_error(

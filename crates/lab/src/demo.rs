@@ -131,7 +131,7 @@ pub fn run(tree: &Path) -> io::Result<()> {
     let moment = timeline::now();
     let cut = Instant::now();
     lab.power_off(served_by)?;
-    if wait_until(Duration::from_secs(60), || good_again(&client, cut)).is_none() {
+    if wait_until(Duration::from_secs(60), || has_recovered(&client, cut)).is_none() {
         println!("{}", lab.sh(survivor, "crm_mon -1 -rf")?.text);
         return Err(failed("the page did not come back within a minute"));
     }
@@ -182,7 +182,7 @@ pub fn run(tree: &Path) -> io::Result<()> {
 }
 
 /// Whether a request failed after the cut and a later one succeeded.
-fn good_again(client: &Client, cut: Instant) -> bool {
+fn has_recovered(client: &Client, cut: Instant) -> bool {
     first_good(client, cut).is_some()
 }
 

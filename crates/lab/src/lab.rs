@@ -354,9 +354,8 @@ impl Lab {
     /// A command to be run in a host.
     pub fn command(&self, n: usize, words: &[&str]) -> io::Result<Command> {
         let host = self.host(n);
-        let pid = host
-            .init
-            .ok_or_else(|| io::Error::other(format!("{} is switched off", host.name())))?;
+        let pid =
+            host.init.ok_or_else(|| io::Error::other(format!("{} is powered off", host.name())))?;
         let mut command = sandbox::reexec("lab-exec");
         command.arg(pid.to_string()).args(words.iter().map(|word| self.translate(n, word)));
         command
@@ -399,7 +398,6 @@ impl Lab {
         self.start(n, &["pacemakerd", "-f"], "/var/log/pacemakerd.out")
     }
 
-    /// Starts the engine of a host.
     pub fn start_engine(&self, n: usize) -> io::Result<()> {
         self.start(n, &["corosync", "-f"], "/var/log/corosync.out")
     }

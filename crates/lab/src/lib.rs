@@ -19,6 +19,7 @@ pub mod shown;
 pub mod system;
 pub mod timeline;
 pub mod units;
+mod xorshift;
 
 mod bench_cluster;
 mod bench_engine;

@@ -60,7 +60,7 @@ pub(crate) fn init() -> io::Result<bool> {
         .find_map(|network| Some((network, claim(network)?)))
         .ok_or_else(|| io::Error::other("no network of 127.0.0.0/16 is free"))?;
     let current = PlainLab { folder: folder.into(), network, _claim: claim };
-    CURRENT.set(current).map_err(|_| io::Error::other("there is a lab already"))?;
+    CURRENT.set(current).map_err(|_| io::Error::other("this process already has a lab"))?;
     Ok(true)
 }
 
@@ -203,7 +203,7 @@ const NAME: &str = "#!/bin/sh\ncase ${0##*/}:$* in\nhostname: | hostname:-s | un
 
 /// Wrapper that limits `pgrep` to the host's processes.
 const PGREP: &str = "#!/bin/sh
-# The shell has the same words as pgrep: a process that is looked for by them is not this one.
+# The command line of this wrapper matches the pattern too, so its own pid is excluded.
 count='' oldest=''
 for word; do
 	shift
@@ -393,7 +393,6 @@ fn places() -> [PathBuf; 2] {
     ["/dev/shm".into(), std::env::temp_dir()]
 }
 
-/// Makes a lab's folder and locks it.
 fn make_folder() -> io::Result<(PathBuf, File)> {
     // In containers, /dev/shm is often small or mounted noexec.
     let is_usable = |place: &&PathBuf| {

@@ -16,7 +16,6 @@ use base::paths;
 const PORT: u16 = 22;
 /// For plain hosts, where port 22 may be in use or require root.
 const PLAIN_PORT: u16 = 2222;
-/// Maximum length of a command line.
 const LINE_MAX: u32 = 1 << 20;
 /// Maximum size of an output block.
 const BLOCK: usize = 1 << 16;

@@ -83,12 +83,12 @@ pub fn difference(shown: &[String], printed: &str) -> Option<String> {
     let end = shapes.iter().rposition(|line| !line.is_empty()).map_or(0, |last| last + 1);
     let reached = furthest(&wanted, &shapes[..end]);
     let Reached::Line(shown_line, printed_line) = reached else { return None };
-    let say =
+    let describe =
         |line: Option<&str>| line.map_or("nothing more".to_owned(), |line| format!("`{line}`"));
     Some(format!(
-        "the page shows {}, printed was {} (line {})",
-        say(shown.get(shown_line).map(String::as_str)),
-        say(printed[..end].get(printed_line).copied()),
+        "the page shows {}, but the output has {} (line {})",
+        describe(shown.get(shown_line).map(String::as_str)),
+        describe(printed[..end].get(printed_line).copied()),
         printed_line + 1
     ))
 }

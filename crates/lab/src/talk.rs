@@ -57,7 +57,7 @@ pub(crate) fn main(args: &[String]) -> i32 {
     let stop = options.dir.join("stop");
     loop {
         let client = Client::connect(&options);
-        let has_come = client.is_ok();
+        let is_connected = client.is_ok();
         match client.and_then(Client::run) {
             Ok(()) => return 0,
             Err(Error::Files(error)) => {
@@ -69,7 +69,7 @@ pub(crate) fn main(args: &[String]) -> i32 {
         if stop.exists() {
             return 0;
         }
-        if has_come {
+        if is_connected {
             options =
                 Options { incarnation: options.incarnation + 1, burst: 0, members: 1, ..options };
         }

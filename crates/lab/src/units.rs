@@ -196,7 +196,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_survive_paths() {
+    fn unit_names_round_trip_through_paths() {
         for unit in ["a.service", "x-y@1.service", "_"] {
             assert_eq!(unescaped(&escaped(unit)), unit);
         }

@@ -34,7 +34,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.start_all()?;
     let line = "crm configure property stonith-enabled=false && \
                 crm configure primitive a ocf:pacemaker:Dummy";
-    runner.step("a resource to make constraints on", 1, line).check();
+    runner.step("a resource for the constraints is created", 1, line).check();
     concurrent_changes(runner)?;
     conflicts(runner);
     show_load_round_trip(runner);
@@ -62,7 +62,7 @@ fn concurrent_changes(runner: &mut Runner) -> io::Result<()> {
             Ok(())
         } else {
             let why = String::from_utf8_lossy(&output.stderr).into_owned();
-            Err(format!("{} of {CHANGES} were taken\n{why}", done.len()))
+            Err(format!("{} of {CHANGES} were accepted\n{why}", done.len()))
         };
         runner.verdict(&format!("{name}: every change is accepted"), result);
         acknowledged.extend(done);
@@ -71,7 +71,7 @@ fn concurrent_changes(runner: &mut Runner) -> io::Result<()> {
         let marks: Vec<String> = acknowledged.iter().map(|mark| format!("{mark}\"")).collect();
         let marks: Vec<&str> = marks.iter().map(String::as_str).collect();
         runner
-            .step("  all of them are there", host, "cibadmin -Q -l")
+            .step("  the CIB contains all of them", host, "cibadmin -Q -l")
             .has(&marks)
             .within(30)
             .check();
@@ -90,12 +90,12 @@ pub(super) fn slow_shell(pending: &str, meanwhile: &str) -> String {
 fn conflicts(runner: &mut Runner) {
     let line = slow_shell("property cluster-delay=70s", "crm_attribute -n cluster-delay -v 80s");
     runner
-        .step("two values for one option are refused", 2, &line)
+        .step("conflicting values for one option are rejected", 2, &line)
         .has(&["cluster-delay is `70s` in your edit but `80s` in the CIB", "nothing was written"])
         .fails()
         .check();
     runner
-        .step("  the first one stays", 1, "crm_attribute -G -n cluster-delay -q")
+        .step("  the first value is kept", 1, "crm_attribute -G -n cluster-delay -q")
         .has(&["80s"])
         .check();
     let line = slow_shell(
@@ -103,14 +103,14 @@ fn conflicts(runner: &mut Runner) {
         "cibadmin -D -o resources -X '<primitive id=\"makes-1\"/>'",
     );
     runner
-        .step("a constraint on what was deleted is refused", 2, &line)
+        .step("a constraint on a deleted resource is rejected", 2, &line)
         .has(&["on-gone refers to makes-1, which was deleted from the CIB"])
         .fails()
         .check();
     let line = slow_shell("property cluster-delay=90s", "crm_attribute -n batch-limit -v 17");
-    runner.step("different options are both taken", 3, &line).check();
+    runner.step("changes of different options are both accepted", 3, &line).check();
     runner
-        .step("  both are there", 1, "crm configure show type:property")
+        .step("  the CIB contains both", 1, "crm configure show type:property")
         .has(&["cluster-delay=90s", "batch-limit=17"])
         .check();
 }
@@ -137,10 +137,13 @@ fn running(runner: &mut Runner) -> io::Result<()> {
     const LIST_ADDRESSES: &str = "sleep 2; ip -4 -br address";
     let text = "crm configure show | sed 's/primitive vip /primitive web /' >/tmp/renamed";
     for (name, line) in [
-        ("it cannot get another name", "crm configure rename vip web".to_owned()),
-        ("  nor by a file", format!("{text}; crm configure load replace /tmp/renamed")),
-        ("  nor by force", format!("{text}; crm -F configure load replace /tmp/renamed")),
-        ("  nor by a filter", "crm configure filter 'sed s/vip/web/' vip".to_owned()),
+        ("a running resource cannot be renamed", "crm configure rename vip web".to_owned()),
+        (
+            "  also not with load replace",
+            format!("{text}; crm configure load replace /tmp/renamed"),
+        ),
+        ("  also not with --force", format!("{text}; crm -F configure load replace /tmp/renamed")),
+        ("  also not with filter", "crm configure filter 'sed s/vip/web/' vip".to_owned()),
     ] {
         runner
             .step(name, 1, &line)
@@ -148,13 +151,27 @@ fn running(runner: &mut Runner) -> io::Result<()> {
             .fails()
             .check();
     }
-    runner.step("  it is still there", place, LIST_ADDRESSES).has(&["192.168.100.77"]).check();
+    runner
+        .step("  its address is still configured", place, LIST_ADDRESSES)
+        .has(&["192.168.100.77"])
+        .check();
     let line = "crm resource maintenance vip on && crm -F configure delete vip";
-    runner.step("in maintenance it is not deleted", 1, line).has(&["maintenance"]).fails().check();
+    runner
+        .step("a resource in maintenance cannot be deleted", 1, line)
+        .has(&["maintenance"])
+        .fails()
+        .check();
     let line = "crm configure show | grep -v 192.168.100.77 | sed '/^primitive vip/,/monitor/d' \
                 >/tmp/without; crm configure load replace /tmp/without";
-    runner.step("  nor by a file without it", 1, line).has(&["maintenance"]).fails().check();
-    runner.step("  it is still there", place, LIST_ADDRESSES).has(&["192.168.100.77"]).check();
+    runner
+        .step("  also not by loading a file that lacks it", 1, line)
+        .has(&["maintenance"])
+        .fails()
+        .check();
+    runner
+        .step("  its address is still configured", place, LIST_ADDRESSES)
+        .has(&["192.168.100.77"])
+        .check();
     let line = "crm resource maintenance vip off && crm_resource --wait && \
                 printf 'property batch-limit=31\\ndelete --force vip\\nrefresh\\n' | crm -F configure; \
                 crm configure show";
@@ -164,7 +181,10 @@ fn running(runner: &mut Runner) -> io::Result<()> {
         .lacks(&["batch-limit=31"])
         .within(30)
         .check();
-    runner.step("  it is gone", place, LIST_ADDRESSES).lacks(&["192.168.100.77"]).check();
+    runner
+        .step("  its address is removed", place, LIST_ADDRESSES)
+        .lacks(&["192.168.100.77"])
+        .check();
     Ok(())
 }
 

@@ -18,7 +18,6 @@ const DEVICE_CONF: &str = include_str!("../../conf/clients-device.conf");
 const KNET_CONF: &str = include_str!("../../conf/clients-knet.conf");
 const EXPECTED: &str = include_str!("../../c/clients.expected");
 
-/// The program's sources.
 const SOURCES: &[(&str, &str)] = &[
     ("clients.h", include_str!("../../c/clients.h")),
     ("main.c", include_str!("../../c/main.c")),
@@ -139,11 +138,10 @@ fn start_two_nodes(runner: &mut Runner, conf: &str, tree: &Path, hide: bool) -> 
         runner.lab.sh(1, &status).is_ok_and(|output| output.is_ok())
             && runner.lab.sh(2, &status).is_ok_and(|output| output.is_ok())
     })
-    .ok_or_else(|| io::Error::other("two nodes did not form"))?;
+    .ok_or_else(|| io::Error::other("the two nodes did not form a ring"))?;
     Ok(())
 }
 
-/// Runs all parts and returns their output.
 fn run_all_parts(
     runner: &mut Runner,
     tree: &Path,
@@ -210,7 +208,7 @@ fn compare(part: &str, output: &str) -> Result<(), String> {
         lines.iter().skip(at).take(6).map(|line| format!("{mark} {line}\n")).collect()
     };
     Err(format!(
-        "line {} of {} differs; expected (-), said (+):\n{}{}",
+        "line {} of {} differs; expected (-), printed (+):\n{}{}",
         at + 1,
         wanted.len(),
         show(&wanted, "-"),
@@ -239,7 +237,7 @@ fn stalled(runner: &mut Runner) -> io::Result<()> {
     let output = runner.lab.sh(1, memory)?.text;
     let result = match output.trim().parse::<u64>() {
         Ok(kb) if kb < STALLED_KB => Ok(()),
-        _ => Err(format!("the engine takes {} kB", output.trim())),
+        _ => Err(format!("the engine uses {} kB", output.trim())),
     };
     runner.verdict("the queue of a stalled client is bounded", result);
     runner

@@ -9,7 +9,7 @@ const ASK: &str = "quorate doctor --peers --verbose";
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     before_the_start(runner)?;
     different_nodes(runner)?;
-    beside_the_engine(runner)
+    while_the_engine_runs(runner)
 }
 
 fn answer_on(runner: &Runner, hosts: &[usize]) -> io::Result<()> {
@@ -73,7 +73,7 @@ fn different_nodes(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
-fn beside_the_engine(runner: &mut Runner) -> io::Result<()> {
+fn while_the_engine_runs(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         runner.lab.power_off(n)?;
         runner.lab.reset(n, HANDBOOK_CONF)?;

@@ -36,13 +36,13 @@ const EXPECTED_STATUSES: &[(&str, [u8; 5])] = &[
     ("crmadmin -D", [0, 0, 0, 0, 4]),
     ("crmadmin -P", [0, 0, 0, 0, 4]),
     ("stonith_admin -L", [0, 0, 0, 0, 102]),
-    ("stonith_admin -C nobody-at-all", [0, 0, 0, 0, 102]),
+    ("stonith_admin -C no-such-node", [0, 0, 0, 0, 102]),
     ("stonith_admin -D no-such-device", [0, 0, 4, 4, 102]),
 ];
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.start_all()?;
-    runner.step("accounts of every kind", 1, ACCOUNTS).check();
+    runner.step("test users are created", 1, ACCOUNTS).check();
     for (command, wanted) in EXPECTED_STATUSES {
         let line = format!(
             "{USER_WRAPPERS} s=; for p in root cluster member helper stranger; do \
@@ -75,7 +75,11 @@ fn refusals(runner: &mut Runner) {
             .check();
     }
     runner
-        .step("the engine's tools do, too", 1, &as_user("stranger", "corosync-cmapctl"))
+        .step(
+            "the engine's tools explain the denied access",
+            1,
+            &as_user("stranger", "corosync-cmapctl"),
+        )
         .fails()
         .has(&["CS_ERR_ACCESS", "uidgid"])
         .check();
@@ -85,7 +89,7 @@ fn refusals(runner: &mut Runner) {
         .check();
     runner
         .step(
-            "a member keeps shadow copies at home",
+            "a haclient member's shadow CIBs are in the home folder",
             1,
             &as_user(
                 "member",
@@ -112,7 +116,7 @@ fn roles(runner: &mut Runner) {
         "cibadmin -M -c -X '{ROLE}' && crm_attribute -n doors -i doors -v open && \
          crm_attribute -n enable-acl -v true"
     );
-    runner.step("a role for the helper", 1, &line).check();
+    runner.step("an ACL role is assigned to the user helper", 1, &line).check();
     let commands = [
         ("cibadmin -Q", 0),
         ("crm_attribute -n doors -i doors -v shut", 0),
@@ -196,7 +200,7 @@ fn files(runner: &mut Runner) {
 fn signals(runner: &mut Runner) {
     let daemons = "d=$(pgrep -f '^(pacemakerd|/usr/lib/pacemaker/)' | sort | tr '\\n' ' ')";
     runner.step(
-        "no daemon dies of a signal for the flight recorder",
+        "the daemons survive the flight recorder signals",
         1,
         &format!(
             "{daemons}; before=$d; for s in TRAP USR1 HUP PIPE TRAP USR2; do kill -$s $d; sleep 0.3; \
@@ -207,7 +211,7 @@ fn signals(runner: &mut Runner) {
     .check();
     runner
         .step(
-            "each has written two files",
+            "each daemon wrote two flight recorder files",
             1,
             "cd /var/lib/pacemaker/blackbox; ls; echo files: $(ls | grep -c '\\.[12]$')",
         )

@@ -20,7 +20,11 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
             runner.lab.start_engine(n)?;
         }
         runner
-            .step(&format!("{name}: three nodes form"), 1, "corosync-cmapctl runtime.members")
+            .step(
+                &format!("{name}: three nodes form a ring"),
+                1,
+                "corosync-cmapctl runtime.members",
+            )
             .has(&["members.*.status (str) = joined"])
             .within(20)
             .check();
@@ -64,7 +68,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         ])
         .check();
     runner
-        .step("handbook: cfgtool -s -a, as it is typed there", 1, "corosync-cfgtool -s -a")
+        .step("handbook: cfgtool -s -a, as the tutorial runs it", 1, "corosync-cfgtool -s -a")
         .has(&[
             "Local node ID 1084777482",
             "RING ID 0",
@@ -127,14 +131,14 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.step("cpgtool", 1, "corosync-cpgtool").check();
     runner.lab.power_off(3)?;
     runner
-        .step("a dead node leaves", 1, "corosync-quorumtool -l")
+        .step("a powered-off node leaves the membership", 1, "corosync-quorumtool -l")
         .has(&["1084777482*pacemaker01 (local)", "1084777483*pacemaker02"])
         .lacks(&["pacemaker03"])
         .within(15)
         .check();
     runner.lab.power_off(2)?;
     runner
-        .step("alone there is no quorum", 1, "corosync-quorumtool -s")
+        .step("one node of three has no quorum", 1, "corosync-quorumtool -s")
         .has(&["Quorate:*No", "Nodes:*1"])
         .any_status()
         .within(15)

@@ -9,7 +9,7 @@ use crate::lab::name;
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     query_without_dc(runner)?;
     runner.start_all()?;
-    runner.step("no fencing here", 1, "crm configure property stonith-enabled=false").check();
+    runner.step("fencing is disabled", 1, "crm configure property stonith-enabled=false").check();
     alerts(runner)?;
     units(runner)?;
     if runner.can("events: no-quorum-policy=suicide", FAILING_NETWORK) {
@@ -23,7 +23,7 @@ fn query_without_dc(runner: &mut Runner) -> io::Result<()> {
     runner.lab.power_on(1)?;
     runner.lab.start_cluster(1)?;
     let ready = "until crmadmin -t 1 -S pacemaker01 >/dev/null 2>&1; do sleep 0.05; done";
-    runner.step("one of three is up", 1, ready).check();
+    runner.step("one of three nodes is running", 1, ready).check();
     let begun = Instant::now();
     let cpu = "s=$(awk '{print $14 + $15 + $16 + $17}' /proc/$$/stat)";
     let more = "e=$(awk '{print $14 + $15 + $16 + $17}' /proc/$$/stat); echo ticks $((e - s))";
@@ -40,7 +40,7 @@ fn query_without_dc(runner: &mut Runner) -> io::Result<()> {
     let took = begun.elapsed();
     let in_time = took >= Duration::from_secs(3) && took < Duration::from_secs(8);
     runner.verdict(
-        "  in the time it was given",
+        "  it returns after its timeout",
         if in_time { Ok(()) } else { Err(format!("{took:?}")) },
     );
     let ticks = output.lines().find_map(|line| line.strip_prefix("ticks ")?.parse::<u32>().ok());
@@ -99,7 +99,7 @@ fn alerts(runner: &mut Runner) -> io::Result<()> {
         .check();
     runner
         .step(
-            "  and no expected probe",
+            "  probes with the expected result raise no alert",
             2,
             "test ! -e /var/lib/alerts/received || cat /var/lib/alerts/received",
         )
@@ -136,7 +136,7 @@ fn alerts(runner: &mut Runner) -> io::Result<()> {
         .within(20)
         .check();
     runner
-        .step("its loss is confirmed by a human", 1, "stonith_admin --confirm pacemaker03")
+        .step("an administrator confirms that it is off", 1, "stonith_admin --confirm pacemaker03")
         .check();
     runner
         .step("  which raises a fencing alert", 1, show_alerts)
@@ -145,10 +145,10 @@ fn alerts(runner: &mut Runner) -> io::Result<()> {
         .within(10)
         .check();
     runner
-        .step("a slow agent was ended in time", 1, "sleep 1; pgrep -f alerts/slo[w]")
+        .step("a slow alert agent is killed at its timeout", 1, "sleep 1; pgrep -f alerts/slo[w]")
         .fails()
         .check();
-    runner.step("alerts are gone", 1, "cibadmin -D -X '<alerts/>'").any_status().check();
+    runner.step("the alerts are deleted", 1, "cibadmin -D -X '<alerts/>'").any_status().check();
     runner.start_all()
 }
 
@@ -175,19 +175,19 @@ fn units(runner: &mut Runner) -> io::Result<()> {
     runner.step("  the unit's process runs", host, runs).check();
     runner
         .step(
-            "  the cluster's drop-in is there",
+            "  the cluster's drop-in file exists",
             host,
             "cat /run/systemd/system/lab-unit.service.d/50-pacemaker.conf",
         )
         .has(&["Description=Cluster Controlled lab-unit.service", "Restart=no"])
         .check();
     runner
-        .step("  systemd was asked over D-Bus", host, "cat /var/log/lab-systemd.out")
+        .step("  systemd received the D-Bus calls", host, "cat /var/log/lab-systemd.out")
         .has(&["LoadUnit lab-unit.service", "StartUnit lab-unit.service", "Reload"])
         .check();
     runner.step("the process is killed", host, &format!("kill $({runs})")).check();
     runner
-        .step("  which is seen, counted, recovered", host, "crm_mon -1 -f")
+        .step("  the failure is detected, counted and recovered", host, "crm_mon -1 -f")
         .has(&["u:*fail-count=1", "u*Started pacemaker0"])
         .within(20)
         .check();
@@ -219,7 +219,7 @@ fn units(runner: &mut Runner) -> io::Result<()> {
 fn suicide(runner: &mut Runner) -> io::Result<()> {
     for line in [
         "crm configure primitive d ocf:pacemaker:Dummy op monitor interval=5s timeout=20s",
-        // The shell does not commit what crm_verify calls an error.
+        // The shell does not commit a configuration in which crm_verify finds errors.
         "crm_attribute -n no-quorum-policy -v suicide",
         "crm_resource --wait",
     ] {
@@ -241,7 +241,7 @@ fn suicide(runner: &mut Runner) -> io::Result<()> {
         .has(&["Resetting no-quorum-policy to 'stop' because fencing is disabled"])
         .check();
     runner
-        .step("  all daemons live on", isolated, "pgrep -c -f lib/pacemaker/[p]acemaker-")
+        .step("  all daemons keep running", isolated, "pgrep -c -f lib/pacemaker/[p]acemaker-")
         .has(&["6"])
         .check();
     runner
@@ -261,7 +261,7 @@ fn suicide(runner: &mut Runner) -> io::Result<()> {
     let other = if isolated == 1 { 2 } else { 1 };
     runner.lab.partition(&[isolated])?;
     runner
-        .step("suicide with fencing: the minority cannot", isolated, "crm_mon -1")
+        .step("suicide with fencing but no device: the minority is unclean", isolated, "crm_mon -1")
         .has(&[
             "partition WITHOUT quorum",
             &format!("d*Started {}", name(isolated)),
@@ -269,9 +269,13 @@ fn suicide(runner: &mut Runner) -> io::Result<()> {
         ])
         .within(40)
         .check();
-    runner.step("  it keeps what it has", isolated, state).check();
+    runner.step("  it keeps its resource running", isolated, state).check();
     runner
-        .step("  the majority does not run it twice", other, &format!("crm_mon -1; {state}"))
+        .step(
+            "  the majority does not start a second instance",
+            other,
+            &format!("crm_mon -1; {state}"),
+        )
         .fails()
         .has(&["UNCLEAN"])
         .within(20)

@@ -46,14 +46,17 @@ fn unacknowledged_data(runner: &mut Runner) -> io::Result<()> {
         "for try in $(seq 50); do (setsid bash -c '{sender}' >/dev/null 2>&1 &); sleep 0.2; \
          [ -e /run/connected ] && exit; done; exit 1"
     );
-    runner.step("a connection between hosts", 2, &line).check();
+    runner.step("a TCP connection between two hosts is opened", 2, &line).check();
     runner.lab.plug_link(1, 0, false)?;
     let line = "touch /run/speak; until [ -e /run/spoken ]; do sleep 0.1; done";
-    runner.step("  with unacknowledged data", 2, line).check();
+    runner.step("  data is sent to the powered-off host", 2, line).check();
     runner.lab.power_off(2)?;
     let back = runner.power_on(2).and_then(|()| runner.lab.start_cluster(2));
     runner.lab.plug_link(1, 0, true)?;
-    runner.verdict("  does not hold up the next power-on", back.map_err(|error| error.to_string()));
+    runner.verdict(
+        "  the connection does not delay the next power-on",
+        back.map_err(|error| error.to_string()),
+    );
     runner.start_all()
 }
 
@@ -67,12 +70,12 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
             .step(&format!("failure {count}: d is killed"), first, &format!("rm {STATE}"))
             .check();
         runner
-            .step("  it is noticed and counted", first, "crm_mon -1 -f")
+            .step("  the failure is detected and counted", first, "crm_mon -1 -f")
             .has(&[&format!("d: migration-threshold=3 fail-count={count}")])
             .within(20)
             .check();
         runner
-            .step("  and recovered in place", first, "crm_resource --wait; crm_mon -1")
+            .step("  d is restarted on the same node", first, "crm_resource --wait; crm_mon -1")
             .has(&[&format!("d*Started {}", name(first))])
             .within(20)
             .check();
@@ -145,7 +148,7 @@ fn partition(runner: &mut Runner) -> io::Result<()> {
         })
         .count();
     runner.verdict(
-        "healed: one copy of everything",
+        "healed: the resource runs on exactly one node",
         if copies == 1 { Ok(()) } else { Err(format!("{copies} copies of d run")) },
     );
     same_cib(runner);
@@ -158,18 +161,18 @@ fn engine(runner: &mut Runner, host: usize) -> io::Result<()> {
     let other = if host == 1 { 2 } else { 1 };
     runner.step("kill -9 corosync", host, "kill -9 $(pgrep -o -x corosync)").check();
     runner
-        .step("  the others see it go", other, "crm_mon -1")
+        .step("  the other nodes report it as lost", other, "crm_mon -1")
         .has(&[&format!("OFFLINE: [ {} ]", name(host))])
         .within(20)
         .check();
     runner
-        .step("  pacemakerd waits for it", host, "cat /var/log/pacemaker/pacemaker.log")
+        .step("  pacemakerd waits for the engine", host, "cat /var/log/pacemaker/pacemaker.log")
         .has(&["Not respawning pacemaker-based subdaemon until cluster returns"])
         .within(10)
         .check();
     runner.lab.start_engine(host)?;
     runner
-        .step("  it is back, and with it the daemons", host, "crm_mon -1")
+        .step("  the daemons restart when the engine is back", host, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 pacemaker03 ]", "d*Started pacemaker0"])
         .lacks(&["pending"])
         .within(60)
@@ -198,8 +201,10 @@ fn daemons(runner: &mut Runner) -> io::Result<()> {
                 output.is_ok() && output.text.lines().next() != old.lines().next()
             })
         });
-        runner
-            .verdict("  it is respawned", respawned.map(|_| ()).ok_or_else(|| "it is not".into()));
+        runner.verdict(
+            "  it is respawned",
+            respawned.map(|_| ()).ok_or_else(|| "it was not respawned".into()),
+        );
         runner
             .step("  the node is online", host, "crm_mon -1")
             .has(&[

@@ -29,7 +29,7 @@ const CONFIGURATION: &str = "
 rsc_template switches stonith:fence_switch params hosts=\"pacemaker02 pacemaker03\"
 primitive templated @switches
 primitive sealed stonith:fence_switch params hosts=pacemaker01 passwd=plain-to-see
-primitive grouped stonith:fence_switch params hosts=nobody
+primitive grouped stonith:fence_switch params hosts=no-such-node
 primitive plugged stonith:external/switch params hostlist=pacemaker03 op monitor interval=60s
 group devices grouped
 location not-here devices rule -inf: #uname eq pacemaker01
@@ -52,7 +52,11 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     ssh(runner)?;
     fs::write(runner.lab.shared().join("devices.crm"), CONFIGURATION)?;
     runner
-        .step("devices of all origins", 1, "crm configure load update /run/lab/devices.crm")
+        .step(
+            "plain, templated, grouped and plugin devices are configured",
+            1,
+            "crm configure load update /run/lab/devices.crm",
+        )
         .check();
     registered_devices(runner);
     plugins(runner);
@@ -60,7 +64,11 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     let plugged = fence(runner, 1, 3, "--reboot");
     runner.verdict("a plugin fences", plugged);
     runner
-        .step("  it was the plugin", 1, "grep -c 'plugin reset pacemaker03' /run/lab/fence.log")
+        .step(
+            "  the log names the plugin",
+            1,
+            "grep -c 'plugin reset pacemaker03' /run/lab/fence.log",
+        )
         .has(&["1"])
         .check();
     mixed(runner)
@@ -83,7 +91,11 @@ fn registered_devices(runner: &mut Runner) {
         (3, &["sealed", "plugged", "grouped"], &["templated"]),
     ] {
         runner
-            .step(&format!("  as {} may use them", name(n)), n, "stonith_admin -L")
+            .step(
+                &format!("  {} registers the devices that it may use", name(n)),
+                n,
+                "stonith_admin -L",
+            )
             .has(has)
             .lacks(lacks)
             .within(30)
@@ -122,7 +134,7 @@ fn secrets(runner: &mut Runner) {
             .check();
         let details =
             format!("grep '{}: .*action=list.*passwd={SECRET}' /run/lab/fence.log", name(n));
-        runner.step("    with the secret", n, &details).check();
+        runner.step("    the agent received the secret", n, &details).check();
     }
     runner
         .step("  no agent was given the placeholder", 1, "grep -c lrm: /run/lab/fence.log")
@@ -131,7 +143,7 @@ fn secrets(runner: &mut Runner) {
         .check();
     let file = "/var/lib/pacemaker/lrm/secrets/sealed/passwd";
     let line = format!("rm {file} && stonith_admin --list-targets sealed");
-    runner.step("  where it is missing, the device is not used", 2, &line).fails().check();
+    runner.step("  a node without the secret does not use the device", 2, &line).fails().check();
     runner
         .step("    and the log says which file", 2, "cat /var/log/pacemaker/pacemaker.log")
         .has(&[&format!("*sealed*{file}: No such file*crm resource secret sealed set passwd*")])
@@ -160,7 +172,7 @@ fn fence(runner: &mut Runner, requester: usize, target: usize, action: &str) -> 
     runner.lab.power_off(target).map_err(output)?;
     fs::remove_file(&order).map_err(output)?;
     if requester != target {
-        wait_until(timeout, || end.exists()).ok_or("the command does not end")?;
+        wait_until(timeout, || end.exists()).ok_or("the command did not exit")?;
         let status = fs::read_to_string(&end).map_err(output)?;
         if status.trim() != "0" {
             let why = fs::read_to_string(shared.join("said")).unwrap_or_default();
@@ -187,13 +199,13 @@ fn mixed(runner: &mut Runner) -> io::Result<()> {
     }
     let Some(debian) = super::mixed::debian_tree(runner)? else { return Ok(()) };
     let ours = runner.lab.tree(2).to_owned();
-    let result = beside_debian(runner, &debian);
+    let result = with_debian_node(runner, &debian);
     runner.lab.reset(2, super::MODERN_CONF)?;
     runner.lab.set_tree(2, &ours, true);
     result
 }
 
-fn beside_debian(runner: &mut Runner, debian: &Path) -> io::Result<()> {
+fn with_debian_node(runner: &mut Runner, debian: &Path) -> io::Result<()> {
     for n in 1..=3 {
         runner.lab.power_off(n)?;
     }
@@ -207,15 +219,15 @@ fn beside_debian(runner: &mut Runner, debian: &Path) -> io::Result<()> {
         .has(&["Pacemaker 2.*"])
         .check();
     for (what, requester, target) in [
-        ("Debian's asks, ours is the target", 2, 3),
-        ("ours asks, Debian's is the target", 1, 2),
-        ("ours asks for itself", 3, 3),
-        ("Debian's asks for itself", 2, 2),
+        ("Debian's node requests fencing of ours", 2, 3),
+        ("our node requests fencing of Debian's", 1, 2),
+        ("our node requests its own fencing", 3, 3),
+        ("Debian's node requests its own fencing", 2, 2),
     ] {
         let all = "Online: [ pacemaker01 pacemaker02 pacemaker03 ]";
-        runner.step("  all are there", 1, "crm_mon -1").has(&[all]).within(60).check();
+        runner.step("  all nodes are online", 1, "crm_mon -1").has(&[all]).within(60).check();
         runner
-            .step("  and know the devices", requester, "stonith_admin -L")
+            .step("  all nodes have registered the devices", requester, "stonith_admin -L")
             .has(&["plugged"])
             .within(30)
             .check();

@@ -40,7 +40,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     unfencing(runner, target)
 }
 
-/// Puts the agents where the fencers look for them. The hosts are off.
+/// Installs the fence agents on the powered-off hosts.
 pub(super) fn agents_everywhere(runner: &Runner) -> io::Result<()> {
     runner.lab.share("switch", SWITCH)?;
     for n in 1..=3 {
@@ -100,11 +100,14 @@ fn unfencing(runner: &mut Runner, back: usize) -> io::Result<()> {
         (1..=3).map(|n| format!("{}: on {} by disk", name(n), name(n))).collect();
     let every: Vec<&str> = every.iter().map(String::as_str).collect();
     let log = runner
-        .step("each node is unfenced by itself", other, "cat /run/lab/fence.log")
+        .step("each node unfences itself", other, "cat /run/lab/fence.log")
         .has(&every)
         .within(60)
         .check();
-    let strange = log.lines().find(|line| line.ends_with("by disk") && !every.contains(line));
-    runner.verdict("  and by no other node", strange.map_or(Ok(()), |line| Err(line.to_owned())));
+    let unexpected = log.lines().find(|line| line.ends_with("by disk") && !every.contains(line));
+    runner.verdict(
+        "  no node unfences another",
+        unexpected.map_or(Ok(()), |line| Err(line.to_owned())),
+    );
     Ok(())
 }

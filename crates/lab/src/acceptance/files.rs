@@ -5,14 +5,14 @@ use std::path::Path;
 
 use super::Runner;
 
-/// What programs do with a temporary document: hold it open, have a tool change it, read it back.
+/// Holds a document open, changes it with a tool and reads it back, as other programs do.
 const HELD_OPEN: &str = "cd /tmp; cibadmin --empty > f.xml; chmod 640 f.xml; chown hacluster f.xml; \
     ln -sf f.xml link; exec 3<f.xml; before=$(stat -c '%i %a %U' f.xml); \
     CIB_file=/tmp/link crm_attribute -n foo -v bar; \
     [ \"$before\" = \"$(stat -c '%i %a %U' f.xml)\" ] && echo same file; \
     [ -L link ] && echo still a link; echo seen $(grep -c '\"foo\"' <&3)";
 
-/// Two tools at once, many times.
+/// Two tools change one file concurrently, ten times each.
 const TOGETHER: &str = "cd /tmp; cibadmin --empty > t.xml; export CIB_file=/tmp/t.xml; \
     for who in a b; do { for n in 1 2 3 4 5 6 7 8 9 10; do crm_attribute -n $who$n -v 1; done; } & done; \
     wait; echo pairs $(grep -c nvpair t.xml)";
@@ -35,12 +35,12 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     }
     runner.power_on(1)?;
     runner
-        .step("the file stays the same one", 1, HELD_OPEN)
+        .step("the file keeps its inode, mode and owner", 1, HELD_OPEN)
         .has(&["same file", "still a link", "seen 1"])
         .check();
-    runner.step("two tools at once lose nothing", 1, TOGETHER).has(&["pairs 20"]).check();
+    runner.step("concurrent tools lose no change", 1, TOGETHER).has(&["pairs 20"]).check();
     runner
-        .step("a killed tool leaves one whole document", 1, KILLED)
+        .step("a killed tool leaves a complete document", 1, KILLED)
         .any_status()
         .has(&["whole 20", "copies 0"])
         .check();
@@ -48,7 +48,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     if with_pcs {
         pcs(runner);
     } else {
-        println!("     pcs is not installed: IT IS NOT TRIED on our tools");
+        println!("     pcs is not installed: IT IS NOT TESTED with our tools");
     }
     Ok(())
 }
@@ -71,7 +71,7 @@ fn encodings(runner: &mut Runner) {
             .check();
     }
     runner.step(
-        "one in an encoding that it does not declare",
+        "a document in an undeclared encoding is rejected",
         1,
         "printf '<cib>\\n<a b=\"caf\\351\"/></cib>' > /tmp/e.xml; CIB_file=/tmp/e.xml cibadmin -Q",
     )
@@ -84,7 +84,7 @@ fn encodings(runner: &mut Runner) {
 fn pcs(runner: &mut Runner) {
     runner
         .step(
-            "a document for pcs",
+            "an empty CIB file is created for pcs",
             1,
             "cibadmin --empty | sed 's#<nodes/>#<nodes><node id=\"1\" uname=\"pacemaker01\"/>\
          <node id=\"2\" uname=\"pacemaker02\"/></nodes>#' > /tmp/p.xml",

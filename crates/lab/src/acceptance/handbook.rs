@@ -26,7 +26,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     check_web_site(runner);
     move_resource(runner);
     let served_by = runner.host_of(1, "WebSite").unwrap_or(1);
-    power_cut(runner, "the node that serves", served_by)?;
+    power_cut(runner, "the active node", served_by)?;
     let dc = runner.dc(1).unwrap_or(1);
     power_cut(runner, "the DC", dc)
 }
@@ -114,7 +114,7 @@ fn configure(runner: &mut Runner) {
         .check();
     let at = runner.host_of(1, "ClusterIP").unwrap_or(1);
     runner
-        .step("the address is a secondary one there", at, "ip addr")
+        .step("the active node has the address as a secondary address", at, "ip addr")
         .has(&["inet 192.168.100.100/24"])
         .check();
     runner.step("rsc_defaults", 1, "crm configure rsc_defaults resource-stickiness=100").check();
@@ -180,9 +180,9 @@ fn check_web_site(runner: &mut Runner) {
     } else {
         Err(format!("ClusterIP on {ip:?}, WebSite on {web:?}"))
     };
-    runner.verdict("the colocation holds", together);
+    runner.verdict("address and web server run on the same node", together);
     let expected = format!("My Test Site - {}", web.map_or_else(String::new, name));
-    expect_page(runner, "the page answers from outside", &expected);
+    expect_page(runner, "a client outside the cluster gets the page", &expected);
 }
 
 fn expect_page(runner: &mut Runner, step: &str, expected: &str) {
@@ -206,7 +206,7 @@ fn move_resource(runner: &mut Runner) {
         .has(&[&format!("ClusterIP*Started {host}"), &format!("WebSite*Started {host}")])
         .within(60)
         .check();
-    expect_page(runner, "the page comes from there", &format!("My Test Site - {host}"));
+    expect_page(runner, "the page comes from the target node", &format!("My Test Site - {host}"));
     runner
         .step("resource unmigrate", 1, "crm resource unmigrate WebSite && crm configure show")
         .lacks(&["cli-prefer"])
@@ -242,7 +242,7 @@ fn power_cut(runner: &mut Runner, what: &str, victim: usize) -> io::Result<()> {
         });
         let outage = asking.outage_after(cut).unwrap_or_default();
         println!(
-            "     (the page was away for {:.2} s; detection takes {:.1} s)",
+            "     (the page was unavailable for {:.2} s; detection takes {:.1} s)",
             outage.as_secs_f64(),
             DETECTION.as_secs_f64()
         );
@@ -252,7 +252,8 @@ fn power_cut(runner: &mut Runner, what: &str, victim: usize) -> io::Result<()> {
         let result = match back {
             Some(_) if outage <= limit => Ok(()),
             Some(_) => Err(format!(
-                "{outage:.2?} is more than {limit:.2?} (no processor free: {waited:.2?})"
+                "{outage:.2?} is more than {limit:.2?} (time spent waiting for a processor: \
+                 {waited:.2?})"
             )),
             None => Err("the page did not come back within a minute".to_owned()),
         };
@@ -262,7 +263,7 @@ fn power_cut(runner: &mut Runner, what: &str, victim: usize) -> io::Result<()> {
         );
     }
     runner
-        .step(&format!("power off {what}: the others go on"), other, "crm_mon -1")
+        .step(&format!("power off {what}: the other nodes keep quorum"), other, "crm_mon -1")
         .has(&[
             &format!("OFFLINE: [ {gone} ]"),
             "WebSite*Started pacemaker0",

@@ -48,7 +48,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.lab.power_off(victim)?;
     let others: Vec<usize> = (1..=3).filter(|n| *n != victim).collect();
     runner
-        .step("the services are elsewhere", others[0], "crm_resource --wait; crm_mon -1")
+        .step("the services run on another node", others[0], "crm_resource --wait; crm_mon -1")
         .has(&[&format!("OFFLINE: [[] {} ]", name(victim)).replace("[[]", "["), "mail*Started"])
         .within(30)
         .check();
@@ -75,10 +75,10 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         return Err(io::Error::other("no host is running web now"));
     };
     for n in &others {
-        runner.step("  which was two minutes ago", *n, AGE).check();
+        runner.step("  the log times are moved back by two minutes", *n, AGE).check();
     }
     runner
-        .step("a service dies", place, "rm /run/Dummy-mail.state; sleep 4; crm_resource --wait")
+        .step("a service fails", place, "rm /run/Dummy-mail.state; sleep 4; crm_resource --wait")
         .within(10)
         .check();
     runner
@@ -139,7 +139,7 @@ fn report(runner: &mut Runner, n: usize, place: usize) {
     let line = "cd /var/tmp && printf 'history\\nsource all.tar.bz2\\nsession save friday\\n' | crm && \
                 printf 'history\\nsession load friday\\nsource\\ntransition log 0\\n' | crm";
     runner
-        .step("  and is kept under a name", n, line)
+        .step("  a session is saved and loaded by name", n, line)
         .has(&["Current source: /var/tmp/all.tar.bz2", "*Calculated transition*"])
         .check();
 }

@@ -152,7 +152,7 @@ fn migrate(runner: &mut Runner, old: &OldCluster) -> io::Result<()> {
     let (conf, definitions) = (result("corosync.conf")?, result("cluster.crm")?);
     for n in [1, 2] {
         runner.lab.reset(n, &conf)?;
-        on(runner, n)?;
+        power_on_node(runner, n)?;
     }
     fs::write(runner.lab.host(1).disk().join("etc/cluster.crm"), definitions)?;
     runner
@@ -162,21 +162,27 @@ fn migrate(runner: &mut Runner, old: &OldCluster) -> io::Result<()> {
         .check();
     let load = "crm configure load update /etc/cluster.crm && crm_verify -L && corosync -t";
     runner.step("  the result loads and is valid", 1, load).check();
-    serves(runner, 1, 1, "  the service runs on the node that it prefers", old);
+    expect_service_on(runner, 1, 1, "  the service runs on the node that it prefers", old);
     (old.extra_checks)(runner);
     runner.lab.power_off(1)?;
-    serves(runner, 2, 2, "  that node's power is cut: the other one serves", old);
-    on(runner, 1)?;
+    expect_service_on(
+        runner,
+        2,
+        2,
+        "  that node's power is cut: the service moves to the other node",
+        old,
+    );
+    power_on_node(runner, 1)?;
     runner
         .step("  the node is back", 2, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 ]"])
         .within(60)
         .check();
     if old.fails_back {
-        serves(runner, 2, 1, "  the service fails back", old);
+        expect_service_on(runner, 2, 1, "  the service fails back", old);
     } else {
-        runner.step("  everything is settled", 2, "crm_resource --wait").check();
-        serves(runner, 2, 2, "  the service stays where it is", old);
+        runner.step("  the cluster is idle", 2, "crm_resource --wait").check();
+        expect_service_on(runner, 2, 2, "  the service stays where it is", old);
     }
     for n in [1, 2] {
         runner.lab.power_off(n)?;
@@ -185,7 +191,7 @@ fn migrate(runner: &mut Runner, old: &OldCluster) -> io::Result<()> {
 }
 
 /// Powers a host on, with the authkey and the init script installed.
-fn on(runner: &mut Runner, n: usize) -> io::Result<()> {
+fn power_on_node(runner: &mut Runner, n: usize) -> io::Result<()> {
     runner.lab.power_on(n)?;
     let etc = runner.lab.host(n).disk().join("etc");
     fs::write(etc.join("corosync/authkey"), KEY)?;
@@ -197,13 +203,17 @@ fn on(runner: &mut Runner, n: usize) -> io::Result<()> {
 }
 
 /// Checks that all resources run on a host and that its interface has the address.
-fn serves(runner: &mut Runner, asked: usize, host: usize, what: &str, old: &OldCluster) {
+fn expect_service_on(runner: &mut Runner, asked: usize, host: usize, what: &str, old: &OldCluster) {
     let other = 3 - host;
     let elsewhere = format!("Started {}", crate::lab::name(other));
     let here = format!("IPaddr2):*Started {}", crate::lab::name(host));
     runner.step(what, asked, "crm_mon -1").has(&[&here]).lacks(&[&elsewhere]).within(40).check();
     let line = "ip -4 -br address show eth0";
-    runner.step("    with its address", host, line).has(&[old.address]).within(5).check();
+    runner
+        .step("    that node has the service's address", host, line)
+        .has(&[old.address])
+        .within(5)
+        .check();
 }
 
 /// The address moves away while a tracked check fails, and returns when it recovers.
@@ -214,6 +224,6 @@ fn keepalived_checks(runner: &mut Runner) {
     runner.step("  its check fails there", 1, "touch /run/ill").check();
     runner.step("    the address moves", 2, ADDRESS).has(&[OWN]).within(30).check();
     runner.step("    notify_backup was called", 1, "test ! -e /run/is-master").check();
-    runner.step("  the check is good again", 1, "rm /run/ill").check();
+    runner.step("  the check succeeds again", 1, "rm /run/ill").check();
     runner.step("    the address returns", 1, ADDRESS).has(&[OWN]).within(30).check();
 }

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use super::{HANDBOOK_CONF, MODERN_CONF, Runner};
 use crate::lab::{address, client_address, wait_until};
+use crate::xorshift::Xorshift;
 
 /// Every service of every daemon.
 const IPC_NAMES: &str = "cmap cfg cpg quorum votequorum cib_rw cib_ro cib_shm crmd attrd lrmd \
@@ -14,7 +15,7 @@ const IPC_NAMES: &str = "cmap cfg cpg quorum votequorum cib_rw cib_ro cib_shm cr
 /// The processes of the first host's daemons.
 const DAEMONS: &str = "pgrep -f '^(corosync|pacemakerd|/[^ ]*/lib/pacemaker/)'";
 
-/// How long the noise lasts; `QUORATE_NOISE_SECONDS` sets another (the full ten minutes: 600).
+/// How long random bytes are sent. `QUORATE_NOISE_SECONDS` overrides it; a full run uses 600.
 const NOISE: Duration = Duration::from_secs(20);
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
@@ -40,7 +41,7 @@ fn broken_configurations(runner: &mut Runner) -> io::Result<()> {
         ),
         ("a wrong version", MODERN_CONF.replace("version: 2", "version: 3"), vec!["version"]),
         (
-            "no key and value",
+            "a line without key and value",
             MODERN_CONF.replace("transport: udpu", "transport udpu"),
             vec!["corosync.conf:4", "transport udpu"],
         ),
@@ -68,7 +69,7 @@ fn broken_configurations(runner: &mut Runner) -> io::Result<()> {
 fn broken_updates(runner: &mut Runner) {
     runner
         .step(
-            "fencing is off for this one",
+            "fencing is disabled",
             1,
             "crm configure property stonith-enabled=false && crm_resource --wait",
         )
@@ -85,7 +86,7 @@ fn broken_updates(runner: &mut Runner) {
             "an invalid ID",
             "<primitive id=\"1 2\" class=\"ocf\" provider=\"pacemaker\" type=\"Dummy\"/>",
         ),
-        ("half an element", "<primitive id=\"x\" class=\"ocf\""),
+        ("a truncated element", "<primitive id=\"x\" class=\"ocf\""),
     ] {
         runner
             .step(
@@ -139,7 +140,7 @@ fn noise(runner: &mut Runner) -> io::Result<()> {
     } else {
         Err(format!("before: {before}\nafter: {after}"))
     };
-    runner.verdict("no daemon died of it", alive);
+    runner.verdict("all daemons survived", alive);
     let grown = growth(&memory_before, &memory(runner));
     runner.verdict("daemon memory stayed bounded", grown);
     let formed = wait_until(Duration::from_secs(30), || {
@@ -147,7 +148,7 @@ fn noise(runner: &mut Runner) -> io::Result<()> {
             output.text.contains("Online: [ pacemaker01 pacemaker02 pacemaker03 ]")
         })
     });
-    runner.verdict("the cluster is whole", formed.map(|_| ()).ok_or_else(|| "it is not".into()));
+    runner.verdict("all nodes are online", formed.map(|_| ()).ok_or_else(|| "it is not".into()));
     Ok(())
 }
 
@@ -170,36 +171,23 @@ fn memory(runner: &Runner) -> Vec<(String, u64)> {
 const GROWTH_MAX: u64 = 8 * 1024;
 
 fn growth(before: &[(String, u64)], after: &[(String, u64)]) -> Result<(), String> {
-    let mut story = String::new();
+    let mut transcript = String::new();
     let mut is_bounded = before.len() >= 8;
     for (daemon, kilobytes) in after {
         let was = before.iter().find(|(known, _)| known == daemon).map_or(0, |(_, was)| *was);
-        story.push_str(&format!("{daemon}: {was} KiB before, {kilobytes} KiB after\n"));
+        transcript.push_str(&format!("{daemon}: {was} KiB before, {kilobytes} KiB after\n"));
         is_bounded &= kilobytes.saturating_sub(was) <= GROWTH_MAX;
     }
-    println!("     ({})", story.trim().replace('\n', "; ").replace("/usr/lib/pacemaker/", ""));
-    if is_bounded { Ok(()) } else { Err(story) }
+    println!("     ({})", transcript.trim().replace('\n', "; ").replace("/usr/lib/pacemaker/", ""));
+    if is_bounded { Ok(()) } else { Err(transcript) }
 }
 
-/// A deterministic random number generator.
-struct Noise(u64);
-
-impl Noise {
-    fn next(&mut self) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        self.0
-    }
-
-    /// Returns random bytes, half of the time prefixed with a valid header.
-    fn bytes(&mut self, start: &[u8]) -> Vec<u8> {
-        let length = (self.next() % 1400) as usize;
-        let mut bytes: Vec<u8> =
-            if self.next().is_multiple_of(2) { start.to_vec() } else { Vec::new() };
-        bytes.extend((0..length).map(|_| (self.next() >> 24) as u8));
-        bytes
-    }
+/// Returns random bytes, half of the time prefixed with a valid header.
+fn random_packet(rng: &mut Xorshift, start: &[u8]) -> Vec<u8> {
+    let length = (rng.next() % 1400) as usize;
+    let mut bytes: Vec<u8> = if rng.next().is_multiple_of(2) { start.to_vec() } else { Vec::new() };
+    bytes.extend((0..length).map(|_| (rng.next() >> 24) as u8));
+    bytes
 }
 
 /// A totem header: magic, version, type, no encapsulation, node id, target (`spec/totem.md` §2.1).
@@ -212,11 +200,11 @@ fn totem_start(kind: u8) -> Vec<u8> {
 
 fn udp_noise(until: Instant) -> u64 {
     let Ok(socket) = UdpSocket::bind((client_address(), 0)) else { return 0 };
-    let mut noise = Noise(0x9e37_79b9_7f4a_7c15);
+    let mut noise = Xorshift(0x9e37_79b9_7f4a_7c15);
     let mut sent = 0;
     while Instant::now() < until {
         let start = totem_start((noise.next() % 8) as u8);
-        let bytes = noise.bytes(&start);
+        let bytes = random_packet(&mut noise, &start);
         let target = match noise.next() % 4 {
             0 => Ipv4Addr::new(239, 255, 100, 0),
             n => address(n as usize),

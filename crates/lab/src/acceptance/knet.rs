@@ -26,10 +26,10 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         power_on(runner, n, &KEY)?;
         runner.lab.start_engine(n)?;
     }
-    members(runner, "three nodes form", 1, 3);
+    members(runner, "three nodes form a ring", 1, 3);
     both_links(runner);
     runner
-        .step("cfgtool -n: sizes are explored, encryption counted", 2, "corosync-cfgtool -n")
+        .step("cfgtool -n: the discovered MTU allows for encryption", 2, "corosync-cfgtool -n")
         .has(&[
             "Local node ID 2, transport knet",
             "nodeid: 3 reachable",
@@ -39,7 +39,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .within(10)
         .check();
     runner
-        .step("the log says what upstream's says", 2, "cat /var/log/corosync.out")
+        .step("the log has upstream's messages", 2, "cat /var/log/corosync.out")
         .has(&[
             "notice*[TOTEM ] Initializing transport (Kronosnet).",
             "info*[TOTEM ] Configured link number 1: local addr: 192.168.101.11, port=5406",
@@ -50,10 +50,10 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         ])
         .check();
     load(runner, "messages of all three arrive in one order", "500", |_| Ok(()))?;
-    load(runner, "large messages too", "60000", |_| Ok(()))?;
+    load(runner, "large messages arrive in one order", "60000", |_| Ok(()))?;
     // Senders at full speed must not overrun the readers.
     let words = ["-d", "3", "-w", "0", "-s", "60000"];
-    load_with(runner, "a flood of them disconnects no client", &words, |_| Ok(()))?;
+    load_with(runner, "a flood of large messages disconnects no client", &words, |_| Ok(()))?;
     runner
         .step("and no reader was dropped", 1, "cat /var/log/corosync.out")
         .lacks(&["is not reading"])
@@ -210,10 +210,10 @@ fn change_the_key(runner: &mut Runner) -> io::Result<()> {
     })?;
     let output = output.map_or_else(String::new, |output| output.text);
     let result = if output.contains("Done") { Ok(()) } else { Err(output) };
-    runner.verdict("cfgtool -R says so", result);
+    runner.verdict("cfgtool -R succeeds", result);
     let after = ring(runner, 1);
     let result = if before == after { Ok(()) } else { Err(format!("{before} became {after}")) };
-    runner.verdict("the membership did not change by that", result);
+    runner.verdict("the reload did not change the membership", result);
     runner
         .step("packets have the new size", 3, "corosync-cfgtool -n")
         .has(&["enabled connected mtu: 1365"])
@@ -230,7 +230,7 @@ fn failures(runner: &Runner, host: usize) -> u64 {
 
 fn wrong_key(runner: &mut Runner) -> io::Result<()> {
     runner.lab.power_off(3)?;
-    members(runner, "two go on", 1, 2);
+    members(runner, "the other two nodes keep quorum", 1, 2);
     let conf = KNET_CONF.replace("sha256", "sha512").replace("aes256", "aes128");
     runner.lab.reset(3, &conf)?;
     power_on(runner, 3, &[8; 256])?;
@@ -251,6 +251,6 @@ fn wrong_key(runner: &mut Runner) -> io::Result<()> {
     runner.lab.power_off(3)?;
     power_on(runner, 3, &[9; 256])?;
     runner.lab.start_engine(3)?;
-    members(runner, "with the right key it does", 3, 3);
+    members(runner, "the node joins with the right key", 3, 3);
     Ok(())
 }

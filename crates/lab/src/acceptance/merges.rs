@@ -7,7 +7,6 @@ use std::io;
 use super::Runner;
 use crate::lab::name;
 
-/// Default number of rounds.
 const ROUNDS: usize = 6;
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {

@@ -51,15 +51,16 @@ const SCENARIOS: &[Scenario] = &[
     ("start", "startup errors on a misconfigured host", start::run),
     ("engine", "every generation of corosync.conf, and the engine's tools", engine::run),
     ("clients", "a C program that calls every function of Corosync's libraries", clients::run),
-    ("knet", "two links, encrypted: lost networks, wrong and new keys", knet::run),
-    ("nozzle", "a network device over the links, ours and Debian's", nozzle::run),
+    ("knet", "two encrypted links: link failures, a wrong key, a key change", knet::run),
+    ("nozzle", "the nozzle network device, with our engine and Debian's", nozzle::run),
     ("pload", "the built-in load test, on our engine and Debian's", pload::run),
     ("mixed", "rings of ours and Debian's engines: order, faults, replacement", mixed::run),
-    ("handbook", "the handbook, command by command; power cuts", handbook::run),
-    ("handbook-knet", "the handbook on encrypted links", handbook::run_on_knet),
+    ("handbook", "a web server tutorial, command by command; power cuts", handbook::run),
+    ("handbook-knet", "the same tutorial on encrypted links", handbook::run_on_knet),
     ("notes", "groups, rules, standby, clones, promotable clones, services", notes::run),
     ("faults", "failing resources, partitions, killed daemons", faults::run),
-    ("events", "alerts, systemd units, suicide, questions without a DC", events::run),
+    ("events", "alerts, systemd units, no-quorum-policy=suicide, queries without a \
+                DC", events::run),
     ("merges", "healing of partitions", merges::run),
     ("doctor", "quorate doctor finds network and configuration faults", doctor::run),
     ("report", "cibsecret distributes secrets; crm_report omits them", report::run),
@@ -70,13 +71,15 @@ const SCENARIOS: &[Scenario] = &[
     ("doors", "access control of the daemons", doors::run),
     ("text", "control characters, invalid files, full disks", text::run),
     ("changes", "several administrators change the configuration; nothing acknowledged is lost", changes::run),
-    ("files", "tools write into the file that CIB_file names; pcs on top of them", files::run),
-    ("remote", "remote nodes and guests: tools, moves, losses; ours among Debian's", remote::run),
+    ("files", "tools and pcs that change a CIB_file", files::run),
+    ("remote", "remote nodes and guests: tools, moves, failures; mixed with Debian's", remote::run),
     ("bundles", "a service in containers, compared with Debian's", remote::bundles::run),
-    ("progress", "transitions that repeat, slow agents, late monitors: the cluster goes on", progress::run),
+    ("progress", "repeated failures, slow agents and delayed monitors block \
+                  nothing", progress::run),
     ("fencing", "levels, fencing of the originator, unfencing, slow devices", fencing::run),
-    ("fence-devices", "devices of every kind and origin, secrets; fencing mixed with Debian's", fence_devices::run),
-    ("versions", "clusters of several releases: theirs and our earlier ones", versions::run),
+    ("fence-devices", "all kinds of fence devices, secrets; fencing mixed with \
+                       Debian's", fence_devices::run),
+    ("versions", "mixed clusters with Pacemaker's releases and our earlier ones", versions::run),
     ("pages", "the documentation's examples match the real output", pages::run),
     ("input", "bad configuration, bad updates, random bytes", input::run),
 ];
@@ -128,7 +131,7 @@ pub fn run(tree: &Path, names: &[String]) -> io::Result<bool> {
     if let Some(unknown) = names.iter().find(|name| SCENARIOS.iter().all(|(n, ..)| n != name)) {
         let known: Vec<&str> = SCENARIOS.iter().map(|(name, ..)| *name).collect();
         return Err(io::Error::other(format!(
-            "no scenario `{unknown}`; there are: {}",
+            "unknown scenario `{unknown}`; expected one of: {}",
             known.join(", ")
         )));
     }
@@ -289,7 +292,6 @@ impl Runner {
         if self.uses_knet { knet::power_on(self, n, &knet::KEY) } else { self.lab.power_on(n) }
     }
 
-    /// The id of a host's engine.
     pub(crate) fn node_id(&self, n: usize) -> u32 {
         if self.uses_knet { n as u32 } else { self.lab.host(n).node_id() }
     }
@@ -329,7 +331,6 @@ impl Step<'_> {
         self
     }
 
-    /// The command must fail.
     pub(crate) fn fails(mut self) -> Self {
         self.status = Status::Fails;
         self
@@ -380,12 +381,12 @@ impl Step<'_> {
         }
         for pattern in self.lacks.iter().map(translate) {
             if output.text.lines().any(|line| matches(line, &pattern)) {
-                text.push_str(&format!("should not be there: {pattern}\n"));
+                text.push_str(&format!("unexpected output: {pattern}\n"));
             }
         }
         match self.status {
-            Status::Ok if output.status != 0 => text.push_str("it should succeed\n"),
-            Status::Fails if output.status == 0 => text.push_str("it should fail\n"),
+            Status::Ok if output.status != 0 => text.push_str("expected the command to succeed\n"),
+            Status::Fails if output.status == 0 => text.push_str("expected the command to fail\n"),
             _ => {}
         }
         (!text.is_empty()).then_some(text)

@@ -77,7 +77,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .check();
     runner
         .step(
-            "the old stickiness property",
+            "the obsolete stickiness property is accepted",
             1,
             "crm configure property default-resource-stickiness=50 && crm configure show",
         )
@@ -107,14 +107,17 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .has(&["pacemaker01(1084777482): member", "standby=off"])
         .check();
 
-    runner.step("colocation and order as the notes have them", 1, "crm configure primitive a ocf:pacemaker:Dummy && crm configure primitive b ocf:pacemaker:Dummy && crm configure colocation b_with_a inf: b a && crm configure order a_before_b Mandatory: a b").check();
-    runner.step("both are together", 1, "crm_resource --wait; test \"$(crm_resource -W -r a | sed s/.*://)\" = \"$(crm_resource -W -r b | sed s/.*://)\"").within(30).check();
+    runner.step("colocation and order in the tutorial's \
+                 syntax", 1, "crm configure primitive a ocf:pacemaker:Dummy && crm configure primitive b ocf:pacemaker:Dummy && crm configure colocation b_with_a inf: b a && crm configure order a_before_b Mandatory: a b").check();
+    runner.step("both resources run on the same \
+                 node", 1, "crm_resource --wait; test \"$(crm_resource -W -r a | sed s/.*://)\" = \"$(crm_resource -W -r b | sed s/.*://)\"").within(30).check();
     runner
         .step("delete refuses a running resource", 1, "crm configure delete b")
         .fails()
         .has(&["is running, can't delete it"])
         .check();
-    runner.step("delete of a stopped one takes its constraints along", 1, "crm resource stop b && crm_resource --wait && crm configure delete b && crm configure show")
+    runner.step("deleting a stopped resource also deletes its \
+                 constraints", 1, "crm resource stop b && crm_resource --wait && crm configure delete b && crm configure show")
         .lacks(&["b_with_a inf", "a_before_b Mandatory"])
         .within(20)
         .check();
@@ -140,7 +143,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .check();
     runner
         .step(
-            "interactive lines by a pipe",
+            "crm reads commands from a pipe",
             1,
             "printf 'configure\\nshow webservice\\nup\\nresource\\nstatus a\\nbye\\n' | crm",
         )

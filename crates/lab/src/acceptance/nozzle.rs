@@ -31,13 +31,13 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .has(&["pre-up.d state DOWN", "up.d state UNKNOWN"])
         .within(10)
         .check();
-    transfer(runner, "hosts talk over it", 1, 2);
+    transfer(runner, "data is transferred over the device", 1, 2);
     transfer(runner, "and back", 2, 1);
     runner.lab.plug_link(2, 0, false)?;
-    transfer(runner, "they go on when a network is lost", 1, 2);
+    transfer(runner, "the transfer works after one link fails", 1, 2);
     runner.lab.plug_link(2, 0, true)?;
     reloads(runner, &conf)?;
-    beside_debian(runner, &conf)
+    with_debian_node(runner, &conf)
 }
 
 /// Starts a host and its engine, with up/down scripts that log their calls.
@@ -45,18 +45,18 @@ fn start(runner: &mut Runner, n: usize, conf: &str) -> io::Result<()> {
     runner.lab.reset(n, conf)?;
     knet::power_on(runner, n, &knet::KEY)?;
     let scripts = runner.lab.host(n).disk().join("etc/corosync/updown.d");
-    for moment in ["pre-up.d", "up.d", "down.d", "post-down.d"] {
-        script(&scripts.join(moment), moment)?;
+    for hook in ["pre-up.d", "up.d", "down.d", "post-down.d"] {
+        script(&scripts.join(hook), hook)?;
     }
     runner.lab.start_engine(n)?;
     runner.lab.start(n, &["quorate", "lab-sshd"], "/var/log/sshd.out")
 }
 
-fn script(dir: &Path, moment: &str) -> io::Result<()> {
+fn script(dir: &Path, hook: &str) -> io::Result<()> {
     fs::create_dir_all(dir)?;
     let file = dir.join("noz0");
-    let look = "$(ip -o link show noz0 | grep -o 'state [A-Z]*')";
-    fs::write(&file, format!("#!/bin/sh\necho {moment} {look} >> /var/log/nozzle-scripts\n"))?;
+    let command = "$(ip -o link show noz0 | grep -o 'state [A-Z]*')";
+    fs::write(&file, format!("#!/bin/sh\necho {hook} {command} >> /var/log/nozzle-scripts\n"))?;
     fs::set_permissions(file, fs::Permissions::from_mode(0o755))
 }
 
@@ -70,33 +70,39 @@ fn transfer(runner: &mut Runner, name: &str, from: usize, to: usize) {
     runner.step(name, from, &line).has(&[&crate::lab::name(to)]).within(30).check();
 }
 
-fn reload(runner: &mut Runner, name: &str, conf: &str, look: &str, has: &[&str]) -> io::Result<()> {
+fn reload(
+    runner: &mut Runner,
+    name: &str,
+    conf: &str,
+    command: &str,
+    has: &[&str],
+) -> io::Result<()> {
     fs::write(runner.lab.host(1).disk().join("etc/corosync/corosync.conf"), conf)?;
     runner.step("a reload", 1, "corosync-cfgtool -R").has(&["Done"]).check();
-    runner.step(name, 1, look).has(has).any_status().within(10).check();
+    runner.step(name, 1, command).has(has).any_status().within(10).check();
     Ok(())
 }
 
 fn reloads(runner: &mut Runner, conf: &str) -> io::Result<()> {
     let (device, log) = ("ip address show noz0 2>&1", "tail -n 25 /var/log/corosync.out");
     let moved = conf.replace("192.168.50.0", "192.168.60.0");
-    reload(runner, "gives it another address", &moved, device, &["inet 192.168.60.1/24"])?;
+    reload(runner, "changes the device's address", &moved, device, &["inet 192.168.60.1/24"])?;
     let wrong = conf.replace("ipprefix: 24", "ipprefix: 31");
     let text = "error*[TOTEM ] nozzle IP address prefix must be >= 8 and <= 30 (got 31)";
     reload(runner, "with an invalid prefix logs an error", &wrong, log, &[text])?;
     runner.step("and changes nothing", 1, device).has(&["inet 192.168.60.1/24"]).check();
-    reload(runner, "takes it away", KNET_CONF, device, &["does not exist"])?;
+    reload(runner, "removes the device", KNET_CONF, device, &["does not exist"])?;
     runner
         .step("after running the down scripts", 1, "tail -n 2 /var/log/nozzle-scripts")
         .has(&["down.d state UNKNOWN", "post-down.d state DOWN"])
         .within(10)
         .check();
-    reload(runner, "brings it back", conf, device, &["inet 192.168.50.1/24"])?;
-    transfer(runner, "and hosts talk again", 2, 1);
+    reload(runner, "recreates the device", conf, device, &["inet 192.168.50.1/24"])?;
+    transfer(runner, "data is transferred again", 2, 1);
     Ok(())
 }
 
-fn beside_debian(runner: &mut Runner, conf: &str) -> io::Result<()> {
+fn with_debian_node(runner: &mut Runner, conf: &str) -> io::Result<()> {
     let Some(debian) = mixed::debian_tree(runner)? else { return Ok(()) };
     let ours = runner.lab.tree(3).to_owned();
     runner.lab.power_off(3)?;
@@ -108,8 +114,8 @@ fn beside_debian(runner: &mut Runner, conf: &str) -> io::Result<()> {
         .lacks(&["Quorate"])
         .within(20)
         .check();
-    transfer(runner, "ours talks to Debian's", 1, 3);
-    transfer(runner, "Debian's talks to ours", 3, 2);
+    transfer(runner, "data is transferred from our node to Debian's", 1, 3);
+    transfer(runner, "data is transferred from Debian's node to ours", 3, 2);
     runner.lab.power_off(3)?;
     runner.lab.set_tree(3, &ours, true);
     Ok(())

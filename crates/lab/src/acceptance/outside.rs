@@ -15,7 +15,7 @@ const ANN_PASSWORD: &str = "what-ann-knows";
 const SERVER: usize = 1;
 /// The host that has a certificate and requires one from clients.
 const CERTIFIED: usize = 2;
-/// Where the tools are called.
+/// The host that runs the client tools.
 const OUTSIDE: usize = 3;
 
 /// Builds a command line for the remote client.
@@ -92,7 +92,11 @@ fn certified(runner: &mut Runner) {
         outside(4001, "hacluster", PASSWORD, &files)
     };
     runner
-        .step("certificates of one authority", OUTSIDE, &call("ca", "tool"))
+        .step(
+            "certificates signed by the same authority are accepted",
+            OUTSIDE,
+            &call("ca", "tool"),
+        )
         .has(&["*value=4000"])
         .within(30)
         .check();
@@ -110,7 +114,7 @@ fn certified(runner: &mut Runner) {
     let line = format!("CIB_server={} crm_attribute -n x -G", address(CERTIFIED));
     let line = outside(4001, "hacluster", PASSWORD, &line);
     runner
-        .step("  and so is a client without a certificate", OUTSIDE, &line)
+        .step("  a client without a certificate is rejected", OUTSIDE, &line)
         .fails()
         .lacks(&["*value=4000"])
         .within(30)
@@ -136,12 +140,12 @@ fn access(runner: &mut Runner, what: &str, port: u16) {
         &format!("crm_attribute -n x -v {port} && crm_attribute -n x -G && crm_mon -1"),
     );
     runner
-        .step("  a change, and the status", OUTSIDE, &line)
+        .step("  a client changes an option and reads the status", OUTSIDE, &line)
         .has(&[&format!("*value={port}"), "*Online: [ pacemaker01 pacemaker02 pacemaker03 ]"])
         .within(30)
         .check();
     runner
-        .step("  the change is everywhere", 2, "crm_attribute -n x -G")
+        .step("  the change reaches the other nodes", 2, "crm_attribute -n x -G")
         .has(&[&format!("*value={port}")])
         .within(10)
         .check();
@@ -153,15 +157,15 @@ fn access(runner: &mut Runner, what: &str, port: u16) {
          cibadmin -C -o resources -X '<primitive id=\"x\"/>'",
     );
     runner
-        .step("  a whole document, and one that is refused", OUTSIDE, &line)
+        .step("  a valid document is accepted and an invalid one rejected", OUTSIDE, &line)
         .fails()
         .has(&["*Update does not conform to the configured schema"])
         .within(30)
         .check();
     for (who, user, password) in [
         ("a wrong password", "hacluster", "wrong"),
-        ("an unknown user", "nobody-knows", PASSWORD),
-        ("no member of haclient", "bob", ANN_PASSWORD),
+        ("an unknown user", "no-such-user", PASSWORD),
+        ("a user outside haclient", "bob", ANN_PASSWORD),
     ] {
         let line = outside(port, user, password, "cibadmin -Q");
         runner
@@ -223,11 +227,11 @@ fn unauthenticated_clients(runner: &mut Runner) {
     runner.step("another port", 1, line).check();
     let line = outside(4000, "hacluster", PASSWORD, "cibadmin -Q");
     runner
-        .step("  the old one is closed", OUTSIDE, &line)
+        .step("  the old port is closed", OUTSIDE, &line)
         .fails()
         .has(&["*Transport endpoint is not connected"])
         .within(20)
         .check();
     let line = outside(4002, "hacluster", PASSWORD, "CIB_encrypted=false crm_attribute -n x -G");
-    runner.step("  the new one is open", OUTSIDE, &line).has(&["*value=4000"]).within(20).check();
+    runner.step("  the new port is open", OUTSIDE, &line).has(&["*value=4000"]).within(20).check();
 }

@@ -12,7 +12,6 @@ macro_rules! page {
     };
 }
 
-/// The pages with examples.
 const PAGES: &[(&str, &str)] = &[
     ("README.md", include_str!("../../../../README.md")),
     page!("changes.md"),
@@ -40,9 +39,8 @@ const QUERIES: &[(&str, &str)] = &[
     page!("reference.md"),
 ];
 
-/// Where an example is tested.
 enum Tested {
-    /// Here. The function prepares the cluster and gives the line to type.
+    /// In this scenario. The function prepares the cluster and returns the command line.
     Here(fn(&mut Runner, &Example) -> io::Result<String>),
     /// By the test in this file.
     By(&'static str),
@@ -95,7 +93,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
             let output = runner.lab.sh(1, &in_lab(&line))?;
             let shown: Vec<String> = example.printed.iter().map(|line| in_lab(line)).collect();
             let result = difference(&shown, &output.text).map_or(Ok(()), |difference| {
-                Err(format!("# {line}\n{difference}\nAll that was printed:\n{}", output.text))
+                Err(format!("# {line}\n{difference}\nFull output:\n{}", output.text))
             });
             runner.verdict(&format!("{page}: {}", example.command), result);
         }
@@ -120,7 +118,7 @@ fn procedures(runner: &mut Runner) {
 
 fn queries(runner: &mut Runner) {
     let line = "crm configure primitive web ocf:pacemaker:Dummy && crm_resource --wait";
-    runner.step("something to ask about", 1, line).check();
+    runner.step("resources for the queries are configured", 1, line).check();
     for (page, text) in QUERIES {
         for line in queries_of(text) {
             // The doctor exits with 1 if it finds a problem.
@@ -153,7 +151,7 @@ fn recipes(runner: &mut Runner) {
         "cibadmin --query >/tmp/copy.xml && {copy} && \
          crm configure primitive rack stonith:fence_watchdog"
     );
-    runner.step("a copy with a second device", 1, &line).check();
+    runner.step("a copy of the CIB gets a second fence device", 1, &line).check();
     for (page, text) in RECIPES {
         for line in recipe(text) {
             let name = format!("{page}: {line}");
@@ -237,7 +235,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_example_is_tried_somewhere() {
+    fn every_example_is_tested() {
         let top = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
         let docs = std::fs::read_dir(format!("{top}/docs")).expect("the pages");
         let mut count = 0;
@@ -263,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn a_recipe_may_go_on_in_the_next_line() {
+    fn commands_may_continue_on_the_next_line() {
         let page = "Text.\n\n    crm configure primitive a b \\\n        params c=d\n    other\n    crm configure x\n";
         assert_eq!(recipe(page), ["crm configure primitive a b params c=d", "crm configure x"]);
     }

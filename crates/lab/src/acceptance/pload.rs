@@ -28,7 +28,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     let (count, size) = (set("count", "u32 50000"), set("size", "u32 400"));
     runner
         .step(
-            "it is prepared, and `yes` does not begin it",
+            "pload is configured, and pload.start=yes does not start it",
             1,
             &format!(
                 "{count} && {size} && {} && sleep 1 && corosync-cmapctl runtime.services.pload",
@@ -37,10 +37,17 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         )
         .has(&["runtime.services.pload.0.tx (u64) = 0", "runtime.services.pload.1.rx (u64) = 0"])
         .check();
-    runner.step("the phrase does", 1, &set("start", &format!("str {PHRASE}"))).any_status().check();
+    runner
+        .step("the confirmation phrase starts it", 1, &set("start", &format!("str {PHRASE}")))
+        .any_status()
+        .check();
     for n in 1..=3 {
         runner
-            .step("each engine counts, and ends", n, "cat /var/log/corosync.out; pidof corosync")
+            .step(
+                "each engine logs its throughput and exits",
+                n,
+                "cat /var/log/corosync.out; pidof corosync",
+            )
             .has(&[
                 "notice*[PLOAD ] 50000 Writes 400 bytes per write*seconds runtime*TP/S*MB/S.",
                 "warning*[PLOAD ] Stopping corosync the hard way",

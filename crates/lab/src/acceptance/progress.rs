@@ -72,7 +72,11 @@ fn repeated_failure(runner: &mut Runner) -> io::Result<()> {
     let few = if n <= 6 { Ok(()) } else { Err(format!("{n} transitions in 8 seconds")) };
     runner.verdict("  few transitions", few);
     let line = format!("grep -c '{WARNING}' /var/log/pacemaker/pacemaker.log");
-    runner.step("  one line in the log", dc, &line).has(&["1"]).lacks(&["2", "3", "4"]).check();
+    runner
+        .step("  the retry delay is logged once", dc, &line)
+        .has(&["1"])
+        .lacks(&["2", "3", "4"])
+        .check();
 
     let line = "crm configure primitive other ocf:pacemaker:Dummy";
     runner.step("meanwhile another resource", 1, line).check();
@@ -81,7 +85,7 @@ fn repeated_failure(runner: &mut Runner) -> io::Result<()> {
         .has(&["other*Started pacemaker0"])
         .within(20)
         .check();
-    let line = "crm_resource -r broken -p fail_start_on -v nobody";
+    let line = "crm_resource -r broken -p fail_start_on -v no-such-node";
     runner.step("the cause is removed", 1, line).check();
     runner
         .step("  the resource starts, and the retry delay is reset", 1, "crm_mon -1")

@@ -37,7 +37,7 @@ pub(super) fn ssh(runner: &mut Runner) -> io::Result<()> {
     }
     for n in 2..=3 {
         let line = format!("{PATH} ssh {} -- uname -n", name(n));
-        runner.step("  they get to other hosts", 1, &line).has(&[&name(n)]).within(10).check();
+        runner.step("  they reach the other hosts", 1, &line).has(&[&name(n)]).within(10).check();
     }
     Ok(())
 }
@@ -72,7 +72,7 @@ fn secrets(runner: &mut Runner) {
     }
     let line = "crm_resource -r keen --meta -p target-role -v Started && \
                 crm_resource --move -r keen -N pacemaker03 --force && crm_resource --wait";
-    runner.step("the agent gets it, on a node it was brought to", 1, line).within(20).check();
+    runner.step("the agent receives the secret on another node", 1, line).within(20).check();
     let line = format!("grep -x OCF_RESKEY_passwd={IN_FILE} /run/lab/keen");
     runner.step("  byte for byte", 3, &line).within(10).check();
     for (name, commands) in [
@@ -85,9 +85,9 @@ fn secrets(runner: &mut Runner) {
         runner.step(&format!("cibsecret: {name}"), 1, &line.join(" && ")).lacks(&["ERROR"]).check();
     }
     let line = format!("{PATH} cibsecret get keen passwd");
-    runner.step("  after which it is still there", 3, &line).has(&[IN_FILE]).check();
+    runner.step("  the secret is unchanged", 3, &line).has(&[IN_FILE]).check();
     let line = format!("{PATH} crm resource secret keen show passwd");
-    runner.step("  as the shell shows it", 2, &line).has(&[IN_FILE]).check();
+    runner.step("  crm shows the same secret", 2, &line).has(&[IN_FILE]).check();
     let line = format!("{PATH} cibsecret get keen nosuch; [ $? = 78 ]");
     runner
         .step("cibsecret: an unknown parameter", 1, &line)
@@ -101,7 +101,7 @@ fn logs(runner: &mut Runner) {
         "crm configure primitive plain ocf:pacemaker:Dummy params passwd={OLD} && \
          crm_resource -r plain -p passwd -v {IN_CIB} && crm_resource --wait"
     );
-    runner.step("a password in the CIB, and one that was there", 1, &line).within(20).check();
+    runner.step("the CIB has a current and a former password", 1, &line).within(20).check();
     for n in 1..=3 {
         let line = format!(
             "now=$(date '+%b %e %T') && cd /var/log && \
@@ -143,7 +143,7 @@ fn report(runner: &mut Runner) {
     }
     let line = "cd /var/tmp/all && ls */pengine/*.bz2 | wc -l | grep -v '^0$' && cat analysis.txt";
     runner
-        .step("  and what the scheduler was given", 1, line)
+        .step("  the report contains the scheduler inputs", 1, line)
         .has(&["Diff members.txt... OK", "Diff corosync.conf... OK", "Diff cib.xml... "])
         .has(&["Log pattern matches from pacemaker03:"])
         .check();
@@ -151,7 +151,7 @@ fn report(runner: &mut Runner) {
         "cd /var/tmp/all && find . -name '*.bz2' -exec bunzip2 {{}} + && \
          for secret in {IN_CIB} {IN_FILE} {OLD}; do ! grep -r $secret . || exit 1; done"
     );
-    runner.step("  but no secret", 1, &line).check();
+    runner.step("  the report contains no secret", 1, &line).check();
     let line = format!(
         "cd /var/tmp && {PATH} crm_report {from} -n 'pacemaker01 pacemaker02 nowhere' some && \
          tar xjf some.tar.bz2 && ls some && \

@@ -67,7 +67,7 @@ fn services(runner: &mut Runner) {
         .has(&["INFO: Cluster services stopped on pacemaker03"])
         .check();
     runner
-        .step("  the others notice", 1, "crm_mon -1")
+        .step("  the other nodes report it as offline", 1, "crm_mon -1")
         .has(&["OFFLINE: [ pacemaker03 ]"])
         .within(20)
         .check();
@@ -123,8 +123,8 @@ fn files(runner: &mut Runner) {
         .step("crm cluster copy", 1, &line)
         .has(&["INFO: pacemaker02", "INFO: pacemaker03"])
         .check();
-    runner.step("  it is there", 3, "grep -x one /etc/motd").check();
-    runner.step("  and another here", 1, "echo two >/etc/motd").check();
+    runner.step("  the other node has the file", 3, "grep -x one /etc/motd").check();
+    runner.step("  the local file is changed", 1, "echo two >/etc/motd").check();
     runner
         .step("crm cluster diff", 1, &crm("cluster diff /etc/motd"))
         .has(&["--- pacemaker02", "+++ pacemaker01", "-one", "+two"])
@@ -142,13 +142,13 @@ fn files(runner: &mut Runner) {
         .has(&["INFO: Install file on nodes", "INFO: Run shell command"])
         .lacks(&["ERROR"])
         .check();
-    runner.step("  it was done everywhere", 3, "grep -x 'we say hello' /etc/motd").check();
+    runner.step("  the script ran on all nodes", 3, "grep -x 'we say hello' /etc/motd").check();
 }
 
 fn configuration(runner: &mut Runner) {
     let conf = "/etc/corosync/corosync.conf";
     runner
-        .step("what the engine would refuse is refused", 1, &crm("corosync set totem.token soon"))
+        .step("an invalid value is rejected", 1, &crm("corosync set totem.token soon"))
         .has(&["was not changed*totem.token*expected to be integer"])
         .fails()
         .check();
@@ -161,7 +161,7 @@ fn configuration(runner: &mut Runner) {
     let line = format!("{} && {}", crm("corosync push"), crm("corosync reload"));
     runner.step("crm corosync push and reload", 1, &line).has(&["INFO: pacemaker02"]).check();
     runner
-        .step("  another engine has it", 3, "corosync-cmapctl totem.token")
+        .step("  another node's engine uses the new value", 3, "corosync-cmapctl totem.token")
         .has(&["= 2500"])
         .within(10)
         .check();
@@ -175,7 +175,7 @@ fn configuration(runner: &mut Runner) {
         .check();
     runner.step("crm corosync pull", 1, &crm("corosync pull pacemaker02")).check();
     runner
-        .step("  brings back what was there", 1, &format!("grep -c 192.168.100.13 {conf}"))
+        .step("  restores the previous file", 1, &format!("grep -c 192.168.100.13 {conf}"))
         .has(&["0"])
         .fails()
         .check();

@@ -11,13 +11,13 @@ const LISTEN: &str = "import socket, time; s = socket.socket(socket.AF_INET, soc
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.lab.reset(1, MODERN_CONF)?;
     runner.lab.power_on(1)?;
-    launcher_alone(runner);
+    pacemakerd_without_corosync(runner);
     let conf = "/etc/corosync/corosync.conf";
     let line = format!(
         "sed '0,/ring0_addr/s//ring0_adr/' {conf} >/tmp/misspelt; corosync -t -c /tmp/misspelt"
     );
     runner
-        .step("a misspelt key is named with its line, and the right one", 1, &line)
+        .step("a misspelt key is reported with its line and a suggestion", 1, &line)
         .has(&[
             "/tmp/misspelt:10: key `nodelist.node.ring0_adr` is not known: is `ring0_addr` meant?",
         ])
@@ -27,9 +27,13 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         format!("printf '\\357\\273\\277' | cat - {conf} >/tmp/marked; corosync -t -c /tmp/marked");
     runner.step("a file with a byte-order mark is read", 1, &line).check();
     let line = format!("sed 's/$/\\r/' {conf} >/tmp/dos; corosync -t -c /tmp/dos");
-    runner.step("and one with line ends of Windows", 1, &line).check();
+    runner.step("a file with CRLF line ends is read", 1, &line).check();
     let line = format!("iconv -t UTF-16 {conf} >/tmp/wide; corosync -t -c /tmp/wide");
-    runner.step("UTF-16 is named as such", 1, &line).has(&["saved as UTF-16"]).fails().check();
+    runner
+        .step("the error for a UTF-16 file names the encoding", 1, &line)
+        .has(&["saved as UTF-16"])
+        .fails()
+        .check();
 
     let line = format!(
         "sed 's,to_syslog: no,to_logfile: yes\\n logfile: /var/log/no/such.log,' {conf} >/tmp/log; \
@@ -42,7 +46,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .check();
     runner.lab.start(1, &["python3", "-c", LISTEN], "/var/log/listen.out")?;
     runner
-        .step("and the port in use", 1, "quorate doctor")
+        .step("the doctor reports the port that is in use", 1, "quorate doctor")
         .has(&["another program uses UDP port 5405 on 192.168.100.10"])
         .fails()
         .within(10)
@@ -50,7 +54,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
-fn launcher_alone(runner: &mut Runner) {
+fn pacemakerd_without_corosync(runner: &mut Runner) {
     for signal in ["INT", "TERM"] {
         // 124: it ended by that signal; 137: it had to be killed.
         let line = format!("timeout -s {signal} -k 5 2 pacemakerd; test $? = 124");
@@ -58,7 +62,11 @@ fn launcher_alone(runner: &mut Runner) {
         runner.step(&name, 1, &line).check();
     }
     runner
-        .step("  and said what it waited for", 1, "cat /var/log/pacemaker/pacemaker.log")
+        .step(
+            "  it logged that it was waiting for corosync",
+            1,
+            "cat /var/log/pacemaker/pacemaker.log",
+        )
         .has(&["notice: Waiting for Corosync, for 15 seconds at most"])
         .check();
 }

@@ -29,7 +29,7 @@ esac
 /// An agent that prints 60 MB instead of metadata.
 const VERBOSE_AGENT: &str = "#!/bin/sh\nhead -c 60000000 /dev/zero | tr '\\0' x\n";
 
-/// Exits with 0 if there is a byte that no XML may have.
+/// Exits with 0 if the input contains a control character.
 const HAS_CONTROLS: &str = "LC_ALL=C grep -q '[[:cntrl:]]'";
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
@@ -106,7 +106,7 @@ fn values(runner: &mut Runner) {
     ] {
         runner.step(&format!("{what} with a control character"), 1, set).any_status().check();
         runner
-            .step(&format!("{what} has it as a number"), 1, get)
+            .step(&format!("{what} has it as an octal escape"), 1, get)
             .has(&["*\\033[31mred*"])
             .within(20)
             .check();
@@ -115,17 +115,18 @@ fn values(runner: &mut Runner) {
         .step("line ends survive", 1, "crm_attribute -n two -v \"$(printf 'a\\nb\\tc')\"")
         .check();
     runner
-        .step("as stored for scripts", 2, "crm_attribute -n two -G -q")
+        .step("output for scripts has the stored value", 2, "crm_attribute -n two -G -q")
         .has(&["a", "b\tc"])
         .check();
     runner
-        .step("in one line for people", 2, "crm_attribute -n two -G")
+        .step("output for people has the value on one line", 2, "crm_attribute -n two -G")
         .has(&["*value=a\\nb\\tc"])
         .check();
 }
 
 fn agents(runner: &mut Runner) {
-    runner.step("a service that fails in colours", 1, "cibadmin -C -o resources -X '<primitive id=\"tbad\" class=\"ocf\" provider=\"lab\" type=\"coloured\"/>'")
+    runner.step("a service fails with colour codes in its exit \
+                 reason", 1, "cibadmin -C -o resources -X '<primitive id=\"tbad\" class=\"ocf\" provider=\"lab\" type=\"coloured\"/>'")
         .check();
     runner
         .step("its reason is shown escaped", 2, "crm_mon -1")
@@ -138,7 +139,10 @@ fn agents(runner: &mut Runner) {
         &format!("cibadmin -Q > /tmp/all.xml; xmllint --noout /tmp/all.xml && ! {HAS_CONTROLS} /tmp/all.xml"),
     )
     .check();
-    runner.step("the cluster goes on", 1, "crm_resource --wait --timeout=60").within(60).check();
+    runner
+        .step("the cluster keeps working", 1, "crm_resource --wait --timeout=60")
+        .within(60)
+        .check();
     runner
         .step("60 MB of metadata", 1, "crm_resource --show-metadata ocf:lab:talker")
         .fails()

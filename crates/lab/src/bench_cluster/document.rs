@@ -28,7 +28,7 @@ impl Cluster<'_> {
             )?;
             c.idle(1)
         })?;
-        self.rest()?;
+        self.measure_idle()?;
         self.lab.power_off(nodes)?;
         self.idle_with(1, nodes - 1)?;
         let (mut changes, mut joined) = (0, None);
@@ -57,7 +57,7 @@ impl Cluster<'_> {
         );
         if let Some(joined) = joined {
             self.table.note(
-                "meanwhile: a node's daemons started to member, s",
+                "time for a node to join meanwhile, s",
                 self.side,
                 joined.as_secs_f64(),
             );

@@ -32,7 +32,7 @@ impl Cluster<'_> {
             c.all_online(dc, remote)?;
             c.idle(dc)
         })?;
-        self.rest()?;
+        self.measure_idle()?;
         self.step("the node with half of the connections lost", |c| {
             c.lab.power_off(holder)?;
             c.members(dc, nodes - 1)?;
@@ -61,7 +61,7 @@ impl Cluster<'_> {
     fn install_key(&self, n: usize) -> io::Result<()> {
         let folder = self.lab.host(n).disk().join("etc/pacemaker");
         std::fs::create_dir_all(&folder)?;
-        std::fs::write(folder.join("authkey"), "a key for measurements, of no secrecy at all")
+        std::fs::write(folder.join("authkey"), "a key for measurements, which is not a secret")
     }
 
     /// Waits until the given number of remote nodes is online.

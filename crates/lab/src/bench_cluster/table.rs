@@ -98,7 +98,7 @@ impl Table {
         }
         if !self.notes.is_empty() {
             lines.push(String::new());
-            lines.push("| by the way | ours | Debian | ratio |".to_owned());
+            lines.push("| other measurements | ours | Debian | ratio |".to_owned());
             lines.push("|---|---|---|---|".to_owned());
             lines
                 .extend(self.notes.iter().map(|(what, p)| format!("| {what} | {} |", p.columns())));

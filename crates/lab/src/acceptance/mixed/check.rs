@@ -75,7 +75,7 @@ fn senders(record: &Record) -> Vec<String> {
                 }
             }
             Event::Garbled { node } => {
-                found.push(format!("{record}: a message of node {node} is not as it was sent"));
+                found.push(format!("{record}: a message of node {node} is corrupted"));
             }
             Event::Ring { .. } => {}
             Event::Message(id) => {
@@ -148,7 +148,9 @@ fn order(records: &[Record]) -> Vec<String> {
             let mut last: Option<usize> = None;
             for (id, at) in record.messages().filter_map(|id| Some((id, *places.get(&id)?))) {
                 if last.is_some_and(|last| at < last) {
-                    found.push(format!("{record} and {other}: {id:?} is not at the same place"));
+                    found.push(format!(
+                        "{record} and {other}: {id:?} is delivered in a different order"
+                    ));
                     break;
                 }
                 last = Some(at);
@@ -271,9 +273,9 @@ fn synchrony(records: &[Record]) -> Vec<String> {
         together.entry(view_change).or_default().push(interval);
     }
     let is_ours = |id: &MessageId| {
-        let is_it =
+        let is_match =
             |record: &&Record| (record.node, record.incarnation) == (id.node, id.incarnation);
-        records.iter().find(is_it).is_some_and(|record| !record.is_debian)
+        records.iter().find(is_match).is_some_and(|record| !record.is_debian)
     };
     let mut found = Vec::new();
     for (view_change, intervals) in &together {
@@ -288,7 +290,7 @@ fn synchrony(records: &[Record]) -> Vec<String> {
                 }
                 let place = mine.iter().zip(&theirs).take_while(|(a, b)| a == b).count();
                 found.push(format!(
-                    "{} and {} from {:?} to {:?}: {} and {} things, the first that differs is \
+                    "{} and {} from {:?} to {:?}: {} and {} events, the first that differs is \
                      number {place}: {:?}, {:?}",
                     one.record,
                     other.record,
@@ -385,12 +387,12 @@ mod tests {
     #[test]
     fn every_violation_is_reported() {
         let cases = [
-            ("m 2 0 1, ", "", "Message"),                           // a gap
-            ("m 2 0 0, m 1 0 1", "m 1 0 1, m 2 0 0", "same place"), // another order
-            ("m 2 0 1, ", "m 2 0 1, m 2 0 1, ", "after"),           // twice
+            ("m 2 0 1, ", "", "Message"),                                // a gap
+            ("m 2 0 0, m 1 0 1", "m 1 0 1, m 2 0 0", "different order"), // another order
+            ("m 2 0 1, ", "m 2 0 1, m 2 0 1, ", "after"),                // twice
             ("m 2 0 1, ", "m 2 0 1, m 1 0 2, ", "from no member"),
             ("m 1 0 5", "m 1 0 1", "after 1"), // again, after it came back
-            ("m 1 0 0, ", "bad 1, ", "not as it was sent"),
+            ("m 1 0 0, ", "bad 1, ", "is corrupted"),
             ("end 3", "end 4", "sent 4, delivered 3"),
             ("r 1 12 1 2", "r 1 12 1 2 3", "says [1, 2]"),
             ("m 2 0 2, l 3", "l 3", "from Ring"), // gone together, one message short
@@ -434,7 +436,7 @@ mod tests {
         assert_eq!(check(&[record(1, 0, before), record(2, 0, early)]), Vec::<String>::new());
         let short = new.replace("m 1 0 2, ", "");
         let found = check(&[record(1, 0, old), record(2, 0, &short)]);
-        assert!(found.iter().any(|text| text.contains("1 and 2 things")), "{found:?}");
+        assert!(found.iter().any(|text| text.contains("1 and 2 events")), "{found:?}");
     }
 
     #[test]

@@ -47,7 +47,6 @@ const INCARNATIONS_PER_START: usize = 1000;
 /// Messages per second from each node after the initial burst.
 const RATE: &str = "150";
 
-/// Settings from the environment.
 struct Settings {
     messages: usize,
     seconds: u64,
@@ -147,7 +146,7 @@ struct Status {
 }
 
 impl<'a> Ring<'a> {
-    /// Three hosts, those of `nodes` with our engine, all off.
+    /// Prepares three powered-off hosts. Those in `nodes` get our engine.
     fn new(
         runner: &'a mut Runner,
         transport: &'a Transport,
@@ -169,7 +168,7 @@ impl<'a> Ring<'a> {
     }
 
     /// Starts a host, its engine and its client. The first `burst` messages are sent at full speed.
-    pub fn switch_on(&mut self, n: usize, burst: usize, members: usize) -> Result<(), String> {
+    pub fn power_on(&mut self, n: usize, burst: usize, members: usize) -> Result<(), String> {
         (|| {
             let lab = &mut self.runner.lab;
             lab.power_on(n)?;
@@ -186,12 +185,12 @@ impl<'a> Ring<'a> {
                 ["quorate", "lab-talk", "/run/lab/talk", &incarnation, &burst, &members, RATE];
             lab.start(n, &words, "/var/log/talk.out")
         })()
-        .map_err(|error: io::Error| format!("switching on host {n}: {error}"))
+        .map_err(|error: io::Error| format!("powering on host {n}: {error}"))
     }
 
-    pub fn switch_off(&mut self, n: usize) -> Result<(), String> {
+    pub fn power_off(&mut self, n: usize) -> Result<(), String> {
         let off = self.runner.lab.power_off(n);
-        off.map_err(|error| format!("switching off host {n}: {error}"))?;
+        off.map_err(|error| format!("powering off host {n}: {error}"))?;
         // Remove the stale status file.
         match fs::remove_file(self.dir.join(format!("status.{n}"))) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.to_string()),
@@ -200,7 +199,7 @@ impl<'a> Ring<'a> {
     }
 
     /// Cuts a host off from the others.
-    pub fn part(&mut self, n: usize) -> Result<(), String> {
+    pub fn partition(&mut self, n: usize) -> Result<(), String> {
         let lab = &mut self.runner.lab;
         let second = if self.transport.links > 1 { lab.plug_link(n, 1, false) } else { Ok(()) };
         second.and_then(|()| lab.partition(&[n])).map_err(|error| format!("partition: {error}"))
@@ -243,7 +242,7 @@ impl<'a> Ring<'a> {
     /// Starts all hosts and waits until each has sent `burst` messages.
     pub fn begin(&mut self, burst: usize) -> Result<(), String> {
         for n in 1..=3 {
-            self.switch_on(n, burst, 3)?;
+            self.power_on(n, burst, 3)?;
         }
         self.wait_for_members("the ring forms", &[1, 2, 3], 3)?;
         // Keep waiting as long as there is progress.
@@ -255,7 +254,9 @@ impl<'a> Ring<'a> {
             }
             let sum = (1..=3).map(own).sum();
             if sum <= last {
-                return Err(format!("{burst} messages from each: it stops after {sum} in all"));
+                return Err(format!(
+                    "{burst} messages from each: progress stopped after {sum} in total"
+                ));
             }
             last = sum;
         }
@@ -288,7 +289,7 @@ impl<'a> Ring<'a> {
         all.sort_unstable();
         all.dedup();
         Ok(format!(
-            "{} messages, {} deliveries and {} memberships seen in {} lives",
+            "{} messages, {} deliveries and {} memberships seen in {} incarnations",
             all.len(),
             count(|event| matches!(event, Event::Message(_))),
             count(|event| matches!(event, Event::Ring { .. })),
@@ -355,12 +356,12 @@ fn power_cuts_and_partition(ring: &mut Ring<'_>, settings: &Settings) -> Result<
     ring.begin(settings.messages.div_ceil(3))?;
     for n in 1..=3 {
         let others: Vec<usize> = (1..=3).filter(|other| *other != n).collect();
-        ring.switch_off(n)?;
-        ring.wait_for_members(&format!("host {n} is switched off"), &others, 2)?;
-        ring.switch_on(n, 0, 1)?;
+        ring.power_off(n)?;
+        ring.wait_for_members(&format!("host {n} is powered off"), &others, 2)?;
+        ring.power_on(n, 0, 1)?;
         ring.wait_for_members(&format!("host {n} comes back"), &[1, 2, 3], 3)?;
     }
-    ring.part(1)?;
+    ring.partition(1)?;
     ring.wait_for_members("the network is partitioned", &[2, 3], 2)?;
     ring.wait_for_members("the network is partitioned", &[1], 1)?;
     ring.merge(1)?;
@@ -376,17 +377,17 @@ fn replace(ring: &mut Ring<'_>, settings: &Settings) -> Result<(), String> {
         let output = ring.runner.lab.sh(n, &format!("timeout 30 sh -c '{end}'"));
         let output = output.map_err(|error| error.to_string())?;
         if !output.is_ok() {
-            return Err(format!("the engine of host {n} does not end: {}", output.text));
+            return Err(format!("the engine of host {n} did not exit: {}", output.text));
         }
         ring.wait_for_members(&format!("host {n} leaves"), &others, 2)?;
-        ring.switch_off(n)?;
+        ring.power_off(n)?;
         ring.runner.lab.set_tree(n, ring.ours, true);
-        ring.switch_on(n, 0, 1)?;
+        ring.power_on(n, 0, 1)?;
         ring.wait_for_members(&format!("host {n} comes back with our engine"), &[1, 2, 3], 3)?;
         let output = ring.runner.lab.sh(n, "corosync -v");
         let output = output.map_err(|error| error.to_string())?;
         if !output.text.contains("Quorate") {
-            return Err(format!("host {n} does not run ours: {}", output.text));
+            return Err(format!("host {n} does not run our engine: {}", output.text));
         }
     }
     Ok(())

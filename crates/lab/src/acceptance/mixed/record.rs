@@ -126,7 +126,7 @@ impl Record {
     }
 }
 
-/// 1: by itself, 0: with its node.
+/// 1: the process joined or left; 0: its node did.
 fn why(word: u32) -> Cause {
     if word == 0 { Cause::Node } else { Cause::Process }
 }

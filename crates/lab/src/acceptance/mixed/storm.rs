@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 
 use super::{Ring, Settings};
 use crate::cable::Impairment;
+use crate::xorshift::Xorshift;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Fault {
-    /// The host is power-cycled.
     Power(usize),
     /// The engine is killed and started again.
     Kill(usize),
@@ -22,15 +22,11 @@ enum Fault {
     Impairment(u32, u32),
 }
 
-/// A small generator: the same seed, the same faults.
-struct Rng(u64);
+struct Rng(Xorshift);
 
 impl Rng {
     fn below(&mut self, sides: u64) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        (self.0 >> 33) % sides.max(1)
+        (self.0.next() >> 33) % sides.max(1)
     }
 
     fn fault(&mut self) -> Fault {
@@ -53,7 +49,7 @@ pub(super) fn run(ring: &mut Ring<'_>, settings: &Settings) -> Result<(), String
     let impairment = Arc::new(Impairment::default());
     ring.runner.lab.set_impairment(Some(impairment.clone()));
     ring.begin(100)?;
-    let mut rng = Rng(settings.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
+    let mut rng = Rng(Xorshift(settings.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1));
     let begun = Instant::now();
     let mut faults = Vec::new();
     while begun.elapsed() < Duration::from_secs(settings.seconds.div_ceil(2)) {
@@ -64,7 +60,7 @@ pub(super) fn run(ring: &mut Ring<'_>, settings: &Settings) -> Result<(), String
         result.map_err(|error| format!("{fault:?}: {error}"))?;
         sleep(rng.millis(0, 2000));
     }
-    ring.wait_for_members("after the storm", &[1, 2, 3], 3)
+    ring.wait_for_members("after the random faults", &[1, 2, 3], 3)
         .map_err(|why| format!("{why}\nafter {faults:?}"))?;
     println!(
         "     {} faults, the last ones {:?}",
@@ -88,9 +84,9 @@ fn inject(
     };
     match fault {
         Fault::Power(n) => {
-            ring.switch_off(n)?;
+            ring.power_off(n)?;
             sleep(long);
-            ring.switch_on(n, 0, 1)
+            ring.power_on(n, 0, 1)
         }
         Fault::Kill(n) => {
             signal(ring, n, "KILL")?;
@@ -103,7 +99,7 @@ fn inject(
             signal(ring, n, "CONT")
         }
         Fault::Partition(n) => {
-            ring.part(n)?;
+            ring.partition(n)?;
             sleep(long);
             ring.merge(n)
         }
@@ -123,7 +119,7 @@ mod tests {
     #[test]
     fn seed_determines_the_faults() {
         let storm = |seed| {
-            let mut rng = Rng(seed);
+            let mut rng = Rng(Xorshift(seed));
             (0..200).map(|_| rng.fault()).collect::<Vec<_>>()
         };
         assert_eq!(storm(3), storm(3));

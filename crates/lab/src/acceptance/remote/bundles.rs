@@ -16,7 +16,7 @@ const THEIRS: &str = "/var/opt/pacemaker-remoted";
 /// Sleeps after `run`, because a published port opens before its daemon listens. An early
 /// connection is dropped, which Debian's controller treats as a wrong key.
 const PODMAN: &str = "#!/bin/sh\n/run/lab/bin/stand-in \"$@\"\nstatus=$?\n[ \"$1\" = run ] && sleep 3\nexit $status\n";
-const KEY: &str = "a key for tests, of no secrecy at all";
+const KEY: &str = "a key for tests, which is not a secret";
 
 /// The status and history of a cluster.
 #[derive(Debug, PartialEq, Eq)]
@@ -30,11 +30,11 @@ struct Snapshot {
 pub(in super::super) fn run(runner: &mut Runner) -> io::Result<()> {
     let Some(podman) = std::env::var_os("QUORATE_PODMAN").filter(|path| Path::new(path).exists())
     else {
-        println!("SKIPPED: QUORATE_PODMAN names no stand-in for podman, so NO bundle is tried");
+        println!("SKIPPED: QUORATE_PODMAN names no stand-in for podman, so NO bundle is tested");
         return Ok(());
     };
     if !Path::new(AGENT).exists() {
-        println!("SKIPPED: there is no {AGENT} (package resource-agents), so NO bundle is tried");
+        println!("SKIPPED: there is no {AGENT} (package resource-agents), so NO bundle is tested");
         return Ok(());
     }
     let programs = runner.lab.shared().join("bin");

@@ -29,13 +29,13 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         together(runner, [&debian, &ours, &debian], "/run/lab/pacemaker-remoted")?;
     } else {
         println!("SKIPPED: there is no {theirs}, so NO remote node of Debian's is tested");
-        println!("         (`make test` fetches it; its package excludes that of cluster nodes)");
+        println!("         (`make test` fetches it; its package conflicts with pacemaker)");
     }
     println!("   our remote daemon");
     together(runner, [&debian, &ours, &ours], DAEMON)
 }
 
-/// Debian's remote daemon: installed, or taken out of its package.
+/// The path of Debian's remote daemon, either installed or unpacked.
 pub(super) fn remoted() -> String {
     std::env::var("QUORATE_REMOTED").unwrap_or_else(|_| "/usr/sbin/pacemaker-remoted".to_owned())
 }
@@ -75,7 +75,7 @@ fn remote_stays(runner: &mut Runner, daemon: &str) -> io::Result<()> {
     let healthy = [online, "far*Started rem"];
     runner.step("a resource runs there", 1, "crm_mon -1").has(&healthy).within(60).check();
     runner
-        .step("tools there know the node's name", REMOTE_HOST, "crm_node -n")
+        .step("tools on the remote node report its name", REMOTE_HOST, "crm_node -n")
         .has(&["rem"])
         .check();
     runner.lab.start_cluster(2)?;
@@ -100,7 +100,7 @@ fn remote_stays(runner: &mut Runner, daemon: &str) -> io::Result<()> {
         .any_status()
         .check();
     runner
-        .step("the remote node is back with it", 2, "crm_mon -1")
+        .step("the remote node reconnects", 2, "crm_mon -1")
         .has(&["Current DC: pacemaker02"])
         .has(&both)
         .within(90)
@@ -108,7 +108,10 @@ fn remote_stays(runner: &mut Runner, daemon: &str) -> io::Result<()> {
     let again = "crm_resource -r far -m -p target-role -v Stopped; crm_resource --wait --timeout=40; \
                  crm_resource -r far -m -p target-role -v Started; crm_resource --wait --timeout=40; \
                  crm_mon -1";
-    runner.step("our DC has resources stopped and started there", 2, again).has(&healthy).check();
+    runner
+        .step("our DC stops and starts resources on the remote node", 2, again)
+        .has(&healthy)
+        .check();
     runner
         .step("tools there still work", REMOTE_HOST, "crm_node -n")
         .has(&["rem"])

@@ -45,7 +45,10 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .has(&HEALTHY)
         .within(60)
         .check();
-    runner.step("it was unfenced before", 1, UNFENCED).has(&["on far by power"]).check();
+    runner
+        .step("the node was unfenced before the start", 1, UNFENCED)
+        .has(&["on far by power"])
+        .check();
     lost(runner)?;
     locked(runner)
 }
@@ -65,7 +68,7 @@ fn lost(runner: &mut Runner) -> io::Result<()> {
     start_remoted(runner, DAEMON)?;
     std::fs::remove_file(&order)?;
     runner
-        .step("it is back, and its service with it", 1, "crm_mon -1")
+        .step("the node and its service are back", 1, "crm_mon -1")
         .has(&HEALTHY)
         .within(90)
         .check();
@@ -76,27 +79,30 @@ fn lost(runner: &mut Runner) -> io::Result<()> {
 /// `shutdown-lock` keeps resources on a stopped node, but remote connections are exempt.
 fn locked(runner: &mut Runner) -> io::Result<()> {
     let Some(holder) = runner.host_of(1, "far") else {
-        runner.verdict("a node hosts the connection", Err("no node does".to_owned()));
+        runner
+            .verdict("a node hosts the connection", Err("no node hosts the connection".to_owned()));
         return Ok(());
     };
     let other = 3 - holder;
     let line = format!(
-        "crm configure property shutdown-lock=true; \
-         crm configure primitive home ocf:pacemaker:Dummy; \
-         crm configure location likes home 100: {}; crm_resource --wait",
+        "crm configure property shutdown-lock=true; crm configure primitive home \
+         ocf:pacemaker:Dummy; crm configure location likes home 100: {}; crm_resource --wait",
         name(holder)
     );
     runner.step("shutdown-lock, and a resource on the same node", other, &line).check();
     let line = "kill $(pidof pacemakerd); while pidof pacemakerd; do sleep 0.1; done";
-    runner.step("the node with both shuts down", holder, line).within(1).check();
+    runner
+        .step("the node with the connection and the resource shuts down", holder, line)
+        .within(1)
+        .check();
     let connection = format!("far*Started {}", name(other));
     runner
-        .step("the resource waits for it; the connection goes on elsewhere", other, "crm_mon -1r")
+        .step("the resource stays locked to it, and the connection moves", other, "crm_mon -1r")
         .has(&["home*Stopped*LOCKED", &connection])
         .has(&HEALTHY)
         .within(60)
         .check();
     let line = "! grep 'rsc:svc action:stop' /var/log/pacemaker/pacemaker.log";
-    runner.step("the service on the remote node did not notice", REMOTE_HOST, line).check();
+    runner.step("the service on the remote node was not stopped", REMOTE_HOST, line).check();
     Ok(())
 }

@@ -37,7 +37,7 @@ fn two_nodes() -> String {
 fn hosts_with_a_key(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         runner.lab.power_on(n)?;
-        install_key(runner, n, "a key for tests, of no secrecy at all")?;
+        install_key(runner, n, "a key for tests, which is not a secret")?;
     }
     Ok(())
 }
@@ -48,7 +48,6 @@ fn install_key(runner: &Runner, n: usize, key: &str) -> io::Result<()> {
     std::fs::write(folder.join("authkey"), key)
 }
 
-/// Starts the remote node's daemon.
 fn start_remoted(runner: &Runner, program: &str) -> io::Result<()> {
     runner.lab.start(REMOTE_HOST, &[program], "/var/log/pacemaker-remoted.out")
 }

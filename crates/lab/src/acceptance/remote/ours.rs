@@ -14,7 +14,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         runner.lab.reset(n, &two_nodes())?;
     }
     hosts_with_a_key(runner)?;
-    tools_alone(runner)?;
+    tools_without_controller(runner)?;
     for n in 1..=2 {
         runner.lab.start_cluster(n)?;
     }
@@ -32,7 +32,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
 }
 
 /// Tests the daemon before any controller has connected.
-fn tools_alone(runner: &mut Runner) -> io::Result<()> {
+fn tools_without_controller(runner: &mut Runner) -> io::Result<()> {
     runner
         .step("an invalid port is rejected", REMOTE_HOST, &format!("{DAEMON} -p 99999"))
         .fails()
@@ -41,7 +41,7 @@ fn tools_alone(runner: &mut Runner) -> io::Result<()> {
     start_remoted(runner, DAEMON)?;
     let line = "crm_node -n";
     runner
-        .step("without a controller tools say where they are", REMOTE_HOST, line)
+        .step("without a controller, tools report a remote I/O error", REMOTE_HOST, line)
         .fails()
         .has(&["Remote I/O error"])
         .within(20)
@@ -59,36 +59,37 @@ fn tools_alone(runner: &mut Runner) -> io::Result<()> {
 }
 
 fn joins(runner: &mut Runner) {
-    let line = "crm configure property stonith-enabled=false; \
-                crm configure primitive far ocf:pacemaker:remote params server=192.168.100.12 \
-                op monitor interval=3s meta allow-migrate=true; \
-                crm configure primitive svc ocf:pacemaker:Dummy op monitor interval=2s; \
-                crm configure location there svc inf: far";
-    runner.step("a remote node, and a service that belongs there", 1, line).check();
+    let line = "crm configure property stonith-enabled=false; crm configure primitive far \
+                ocf:pacemaker:remote params server=192.168.100.12 op monitor interval=3s meta \
+                allow-migrate=true; crm configure primitive svc ocf:pacemaker:Dummy op monitor \
+                interval=2s; crm configure location there svc inf: far";
+    runner.step("a remote node and a service for it are configured", 1, line).check();
     let healthy = [ONLINE, RUNS];
     runner
         .step("it is online and runs the service", 1, "crm_mon -1")
         .has(&healthy)
         .within(30)
         .check();
-    runner.step("the agent runs there, not here", REMOTE_HOST, "ls /run/Dummy-svc.state").check();
+    runner
+        .step("the agent runs only on the remote node", REMOTE_HOST, "ls /run/Dummy-svc.state")
+        .check();
 }
 
 /// Tests the tools that users and agents run on a remote node.
 fn tools(runner: &mut Runner) {
     for (name, line, has) in [
         ("its name", "crm_node -n", "far"),
-        ("the whole state", "crm_mon -1", RUNS),
+        ("the cluster status", "crm_mon -1", RUNS),
         ("the shell", "crm status", RUNS),
         ("where a resource runs", "crm_resource -W -r svc", "is running on: far"),
         ("the configuration", "cibadmin -Q -o resources", "id=\"svc\""),
         (
-            "an attribute until the next start",
+            "a transient attribute",
             "attrd_updater -n mood -U good && sleep 1 && attrd_updater -n mood -Q",
             "host=\"far\" value=\"good\"",
         ),
         (
-            "a lasting attribute",
+            "a permanent attribute",
             "crm_attribute -N far -n rack -v 7 && crm_attribute -N far -n rack -G",
             "value=7",
         ),
@@ -118,16 +119,21 @@ fn never_stopped(runner: &mut Runner, name: &str) {
 
 fn failures(runner: &mut Runner) -> io::Result<()> {
     let Some(holder) = runner.host_of(1, "far") else {
-        runner.verdict("a node hosts the connection", Err("no node does".to_owned()));
+        runner
+            .verdict("a node hosts the connection", Err("no node hosts the connection".to_owned()));
         return Ok(());
     };
     let other = 3 - holder;
     let line = format!("crm_resource --move -r far -N pacemaker0{other} && crm_resource --wait");
     runner.step("the connection moves", 1, &line).check();
     let there = format!("far*Started pacemaker0{other}");
-    runner.step("and is there", 1, "crm_mon -1").has(&[&there, ONLINE, RUNS]).within(30).check();
+    runner
+        .step("the connection runs on the target node", 1, "crm_mon -1")
+        .has(&[&there, ONLINE, RUNS])
+        .within(30)
+        .check();
     runner.step("tools still work", REMOTE_HOST, "crm_node -n").has(&["far"]).within(10).check();
-    never_stopped(runner, "the service did not notice");
+    never_stopped(runner, "the service was not stopped");
 
     runner.lab.power_off(other)?;
     let there = format!("far*Started pacemaker0{holder}");
@@ -136,11 +142,11 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
         .has(&[&there, ONLINE, RUNS])
         .within(60)
         .check();
-    never_stopped(runner, "the service did not notice that either");
+    never_stopped(runner, "the service was still not stopped");
     runner.lab.power_on(other)?;
     runner.lab.start_cluster(other)?;
     runner
-        .step("two nodes again", 1, "crm_mon -1")
+        .step("both cluster nodes are online again", 1, "crm_mon -1")
         .has(&["Online: [ pacemaker01 pacemaker02 ]", ONLINE])
         .within(60)
         .check();
@@ -149,12 +155,12 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
     let line = "rm /run/Dummy-svc.state";
     runner.step("the service fails", REMOTE_HOST, line).check();
     runner
-        .step("and is started again where it was", 1, "crm_mon -1rf")
+        .step("the service is restarted on the same node", 1, "crm_mon -1rf")
         .has(&["svc:*fail-count=1", RUNS])
         .within(30)
         .check();
     runner
-        .step("the file is there again", REMOTE_HOST, "ls /run/Dummy-svc.state")
+        .step("the service's state file exists again", REMOTE_HOST, "ls /run/Dummy-svc.state")
         .within(10)
         .check();
 
@@ -169,7 +175,10 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
 fn leaves(runner: &mut Runner) -> io::Result<()> {
     let line = "kill $(pidof pacemaker-remoted); while pidof pacemaker-remoted; do sleep 0.1; done; \
                 ! ls /run/Dummy-svc.state";
-    runner.step("the daemon ends once its service is stopped", REMOTE_HOST, line).within(1).check();
+    runner
+        .step("the daemon exits once its service is stopped", REMOTE_HOST, line)
+        .within(1)
+        .check();
     runner
         .step("the service runs elsewhere meanwhile", 1, "crm_mon -1r")
         .has(&[OFFLINE, "svc*Started pacemaker0"])
@@ -197,16 +206,20 @@ fn wrong_key(runner: &mut Runner) -> io::Result<()> {
         .step("with a wrong key it fails to start", 1, "crm resource start far; crm_mon -1r")
         .any_status()
         .check();
-    runner.step("and says why", 1, "crm_mon -1rf").has(&["far start*key"]).within(60).check();
-    install_key(runner, REMOTE_HOST, "a key for tests, of no secrecy at all")?;
     runner
-        .step("with the right one it works after a clean-up", 1, "crm_resource -C -r far")
+        .step("the failure names the key as the cause", 1, "crm_mon -1rf")
+        .has(&["far start*key"])
+        .within(60)
+        .check();
+    install_key(runner, REMOTE_HOST, "a key for tests, which is not a secret")?;
+    runner
+        .step("with the right key, it starts after a cleanup", 1, "crm_resource -C -r far")
         .check();
     runner.step("the remote node is back", 1, "crm_mon -1").has(&[ONLINE, RUNS]).within(60).check();
     Ok(())
 }
 
-/// The third host stands for a virtual machine.
+/// The third host acts as a virtual machine.
 fn guest(runner: &mut Runner) -> io::Result<()> {
     let line = "crm resource stop svc far; crm_resource --wait; crm configure delete there svc far; \
                 crm configure primitive vm ocf:pacemaker:Dummy op monitor interval=5s \
@@ -217,11 +230,11 @@ fn guest(runner: &mut Runner) -> io::Result<()> {
     let healthy = ["GuestOnline: [ inside ]", "app*Started inside"];
     runner.step("an application runs in it", 1, "crm_mon -1r").has(&healthy).within(60).check();
     runner
-        .step("tools know that they are inside", REMOTE_HOST, "crm_node -n")
+        .step("tools in the guest report the guest node's name", REMOTE_HOST, "crm_node -n")
         .has(&["inside"])
         .check();
     runner
-        .step("the daemon inside dies", REMOTE_HOST, "kill -9 $(pidof pacemaker-remoted)")
+        .step("the guest's daemon is killed", REMOTE_HOST, "kill -9 $(pidof pacemaker-remoted)")
         .check();
     start_remoted(runner, DAEMON)?;
     let line = "grep -h 'Result of stop operation for vm' /var/log/pacemaker/pacemaker.log";
@@ -229,7 +242,11 @@ fn guest(runner: &mut Runner) -> io::Result<()> {
         runner.verdict("the virtual machine runs", Err("it runs nowhere".to_owned()));
         return Ok(());
     };
-    runner.step("so the virtual machine is started again", place, line).within(60).check();
-    runner.step("and the application in it", 1, "crm_mon -1r").has(&healthy).within(60).check();
+    runner.step("the virtual machine is restarted", place, line).within(60).check();
+    runner
+        .step("the application in it is restarted", 1, "crm_mon -1r")
+        .has(&healthy)
+        .within(60)
+        .check();
     Ok(())
 }
