@@ -104,13 +104,13 @@ impl Cluster {
     pub fn element_name(&self, rsc: RscIx) -> String {
         let r = &self.view.sched.rscs[rsc];
         let configured = r.xml.id().and_then(|id| self.configured(id));
-        let usual = match r.variant {
+        let by_default = match r.variant {
             Variant::Primitive => "primitive",
             Variant::Group => "group",
             Variant::Clone => "clone",
             Variant::Bundle => "bundle",
         };
-        configured.map_or(usual, Element::name).to_owned()
+        configured.map_or(by_default, Element::name).to_owned()
     }
 
     /// The nodes on which a resource is active, sorted by name.
@@ -118,10 +118,11 @@ impl Cluster {
         let rsc = self.resource(name)?;
         let sched = &self.view.sched;
         // The id of an anonymous clone's child refers to all its instances.
-        let uber = sched.top_below_bundle(rsc);
+        let outermost = sched.top_below_bundle(rsc);
         let instance = self.is_instance_name(rsc, name);
-        let is_whole = !instance && (sched.is_anonymous_clone(uber) || sched.rscs[uber].promotable);
-        let what = if is_whole { uber } else { rsc };
+        let is_whole =
+            !instance && (sched.is_anonymous_clone(outermost) || sched.rscs[outermost].promotable);
+        let what = if is_whole { outermost } else { rsc };
         let mut found: Vec<Place> = Vec::new();
         for part in self.view.parts_of(what) {
             let promoted = sched.role(part, true) == Role::Promoted;

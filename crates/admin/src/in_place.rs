@@ -35,7 +35,6 @@ trait Storage {
     /// Succeeds if the copy does not exist.
     fn remove_copy(&mut self) -> io::Result<()>;
     fn length(&mut self) -> io::Result<u64>;
-    /// The first byte of the file.
     fn first(&mut self) -> io::Result<Option<u8>>;
     fn write(&mut self, at: u64, bytes: &[u8]) -> io::Result<()>;
     fn truncate(&mut self, length: u64) -> io::Result<()>;

@@ -42,7 +42,6 @@ pub struct Found {
     pub value: String,
 }
 
-/// Criteria for selecting pairs.
 #[derive(Clone, Debug, Default)]
 pub struct Selector {
     pub name: Option<String>,
@@ -66,7 +65,6 @@ impl Section {
         }
     }
 
-    /// The section's name in CIB requests.
     fn cib_section(&self) -> &'static str {
         match self {
             Section::Tickets => "status",
@@ -97,20 +95,20 @@ impl Section {
         }
     }
 
-    /// The attribute sets within `whole`, the section's element.
-    fn sets<'a>(&self, whole: &'a Element) -> Vec<&'a Element> {
+    /// The attribute sets within `section_xml`, the section's element.
+    fn sets<'a>(&self, section_xml: &'a Element) -> Vec<&'a Element> {
         let tag = self.set_tag();
         match self {
             Section::CrmConfig | Section::RscDefaults | Section::OpDefaults => {
-                whole.children().filter(|child| child.name() == tag).collect()
+                section_xml.children().filter(|child| child.name() == tag).collect()
             }
-            Section::Nodes { node, .. } => whole
+            Section::Nodes { node, .. } => section_xml
                 .children()
                 .filter(|child| child.id() == Some(&node.id))
                 .flat_map(Element::children)
                 .filter(|child| child.name() == tag)
                 .collect(),
-            Section::Status { node } => whole
+            Section::Status { node } => section_xml
                 .children()
                 .filter(|state| state.name() == "node_state" && state.id() == Some(&node.id))
                 .flat_map(Element::children)
@@ -118,7 +116,7 @@ impl Section {
                 .flat_map(Element::children)
                 .filter(|child| child.name() == tag)
                 .collect(),
-            Section::Tickets => whole
+            Section::Tickets => section_xml
                 .children()
                 .filter(|child| child.name() == "tickets")
                 .flat_map(Element::children)
@@ -193,12 +191,12 @@ pub fn find(
         ResultCode::ENXIO => return Ok(Vec::new()),
         other => return Err(other),
     }
-    let Some(whole) = answer.output else { return Ok(Vec::new()) };
-    select(&whole, section, selector)
+    let Some(section_xml) = answer.output else { return Ok(Vec::new()) };
+    select(&section_xml, section, selector)
 }
 
 fn select(
-    whole: &Element,
+    section_xml: &Element,
     section: &Section,
     selector: &Selector,
 ) -> Result<Vec<Found>, ResultCode> {
@@ -210,7 +208,7 @@ fn select(
         None => None,
     };
     let mut found = Vec::new();
-    for set in section.sets(whole) {
+    for set in section.sets(section_xml) {
         let set_id = set.id().unwrap_or("");
         if selector.set.as_deref().is_some_and(|wanted| wanted != set_id) {
             continue;
@@ -364,14 +362,14 @@ mod tests {
 
     #[test]
     fn pairs_are_found_by_name_set_id_and_pattern() {
-        let whole = xml::parse(
+        let section_xml = xml::parse(
             "<crm_config><cluster_property_set id='a'><nvpair id='a-x' name='x' value='1'/>\
              <nvpair id='a-xy' name='xy' value='2'/></cluster_property_set>\
              <cluster_property_set id='b'><nvpair id='b-x' name='x' value='3'/></cluster_property_set></crm_config>",
         )
         .unwrap();
         let ids = |selector: Selector| -> Vec<String> {
-            select(&whole, &Section::CrmConfig, &selector)
+            select(&section_xml, &Section::CrmConfig, &selector)
                 .unwrap()
                 .into_iter()
                 .map(|found| found.id)
@@ -390,7 +388,7 @@ mod tests {
         assert_eq!(ids(Selector { id: name("a-xy"), ..Selector::default() }), ["a-xy"]);
         assert!(
             select(
-                &whole,
+                &section_xml,
                 &Section::CrmConfig,
                 &Selector { pattern: name("("), ..Selector::default() }
             )

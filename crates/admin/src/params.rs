@@ -37,7 +37,6 @@ impl Kind {
     }
 }
 
-/// Selects a parameter of a resource.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Parameter<'a> {
     pub resource: &'a str,
@@ -261,8 +260,8 @@ fn set_one(
         Some(pair) => (pair.set, pair.id),
         None => {
             let set = parameter.set.map_or_else(|| format!("{resource}-{kind}"), str::to_owned);
-            let usual = || sanitized_id(&format!("{set}-{name}"));
-            let pair = parameter.pair.map_or_else(usual, str::to_owned);
+            let default_id = || sanitized_id(&format!("{set}-{name}"));
+            let pair = parameter.pair.map_or_else(default_id, str::to_owned);
             (set, pair)
         }
     };

@@ -25,13 +25,11 @@ use crate::wait_idle::{self, IdleWatcher};
 /// Give up on pending actions after the controller was idle for this many consecutive polls.
 const IDLE_POLLS_MAX: u32 = 20;
 
-/// The arguments of a restart.
 pub struct Restart<'a> {
     pub resource: &'a str,
     /// Restart only on this node.
     pub node: Option<&'a str>,
     pub deadline: Instant,
-    /// Whether the user interrupted the command.
     pub is_interrupted: &'a dyn Fn() -> bool,
 }
 
@@ -45,20 +43,21 @@ pub fn restart(
     request: &Restart<'_>,
     on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
-    let Plan { hold, before, baseline, held, stops } = Plan::of(cluster, request)?;
-    let names: Vec<String> = stops.iter().map(|(unit, _)| unit.to_string()).collect();
-    let begun = hold.begin(cluster, on_progress);
+    let Plan { temporary_stop, before, baseline, while_stopped, stops } =
+        Plan::of(cluster, request)?;
+    let names: Vec<String> = stops.iter().map(|(rsc_id, _)| rsc_id.to_string()).collect();
+    let begun = temporary_stop.begin(cluster, on_progress);
     let stopped = begun.and_then(|()| {
         on_progress(Progress::Stopping { resources: names.clone() });
         let is_pending =
-            |now: &InstanceCounts, place: &ResourceOnNode| now.at(place) > held.at(place);
+            |now: &InstanceCounts, place: &ResourceOnNode| now.at(place) > while_stopped.at(place);
         wait(cluster, request, &stops, is_pending, AdminError::StillRunning)
     });
-    hold.end(cluster, on_progress)?;
+    temporary_stop.end(cluster, on_progress)?;
     stopped?;
     on_progress(Progress::Starting { resources: names });
-    let is_missing = |now: &InstanceCounts, (unit, _): &ResourceOnNode| {
-        now.total(unit) < before.total(unit).min(baseline.total(unit))
+    let is_missing = |now: &InstanceCounts, (rsc_id, _): &ResourceOnNode| {
+        now.total(rsc_id) < before.total(rsc_id).min(baseline.total(rsc_id))
     };
     wait(cluster, request, &stops, is_missing, AdminError::NotStarted)?;
     wait_idle::until_idle(&mut cluster.source, cluster.tool, request.deadline)
@@ -103,31 +102,31 @@ fn scheduler_input(view: &View) -> scheduler::Input {
 
 /// The predicted effect of a restart.
 struct Plan {
-    hold: TemporaryStop,
+    temporary_stop: TemporaryStop,
     /// The current placement.
     before: InstanceCounts,
     /// The placement that the cluster would reach without the restart.
     baseline: InstanceCounts,
     /// The placement while the resource is kept stopped.
-    held: InstanceCounts,
+    while_stopped: InstanceCounts,
     /// What stops, and where.
     stops: Vec<ResourceOnNode>,
 }
 
 impl Plan {
     fn of(cluster: &Cluster, request: &Restart<'_>) -> Result<Plan, AdminError> {
-        let (hold, parts) = TemporaryStop::for_restart(cluster, request)?;
+        let (temporary_stop, parts) = TemporaryStop::for_restart(cluster, request)?;
         let before = InstanceCounts::of(&cluster.view.sched.placement());
         let mut copy = cluster.in_memory()?;
         let baseline = outcome(&copy);
-        hold.begin(&mut copy, &mut |_| {})?;
+        temporary_stop.begin(&mut copy, &mut |_| {})?;
         copy.refresh()?;
-        let held = outcome(&copy);
-        let stops = before.lost_in(&held);
-        if !stops.iter().any(|(unit, _)| parts.contains(unit)) {
+        let while_stopped = outcome(&copy);
+        let stops = before.lost_in(&while_stopped);
+        if !stops.iter().any(|(rsc_id, _)| parts.contains(rsc_id)) {
             return Err(AdminError::Unstoppable(request.resource.to_owned()));
         }
-        Ok(Plan { hold, before, baseline, held, stops })
+        Ok(Plan { temporary_stop, before, baseline, while_stopped, stops })
     }
 }
 
@@ -140,9 +139,9 @@ struct InstanceCounts(BTreeMap<ResourceOnNode, usize>);
 impl InstanceCounts {
     fn of(placement: &Placement) -> InstanceCounts {
         let mut count = BTreeMap::new();
-        for (unit, places) in &placement.0 {
+        for (rsc_id, places) in &placement.0 {
             for (node, _) in places {
-                *count.entry((unit.clone(), node.clone())).or_default() += 1;
+                *count.entry((rsc_id.clone(), node.clone())).or_default() += 1;
             }
         }
         InstanceCounts(count)
@@ -152,8 +151,8 @@ impl InstanceCounts {
         self.0.get(place).copied().unwrap_or(0)
     }
 
-    fn total(&self, unit: &str) -> usize {
-        self.0.iter().filter(|((other, _), _)| other == unit).map(|(_, times)| times).sum()
+    fn total(&self, rsc_id: &str) -> usize {
+        self.0.iter().filter(|((other, _), _)| other == rsc_id).map(|(_, times)| times).sum()
     }
 
     /// The entries that have fewer instances in `other`.
@@ -193,7 +192,7 @@ fn wait(
         let now = InstanceCounts::of(&cluster.view.sched.placement());
         let rest: Vec<String> = (places.iter())
             .filter(|place| is_pending(&now, place))
-            .map(|(unit, node)| format!("{unit} ({node})"))
+            .map(|(rsc_id, node)| format!("{rsc_id} ({node})"))
             .collect();
         if rest.is_empty() {
             return Ok(());
@@ -238,14 +237,15 @@ impl TemporaryStop {
             let places = parts.iter().flat_map(|part| placement.of(part));
             places.into_iter().any(|(at, _)| node.is_none_or(|node| at == node))
         };
-        let is_several =
+        let is_clone_or_bundle =
             |rsc: &RscIx| matches!(sched.rscs[*rsc].variant, Variant::Clone | Variant::Bundle);
-        let whole = iter::successors(Some(rsc), |rsc| sched.rscs[*rsc].parent).filter(is_several);
-        let whole = whole.last();
+        let outermost =
+            iter::successors(Some(rsc), |rsc| sched.rscs[*rsc].parent).filter(is_clone_or_bundle);
+        let outermost = outermost.last();
         let node = match request.node {
             Some(node) => Some(cluster.name_of(cluster.node(node)?)),
             // Naming a clone instance selects the node that it runs on.
-            None if whole.is_some() && cluster.is_instance_name(rsc, name) => {
+            None if outermost.is_some() && cluster.is_instance_name(rsc, name) => {
                 let place = sched.current_node(rsc).map(|node| cluster.name_of(node));
                 Some(place.ok_or_else(|| not_running(None))?)
             }
@@ -254,13 +254,13 @@ impl TemporaryStop {
         if !runs_on(node.as_deref()) {
             return Err(not_running(node));
         }
-        let hold = match (whole, node) {
-            (Some(whole), Some(node)) => {
-                TemporaryStop::Ban { resource: cluster.config_id(whole), node }
+        let temporary_stop = match (outermost, node) {
+            (Some(outermost), Some(node)) => {
+                TemporaryStop::Ban { resource: cluster.config_id(outermost), node }
             }
             _ => TemporaryStop::Role(own_roles(cluster, &cluster.config_id(rsc))),
         };
-        Ok((hold, parts))
+        Ok((temporary_stop, parts))
     }
 
     fn begin(&self, cluster: &mut Cluster, on_progress: OnProgress<'_>) -> Result<(), AdminError> {
@@ -308,8 +308,8 @@ fn own_roles(cluster: &Cluster, id: &str) -> Vec<(String, Option<String>)> {
     let inner = cluster.configured(id).into_iter().flat_map(|element| element.descendants());
     let inner = inner.filter(|part| matches!(part.name(), "primitive" | "group"));
     let inner = inner.filter_map(|part| part.id()).filter(|part| *part != id).map(own);
-    let stays = |role: &str| role.eq_ignore_ascii_case("stopped");
-    let inner = inner.filter(|(_, role)| role.as_deref().is_some_and(|role| !stays(role)));
+    let is_stopped = |role: &str| role.eq_ignore_ascii_case("stopped");
+    let inner = inner.filter(|(_, role)| role.as_deref().is_some_and(|role| !is_stopped(role)));
     iter::once(own(id)).chain(inner).collect()
 }
 
@@ -400,7 +400,7 @@ mod tests {
         let (cluster, deadline) = (cluster(), Instant::now());
         let plan =
             Plan::of(&cluster, &Restart { resource, node, deadline, is_interrupted: &|| false })?;
-        Ok(plan.stops.iter().map(|(unit, node)| format!("{unit} {node}")).collect())
+        Ok(plan.stops.iter().map(|(rsc_id, node)| format!("{rsc_id} {node}")).collect())
     }
 
     #[test]
@@ -441,9 +441,9 @@ mod tests {
             let before = constraints(&cluster);
             let deadline = Instant::now();
             let request = Restart { resource, node, deadline, is_interrupted: &|| false };
-            let (hold, _) = TemporaryStop::for_restart(&cluster, &request).unwrap();
-            hold.begin(&mut cluster, &mut |_| {}).unwrap();
-            hold.end(&mut cluster, &mut |_| {}).unwrap();
+            let (temporary_stop, _) = TemporaryStop::for_restart(&cluster, &request).unwrap();
+            temporary_stop.begin(&mut cluster, &mut |_| {}).unwrap();
+            temporary_stop.end(&mut cluster, &mut |_| {}).unwrap();
             cluster.refresh().unwrap();
             assert_eq!(constraints(&cluster), before);
             assert!(!cluster.view.cib.to_text().contains("target-role"));

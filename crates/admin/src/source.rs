@@ -262,7 +262,6 @@ impl Source {
         }
     }
 
-    /// Sets the timeout for subsequent requests.
     pub fn set_timeout(&mut self, timeout: Duration) {
         self.timeout = timeout;
     }

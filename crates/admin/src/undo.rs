@@ -56,7 +56,6 @@ pub fn is_manual(client: &str) -> bool {
     client != "crmd" && !client.contains(source::AGENT_SEPARATOR)
 }
 
-/// The last change that an administrator made.
 pub fn last_manual_change(journal: &Journal) -> Option<CibVersion> {
     journal.changes().find(|change| is_manual(&change.client)).map(|change| change.version)
 }

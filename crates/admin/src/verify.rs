@@ -12,7 +12,6 @@ use xml::Element;
 pub struct Findings {
     /// Schema violations. If there are any, the scheduler is not run.
     pub problems: Vec<Problem>,
-    /// The scheduler's messages.
     pub messages: Vec<Message>,
 }
 

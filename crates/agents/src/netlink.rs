@@ -33,7 +33,6 @@ pub enum Operation {
     CreateNew,
 }
 
-/// A message under construction.
 #[derive(Debug)]
 pub struct Message {
     bytes: Vec<u8>,

@@ -84,7 +84,7 @@ fn first_monday(weekyear: i64) -> i64 {
 }
 
 impl DateTime {
-    /// A point in time read in UTC.
+    /// A point in time with the UTC offset 0.
     pub fn utc(epoch: i64) -> DateTime {
         DateTime { epoch, offset: 0 }
     }
@@ -142,20 +142,14 @@ impl DateTime {
 
 /// A duration in calendar units.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[allow(missing_docs, reason = "some names need no comment")]
 pub struct Duration {
-    /// Years.
     pub years: i64,
-    /// Months.
     pub months: i64,
-    /// Weeks.
     pub weeks: i64,
-    /// Days.
     pub days: i64,
-    /// Hours.
     pub hours: i64,
-    /// Minutes.
     pub minutes: i64,
-    /// Seconds.
     pub seconds: i64,
 }
 

@@ -1,5 +1,5 @@
-//! Time spans as configuration writes them: `30s`, `1min`, `500ms`, `2h`, a bare number of
-//! seconds. (ISO 8601 durations, which intervals may also be, belong to the date module.)
+//! Parses time spans of the configuration: `30s`, `1min`, `500ms`, `2h`, or a number of seconds.
+//! ISO 8601 durations are parsed in [`crate::dates`].
 
 use std::time::Duration;
 

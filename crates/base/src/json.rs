@@ -9,16 +9,13 @@ use crate::text::is_terminal_control;
 
 /// A value.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Json {
-    /// `null`
     Null,
     /// `true` or `false`
     Bool(bool),
-    /// An integer.
     Int(i64),
-    /// A string.
     Text(String),
-    /// A list.
     List(Vec<Json>),
     /// Members in the order in which they are printed.
     Object(Vec<(&'static str, Json)>),

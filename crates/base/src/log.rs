@@ -22,7 +22,7 @@ pub enum Priority {
     Error = 3,
     /// Warning conditions.
     Warning = 4,
-    /// Normal, but worth noticing.
+    /// Normal but significant.
     Notice = 5,
     /// Informational.
     Info = 6,

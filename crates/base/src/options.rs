@@ -22,17 +22,15 @@ pub enum Arg {
 
 /// One option.
 #[derive(Clone, Copy, Debug)]
+#[allow(missing_docs, reason = "some names need no comment")]
 pub struct Opt {
     /// The long name, without dashes. Also the lookup key in [`Parsed`].
     pub long: &'static str,
-    /// The short spelling.
     pub short: Option<char>,
-    /// Its argument.
     pub arg: Arg,
     /// The help group it is listed in; empty for the application's own, `hidden` for old
     /// spellings that are accepted and not advertised.
     pub group: &'static str,
-    /// The help text.
     pub help: &'static str,
     /// The option that this one is an alias of.
     pub alias_of: Option<&'static str>,
@@ -86,7 +84,7 @@ const fn short_of(short: char) -> Option<char> {
 pub struct Table {
     /// The tool's name.
     pub tool: &'static str,
-    /// What it is for: the rest of the sentence `TOOL - …`.
+    /// Its purpose, printed as `TOOL - …`.
     pub summary: &'static str,
     /// What follows the name in the usage line.
     pub usage: &'static str,
@@ -118,15 +116,10 @@ const FANCY: Opt = flag(
     "output",
     "Use more highly formatted output (requires --output-as=text)",
 );
+#[rustfmt::skip]
 const HTML: &[Opt] = &[
     flag("html-cgi", ' ', "output", "Add CGI headers (requires --output-as=html)"),
-    value(
-        "html-stylesheet",
-        ' ',
-        "URI",
-        "output",
-        "Link to an external stylesheet (requires --output-as=html)",
-    ),
+    value("html-stylesheet", ' ', "URI", "output", "Link to an external stylesheet (requires --output-as=html)"),
     value("html-title", ' ', "TITLE", "output", "Specify a page title (requires --output-as=html)"),
 ];
 
@@ -254,7 +247,7 @@ impl Table {
         match option.strip_prefix("--help-")? {
             "all" => Some(self.help(true, None)),
             group => {
-                let exists = self.groups_with_output().iter().any(|(key, _)| *key == group);
+                let exists = self.all_groups().iter().any(|(key, _)| *key == group);
                 exists.then(|| self.help(false, Some(group)))
             }
         }
@@ -267,10 +260,6 @@ impl Table {
 
     /// The option groups, output options first.
     pub fn all_groups(&self) -> Vec<(&'static str, &'static str)> {
-        self.groups_with_output()
-    }
-
-    fn groups_with_output(&self) -> Vec<(&'static str, &'static str)> {
         let mut groups: Vec<_> = Vec::new();
         if !self.formats.is_empty() {
             groups.push(("output", "Output Options:"));
@@ -283,7 +272,7 @@ impl Table {
     /// group.
     pub fn help(&self, all: bool, only: Option<&str>) -> String {
         let options = self.all();
-        let groups = self.groups_with_output();
+        let groups = self.all_groups();
         let mut out = format!(
             "Usage:\n  {} {}\n\n{} - {}\n\n",
             self.tool, self.usage, self.tool, self.summary
@@ -411,15 +400,10 @@ pub fn parse(options: &[Opt], words: &[impl AsRef<str>]) -> Result<Parsed, Usage
                 else {
                     return Err(UsageError::Unknown(format!("-{letter}")));
                 };
-                let glued = letters.as_str();
+                let attached = letters.as_str();
                 let value = match option.arg {
                     Arg::None => None,
-                    Arg::Required(_) if !glued.is_empty() => {
-                        Some(glued.trim_start_matches('=').to_owned())
-                    }
-                    Arg::Optional(_) if !glued.is_empty() => {
-                        Some(glued.trim_start_matches('=').to_owned())
-                    }
+                    _ if !attached.is_empty() => Some(attached.trim_start_matches('=').to_owned()),
                     Arg::Required(_) => match words.next() {
                         Some(value) => Some(value.to_owned()),
                         None => return Err(UsageError::MissingArgument(format!("-{letter}"))),
@@ -492,6 +476,9 @@ pub fn version_text() -> String {
 
 #[cfg(test)]
 mod tests {
+    use rand::rngs::StdRng;
+    use rand::{RngExt, SeedableRng};
+
     use super::*;
 
     const TABLE: Table = Table {
@@ -571,15 +558,12 @@ mod tests {
             "--help-",
             "$",
         ];
-        let mut seed: u32 = 1;
-        let mut next = || {
-            seed = seed.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
-            seed as usize >> 16
-        };
+        let mut rng = StdRng::seed_from_u64(1);
+        let mut below = |bound: usize| rng.random_range(0..bound);
         for _ in 0..5_000 {
-            let count = next() % 5;
+            let count = below(5);
             let words: Vec<String> = (0..count)
-                .map(|_| (0..next() % 4).map(|_| pieces[next() % pieces.len()]).collect())
+                .map(|_| (0..below(4)).map(|_| pieces[below(pieces.len())]).collect())
                 .collect();
             let words: Vec<&str> = words.iter().map(String::as_str).collect();
             drop(typed(&words));

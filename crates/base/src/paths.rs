@@ -123,7 +123,7 @@ host_paths! {
     PACEMAKER_STATE = "/var/lib/pacemaker";
     /// Working folder of the daemons.
     CORES = "/var/lib/pacemaker/cores";
-    /// What daemons logged last before they failed.
+    /// Flight recorder dumps: the last log records of a daemon.
     BLACKBOX = "/var/lib/pacemaker/blackbox";
     /// The CIB and its earlier versions.
     CIB = "/var/lib/pacemaker/cib";
@@ -162,7 +162,7 @@ host_paths! {
 
     /// The code that admits a machine to the cluster.
     JOIN_CODE = "/run/quorate/join-code";
-    /// The machine that is joining now.
+    /// The record of the host that is currently joining.
     JOIN_PENDING_NODE = "/run/quorate/guest";
     /// The shell's settings for all users.
     CRM_CONF = "/etc/crm/crm.conf";

@@ -38,7 +38,6 @@ pub enum Connection {
     },
 }
 
-/// Describes the target of the connection.
 impl fmt::Display for Connection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -534,8 +534,8 @@ mod tests {
             let mut new = old.clone();
             status(&mut new, edit);
             let shared = diff(&old, &new).unwrap();
-            let apart = diff(&xml::parse(&old.to_text()).unwrap(), &new).unwrap();
-            assert_eq!(shared.to_text(), apart.to_text(), "edit {at}");
+            let reparsed = diff(&xml::parse(&old.to_text()).unwrap(), &new).unwrap();
+            assert_eq!(shared.to_text(), reparsed.to_text(), "edit {at}");
         }
     }
 }

@@ -254,7 +254,7 @@ impl Writer<'_> {
         let (plain, special) = value.split_at(plain_end);
         self.text.push_str(plain);
         if !special.is_empty() {
-            self.is_common &= is_escaped_alike(special);
+            self.is_common &= has_one_escaping(special);
             match self.escaping {
                 Escaping::Old => escape_old(special, &mut self.text),
                 Escaping::New => escape_new(special, &mut self.text),
@@ -320,7 +320,7 @@ fn escape_new(value: &str, out: &mut String) {
 }
 
 /// Whether both escapings have the same result.
-fn is_escaped_alike(value: &str) -> bool {
+fn has_one_escaping(value: &str) -> bool {
     let (ascii, rest) = split_ascii(value);
     !ascii.bytes().any(|byte| byte == b'\'' || byte.is_ascii_control())
         && !rest.bytes().any(|b| matches!(b, b'<' | b'>' | b'"' | b'&') || b.is_ascii_control())

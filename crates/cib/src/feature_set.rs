@@ -38,7 +38,6 @@ impl FeatureSet {
         element.get("crm_feature_set")?.parse().ok()
     }
 
-    /// The nearest supported feature set.
     pub fn within_supported(self) -> FeatureSet {
         self.clamp(FeatureSet::MIN, FeatureSet::MAX)
     }

@@ -17,7 +17,6 @@ const TEXT_MAX: usize = 4 << 20;
 /// The placeholder for a password.
 pub const HIDDEN: &str = "******";
 
-/// A change of the configuration.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Change {
     /// The version after the change. If the change did not raise the epoch (`spec/cib.md` §8.1),
@@ -32,7 +31,6 @@ pub struct Change {
     pub user: String,
     /// The configuration's digest after the change; empty in journals of older releases.
     digest: String,
-    /// The reverse patch.
     reverse_patch: Element,
     size: usize,
 }

@@ -125,7 +125,7 @@ struct Merge<'a> {
     read: Index<'a>,
     wanted: Index<'a>,
     now: Index<'a>,
-    alive: BTreeMap<Key, Merged>,
+    surviving: BTreeMap<Key, Merged>,
     conflicts: BTreeMap<Key, Conflict>,
 }
 
@@ -135,7 +135,7 @@ impl<'a> Merge<'a> {
             read: Index::new(read),
             wanted: Index::new(wanted),
             now: Index::new(now),
-            alive: BTreeMap::new(),
+            surviving: BTreeMap::new(),
             conflicts: BTreeMap::new(),
         }
     }
@@ -144,37 +144,37 @@ impl<'a> Merge<'a> {
         let keys: BTreeSet<Key> =
             self.wanted.entries.keys().chain(self.now.entries.keys()).cloned().collect();
         for key in &keys {
-            self.decide(key);
+            self.merge_node(key);
         }
         for key in &keys {
-            self.find_parent(key);
+            self.ensure_parent(key);
         }
         let mut root = Element::new("configuration");
         let mut placed = 0;
         self.build("", &mut root, &mut placed);
-        if self.conflicts.is_empty() && placed != self.alive.len() {
+        if self.conflicts.is_empty() && placed != self.surviving.len() {
             self.report_cycle();
         }
         if self.conflicts.is_empty() { Ok(root) } else { Err(self.outermost()) }
     }
 
     /// Merges one node, except for its position among its siblings.
-    fn decide(&mut self, key: &Key) {
+    fn merge_node(&mut self, key: &Key) {
         let sides = (self.read.get(key), self.wanted.get(key), self.now.get(key));
         let (node, parent) = match sides {
             (_, None, None) => return,
             (None, Some(only), None) | (None, None, Some(only)) => {
                 (only.node.clone(), only.parent.clone())
             }
-            (Some(read), None, Some(left)) => {
-                if !same_node(read.node, left.node) || read.parent != left.parent {
-                    self.deleted(key, Deletion::Ours);
+            (Some(read), None, Some(kept)) => {
+                if !same_node(read.node, kept.node) || read.parent != kept.parent {
+                    self.report_deletion(key, Deletion::Ours);
                 }
                 return;
             }
-            (Some(read), Some(left), None) => {
-                if !same_node(read.node, left.node) || read.parent != left.parent {
-                    self.deleted(key, Deletion::Theirs);
+            (Some(read), Some(kept), None) => {
+                if !same_node(read.node, kept.node) || read.parent != kept.parent {
+                    self.report_deletion(key, Deletion::Theirs);
                 }
                 return;
             }
@@ -196,11 +196,11 @@ impl<'a> Merge<'a> {
                 let node = match (wanted.node, now.node) {
                     (Node::Element(wanted), Node::Element(now)) => {
                         let read = read.and_then(Entry::element);
-                        let made_twice = read.is_none()
+                        let created_twice = read.is_none()
                             && !(is_container(wanted) && is_container(now))
                             && wanted.name() != "nvpair"
                             && !same_tree(wanted, now);
-                        let merged = if made_twice {
+                        let merged = if created_twice {
                             Err(Conflict::CreatedTwice {
                                 place: describe(now),
                                 ours: Box::new(Element::clone(wanted)),
@@ -223,24 +223,24 @@ impl<'a> Merge<'a> {
                 (node, parent)
             }
         };
-        self.alive.insert(key.clone(), Merged { node: bare(node), parent });
+        self.surviving.insert(key.clone(), Merged { node: without_children(node), parent });
     }
 
     /// One side deleted what the other changed. Reports the outermost deleted element.
-    fn deleted(&mut self, key: &Key, by: Deletion) {
-        let (left, without) = match by {
+    fn report_deletion(&mut self, key: &Key, by: Deletion) {
+        let (kept, deleting) = match by {
             Deletion::Ours => (&self.now, &self.wanted),
             Deletion::Theirs => (&self.wanted, &self.now),
         };
         let mut named = key.clone();
         let mut at = key.clone();
-        while let Some(entry) = left.get(&at).filter(|_| without.get(&at).is_none()) {
+        while let Some(entry) = kept.get(&at).filter(|_| deleting.get(&at).is_none()) {
             if entry.element().is_some_and(|element| !is_container(element)) {
                 named.clone_from(&at);
             }
             at.clone_from(&entry.parent);
         }
-        let Some(element) = left.get(&named).and_then(Entry::element) else { return };
+        let Some(element) = kept.get(&named).and_then(Entry::element) else { return };
         let conflict = if element.name() == "nvpair" {
             let value = element.get("value").map(str::to_owned);
             let read = self.read.get(&named).and_then(Entry::element);
@@ -249,7 +249,7 @@ impl<'a> Merge<'a> {
                 Deletion::Theirs => (value, None),
             };
             Conflict::Value {
-                place: left.owner(&named),
+                place: kept.owner(&named),
                 name: element.get("name").unwrap_or("").to_owned(),
                 read: read.and_then(|read| read.get("value")).map(str::to_owned),
                 ours,
@@ -263,23 +263,24 @@ impl<'a> Merge<'a> {
 
     /// Ensures that a surviving node has a parent. A deleted container is restored; any other
     /// deleted parent is a conflict.
-    fn find_parent(&mut self, key: &Key) {
+    fn ensure_parent(&mut self, key: &Key) {
         let mut at = key.clone();
-        while let Some(parent) = self.alive.get(&at).map(|merged| merged.parent.clone()) {
-            if parent.is_empty() || self.alive.contains_key(&parent) {
+        while let Some(parent) = self.surviving.get(&at).map(|merged| merged.parent.clone()) {
+            if parent.is_empty() || self.surviving.contains_key(&parent) {
                 return;
             }
-            let (by, left) = match (self.wanted.get(&parent), self.now.get(&parent)) {
-                (None, Some(left)) => (Deletion::Ours, left),
-                (Some(left), None) => (Deletion::Theirs, left),
+            let (by, kept) = match (self.wanted.get(&parent), self.now.get(&parent)) {
+                (None, Some(kept)) => (Deletion::Ours, kept),
+                (Some(kept), None) => (Deletion::Theirs, kept),
                 // The parent has a conflict of its own.
                 _ => return,
             };
-            if left.element().is_none_or(|element| !is_container(element)) {
-                return self.deleted(&parent, by);
+            if kept.element().is_none_or(|element| !is_container(element)) {
+                return self.report_deletion(&parent, by);
             }
-            let merged = Merged { node: bare(left.node.clone()), parent: left.parent.clone() };
-            self.alive.insert(parent.clone(), merged);
+            let merged =
+                Merged { node: without_children(kept.node.clone()), parent: kept.parent.clone() };
+            self.surviving.insert(parent.clone(), merged);
             at = parent;
         }
     }
@@ -287,7 +288,7 @@ impl<'a> Merge<'a> {
     /// Adds the children of `key` to `element`, recursively.
     fn build(&mut self, key: &str, element: &mut Element, placed: &mut usize) {
         for child in self.order(key, element.name()) {
-            let Some(merged) = self.alive.get(&child) else { continue };
+            let Some(merged) = self.surviving.get(&child) else { continue };
             *placed += 1;
             let mut node = merged.node.clone();
             if let Node::Element(element) = &mut node {
@@ -297,16 +298,17 @@ impl<'a> Merge<'a> {
         }
     }
 
-    /// The surviving children of an element, in order.
+    /// The surviving children of an element, in order. Below, `strict` selects the children whose
+    /// order is significant (`Some(true)`), the others (`Some(false)`), or all (`None`).
     fn order(&mut self, key: &str, name: &str) -> Vec<Key> {
         let list = |index: &'_ Index<'a>, strict: Option<bool>| -> Vec<Key> {
-            let lives = |child: &&Key| {
-                self.alive.get(*child).is_some_and(|merged| {
+            let survives = |child: &&Key| {
+                self.surviving.get(*child).is_some_and(|merged| {
                     merged.parent == key
                         && strict.is_none_or(|strict| strict == order_matters(name, &merged.node))
                 })
             };
-            index.children(key).iter().filter(lives).cloned().collect()
+            index.children(key).iter().filter(survives).cloned().collect()
         };
         let merged = |strict: Option<bool>| {
             let lists = [&self.read, &self.wanted, &self.now].map(|index| list(index, strict));
@@ -339,10 +341,12 @@ impl<'a> Merge<'a> {
 
     /// Reports a cycle: two containers were moved into each other.
     fn report_cycle(&mut self) {
-        let lost = self.alive.iter().find(|(key, _)| {
+        let lost = self.surviving.iter().find(|(key, _)| {
             let mut at = key.as_str();
             let mut steps = 0;
-            while let Some(merged) = self.alive.get(at).filter(|_| steps <= self.alive.len()) {
+            while let Some(merged) =
+                self.surviving.get(at).filter(|_| steps <= self.surviving.len())
+            {
                 at = &merged.parent;
                 steps += 1;
             }
@@ -387,7 +391,7 @@ impl<'a> Merge<'a> {
     }
 }
 
-fn bare(mut node: Node) -> Node {
+fn without_children(mut node: Node) -> Node {
     if let Node::Element(element) = &mut node {
         std::sync::Arc::make_mut(element).clear_children();
     }
@@ -418,7 +422,7 @@ fn merge_tag(
         }
     };
     let is_option = now.name() == "nvpair";
-    let dispute = |name: &str, get: &dyn Fn(&Element) -> Option<String>| Conflict::Value {
+    let value_conflict = |name: &str, get: &dyn Fn(&Element) -> Option<String>| Conflict::Value {
         place: if is_option { place.to_owned() } else { describe(now) },
         name: if is_option { now.get("name").unwrap_or(name).to_owned() } else { name.to_owned() },
         read: read.and_then(get),
@@ -427,7 +431,7 @@ fn merge_tag(
     };
     let mut merged = now.clone();
     let kind = pick(read.map(Element::name), Some(wanted.name()), Some(now.name()))
-        .ok_or_else(|| dispute("the kind", &|element| Some(element.name().to_owned())))?;
+        .ok_or_else(|| value_conflict("the kind", &|element| Some(element.name().to_owned())))?;
     merged.rename(kind.unwrap_or_default());
     let names: BTreeSet<&str> = wanted.attrs().chain(now.attrs()).map(|(name, _)| name).collect();
     for name in names {
@@ -438,7 +442,9 @@ fn merge_tag(
                 merged.unset(name);
             }
             None if is_option && name == "id" => {}
-            None => return Err(dispute(name, &|element| element.get(name).map(str::to_owned))),
+            None => {
+                return Err(value_conflict(name, &|element| element.get(name).map(str::to_owned)));
+            }
         }
     }
     Ok(merged)

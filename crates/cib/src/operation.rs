@@ -12,9 +12,7 @@ pub mod call {
     pub const MULTIPLE: u32 = 0x4;
     /// Modify may create a missing element.
     pub const CAN_CREATE: u32 = 0x8;
-    /// No reply wanted.
     pub const DISCARD_REPLY: u32 = 0x10;
-    /// Query: without children.
     pub const NO_CHILDREN: u32 = 0x20;
     /// Query: addresses instead of elements.
     pub const XPATH_ADDRESS: u32 = 0x40;
@@ -24,7 +22,6 @@ pub mod call {
     pub const SCOPE_LOCAL: u32 = 0x100;
     /// Compute, but change nothing.
     pub const DRYRUN: u32 = 0x200;
-    /// Part of a transaction.
     pub const TRANSACTION: u32 = 0x400;
     /// Expand `name++` (later versions; 2.1.5 always does).
     pub const SCORE_UPDATE: u32 = 0x800;
@@ -34,7 +31,6 @@ pub mod call {
     pub const NO_MTIME: u32 = 0x2000;
     /// Upstream's internal hint; ignored.
     pub const ZERO_COPY: u32 = 0x4000;
-    /// No notification of this change.
     pub const INHIBIT_NOTIFY: u32 = 0x1_0000;
     /// Obsolete; ignored.
     pub const QUORUM_OVERRIDE: u32 = 0x10_0000;

@@ -380,12 +380,12 @@ fn edit_unshared(old: Option<&Element>, new: &mut Element, edit: &mut impl FnMut
             Some(Node::Element(before)) => Some(before),
             _ => None,
         };
-        let is_it = |before: &Arc<Element>| Arc::ptr_eq(before, child);
+        let is_match = |before: &Arc<Element>| Arc::ptr_eq(before, child);
         let in_place = old_at(at + n_removed);
-        if in_place.is_some_and(is_it) {
+        if in_place.is_some_and(is_match) {
             continue;
         }
-        if old_at(at + n_removed + 1).is_some_and(is_it) {
+        if old_at(at + n_removed + 1).is_some_and(is_match) {
             n_removed += 1;
             continue;
         }
@@ -536,7 +536,7 @@ pub fn delete_xpath(cib: &mut Element, xpath: &str, multiple: bool) -> Result<Ef
     Ok(Effect::default())
 }
 
-/// Replaces the first element with the name and id of the input. `counts` says that this is a
+/// Replaces the first element with the name and id of the input. With `counts`, this is a
 /// change even if both are equal.
 ///
 /// # Errors

@@ -120,7 +120,6 @@ pub struct Outcome {
     pub persist: bool,
     /// The validation errors, if the schema rejected the document.
     pub problems: Vec<schema::Problem>,
-    /// The transformations of an upgrade.
     pub upgrade_steps: Vec<Step>,
 }
 

@@ -90,7 +90,6 @@ impl Kind {
         }
     }
 
-    /// Whether a value is of this kind.
     pub fn accepts(&self, value: &str) -> bool {
         let number = |text: &str| {
             let digits = text.trim_start().trim_start_matches(['-', '+']);
@@ -134,7 +133,6 @@ pub enum Daemon {
     Schedulerd,
 }
 
-/// One option.
 #[derive(Clone, Copy, Debug)]
 pub struct Setting {
     pub name: &'static str,
@@ -149,7 +147,6 @@ pub struct Setting {
     /// Set by the cluster itself.
     pub generated: bool,
     pub deprecated: bool,
-    /// The name that replaced this one.
     pub replaced_with: Option<&'static str>,
     /// Former names that are still accepted.
     pub aliases: &'static [&'static str],

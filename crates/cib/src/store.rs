@@ -158,11 +158,13 @@ impl Store {
     }
 
     fn preserve_corrupt_file(&self, notes: &mut Vec<String>) {
-        let aside = (0..10_000)
+        let unused_path = (0..10_000)
             .map(|number| self.dir.join(format!("cib.auto.{number:06}")))
             .find(|path| !self.disk.exists(path));
-        let Some(aside) = aside else { return };
-        for (from, to) in [(self.path(), aside.clone()), (self.signature(), signature_of(&aside))] {
+        let Some(unused_path) = unused_path else { return };
+        for (from, to) in
+            [(self.path(), unused_path.clone()), (self.signature(), signature_of(&unused_path))]
+        {
             match self.disk.rename(&from, &to) {
                 Ok(()) => notes.push(format!("kept {} as {}", from.display(), to.display())),
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
@@ -226,7 +228,6 @@ impl Store {
         xml::parse(&text).ok().map(|xml| Journal::read(&xml))
     }
 
-    /// Replaces the journal file.
     pub fn write_journal(&self, journal: &Journal) -> io::Result<()> {
         let new = self.temporary("changes", &journal.to_xml().to_text(), OWNER_ONLY)?;
         self.disk.rename(&new, &self.journal_path())?;

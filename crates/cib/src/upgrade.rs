@@ -30,7 +30,6 @@ pub struct Step {
     pub messages: Vec<Message>,
 }
 
-/// What an upgrade did.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Upgraded {
     /// The document, with `validate-with` naming the schema it reached.

@@ -73,36 +73,25 @@ pub struct Member {
 
 /// A notification from the engine.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Event {
-    /// A message.
     Deliver {
-        /// The group.
         group: Vec<u8>,
-        /// The sender's node.
         node: NodeId,
         /// The sender's process id.
         pid: u32,
-        /// The bytes.
         message: Vec<u8>,
     },
     /// The group's membership changed.
     Confchg {
-        /// The group.
         group: Vec<u8>,
         /// The current members.
         members: Vec<Member>,
-        /// Processes that left.
         left: Vec<Member>,
-        /// Processes that joined.
         joined: Vec<Member>,
     },
     /// The ring's membership changed.
-    TotemConfchg {
-        /// The ring.
-        ring: RingId,
-        /// Its nodes.
-        members: Vec<NodeId>,
-    },
+    TotemConfchg { ring: RingId, members: Vec<NodeId> },
 }
 
 /// What to list.

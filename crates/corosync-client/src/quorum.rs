@@ -14,6 +14,7 @@ const EVENT_NODE_LIST_V1: i32 = 7;
 
 /// A notification from the engine.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Event {
     /// The quorum state and the membership that it applies to.
     Quorum {
@@ -21,20 +22,10 @@ pub enum Event {
         quorate: bool,
         /// The ring (model 0: its number only).
         ring: RingId,
-        /// The members.
         members: Vec<NodeId>,
     },
     /// The membership (model 1 only).
-    NodeList {
-        /// The ring.
-        ring: RingId,
-        /// The members.
-        members: Vec<NodeId>,
-        /// Nodes that joined.
-        joined: Vec<NodeId>,
-        /// Nodes that left.
-        left: Vec<NodeId>,
-    },
+    NodeList { ring: RingId, members: Vec<NodeId>, joined: Vec<NodeId>, left: Vec<NodeId> },
 }
 
 /// A connection to the quorum service.

@@ -36,26 +36,22 @@ pub const FLAG_QDEVICE_MASTER_WINS: u32 = 512;
 
 /// The vote counts of a node and of the cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "some names need no comment")]
 pub struct Info {
-    /// The node.
     pub node: NodeId,
     /// 1 member, 2 dead, 3 leaving.
     pub state: u32,
-    /// Its votes.
     pub votes: u32,
     /// The votes it expects in the cluster.
     pub expected_votes: u32,
     /// The highest expected votes of any node.
     pub highest_expected: u32,
-    /// The votes present.
     pub total_votes: u32,
     /// The votes needed.
     pub quorum: u32,
     /// `FLAG_*` of this module.
     pub flags: u32,
-    /// The device's votes.
     pub qdevice_votes: u32,
-    /// The device's name.
     pub qdevice_name: String,
 }
 

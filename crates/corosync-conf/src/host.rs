@@ -5,7 +5,6 @@ use std::net::IpAddr;
 
 use base::NodeId;
 
-/// One address of one local network interface.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LocalAddress {
     pub interface: String,
@@ -59,7 +58,6 @@ pub trait Host {
     fn resolve(&self, name: &str) -> Vec<IpAddr>;
     /// Reads at most `most` bytes of the key file, which may be a device without an end.
     fn read_file(&self, path: &std::path::Path, most: usize) -> std::io::Result<Vec<u8>>;
-    /// Reverse DNS lookup.
     fn reverse(&self, ip: IpAddr) -> Option<String>;
     fn has_sctp(&self) -> bool;
     /// This node's id, if the engine is already running and reloads its configuration.
@@ -105,7 +103,6 @@ impl<H: Host> Host for Running<H> {
     }
 }
 
-/// Whether two addresses are in one network.
 pub fn same_network(a: IpAddr, b: IpAddr, netmask: IpAddr) -> bool {
     match (a, b, netmask) {
         (IpAddr::V4(a), IpAddr::V4(b), IpAddr::V4(mask)) => {

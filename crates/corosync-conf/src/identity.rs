@@ -130,7 +130,6 @@ pub fn bind_address(wanted: IpAddr, local: &[LocalAddress]) -> Option<&LocalAddr
         .or_else(|| local.iter().find(|address| same_network(address.ip, wanted, address.netmask)))
 }
 
-/// The multicast address of a cluster's name.
 pub fn multicast_address(cluster_name: &[u8], link: u16, ipv6: bool) -> IpAddr {
     let mut id: i32 = 0;
     for byte in cluster_name {

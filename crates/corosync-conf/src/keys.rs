@@ -116,8 +116,9 @@ const WORDS: &[(&str, &str, &[&str], &str)] = &[
         "totem",
         "secauth",
         &["on", "off"],
-        "Invalid secauth value. Should be on or off. Corosync takes any other word for off, so a \
-         running ring with this file is not encrypted: write off until all nodes can change together",
+        "Invalid secauth value. Should be on or off. Corosync treats any other word as off, so a \
+         running ring with this file is not encrypted: write off until all nodes can change \
+         together",
     ),
     ("system", "qb_ipc_type", &["native", "shm", "socket"], "Invalid system.qb_ipc_type"),
     ("system", "sched_rr", &["yes", "no"], "Invalid system.sched_rr value"),

@@ -16,7 +16,6 @@ use crate::cmap::{Map, Value};
 /// The default port of link 0. Other links add their number.
 const PORT: u16 = 5405;
 
-/// One link of this node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Link {
     /// The same on all nodes.
@@ -75,7 +74,6 @@ impl CryptoConfig {
     }
 }
 
-/// Reads the crypto settings and the key.
 pub fn read_crypto(map: &Map, host: &dyn Host) -> Result<Option<CryptoConfig>, String> {
     let secauth = map.get_text("totem.secauth").as_deref() == Some("on");
     let word = |key: &str, secure: &str| {

@@ -58,8 +58,8 @@ pub fn lex(raw: &[u8]) -> Result<(Line, bool), LineError> {
     if trimmed.is_empty() || trimmed[0] == b'#' || trimmed.starts_with(b"//") {
         return Ok((Line::Blank, false));
     }
-    let (text, annotated) = without_annotation(trimmed);
-    classify(text).map(|line| (line, annotated))
+    let (text, had_comment) = without_trailing_comment(trimmed);
+    classify(text).map(|line| (line, had_comment))
 }
 
 fn classify(text: &[u8]) -> Result<Line, LineError> {
@@ -87,7 +87,7 @@ fn classify(text: &[u8]) -> Result<Line, LineError> {
 }
 
 /// Drops ` # …` and ` // …`.
-fn without_annotation(text: &[u8]) -> (&[u8], bool) {
+fn without_trailing_comment(text: &[u8]) -> (&[u8], bool) {
     for at in 1..text.len() {
         if !matches!(text[at - 1], b' ' | b'\t' | 0xa0) {
             continue;
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn annotations_of_tutorials_are_dropped() {
+    fn trailing_comments_are_dropped() {
         for (text, wanted) in [
             ("version: 2   #图腾", pair("version", "2")),
             ("secauth: on //Whether", pair("secauth", "on")),

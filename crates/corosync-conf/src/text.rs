@@ -8,7 +8,6 @@ pub use edit::EditError;
 
 use crate::lexer::{Line, LineError, lex};
 
-/// The highest link number.
 const LINK_MAX: u8 = 7;
 
 /// Why a file cannot be read.

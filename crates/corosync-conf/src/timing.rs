@@ -5,12 +5,10 @@
 use std::time::Duration;
 
 use totem::Config;
+use totem::config::MINIMUM_TIMEOUT_MS as MIN_MS;
 
 use crate::cmap::{Map, Value};
 
-/// Upstream's minimum for most timers: three ticks of a 100 Hz clock.
-const MIN_MS: u32 = 30;
-/// Shortest hold time.
 const HOLD_MIN_MS: u32 = 14;
 
 /// Effective values, as published under `runtime.config.totem.`. Times in milliseconds.

@@ -54,17 +54,12 @@ pub struct Node {
 pub struct TotemConfig {
     pub transport: Transport,
     pub node_id: NodeId,
-    /// The address to bind to.
     pub bind: IpAddr,
-    /// The netmask of that address.
     pub netmask: IpAddr,
-    /// The index of its interface.
-    pub if_index: u32,
     /// The multicast group or 255.255.255.255 (transport udp).
     pub mcast: Option<IpAddr>,
     /// Whether `mcast` is the broadcast address.
     pub is_broadcast: bool,
-    /// UDP port.
     pub port: u16,
     /// Time to live of multicasts.
     pub ttl: u8,
@@ -202,7 +197,6 @@ pub fn read(
         node_id: ring.node_id,
         bind: ring.local.ip,
         netmask: ring.local.netmask,
-        if_index: ring.local.index,
         mcast: group.addr,
         is_broadcast: group.is_broadcast,
         port: group.port,

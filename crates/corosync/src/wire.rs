@@ -9,7 +9,6 @@
 
 use corosync_conf::cmap::MapError;
 
-/// Size of a request header.
 pub const REQUEST_HEADER: usize = 16;
 /// Size of a response or event header.
 pub const RESPONSE_HEADER: usize = 24;

@@ -231,7 +231,6 @@ pub(crate) fn primitives(cib: &Element) -> BTreeMap<&str, &Element> {
     all.filter(|one| one.name() == "primitive").filter_map(|one| Some((one.id()?, one))).collect()
 }
 
-/// The template that a primitive uses.
 pub(crate) fn template_of<'a>(primitive: &Element, cib: &'a Element) -> Option<&'a Element> {
     let template = primitive.get("template")?;
     cib.at(&["configuration", "resources"])?.child_with_id("template", template)

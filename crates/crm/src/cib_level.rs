@@ -169,7 +169,6 @@ fn import(location: &mut CibLocation, input: &str, name: Option<&str>) -> Comman
     Ok(Some(format!("{name} shadow CIB created from {}", path.display())))
 }
 
-/// Reads a scheduler input file.
 pub(crate) fn read_input(path: &Path) -> Result<Element, String> {
     let named = |why: String| format!("{}: {why}", path.display());
     let text = source::read_file(&path.to_string_lossy()).map_err(|e| named(e.to_string()))?;
@@ -180,7 +179,6 @@ pub(crate) fn read_input(path: &Path) -> Result<Element, String> {
     Ok(document)
 }
 
-/// Saves a document as a shadow CIB.
 pub(crate) fn save_shadow(
     location: &CibLocation,
     name: &str,

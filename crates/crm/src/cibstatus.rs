@@ -158,7 +158,6 @@ impl Snapshot {
     }
 }
 
-/// The interval of a resource's only monitor.
 fn only_monitor(resource: &Element) -> Result<u32, String> {
     let ops = resource.children_named("operations").flat_map(Element::children);
     let monitors = ops.filter(|op| op.get("name") == Some("monitor"));

@@ -128,13 +128,11 @@ impl AgentInfo {
 /// The names completion draws from.
 #[derive(Debug, Default)]
 pub(crate) struct Names {
-    /// Ids of resources.
     pub resources: Vec<String>,
     pub nodes: Vec<String>,
     pub objects: Vec<String>,
     /// Agents: class, provider and type.
     pub agents: Vec<String>,
-    /// Names of node attributes.
     pub attributes: BTreeSet<String>,
     /// The names of each resource's configured attributes and parameters.
     pub pairs: BTreeMap<String, BTreeSet<String>>,

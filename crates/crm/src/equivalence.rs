@@ -24,7 +24,6 @@ pub(crate) fn with_placeholders(element: &Element) -> Element {
     own
 }
 
-/// Creates the placeholder for a resource.
 pub(crate) fn placeholder(id: &str) -> Element {
     Element::new(MEMBER).with("id", id)
 }

@@ -231,9 +231,9 @@ mod tests {
     use crate::levels::{ALL, COMMON};
     use crate::words;
 
-    struct Anything;
+    struct AnyAgent;
 
-    impl AgentResolver for Anything {
+    impl AgentResolver for AnyAgent {
         fn resolve_agent(&self, agent: &str) -> Option<(String, Option<String>, String)> {
             let kind = agent.rsplit(':').next()?;
             Some(("ocf".into(), Some("heartbeat".into()), kind.to_owned()))
@@ -265,7 +265,7 @@ mod tests {
             let words = words::split(line).unwrap();
             if is_definition(&words[0]) {
                 tried += 1;
-                assert!(grammar::parse(&words, &Anything).is_ok(), "{line}");
+                assert!(grammar::parse(&words, &AnyAgent).is_ok(), "{line}");
             }
         }
         assert!(tried > 20, "{tried}");

@@ -28,7 +28,6 @@ use small::{ASSIST, OPTIONS, SCRIPT, SITE, TEMPLATE};
 
 use crate::commands::{Action, CommonCmd, RootCmd};
 
-/// One command of a level.
 #[derive(Debug, Clone, Copy)]
 pub struct Command {
     pub name: &'static str,
@@ -50,27 +49,20 @@ pub struct Command {
 pub enum Completion {
     /// No completion.
     Nothing,
-    /// A resource's id.
     Resource,
-    /// A node's name.
     Node,
     /// Any object's id.
     Object,
     /// An agent, `ocf:heartbeat:…`.
     Agent,
-    /// A class of agents.
     Class,
     /// A cluster option.
     Property,
-    /// A default for resources.
     ResourceDefault,
-    /// A default for operations.
     OperationDefault,
-    /// The name of a node attribute.
     Attribute,
     /// The name of an attribute or parameter of the resource in the first argument.
     Pair,
-    /// One of these words.
     Words(&'static [&'static str]),
 }
 
@@ -110,7 +102,7 @@ pub const COMMON: &[Command] = &[
     Command { aliases: &["end", "back", ".."],..command("up", Action::Common(CommonCmd::Up), "", "Go back to previous level", &[]) },
 ];
 
-/// The root level.
+#[rustfmt::skip]
 pub const ROOT: Level = Level {
     name: "",
     help: "The crm shell: configure, manage and troubleshoot a cluster.",
@@ -145,13 +137,7 @@ pub const ROOT: Level = Level {
                 "xml",
             ])],
         ),
-        command(
-            "verify",
-            Action::Root(RootCmd::Verify),
-            "[scores]",
-            "Verify cluster status",
-            &[Words(&["scores"])],
-        ),
+        command("verify", Action::Root(RootCmd::Verify), "[scores]", "Verify cluster status", &[Words(&["scores"])]),
     ],
     levels: &[
         "cib",
@@ -206,7 +192,6 @@ pub fn alternative(level: &Level, word: &str) -> Option<&'static str> {
 pub enum Found {
     /// A command, and the deprecated alias if one was used.
     Command(&'static Command, Option<&'static str>),
-    /// A sublevel.
     Level(&'static Level),
 }
 

@@ -50,7 +50,6 @@ impl Nodes {
         Ok(all)
     }
 
-    /// The nodes that were named, or all.
     pub(crate) fn named_or_all(&self, named: &[String]) -> Result<Vec<String>, String> {
         if named.is_empty() { self.all() } else { validate_names(named) }
     }

@@ -35,18 +35,14 @@ const fn preference(
 
 use Kind::{Boolean, OneOf, Text};
 
+#[rustfmt::skip]
 const ALL: &[Preference] = &[
     preference("core.editor", Text, "", true),
     preference("core.wait", Boolean, "no", true),
     preference("core.obscure_pattern", Text, "passw*", true),
     preference("core.pager", Text, "", false),
     preference("core.user", Text, "", false),
-    preference(
-        "core.skill_level",
-        OneOf(&["operator", "administrator", "expert"]),
-        "expert",
-        false,
-    ),
+    preference("core.skill_level", OneOf(&["operator", "administrator", "expert"]), "expert", false),
     preference("core.sort_elements", Boolean, "yes", false),
     preference("core.add_quotes", Boolean, "yes", false),
     preference("core.check_frequency", OneOf(&["always", "on-verify", "never"]), "always", false),
@@ -54,12 +50,7 @@ const ALL: &[Preference] = &[
     preference("core.manage_children", OneOf(&["ask", "never", "always"]), "ask", false),
     preference("core.debug", Boolean, "no", false),
     preference("core.force", Boolean, "no", false),
-    preference(
-        "color.style",
-        OneOf(&["plain", "color", "color-always", "uppercase"]),
-        "color",
-        false,
-    ),
+    preference("color.style", OneOf(&["plain", "color", "color-always", "uppercase"]), "color", false),
     preference("color.scheme", Text, "", false),
 ];
 

@@ -8,7 +8,6 @@ use cib::settings::{CLUSTER, Daemon, FENCING, Setting};
 use crate::console;
 use crate::grammar::AgentResolver;
 
-/// The agents installed on this host.
 #[derive(Debug, Clone)]
 pub struct InstalledAgents {
     places: AgentDirs,
@@ -55,7 +54,6 @@ impl InstalledAgents {
             .find(|name| self.places.exists(name))
     }
 
-    /// Whether an agent is installed.
     pub fn has(&self, agent: &str) -> bool {
         self.name(agent).is_some_and(|name| self.places.exists(&name))
     }

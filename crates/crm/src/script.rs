@@ -300,7 +300,6 @@ fn action_json(action: &PlannedAction) -> Json {
     ])
 }
 
-/// Prints a script's description and parameters.
 fn print_script(script: &Script, all: bool) -> bool {
     let mut text = format!("{} ({})\n{}\n\n", script.name, script.category, script.short);
     if !script.long.is_empty() {

@@ -82,7 +82,6 @@ fn target_nodes(cluster: &Nodes, args: &[String]) -> Result<Vec<String>, String>
     }
 }
 
-/// Whether a quorum device is configured.
 fn has_device() -> bool {
     let conf = conf_file::read().ok().and_then(|text| Conf::parse(&text).ok());
     let model = conf.and_then(|conf| conf.get("quorum.device.model").ok());

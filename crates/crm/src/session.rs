@@ -50,7 +50,6 @@ pub enum EditError {
     /// A resource can be in one container only.
     #[error("Cannot create {kind}:{id}: Child {member_kind}:{member} already in {parent}")]
     MemberInUse {
-        /// Kind of the container.
         kind: String,
         id: String,
         member_kind: String,
@@ -89,7 +88,6 @@ pub fn section_of(name: &str) -> Option<&'static str> {
     })
 }
 
-/// The crm keyword for an element name.
 pub fn keyword_of(name: &str) -> &str {
     match name {
         "template" => "rsc_template",
@@ -134,7 +132,6 @@ impl Session {
         &self.original
     }
 
-    /// Whether there are uncommitted changes.
     pub fn is_changed(&self) -> bool {
         self.original != *self.cib
     }
@@ -259,7 +256,6 @@ impl Session {
         has_forward_reference
     }
 
-    /// Applies one definition.
     pub fn define(&mut self, mut definition: Definition) -> Result<(), EditError> {
         self.unmask(&mut definition)?;
         self.resolve_shared(&mut definition);
@@ -546,7 +542,6 @@ impl Session {
         all.find(|clone| is_promotable(clone) && has(clone))
     }
 
-    /// Sets a meta-attribute of a resource.
     pub fn set_meta(&mut self, resource: &str, name: &str, value: &str) -> Result<(), EditError> {
         let mut taken = ids::taken(&self.cib);
         // For a cloned resource, set the attribute on the clone and remove any override from the

@@ -32,7 +32,6 @@ pub struct Options {
     pub assume_no: bool,
 }
 
-/// The shell's state.
 #[derive(Debug)]
 pub struct Shell {
     pub options: Options,
@@ -40,7 +39,6 @@ pub struct Shell {
     pub location: CibLocation,
     /// Whether commands are entered at a terminal.
     pub interactive: bool,
-    /// The agents of this host.
     pub agents: InstalledAgents,
     /// Comment lines to attach to the next definition.
     pub comments: Vec<String>,

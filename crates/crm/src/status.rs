@@ -9,7 +9,6 @@ use crate::console;
 use crate::outcome::Outcome;
 use crate::programs;
 
-/// The output format.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Format {
     Text,

@@ -23,7 +23,6 @@ const BUILT_IN: &[(&str, &str)] = &[
     ("virtual-ip", include_str!("../templates/virtual-ip")),
 ];
 
-/// The directory of crmsh's templates.
 const CRMSH_TEMPLATES: &str = "/usr/share/crmsh/templates";
 
 /// Where forms are kept.

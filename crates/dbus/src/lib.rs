@@ -11,7 +11,6 @@ use std::time::Duration;
 const MESSAGE_MAX: usize = 1 << 20;
 /// Size limit for the authentication reply. "OK" and the bus id take 37 bytes.
 const AUTH_REPLY_MAX: usize = 512;
-/// A value in a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Value {
     /// `s`.
@@ -74,23 +73,19 @@ pub struct Message {
     pub kind: Kind,
     /// Assigned by the sender.
     pub serial: u32,
-    /// The object path.
     pub path: String,
     pub interface: String,
     /// The method or signal.
     pub member: String,
-    /// The error's name.
     pub error: String,
     /// The serial of the call that this message answers.
     pub reply_to: u32,
     pub destination: String,
     pub sender: String,
-    /// Arguments.
     pub body: Vec<Value>,
 }
 
 impl Message {
-    /// An empty message.
     pub fn new(kind: Kind) -> Message {
         Message {
             kind,
@@ -411,7 +406,6 @@ pub fn read_message(stream: &mut impl Read) -> io::Result<Option<Message>> {
     Message::decode(&bytes).map(Some).ok_or_else(odd)
 }
 
-/// Why a call failed.
 #[derive(Debug, thiserror::Error)]
 pub enum CallError {
     /// The bus is unavailable or has disconnected.
@@ -422,7 +416,6 @@ pub enum CallError {
     Refused(String, String),
 }
 
-/// A connection to a bus.
 #[derive(Debug)]
 pub struct Bus {
     stream: UnixStream,
@@ -440,8 +433,8 @@ impl Bus {
     /// The bus is unavailable or rejects the authentication.
     pub fn system() -> Result<Bus, CallError> {
         let address = std::env::var("DBUS_SYSTEM_BUS_ADDRESS");
-        let usual = || format!("unix:path={}", base::paths::SYSTEM_BUS);
-        Bus::connect(&address.unwrap_or_else(|_| usual()))
+        let default_address = || format!("unix:path={}", base::paths::SYSTEM_BUS);
+        Bus::connect(&address.unwrap_or_else(|_| default_address()))
     }
 
     /// Connects to the first reachable address of a list in `DBUS_SYSTEM_BUS_ADDRESS` format.

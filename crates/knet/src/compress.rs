@@ -18,11 +18,11 @@ const XZ_MEMORY_KIB: u32 = 96 * 1024;
 /// How messages are compressed; the numbers are those on the wire.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[repr(u8)]
+#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Model {
     /// No compression.
     #[default]
     None = 0,
-    /// A zlib stream.
     Zlib = 1,
     /// A raw LZ4 block.
     Lz4 = 2,
@@ -32,9 +32,7 @@ pub enum Model {
     Lzo2 = 4,
     /// An xz stream.
     Lzma = 5,
-    /// A bzip2 stream.
     Bzip2 = 6,
-    /// A zstd frame.
     Zstd = 7,
 }
 

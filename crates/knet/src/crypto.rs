@@ -309,7 +309,7 @@ mod tests {
 
     /// The PING of node 2 that the vectors of the specification encrypt.
     fn ping() -> Vec<u8> {
-        let beat = crate::wire::Beat {
+        let beat = crate::wire::PingBody {
             link: 0,
             time: [0x39, 0x0d, 0, 0, 0, 0, 0, 0, 0x2b, 0x6c, 0x48, 0x12, 0, 0, 0, 0],
             seq: 0,

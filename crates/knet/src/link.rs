@@ -118,14 +118,7 @@ impl Link {
             heartbeat: config.heartbeat,
             connected: false,
             mtu: envelope.initial(config.remote.ip(), config.carrier),
-            has_valid_mtu: true,
-            pmtud_at: None,
-            stats: LinkStats::default(),
-            pinged_at: None,
-            ponged_at: None,
-            pongs: 0,
-            backoff_since: now,
-            latency: 0,
+            ..Link::loopback(now)
         }
     }
 

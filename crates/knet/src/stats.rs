@@ -1,13 +1,13 @@
 //! Statistics per link and for the whole instance.
 //!
 //! Source: `spec/knet.md` §11, `spec/corosync-services.md` §7.3.
+#![allow(missing_docs, reason = "most counters are named as in cmap")]
 
 use std::time::Duration;
 
 /// Packets and bytes of one kind in one direction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Count {
-    /// Packets.
     pub packets: u64,
     /// Bytes on the wire.
     pub bytes: u64,
@@ -29,11 +29,8 @@ impl Count {
 /// One direction of a link.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Traffic {
-    /// Data packets.
     pub data: Count,
-    /// Pings.
     pub ping: Count,
-    /// Pongs.
     pub pong: Count,
     /// Probes and their answers.
     pub pmtu: Count,
@@ -53,11 +50,8 @@ impl Traffic {
 /// Packets that the kernel refused.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct SendErrors {
-    /// Data packets.
     pub data: u32,
-    /// Pings.
     pub ping: u32,
-    /// Pongs.
     pub pong: u32,
     /// Probes and their answers.
     pub pmtu: u32,
@@ -66,34 +60,26 @@ pub struct SendErrors {
 /// A link's counters.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct LinkStats {
-    /// Sent.
     pub tx: Traffic,
-    /// Received.
     pub rx: Traffic,
     /// Refused by the kernel.
     pub tx_errors: SendErrors,
-    /// Shortest round trip in microseconds.
+    /// Round-trip times are in microseconds.
     pub latency_min: u32,
-    /// Longest round trip.
     pub latency_max: u32,
     /// Running mean.
     pub latency_ave: u32,
     /// The number of samples in the mean.
     pub latency_samples: u32,
-    /// How often it went down.
     pub down_count: u32,
-    /// How often it came up.
     pub up_count: u32,
 }
 
 /// Time taken by an operation on each packet, in nanoseconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct TimeStats {
-    /// Shortest.
     pub min: u64,
-    /// Longest.
     pub max: u64,
-    /// Mean.
     pub ave: u64,
     count: u64,
 }
@@ -112,33 +98,23 @@ impl TimeStats {
 /// Counters over all links.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct HandleStats {
-    /// Messages sent uncompressed.
     pub tx_uncompressed_packets: u64,
-    /// Messages sent compressed.
     pub tx_compressed_packets: u64,
     /// Bytes before compression.
     pub tx_compressed_original_bytes: u64,
     /// Bytes after compression.
     pub tx_compressed_size_bytes: u64,
-    /// Time spent compressing.
     pub tx_compress: TimeStats,
-    /// Compressed messages received.
     pub rx_compressed_packets: u64,
     /// Bytes after decompression.
     pub rx_compressed_original_bytes: u64,
     /// Bytes before decompression.
     pub rx_compressed_size_bytes: u64,
-    /// Time spent decompressing.
     pub rx_compress: TimeStats,
-    /// Packets encrypted.
     pub tx_crypt_packets: u64,
-    /// Bytes that encryption added.
     pub tx_crypt_byte_overhead: u64,
-    /// Time spent encrypting.
     pub tx_crypt: TimeStats,
-    /// Packets decrypted.
     pub rx_crypt_packets: u64,
-    /// Time spent decrypting.
     pub rx_crypt: TimeStats,
     /// Packets that failed authentication (not counted by upstream).
     pub rx_crypt_failures: u64,

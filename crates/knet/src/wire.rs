@@ -54,7 +54,7 @@ pub struct DataHeader {
 
 /// The body of a PING, which the PONG echoes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Beat {
+pub struct PingBody {
     /// The pinging node's id of the link.
     pub link: u8,
     /// The send time; opaque to the receiver.
@@ -71,9 +71,9 @@ pub enum Body<'a> {
     /// A message or a fragment of one.
     Data(DataHeader, &'a [u8]),
     /// A heartbeat request.
-    Ping(Beat),
+    Ping(PingBody),
     /// A heartbeat reply.
-    Pong(Beat),
+    Pong(PingBody),
     /// A path MTU probe.
     Probe {
         /// The sender's link id.
@@ -137,7 +137,7 @@ pub fn decode(data: &[u8]) -> Result<(u16, Body<'_>), Malformed> {
         PING | PONG => {
             let [link]: [u8; 1] = take(data, 6)?;
             let [timed]: [u8; 1] = take(data, 25)?;
-            let beat = Beat {
+            let beat = PingBody {
                 link,
                 time: take(data, 7)?,
                 seq: u16::from_be_bytes(take(data, 23)?),
@@ -178,7 +178,7 @@ pub fn put_data(out: &mut Vec<u8>, host: u16, data: &DataHeader, bytes: &[u8]) {
     out.extend_from_slice(bytes);
 }
 
-fn put_beat(out: &mut Vec<u8>, kind: u8, host: u16, beat: &Beat) {
+fn put_beat(out: &mut Vec<u8>, kind: u8, host: u16, beat: &PingBody) {
     header(out, kind, host);
     out.push(beat.link);
     out.extend_from_slice(&beat.time);
@@ -187,12 +187,12 @@ fn put_beat(out: &mut Vec<u8>, kind: u8, host: u16, beat: &Beat) {
 }
 
 /// Appends a PING.
-pub fn put_ping(out: &mut Vec<u8>, host: u16, beat: &Beat) {
+pub fn put_ping(out: &mut Vec<u8>, host: u16, beat: &PingBody) {
     put_beat(out, PING, host, beat);
 }
 
 /// Appends the PONG to a PING.
-pub fn put_pong(out: &mut Vec<u8>, host: u16, beat: &Beat) {
+pub fn put_pong(out: &mut Vec<u8>, host: u16, beat: &PingBody) {
     put_beat(out, PONG, host, beat);
 }
 

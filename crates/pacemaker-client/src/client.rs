@@ -1,6 +1,6 @@
 //! The IPC connection underlying all daemon clients: framed XML requests, responses and events.
 //!
-//! Requests are answered on the response channel if they ask for it ([`Client::call`]); everything
+//! The reply to a [`Client::call`] arrives on the response channel. Everything
 //! else arrives as events, to be read when [`Client::fd`] is readable ([`Client::try_event`]) or
 //! waited for ([`Client::event`]).
 //!
@@ -207,9 +207,9 @@ impl Client {
     fn send_text(&mut self, text: &str, flags: u32, timeout: Duration) -> Result<i32, ClientError> {
         let id = NEXT_ID.fetch_add(1, Ordering::Relaxed);
         let mut letter = Letter::new(id, flags, text);
-        let room = self.ipc.max_msg_size() as usize;
+        let max_size = self.ipc.max_msg_size() as usize;
         let deadline = Instant::now() + timeout;
-        for bytes in letter.fit(self.responses.layout(), room)? {
+        for bytes in letter.fit(self.responses.layout(), max_size)? {
             let mut pause = PAUSE_MIN;
             loop {
                 match self.ipc.send(&[bytes]) {

@@ -60,10 +60,9 @@ pub enum Event {
 
 /// The result of an operation.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[allow(missing_docs, reason = "some names need no comment")]
 pub struct Executed {
-    /// The resource.
     pub resource: String,
-    /// The action.
     pub action: String,
     /// The user data from the request.
     pub user_data: String,
@@ -71,7 +70,6 @@ pub struct Executed {
     pub call_id: i32,
     /// Milliseconds between repetitions.
     pub interval_ms: u32,
-    /// The timeout in milliseconds.
     pub timeout_ms: u32,
     /// The delay before the first run, in milliseconds.
     pub start_delay_ms: u32,
@@ -91,9 +89,7 @@ pub struct Executed {
     pub queue_ms: u32,
     /// The exit reason reported by the agent.
     pub exit_reason: Option<String>,
-    /// The agent's output.
     pub output: Option<String>,
-    /// Its parameters.
     pub params: BTreeMap<String, String>,
 }
 

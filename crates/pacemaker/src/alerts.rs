@@ -45,7 +45,6 @@ struct Alert {
     variables: BTreeMap<String, String>,
 }
 
-/// The configured alerts.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Alerts(Vec<Alert>);
 
@@ -76,7 +75,6 @@ pub enum Event<'a> {
         interval_ms: u32,
         /// The result that was expected.
         target_rc: i32,
-        /// The execution status.
         status: i32,
         /// The agent's exit code.
         rc: i32,
@@ -150,7 +148,6 @@ impl Alerts {
         self.0.is_empty()
     }
 
-    /// The alert calls that an event triggers.
     pub fn calls(&self, event: &Event<'_>) -> Vec<Call> {
         self.0
             .iter()

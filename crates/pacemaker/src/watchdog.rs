@@ -61,7 +61,6 @@ pub enum TimeoutError {
     /// Nothing would reset this node.
     #[error("stonith-watchdog-timeout is configured but sbd is not running")]
     NoSbd,
-    /// sbd's timeout cannot be parsed.
     #[error(
         "SBD_WATCHDOG_TIMEOUT is '{0}', which is not a time, so stonith-watchdog-timeout cannot be \
          compared with it. Write seconds or a time with its unit (30s) into sbd's configuration file"

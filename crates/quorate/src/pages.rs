@@ -15,7 +15,7 @@ pub fn installed() -> Vec<(String, String)> {
     let pages = [
         ("quorate", quorate()),
         ("crm", crm()),
-        ("pacemakerd", launcher()),
+        ("pacemakerd", pacemakerd_page()),
         ("pacemaker-remoted", remote()),
         ("pacemaker_remoted", ".so man8/pacemaker-remoted.8\n".to_owned()),
     ];
@@ -83,7 +83,7 @@ fn crm() -> String {
         .finish("crm_mon(8), crm_resource(8), crm_report(8), quorate(8), pacemaker-options(7)")
 }
 
-fn launcher() -> String {
+fn pacemakerd_page() -> String {
     let page = Manual::new("pacemakerd", pacemakerd::ABOUT, &["pacemakerd [OPTIONS]"]);
     let page = pacemakerd::OPTIONS.iter().fold(page, |page, (title, options)| {
         let page = page.section(title);

@@ -35,18 +35,18 @@ fn validate(folder: &Path, schema: &str, answers: &[&str]) -> Vec<(bool, String)
             .current_dir(folder)
             .output()
             .expect("xmllint (libxml2-utils) runs");
-        let mut said = String::new();
+        let mut errors = String::new();
         for line in String::from_utf8_lossy(&run.stderr).lines() {
             if let Some(name) = line.strip_suffix(" validates") {
-                verdicts.insert(name.to_owned(), (true, std::mem::take(&mut said)));
+                verdicts.insert(name.to_owned(), (true, std::mem::take(&mut errors)));
             } else if let Some(name) = line.strip_suffix(" fails to validate") {
-                verdicts.insert(name.to_owned(), (false, std::mem::take(&mut said)));
+                verdicts.insert(name.to_owned(), (false, std::mem::take(&mut errors)));
             } else {
-                said.push_str(line);
-                said.push('\n');
+                errors.push_str(line);
+                errors.push('\n');
             }
         }
-        assert!(said.is_empty(), "{schema}: {said}");
+        assert!(errors.is_empty(), "{schema}: {errors}");
     }
     let verdict = |name: &String| verdicts.remove(name).expect("xmllint judges every file");
     names.iter().map(verdict).collect()
@@ -70,10 +70,10 @@ fn validation_errors(folder: &Path, answers: &[Element]) -> Vec<String> {
         let texts: Vec<String> = answers.iter().map(|answer| answer.to_text()).collect();
         let texts: Vec<&str> = texts.iter().map(String::as_str).collect();
         for schema in [tool.as_str(), "api-result"] {
-            for (answer, (fits, said)) in answers.iter().zip(validate(folder, schema, &texts)) {
+            for (answer, (fits, errors)) in answers.iter().zip(validate(folder, schema, &texts)) {
                 if !fits {
                     let request = answer.get("request").unwrap_or("");
-                    wrong.push(format!("{schema}: {request}: {said}"));
+                    wrong.push(format!("{schema}: {request}: {errors}"));
                 }
             }
         }

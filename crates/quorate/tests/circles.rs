@@ -52,7 +52,7 @@ const KNOWN: &[(&str, &[&str])] = &[
 /// A module's names from the crate's root down.
 type Module = Vec<String>;
 
-/// What a file names of its own crate, outside of tests.
+/// The paths that a file uses from its own crate, outside tests.
 struct Uses<'a> {
     own: &'a Module,
     found: BTreeSet<Module>,
@@ -140,9 +140,9 @@ fn module_of(file: &Path) -> Module {
     names
 }
 
-/// For each file, the files it uses. A module and those below it are one matter: arrows between
-/// them do not count.
-fn arrows(files: &BTreeMap<Module, String>) -> BTreeMap<&Module, BTreeSet<&Module>> {
+/// For each file, the files it uses. Imports between a module and its submodules do not
+/// count.
+fn imports(files: &BTreeMap<Module, String>) -> BTreeMap<&Module, BTreeSet<&Module>> {
     let uses = |own: &Module, text: &str| {
         let mut uses = Uses { own, found: BTreeSet::new() };
         uses.visit_file(&syn::parse_file(text).unwrap());
@@ -155,14 +155,14 @@ fn arrows(files: &BTreeMap<Module, String>) -> BTreeMap<&Module, BTreeSet<&Modul
     files.iter().map(|(own, text)| (own, uses(own, text))).collect()
 }
 
-/// All that can be reached from a file.
+/// The files that a file uses, directly or indirectly.
 fn reach<'a>(
     from: &'a Module,
-    arrows: &BTreeMap<&'a Module, BTreeSet<&'a Module>>,
+    imports: &BTreeMap<&'a Module, BTreeSet<&'a Module>>,
 ) -> BTreeSet<&'a Module> {
     let (mut seen, mut next) = (BTreeSet::new(), vec![from]);
     while let Some(at) = next.pop() {
-        for to in &arrows[at] {
+        for to in &imports[at] {
             if seen.insert(*to) {
                 next.push(to);
             }
@@ -171,26 +171,26 @@ fn reach<'a>(
     seen
 }
 
-fn circles(files: &BTreeMap<Module, String>) -> BTreeSet<BTreeSet<String>> {
-    let arrows = arrows(files);
+fn cycles(files: &BTreeMap<Module, String>) -> BTreeSet<BTreeSet<String>> {
+    let imports = imports(files);
     let reached: BTreeMap<&Module, BTreeSet<&Module>> =
-        arrows.keys().map(|file| (*file, reach(file, &arrows))).collect();
+        imports.keys().map(|file| (*file, reach(file, &imports))).collect();
     let mut found = BTreeSet::new();
     for (file, below) in &reached {
-        let circle: BTreeSet<String> = below
+        let cycle: BTreeSet<String> = below
             .iter()
             .filter(|other| reached[*other].contains(file))
             .map(|file| file.join("/"))
             .collect();
-        if circle.len() > 1 {
-            found.insert(circle);
+        if cycle.len() > 1 {
+            found.insert(cycle);
         }
     }
     found
 }
 
 #[test]
-fn no_new_circle_of_files() {
+fn no_new_import_cycle() {
     let crates = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
     let mut wrong = Vec::new();
     for entry in std::fs::read_dir(crates).unwrap() {
@@ -204,7 +204,7 @@ fn no_new_circle_of_files() {
         let files = paths.iter().map(|path| {
             (module_of(path.strip_prefix(&folder).unwrap()), std::fs::read_to_string(path).unwrap())
         });
-        let found = circles(&files.collect());
+        let found = cycles(&files.collect());
         let known: BTreeSet<BTreeSet<String>> = KNOWN
             .iter()
             .filter(|(of, _)| *of == name)
@@ -217,7 +217,7 @@ fn no_new_circle_of_files() {
 }
 
 #[test]
-fn circles_are_found() {
+fn cycles_are_found() {
     let file = |name: &str, text: &str| (vec![name.to_owned()], text.to_owned());
     let files = BTreeMap::from([
         file("a", "use crate::b::{B, C}; use std::fmt;"),
@@ -225,5 +225,5 @@ fn circles_are_found() {
         file("c", "#[cfg(test)] mod tests { use crate::d::D; } use super::a;"),
         file("d", "use crate::a::A;"),
     ]);
-    assert_eq!(circles(&files), BTreeSet::from([["a", "b", "c"].map(str::to_owned).into()]));
+    assert_eq!(cycles(&files), BTreeSet::from([["a", "b", "c"].map(str::to_owned).into()]));
 }

@@ -19,7 +19,7 @@ fn report(dir: &Path, words: &[&str]) -> Output {
 }
 
 #[test]
-fn a_report_has_what_was_asked_for_and_no_secret() {
+fn a_report_has_the_requested_files_and_no_secret() {
     if !needs::program("bzip2") {
         return;
     }
@@ -65,9 +65,9 @@ fn a_report_has_what_was_asked_for_and_no_secret() {
     let found = Command::new("grep").args(["-r", "hush-hush", "out"]).current_dir(dir).status();
     assert_eq!(found.unwrap().code(), Some(1), "a secret is in the report");
 
-    // The same name again is refused, and nothing is lost.
+    // A second report with the same name is rejected.
     assert_eq!(report(dir, &words).status.code(), Some(1));
-    // A node that cannot be reached is named, and no failure.
+    // An unreachable node is listed, and the command still succeeds.
     let output = report(dir, &["-M", "-f", "2026-01-01", "-e", "false", "-d", "tree"]);
     assert_eq!(output.status.code(), Some(0), "{output:?}");
     assert!(
@@ -104,7 +104,7 @@ fn other_nodes_send_their_part() {
     let dir = scratch.0.as_path();
     std::fs::create_dir_all(dir.join("bin")).unwrap();
     std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_quorate"), dir.join("bin/crm_report")).unwrap();
-    // What `ssh` does, but for going anywhere: all hosts are this one.
+    // A fake `ssh` that runs the command locally.
     let shell = dir.join("shell");
     std::fs::write(
         &shell,

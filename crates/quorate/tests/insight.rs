@@ -36,7 +36,7 @@ const GOLDENS: &[(&str, &str, i32, bool)] = &[
 ];
 
 #[test]
-fn the_answers_are_the_golden_ones() {
+fn outputs_match_the_golden_files() {
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/explain.md");
     let docs = std::fs::read_to_string(docs).expect("docs/explain.md is there");
     let mut wrong = Vec::new();

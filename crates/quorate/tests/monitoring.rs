@@ -84,7 +84,7 @@ fn missing_agent_uses_upstream_message() {
 }
 
 #[test]
-fn attributes_keep_their_places() {
+fn attributes_keep_their_order() {
     let cib = Cib::new("places", FAILED);
     cib.has(
         "crm_mon -1r --output-as=xml",
@@ -158,7 +158,7 @@ fn wait_returns_or_lists_pending_actions() {
 }
 
 #[test]
-fn a_document_without_a_schema_is_planned_for() {
+fn a_document_without_a_schema_is_scheduled() {
     let cib = Cib::new("schemaless", &FAILED.replacen(" validate-with=\"pacemaker-3.9\"", "", 1));
     let line = format!("crm_simulate -S -x {}", cib.0.display());
     cib.has(&line, &["Transition Summary:", "Recover    a "]);

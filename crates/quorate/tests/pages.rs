@@ -48,7 +48,7 @@ fn lines(page: &str) -> Vec<&str> {
 }
 
 #[test]
-fn what_the_pages_show_can_be_typed() {
+fn documented_commands_and_options_exist() {
     let (_, applets) = ask(&["quorate", "--list-applets"]);
     let names: BTreeSet<&str> =
         applets.lines().filter_map(|line| line.split('\t').nth(1)).chain(["quorate"]).collect();
@@ -62,7 +62,7 @@ fn what_the_pages_show_can_be_typed() {
             let Some(first) = words.first().filter(|first| names.contains(*first)) else {
                 continue;
             };
-            // A table of files or processes begins with their names, too.
+            // Rows of a file or process listing also begin with a command's name.
             if words
                 .get(1)
                 .is_some_and(|word| !word.starts_with(|c: char| c == '-' || c.is_ascii_lowercase()))

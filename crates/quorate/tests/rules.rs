@@ -18,7 +18,7 @@ fn plan(state: &Path) -> String {
 }
 
 #[test]
-fn each_state_gets_the_plan_that_its_rule_asks_for() {
+fn each_example_gives_the_expected_plan() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/rules");
     let mut states: Vec<_> = std::fs::read_dir(folder)
         .unwrap()

@@ -154,8 +154,7 @@ impl Members {
     pub fn check_key(&self, has_key: bool) -> Result<(), String> {
         match &self.key {
             Some(path) if *path != *KEY => Err(format!(
-                "its booth.conf uses the key file {path} instead of {KEY}: copy both files \
-                 manually"
+                "its booth.conf uses the key file {path} instead of {KEY}: copy both files manually"
             )),
             Some(_) if !has_key => {
                 Err(format!("its booth.conf refers to {KEY}, which does not exist"))
@@ -164,7 +163,6 @@ impl Members {
         }
     }
 
-    /// Checks that the site is listed.
     pub fn check_site(&self, site: &Site) -> Result<(), String> {
         if contains_address(&self.sites, site.address) {
             return Ok(());

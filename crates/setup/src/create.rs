@@ -18,7 +18,6 @@ const REMOTE_KEY_SIZE: usize = 4096;
 
 #[derive(Clone, Debug, Default)]
 pub struct CreateOptions {
-    /// The cluster's name.
     pub cluster: String,
     /// A local address or interface for each link. If empty, each network becomes a link.
     pub links: Vec<String>,

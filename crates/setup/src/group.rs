@@ -126,7 +126,6 @@ impl Group {
         }
     }
 
-    /// Whether a node is in the ring.
     pub(crate) fn has_node(&self, node: NodeId) -> bool {
         self.ring.contains(&node)
     }

@@ -41,7 +41,7 @@ fn is_host_only_bridge(root: &Path, dir: &Path) -> bool {
         return false;
     }
     let ports = fs::read_dir(dir.join("brif")).into_iter().flatten().flatten();
-    let leads_out = |port: fs::DirEntry| {
+    let is_external = |port: fs::DirEntry| {
         let port = root.join("sys/class/net").join(port.file_name());
         let has_lower = fs::read_dir(&port)
             .into_iter()
@@ -50,7 +50,7 @@ fn is_host_only_bridge(root: &Path, dir: &Path) -> bool {
             .any(|entry| entry.file_name().to_string_lossy().starts_with("lower_"));
         port.join("device").exists() || port.join("bonding").exists() || has_lower
     };
-    !ports.into_iter().any(leads_out)
+    !ports.into_iter().any(is_external)
 }
 
 #[cfg(test)]

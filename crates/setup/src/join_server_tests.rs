@@ -1,3 +1,6 @@
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
 use super::*;
 
 const SECRET: [u8; 8] = [7; 8];
@@ -215,25 +218,22 @@ fn another_version_is_refused() {
 
 #[test]
 fn random_inputs_leave_the_server_usable() {
-    let mut seed = 3u64;
-    let mut next = |below: u64| {
-        seed = seed.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
-        (seed >> 33) % below
-    };
+    let mut rng = StdRng::seed_from_u64(1);
+    let mut below = |bound: u64| rng.random_range(0..bound);
     let mut server = server();
     for step in 0..20_000 {
         let now = at(step);
-        let conn = next(4);
-        let mut outputs = match next(9) {
+        let conn = below(4);
+        let mut outputs = match below(9) {
             0 | 1 => send(&mut server, conn, join_request("m", SECRET), now),
-            2 => send(&mut server, conn, join_request("m", [next(256) as u8; 8]), now),
+            2 => send(&mut server, conn, join_request("m", [below(256) as u8; 8]), now),
             3 => send(&mut server, conn, Request::Ready, now),
             4 => send(&mut server, conn, Request::Online, now),
             5 => send(&mut server, conn, Request::Failed("x".into()), now),
             6 => server.feed(now, Input::Disconnected(conn)),
             7 => server.feed(
                 now,
-                Input::NodeAdded(if next(2) == 0 {
+                Input::NodeAdded(if below(2) == 0 {
                     Ok(())
                 } else {
                     Err(Rejection::Refused("x".into()))

@@ -13,7 +13,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::code::Secret;
 
-/// The protocol version.
 pub const PROTOCOL: u32 = 1;
 /// Size limit in bytes. It is small because requests are read before authentication.
 pub const REQUEST_MAX: usize = 16 << 10;
@@ -138,6 +137,9 @@ pub fn receive<T: DeserializeOwned>(from: &mut impl Read, limit: usize) -> io::R
 
 #[cfg(test)]
 mod tests {
+    use rand::rngs::StdRng;
+    use rand::{RngExt, SeedableRng};
+
     use super::*;
 
     #[test]
@@ -161,13 +163,10 @@ mod tests {
         assert_eq!(kind(b"\0\0\0\x02{}"), io::ErrorKind::InvalidData);
         let deep = [&5000u32.to_be_bytes()[..], &[b'['; 5000]].concat();
         assert_eq!(kind(&deep), io::ErrorKind::InvalidData);
-        let mut seed = 1u64;
+        let mut rng = StdRng::seed_from_u64(1);
         for length in 0..300u32 {
             let mut bytes = length.to_be_bytes().to_vec();
-            bytes.extend((0..length).map(|_| {
-                seed = seed.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
-                br#"{}[]":,join\u12"#[(seed >> 33) as usize % 15]
-            }));
+            bytes.extend((0..length).map(|_| br#"{}[]":,join\u12"#[rng.random_range(0..15)]));
             assert!(receive::<Request>(&mut &bytes[..], REQUEST_MAX).is_err());
         }
     }

@@ -129,8 +129,7 @@ pub fn leave(force: bool) -> Result<(), String> {
     let mut group = Group::join()?;
     let id = group.own.node;
     let by = nodes.keys().find(|node| **node != id && group.has_node(**node)).ok_or_else(|| {
-        "no other node is running. Start one, or use --force to leave without notifying the \
-         others"
+        "no other node is running. Start one, or use --force to leave without notifying the others"
             .to_owned()
     })?;
     let name = nodes.get(&id).cloned().unwrap_or(own);

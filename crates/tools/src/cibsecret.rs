@@ -222,8 +222,9 @@ impl Job<'_> {
 
     /// Copies a secret's files to the other nodes, or deletes them there.
     fn distribute(&mut self, secret_file: &store::SecretFile) -> CommandResult {
-        let doing = if self.name == "delete" { ("deleting", "from") } else { ("syncing", "to") };
-        let peers = self.peers(doing, &secret_file.path().display().to_string())?;
+        let verb_and_preposition =
+            if self.name == "delete" { ("deleting", "from") } else { ("syncing", "to") };
+        let peers = self.peers(verb_and_preposition, &secret_file.path().display().to_string())?;
         let (dir, path, sign) = secret_file.names();
         let mut code = peers.run(self.system, &["mkdir", "-p", &dir]);
         if code == 0 {
@@ -237,13 +238,17 @@ impl Job<'_> {
     }
 
     /// The other reachable nodes. Fails if there are none.
-    fn peers(&mut self, doing: (&str, &str), path: &str) -> Result<peers::Peers, CrmExit> {
+    fn peers(
+        &mut self,
+        verb_and_preposition: (&str, &str),
+        path: &str,
+    ) -> Result<peers::Peers, CrmExit> {
         let peers = peers::Peers::find(self.system)?;
         if peers.is_empty() {
             self.system.info("no other nodes live");
             return Err(self.failed(1));
         }
-        let (verb, direction) = doing;
+        let (verb, direction) = verb_and_preposition;
         self.system.info(&format!("{verb} {path} {direction} {}  ...", peers.listed()));
         Ok(peers)
     }

@@ -10,18 +10,14 @@ use crate::output::{self, Fail, Out};
 use base::options::{Parsed, Table, flag};
 use cib::rc::{ERRNO, LEGACY, PCMK, ResultCode};
 
+#[rustfmt::skip]
 pub(crate) const TABLE: Table = Table {
     tool: "crm_error",
     summary: "display name or description of a Pacemaker error code",
     usage: "[OPTION…] [-- <rc>…]",
     groups: &[],
     options: &[
-        flag(
-            "name",
-            'n',
-            "",
-            "Show error's name with its description (useful for looking for sources of the error)",
-        ),
+        flag("name", 'n', "", "Show error's name with its description (useful for looking for sources of the error)"),
         flag("list", 'l', "", "Show all known errors (enabled by default if no rc is specified)"),
         flag("exit", 'X', "", "Interpret as exit code rather than legacy function return value"),
         flag("rc", 'r', "", "Interpret as return code rather than legacy function return value"),
@@ -98,14 +94,14 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     };
     let with_name = parsed.has("name");
     let list = parsed.has("list") || parsed.rest.is_empty();
-    let mut wrong = Vec::new();
+    let mut invalid = Vec::new();
     let codes: Vec<i32> = if list {
         all(kind)
     } else {
         let read = |word: &String| match word.parse() {
             Ok(code) => Some(code),
             Err(_) => {
-                wrong.push(word.clone());
+                invalid.push(word.clone());
                 None
             }
         };
@@ -135,7 +131,7 @@ fn work(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
             element.with("description", text)
         });
     }
-    if let Some(word) = wrong.first() {
+    if let Some(word) = invalid.first() {
         return Err(Fail::usage(format!("Invalid return code: {word}")));
     }
     Ok(CrmExit::Ok)

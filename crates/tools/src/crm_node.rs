@@ -17,6 +17,7 @@ use crate::output::{self, Fail, Out};
 /// How long to wait for a daemon's reply.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
+#[rustfmt::skip]
 pub(crate) const TABLE: Table = Table {
     tool: "crm_node",
     summary: "display low-level node information",
@@ -24,22 +25,11 @@ pub(crate) const TABLE: Table = Table {
     groups: &[("commands", "Commands:"), ("additional", "Additional Options:")],
     options: &[
         flag("cluster-id", 'i', "commands", "Display this node's cluster id"),
-        flag(
-            "list",
-            'l',
-            "commands",
-            "Display all known members (past and present) of this cluster",
-        ),
+        flag("list", 'l', "commands", "Display all known members (past and present) of this cluster"),
         flag("name", 'n', "commands", "Display the name used by the cluster for this node"),
         flag("partition", 'p', "commands", "Display the members of this partition"),
         flag("quorum", 'q', "commands", "Display a 1 if our partition has quorum, 0 if not"),
-        value(
-            "name-for-id",
-            'N',
-            "ID",
-            "commands",
-            "Display the name used by the cluster for the node with this id",
-        ),
+        value("name-for-id", 'N', "ID", "commands", "Display the name used by the cluster for the node with this id"),
         value(
             "remove",
             'R',

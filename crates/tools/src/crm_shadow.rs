@@ -187,6 +187,8 @@ fn exists_already(parsed: &Parsed, name: &str, file: &Path) -> Result<(), Fail> 
     Ok(())
 }
 
+const CREATED: &str = "A new shadow instance was created. To begin using it";
+
 fn create(
     location: &CibLocation,
     parsed: &Parsed,
@@ -197,7 +199,7 @@ fn create(
     exists_already(parsed, name, file)?;
     let document = real_document(location)?;
     shadow::save(location, name, &document).map_err(fail)?;
-    enter(parsed, out, name, "A new shadow instance was created. To begin using it");
+    enter(parsed, out, name, CREATED);
     Ok(CrmExit::Ok)
 }
 
@@ -218,7 +220,7 @@ fn create_empty(
         "Created new {} configuration",
         document.get("validate-with").unwrap_or("pacemaker")
     ));
-    enter(parsed, out, name, "A new shadow instance was created. To begin using it");
+    enter(parsed, out, name, CREATED);
     Ok(CrmExit::Ok)
 }
 
@@ -246,7 +248,7 @@ fn reset(
     }
     let document = real_document(location)?;
     shadow::save(location, name, &document).map_err(fail)?;
-    enter(parsed, out, name, "A new shadow instance was created. To begin using it");
+    enter(parsed, out, name, CREATED);
     Ok(CrmExit::Ok)
 }
 

@@ -11,6 +11,7 @@ use xml::Element;
 
 use crate::output::{self, Fail, Out};
 
+#[rustfmt::skip]
 pub(crate) const TABLE: Table = Table {
     tool: "crm_verify",
     summary: "Check a Pacemaker configuration for errors\n\nChecks the well-formedness of a complete Pacemaker XML configuration,\nits conformance to the configured schema, and the presence of common\nmisconfigurations. Problems reported as errors must be fixed before the\ncluster will work properly. It is left to the administrator to decide\nwhether to fix problems reported as warnings.",
@@ -21,13 +22,7 @@ pub(crate) const TABLE: Table = Table {
         value("xml-file", 'x', "FILE", "data", "Check the configuration in the named file"),
         flag("xml-pipe", 'p', "data", "Check the configuration piped in via stdin"),
         value("xml-text", 'X', "XML", "data", "Check the configuration in the supplied string"),
-        value(
-            "save-xml",
-            'S',
-            "FILE",
-            "additional",
-            "Save verified XML to named file (most useful with -L)",
-        ),
+        value("save-xml", 'S', "FILE", "additional", "Save verified XML to named file (most useful with -L)"),
         hidden_alias("quiet-", 'q', "quiet", Arg::None),
     ],
     formats: &["text", "xml"],

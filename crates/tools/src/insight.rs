@@ -30,7 +30,6 @@ const FILE: Opt = value(
 
 const JSON: Opt = flag("json", 'j', "", "Print JSON (the format is documented in explain.md)");
 
-/// The cluster state to analyze.
 struct State {
     cib: Arc<Element>,
     /// The effective time, in seconds since 1970.

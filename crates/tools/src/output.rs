@@ -306,7 +306,6 @@ impl Out {
     }
 }
 
-/// An element with one text child.
 pub fn text_element(name: &str, text: &str) -> Element {
     let mut element = Element::new(name);
     element.push_text(text);

@@ -103,7 +103,6 @@ fn attribute(location: &CibLocation, words: &[&str]) -> i32 {
     crate::crm_attribute::main(location, &args)
 }
 
-/// The named node, or the local one.
 fn node_or_local(parsed: &Parsed) -> Result<String, i32> {
     if let Some(node) = parsed.value("node") {
         return Ok(node.to_owned());

@@ -36,7 +36,7 @@ fn index(dir: &Path) -> Vec<(String, Vec<String>)> {
 }
 
 /// Removes whitespace and empty lines for comparison.
-fn squeeze(text: &str) -> Vec<String> {
+fn normalized_lines(text: &str) -> Vec<String> {
     text.lines()
         .map(|line| line.split_whitespace().collect::<String>())
         .filter(|line| !line.is_empty())
@@ -65,13 +65,13 @@ fn sorted_dot(text: &str) -> Vec<String> {
         lines[1..end].sort_unstable();
     }
     lines.dedup();
-    squeeze(&lines.join("\n"))
+    normalized_lines(&lines.join("\n"))
 }
 
 fn sorted(text: &str) -> Vec<String> {
     let mut lines: Vec<&str> = text.lines().collect();
     lines.sort_unstable();
-    squeeze(&lines.join("\n"))
+    normalized_lines(&lines.join("\n"))
 }
 
 /// Runs a case and returns the names of the outputs that differ.
@@ -100,10 +100,14 @@ fn run(dir: &Path, scratch: &Path, name: &str, args: &[String]) -> Vec<&'static 
     // The expected summary includes the messages on stderr.
     let warnings =
         fs::read_to_string(dir.join("stderr").join(format!("{name}.stderr"))).unwrap_or_default();
-    if squeeze(&want("summary", "summary")) != squeeze(&format!("{warnings}{}", read(&summary))) {
+    if normalized_lines(&want("summary", "summary"))
+        != normalized_lines(&format!("{warnings}{}", read(&summary)))
+    {
         failed.push("summary");
     }
-    if squeeze(&strip_graph(&want("exp", "exp"))) != squeeze(&strip_graph(&read(&graph))) {
+    if normalized_lines(&strip_graph(&want("exp", "exp")))
+        != normalized_lines(&strip_graph(&read(&graph)))
+    {
         failed.push("graph");
     }
     if sorted_dot(&want("dot", "dot")) != sorted_dot(&read(&dot)) {

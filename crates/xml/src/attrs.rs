@@ -468,6 +468,9 @@ impl Packer {
 
 #[cfg(test)]
 mod tests {
+    use rand::rngs::StdRng;
+    use rand::{RngExt, SeedableRng};
+
     use super::*;
 
     #[test]
@@ -489,17 +492,12 @@ mod tests {
         let values =
             ["", "1", "caf\u{e9}", &"v".repeat(126), &"w".repeat(127), &"\u{e9}".repeat(9000)];
         let (mut packed, mut plain) = (Attrs::default(), Vec::<(&str, &str)>::new());
-        let mut seed = 0x9e37_79b9_7f4a_7c15_u64;
-        let mut roll = |bound: usize| {
-            seed ^= seed << 13;
-            seed ^= seed >> 7;
-            seed ^= seed << 17;
-            (seed % bound as u64) as usize
-        };
+        let mut rng = StdRng::seed_from_u64(1);
+        let mut below = |bound: usize| rng.random_range(0..bound);
         for _ in 0..3000 {
-            let (name, value) = (names[roll(names.len())], values[roll(values.len())]);
+            let (name, value) = (names[below(names.len())], values[below(values.len())]);
             let slot = plain.iter().position(|(other, _)| *other == name);
-            match (roll(8), slot) {
+            match (below(8), slot) {
                 (0, _) => {
                     let old = slot.map(|slot| plain.remove(slot).1);
                     assert_eq!(packed.unset(name).as_deref(), old);

@@ -425,6 +425,9 @@ fn error_at(text: &str, position: usize, what: String) -> ParseError {
 
 #[cfg(test)]
 mod tests {
+    use rand::rngs::StdRng;
+    use rand::{RngExt, SeedableRng};
+
     use super::*;
 
     #[test]
@@ -532,17 +535,12 @@ mod tests {
             ":",
             "\0",
         ];
-        let mut seed = 0x9e37_79b9_7f4a_7c15_u64;
-        let mut roll = |bound: usize| {
-            seed ^= seed << 13;
-            seed ^= seed >> 7;
-            seed ^= seed << 17;
-            (seed % bound as u64) as usize
-        };
+        let mut rng = StdRng::seed_from_u64(1);
+        let mut below = |bound: usize| rng.random_range(0..bound);
         let mut read = 0;
         for _ in 0..60_000 {
-            let len = 1 + roll(12);
-            let text: String = (0..len).map(|_| words[roll(words.len())]).collect();
+            let len = 1 + below(12);
+            let text: String = (0..len).map(|_| words[below(words.len())]).collect();
             if let Ok(element) = parse(&text) {
                 // Every accepted document must round-trip.
                 assert_eq!(parse(&element.to_text()).as_ref(), Ok(&element), "{text:?}");

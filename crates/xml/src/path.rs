@@ -87,11 +87,6 @@ impl Element {
         })
     }
 
-    /// The node of any kind at `path`; `None` for the root.
-    pub fn node_at(&self, path: &NodePath) -> Option<&Node> {
-        self.element_at(&path.parent()?)?.nodes().get(path.position()?)
-    }
-
     /// Removes the node at `path`. The root cannot be removed.
     pub fn remove_at(&mut self, path: &NodePath) -> Option<Node> {
         let position = path.position()?;

@@ -267,7 +267,7 @@ impl Duration {
     }
 }
 
-/// A stretch of time between two dates.
+/// The time between two dates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Period {
     /// When it begins.
@@ -277,7 +277,7 @@ pub struct Period {
 }
 
 impl Period {
-    /// Reads `START/END`, `START/DURATION`, `DURATION/END`, or a duration that begins now.
+    /// Parses `START/END`, `START/DURATION`, `DURATION/END`, or a duration that begins now.
     ///
     /// # Errors
     /// The period is invalid.
@@ -331,6 +331,9 @@ impl Period {
 
 #[cfg(test)]
 mod tests {
+    use rand::rngs::StdRng;
+    use rand::{RngExt, SeedableRng};
+
     use super::*;
 
     #[test]
@@ -375,13 +378,10 @@ mod tests {
     #[test]
     fn random_input_never_panics() {
         let alphabet = ['0', '1', '9', '-', '+', ':', 'T', 'W', 'P', 'Z', '/', ' ', 'M', 'é'];
-        let mut state = 0x9e37_79b9_u64;
+        let mut rng = StdRng::seed_from_u64(1);
         for _ in 0..20_000 {
-            let mut text = String::new();
-            for _ in 0..12 {
-                state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040);
-                text.push(alphabet[usize::try_from(state >> 33).unwrap_or(0) % alphabet.len()]);
-            }
+            let text: String =
+                (0..12).map(|_| alphabet[rng.random_range(0..alphabet.len())]).collect();
             let shown = (
                 DateTime::read(&text, 0, 3600).is_ok(),
                 Duration::read(&text).is_ok(),

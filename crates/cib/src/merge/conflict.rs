@@ -6,7 +6,6 @@ use xml::Element;
 
 use crate::schema::Problem;
 
-/// Which side deleted an element.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Deletion {
     Ours,
@@ -41,12 +40,7 @@ pub enum Conflict {
     /// The sides reordered an element's children differently.
     Order { place: String, ours: Vec<String>, theirs: Vec<String> },
     /// An element refers to one that was deleted.
-    Dangling {
-        place: String,
-        /// The id that is missing.
-        missing: String,
-        deleted: Deletion,
-    },
+    Dangling { place: String, missing: String, deleted: Deletion },
     /// Each side is valid alone, but the merged result violates the schema.
     Invalid(Problem),
 }

@@ -68,7 +68,6 @@ impl<'a> Index<'a> {
         self.entries.get(key)
     }
 
-    /// Describes the element for messages.
     pub fn describe(&self, key: &str) -> String {
         self.get(key).and_then(Entry::element).map_or("the configuration".into(), describe)
     }

@@ -1,5 +1,7 @@
 use std::collections::BTreeSet;
 
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 use xml::{Element, Node};
 
 use super::{Conflict, merge};
@@ -209,26 +211,15 @@ fn expected(read: &Element, wanted: &Element, now: &Element) -> BTreeSet<String>
     stays.chain(wanted.difference(&read).cloned()).collect()
 }
 
-struct Rng(u64);
-
-impl Rng {
-    fn below(&mut self, bound: usize) -> usize {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        (self.0 % bound.max(1) as u64) as usize
-    }
-}
-
 /// Makes a random, realistic change.
-fn edit(cib: &mut Element, rng: &mut Rng) {
-    let value = rng.below(3).to_string();
-    let at = rng.below(6);
+fn edit(cib: &mut Element, rng: &mut StdRng) {
+    let value = rng.random_range(0..3).to_string();
+    let at = rng.random_range(0..6);
     let resources = cib.at_mut(&["configuration", "resources"]).unwrap();
-    match rng.below(8) {
+    match rng.random_range(0..8) {
         0 | 1 => {
-            // A parameter, new or old.
-            let name = ["state", "fake", "more"][rng.below(3)];
+            // Add or change a parameter.
+            let name = ["state", "fake", "more"][rng.random_range(0..3)];
             resources.for_each_mut(&mut |element| {
                 let Some(id) = element.id().map(str::to_owned) else { return };
                 if element.name() != "instance_attributes"
@@ -242,18 +233,18 @@ fn edit(cib: &mut Element, rng: &mut Rng) {
             });
         }
         2 => {
-            let id = format!("new{}", rng.below(3));
+            let id = format!("new{}", rng.random_range(0..3));
             if resources.find_id(&id).is_none() {
                 let new = Element::new("primitive").with("id", id).with("class", "ocf");
                 resources.push(
                     new.with("provider", "pacemaker")
-                        .with("type", ["Dummy", "Stateful"][rng.below(2)]),
+                        .with("type", ["Dummy", "Stateful"][rng.random_range(0..2)]),
                 );
             }
         }
         3 => resources.retain_children(|child| child.id() != Some(&format!("rsc{at}"))),
         4 => {
-            // Into the group, or out of it.
+            // Move a resource into or out of the group.
             let id = format!("rsc{at}");
             let top = resources.child_with_id("primitive", &id).cloned();
             if let Some(top) = top {
@@ -273,14 +264,14 @@ fn edit(cib: &mut Element, rng: &mut Rng) {
             if let Some(group) = resources.child_with_id_mut("group", "group0") {
                 let nodes = group.nodes_mut();
                 if !nodes.is_empty() {
-                    let member = nodes.remove(rng.below(nodes.len()));
-                    nodes.insert(rng.below(nodes.len() + 1), member);
+                    let member = nodes.remove(rng.random_range(0..nodes.len()));
+                    nodes.insert(rng.random_range(0..nodes.len() + 1), member);
                 }
             }
         }
         6 => {
             let comment = Node::Comment(format!("# {value}").into());
-            let place = rng.below(resources.nodes().len());
+            let place = rng.random_range(0..resources.nodes().len());
             if !resources.nodes().contains(&comment) {
                 resources.nodes_mut().insert(place, comment);
             }
@@ -288,14 +279,16 @@ fn edit(cib: &mut Element, rng: &mut Rng) {
         _ => {
             let options =
                 cib.at_mut(&["configuration", "crm_config", "cluster_property_set"]).unwrap();
-            let name = ["stonith-enabled", "symmetric-cluster"][rng.below(2)];
+            let name = ["stonith-enabled", "symmetric-cluster"][rng.random_range(0..2)];
             let old = options.children().any(|pair| pair.get("name") == Some(name));
             options.retain_children(|pair| pair.get("name") != Some(name));
-            if !old || rng.below(3) > 0 {
+            if !old || rng.random_range(0..3) > 0 {
                 let pair =
                     Element::new("nvpair").with("id", format!("cib-bootstrap-options-{name}"));
-                options
-                    .push(pair.with("name", name).with("value", ["true", "false"][rng.below(2)]));
+                options.push(
+                    pair.with("name", name)
+                        .with("value", ["true", "false"][rng.random_range(0..2)]),
+                );
             }
         }
     }
@@ -306,12 +299,12 @@ fn nothing_that_either_side_did_is_lost() {
     let read = crate::sample::document(6, 1);
     let (mut merged, mut disputed) = (0, 0);
     for seed in 1..250_u64 {
-        let mut rng = Rng(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+        let mut rng = StdRng::seed_from_u64(seed);
         let (mut ours, mut theirs) = (read.clone(), read.clone());
-        for _ in 0..=rng.below(6) {
+        for _ in 0..=rng.random_range(0..6) {
             edit(&mut ours, &mut rng);
         }
-        for _ in 0..=rng.below(6) {
+        for _ in 0..=rng.random_range(0..6) {
             edit(&mut theirs, &mut rng);
         }
         assert!(merge(&read, &ours, &read).as_ref() == Ok(&ours), "seed {seed}");

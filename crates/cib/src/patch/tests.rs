@@ -1,34 +1,25 @@
 use std::sync::Arc;
 
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
 use super::*;
 use crate::diff::diff;
 
-/// A seeded random generator, for reproducible documents.
-struct Rng(u64);
-
-impl Rng {
-    fn below(&mut self, bound: usize) -> usize {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        (self.0 % bound as u64) as usize
-    }
-}
-
-fn tree(rng: &mut Rng, depth: usize) -> Element {
-    let mut element = Element::new(["a", "b", "c"][rng.below(3)]);
-    if rng.below(4) > 0 {
-        element.set("id", rng.below(5).to_string());
+fn tree(rng: &mut StdRng, depth: usize) -> Element {
+    let mut element = Element::new(["a", "b", "c"][rng.random_range(0..3)]);
+    if rng.random_range(0..4) > 0 {
+        element.set("id", rng.random_range(0..5).to_string());
     }
     for name in ["x", "y"] {
-        if rng.below(2) == 0 {
-            element.set(name, ["1", "it's", "<&>"][rng.below(3)]);
+        if rng.random_range(0..2) == 0 {
+            element.set(name, ["1", "it's", "<&>"][rng.random_range(0..3)]);
         }
     }
     if depth > 0 {
-        for _ in 0..rng.below(5) {
-            if rng.below(8) == 0 {
-                element.nodes_mut().push(Node::Comment(["k", "l"][rng.below(2)].into()));
+        for _ in 0..rng.random_range(0..5) {
+            if rng.random_range(0..8) == 0 {
+                element.nodes_mut().push(Node::Comment(["k", "l"][rng.random_range(0..2)].into()));
             } else {
                 element.push(tree(rng, depth - 1));
             }
@@ -37,24 +28,26 @@ fn tree(rng: &mut Rng, depth: usize) -> Element {
     element
 }
 
-fn edit(element: &mut Element, rng: &mut Rng) {
-    for _ in 0..1 + rng.below(3) {
+fn edit(element: &mut Element, rng: &mut StdRng) {
+    for _ in 0..1 + rng.random_range(0..3) {
         let len = element.nodes().len();
-        match rng.below(6) {
-            0 => element.set("x", rng.below(3).to_string()),
+        match rng.random_range(0..6) {
+            0 => element.set("x", rng.random_range(0..3).to_string()),
             1 => {
                 element.unset("y");
             }
             2 if len > 0 => {
-                element.nodes_mut().remove(rng.below(len));
+                element.nodes_mut().remove(rng.random_range(0..len));
             }
             3 => {
                 let new = tree(rng, 1);
-                element.nodes_mut().insert(rng.below(len + 1), Node::Element(new.into()));
+                element.nodes_mut().insert(rng.random_range(0..len + 1), Node::Element(new.into()));
             }
-            4 if len > 1 => element.nodes_mut().swap(rng.below(len), rng.below(len)),
+            4 if len > 1 => {
+                element.nodes_mut().swap(rng.random_range(0..len), rng.random_range(0..len))
+            }
             _ if len > 0 => {
-                let at = rng.below(len);
+                let at = rng.random_range(0..len);
                 if let Some(Node::Element(child)) = element.nodes_mut().get_mut(at) {
                     edit(Arc::make_mut(child), rng);
                 }
@@ -64,7 +57,7 @@ fn edit(element: &mut Element, rng: &mut Rng) {
     }
 }
 
-fn root(rng: &mut Rng) -> Element {
+fn root(rng: &mut StdRng) -> Element {
     let mut root = tree(rng, 3);
     root.rename("cib");
     root.unset("id");
@@ -74,7 +67,7 @@ fn root(rng: &mut Rng) -> Element {
 
 #[test]
 fn a_patch_leads_from_old_to_new() {
-    let mut rng = Rng(0x9e37_79b9_7f4a_7c15);
+    let mut rng = StdRng::seed_from_u64(1);
     let (mut patched, mut moves) = (0, 0);
     for round in 0..4000 {
         let old = root(&mut rng);
@@ -156,19 +149,22 @@ fn a_wrong_digest_or_address_fails_the_patch() {
 
 #[test]
 fn random_patches_never_panic() {
-    let mut rng = Rng(77);
+    let mut rng = StdRng::seed_from_u64(77);
     let paths = ["/cib", "/cib/a", "/cib/a[@id='1']", "/cib/comment", "/x", "", "/cib/b/c", "//"];
     for _ in 0..20_000 {
         let cib = root(&mut rng);
         let mut patch = Element::new("diff").with("format", "2");
-        for _ in 0..rng.below(6) {
+        for _ in 0..rng.random_range(0..6) {
             let mut change = Element::new("change")
-                .with("operation", ["create", "delete", "modify", "move", "x"][rng.below(5)])
-                .with("path", paths[rng.below(paths.len())]);
-            if rng.below(3) > 0 {
-                change.set("position", ["0", "1", "99", "-1", "x"][rng.below(5)]);
+                .with(
+                    "operation",
+                    ["create", "delete", "modify", "move", "x"][rng.random_range(0..5)],
+                )
+                .with("path", paths[rng.random_range(0..paths.len())]);
+            if rng.random_range(0..3) > 0 {
+                change.set("position", ["0", "1", "99", "-1", "x"][rng.random_range(0..5)]);
             }
-            if rng.below(2) == 0 {
+            if rng.random_range(0..2) == 0 {
                 change.push(tree(&mut rng, 1));
             }
             patch.push(change);

@@ -92,7 +92,6 @@ pub fn index_of(name: &str) -> u16 {
     version_of(name).unwrap_or(0)
 }
 
-/// The type of an attribute value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Type {
     Text,
@@ -160,10 +159,8 @@ pub struct Problem {
     /// Line of the element in the text it was read from.
     pub line: Option<u32>,
     pub column: Option<u32>,
-    /// The element's name.
     pub element: String,
     pub id: Option<String>,
-    /// What is wrong, and what is expected.
     pub what: String,
 }
 

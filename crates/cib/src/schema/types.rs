@@ -68,8 +68,8 @@ fn one_of(values: &[&str], value: &str) -> Result<(), String> {
 /// An XML name without colon.
 fn is_ncname(text: &str) -> bool {
     let starts = |c: char| c.is_alphabetic() || c == '_';
-    let goes_on = |c: char| c.is_alphanumeric() || matches!(c, '.' | '-' | '_' | '\u{b7}');
-    text.chars().next().is_some_and(starts) && text.chars().all(goes_on)
+    let is_name_char = |c: char| c.is_alphanumeric() || matches!(c, '.' | '-' | '_' | '\u{b7}');
+    text.chars().next().is_some_and(starts) && text.chars().all(is_name_char)
 }
 
 fn is_integer(text: &str) -> bool {

@@ -241,7 +241,6 @@ pub static CLONE: &[Setting] = &[
     setting("promoted-node-max", Kind::NonnegativeInteger, Some("1"), "How many instances may be promoted on one node", SAME),
 ];
 
-/// Attributes of an operation.
 #[rustfmt::skip]
 pub static OPERATION: &[Setting] = &[
     setting("name", Kind::String, None, "The action to perform", SAME),

@@ -17,7 +17,6 @@ use xml::Element;
 
 use super::{CLUSTER, Kind, Setting};
 
-/// The type of an option's value.
 pub trait Value: Sized {
     /// The type that tools show.
     const KIND: Kind;
@@ -146,10 +145,10 @@ impl Reader {
         let listed: BTreeSet<&str> = self.settings().map(|setting| setting.name).collect();
         let unread =
             listed.difference(&accessed).map(|name| format!("{self:?} does not read {name}"));
-        let strange = accessed
+        let unlisted = accessed
             .difference(&listed)
             .map(|name| format!("{self:?} reads {name}, but is not listed as its reader"));
-        unread.chain(strange).collect()
+        unread.chain(unlisted).collect()
     }
 }
 
@@ -270,9 +269,9 @@ mod tests {
         xml::parse(&format!("<crm_config>{set}</crm_config>")).unwrap()
     }
 
-    fn with<T>(name: &str, value: &str, look: impl FnOnce(&Values<'_>) -> T) -> T {
+    fn with<T>(name: &str, value: &str, read_values: impl FnOnce(&Values<'_>) -> T) -> T {
         let found = config(&format!("<nvpair id='n' name='{name}' value='{value}'/>"));
-        look(&Values::without_rules(&found))
+        read_values(&Values::without_rules(&found))
     }
 
     #[test]
@@ -296,14 +295,14 @@ mod tests {
 
     #[test]
     fn warnings_use_the_configured_name() {
-        let complaints = |reader| {
+        let warnings_of = |reader| {
             with("stonith-action", "burn", |values| values.warnings(reader).collect::<Vec<_>>())
         };
         assert_eq!(
-            complaints(Reader::Scheduler),
+            warnings_of(Reader::Scheduler),
             ["Using default value for cluster option 'stonith-action' because 'burn' is invalid"]
         );
-        assert!(complaints(Reader::Controller).is_empty());
+        assert!(warnings_of(Reader::Controller).is_empty());
     }
 
     #[test]

@@ -97,7 +97,6 @@ fn content(setting: &Setting, kind: &str) -> Element {
     content
 }
 
-/// Lists all options as XML.
 pub fn list_xml(
     name: &str,
     version: &str,

@@ -38,11 +38,9 @@ pub trait Disk: Debug + Send + Sync {
 
     fn remove(&self, path: &Path) -> io::Result<()>;
 
-    /// Syncs a directory's entries to disk.
     fn sync(&self, dir: &Path) -> io::Result<()>;
 }
 
-/// The file system of this host.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct FileSystem;
 

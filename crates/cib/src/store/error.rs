@@ -41,7 +41,6 @@ impl StoreError {
         }
     }
 
-    /// Classifies a read error.
     pub(super) fn of_read(error: io::Error) -> StoreError {
         match error.kind() {
             io::ErrorKind::NotFound => StoreError::Missing,

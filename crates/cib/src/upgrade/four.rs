@@ -16,7 +16,6 @@ mod successors;
 mod unsupported;
 mod values;
 
-/// The prefix of generated ids.
 const PREFIX: &str = "pcmk__3_10_upgrade-";
 
 pub(super) fn to_four(cib: &Element, log: &mut Log) -> Element {

@@ -31,7 +31,6 @@ impl fmt::Display for Message {
     }
 }
 
-/// The messages of a transformation, in order.
 #[derive(Default, Debug)]
 pub(super) struct Log(pub(super) Vec<Message>);
 

@@ -39,7 +39,6 @@ fn colocation(constraint: &mut Element, log: &mut Log) {
     }
 }
 
-/// How a cluster option is upgraded.
 enum OptionUpgrade {
     Keep,
     Rename(&'static str),

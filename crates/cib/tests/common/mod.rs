@@ -24,7 +24,8 @@ pub fn files_below(folder: PathBuf) -> Vec<PathBuf> {
     found
 }
 
-/// A deterministic random generator (xorshift). The seed must not be 0.
+/// xorshift rather than `rand`, so that an update of that crate does not change the documents that
+/// are compared with Debian's programs. The seed must not be 0.
 pub struct Rng(pub u64);
 
 impl Rng {

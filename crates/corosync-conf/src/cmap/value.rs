@@ -1,5 +1,8 @@
 //! The twelve value types of the configuration map.
 //!
+//! Clients have a type of their own, `corosync_client::cmap::Value`, whose strings are valid UTF-8.
+//! The engine must store any bytes unchanged.
+//!
 //! Source: `spec/corosync-services.md` §7.1.
 
 use std::borrow::Cow;

@@ -15,7 +15,6 @@ use crate::cmap::Value;
 use crate::engine::{Admission, ConnId, Engine, Input, ServiceId};
 use crate::wire::{CsError, Fields};
 
-/// CPG's multicast request.
 const CPG_MCAST: i32 = 2;
 /// CPG's request for one fragment, the offset of its type field, and the type of the last fragment.
 const CPG_PART: i32 = 12;

@@ -7,7 +7,6 @@
 
 use std::os::fd::{AsFd, AsRawFd};
 
-/// Descriptors reserved for the engine.
 const RESERVED: u64 = 16;
 /// Clients are accepted again when this many are free.
 const RESUME_AT: u64 = 24;

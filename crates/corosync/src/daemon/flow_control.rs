@@ -33,7 +33,6 @@ const DELAY_MAX: Duration = Duration::from_millis(500);
 /// How often an active delay is recomputed, since the clients may have caught up.
 pub(super) const RECHECK_INTERVAL: Duration = Duration::from_millis(1);
 
-/// The progress of a lagging client.
 #[derive(Debug, Default, Clone, Copy)]
 pub(super) struct Progress {
     /// The number of events it has read, and when that number last changed.
@@ -44,7 +43,6 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    /// The token delay that this client needs.
     pub(super) fn token_delay(&mut self, now: Time, stats: &ConnStats) -> Duration {
         let taken = stats.events.saturating_sub(u64::from(stats.event_q_length));
         if self.taken != taken {

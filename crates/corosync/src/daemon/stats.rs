@@ -32,7 +32,7 @@ pub(super) struct View<'a> {
 /// A node's addresses, one per link. Without a nodelist, the address learned by the transport takes
 /// precedence.
 pub(super) fn addresses(config: &TotemConfig, transport: &Transport, node: NodeId) -> Vec<IpAddr> {
-    match transport.learnt(node).filter(|_| config.nodes.is_empty()) {
+    match transport.learned(node).filter(|_| config.nodes.is_empty()) {
         Some(ip) => vec![ip],
         None => config.addresses_of(node).into_iter().map(|(_, ip)| ip).collect(),
     }
@@ -161,15 +161,15 @@ impl View<'_> {
                 let conn = Ipc::conn(index, own);
                 let Some(stats) = endpoint.server.stats(own) else { continue };
                 let Some(base) = self.ipc.stats_base(conn) else { continue };
-                let mine = self.ipc.clients.get(&conn).cloned().unwrap_or_default();
+                let client_stats = self.ipc.clients.get(&conn).cloned().unwrap_or_default();
                 let queued = u32::try_from(stats.queued).unwrap_or(u32::MAX);
                 for (key, value) in [
                     ("queueing", Value::I32(i32::from(stats.queued > 0))),
                     ("queued", Value::U32(queued)),
-                    ("invalid_request", Value::U64(mine.invalid_request)),
-                    ("overload", Value::U64(mine.overload)),
+                    ("invalid_request", Value::U64(client_stats.invalid_request)),
+                    ("overload", Value::U64(client_stats.overload)),
                     ("sent", Value::U32(stats.events as u32)),
-                    ("procname", Value::text(mine.procname)),
+                    ("procname", Value::text(client_stats.procname)),
                     ("requests", Value::U64(stats.requests)),
                     ("responses", Value::U64(stats.responses)),
                     ("dispatched", Value::U64(stats.events)),

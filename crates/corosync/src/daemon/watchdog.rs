@@ -69,7 +69,8 @@ impl Watchdog {
     fn open(&mut self, now: Time, path: &str, timeout: u32) {
         // A node that shares its machine must not use the machine's watchdog.
         if base::paths::is_relocated() {
-            return base::warning!(sub: "WD", "No watchdog {path}: this node shares its machine");
+            return base::warning!(sub: "WD", "Not using watchdog {path}: QUORATE_ROOT is set, so \
+                                              this node shares its machine with others");
         }
         match OpenOptions::new().write(true).open(path) {
             Ok(device) => {

@@ -124,7 +124,6 @@ mod tests {
         request.into_bytes()
     }
 
-    /// A temporary directory.
     struct Dir(std::path::PathBuf);
 
     impl Dir {

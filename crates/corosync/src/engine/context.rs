@@ -9,9 +9,7 @@ use super::{ConnId, ServiceId};
 use crate::cmap::Map;
 use crate::wire::{CsError, Message};
 
-/// Process group of the services' messages.
 pub const GROUP_SERVICES: &[u8] = b"a";
-/// Process group of the synchronisation.
 pub const GROUP_SYNC: &[u8] = b"sync";
 
 /// Process group of the quorum provider `corosync_ykd`.
@@ -81,7 +79,6 @@ pub enum Output {
     Watchdog(Watchdog),
     /// Leave the ring cleanly and exit.
     Shutdown,
-    /// Exit immediately.
     Exit {
         status: i32,
     },

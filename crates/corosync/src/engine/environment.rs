@@ -30,9 +30,7 @@ pub struct NodeStatus {
 }
 
 pub trait Environment {
-    /// Whether the client runs as root.
     fn is_root(&self, conn: ConnId) -> bool;
-    /// The keys of the statistics map.
     fn stats(&self) -> Vec<(String, Value)>;
     /// Resets statistics: `knet`, `ipc`, `totem`, `schedmiss` or `all`.
     fn clear_stats(&self, what: &str);

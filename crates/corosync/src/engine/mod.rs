@@ -219,7 +219,6 @@ impl Engine {
         self.quorum.is_quorate()
     }
 
-    /// The members of the current ring.
     pub fn members(&self) -> &[NodeId] {
         self.sync.members()
     }

@@ -39,7 +39,6 @@ enum Phase {
     Barrier,
 }
 
-/// The state of one synchronisation.
 #[derive(Debug)]
 pub struct Sync {
     phase: Phase,
@@ -106,12 +105,10 @@ impl Sync {
         &self.trans
     }
 
-    /// The membership being synchronised.
     pub fn members(&self) -> &[NodeId] {
         &self.members
     }
 
-    /// The ring being synchronised.
     pub fn ring(&self) -> RingId {
         self.ring
     }

@@ -27,13 +27,12 @@ pub struct ServiceInfo {
     pub id: ServiceId,
     /// Its name in the map.
     pub name: &'static str,
-    /// Its name in the log.
+    /// The name in log lines; `name` is used in cmap.
     pub title: &'static str,
     /// Its socket, if it has clients.
     pub ipc: Option<&'static str>,
     /// The number of its cluster message types.
     pub functions: u16,
-    /// Whether it takes part in synchronisations.
     pub syncs: bool,
 }
 
@@ -75,7 +74,7 @@ pub fn info(id: ServiceId) -> Option<&'static ServiceInfo> {
     SERVICES.iter().find(|service| service.id == id)
 }
 
-/// `runtime.services.` and what follows the last `_` of the service's name.
+/// The cmap prefix of a service's statistics: `runtime.services.cpg` for `corosync_cpg`.
 pub(super) fn services_prefix(info: &ServiceInfo) -> String {
     let suffix = info.name.rsplit('_').next().unwrap_or(info.name);
     format!("runtime.services.{suffix}")

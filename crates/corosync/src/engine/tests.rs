@@ -138,7 +138,6 @@ impl Cluster {
         self.run();
     }
 
-    /// Sends a request and returns the responses.
     pub(crate) fn ask(&mut self, node: u32, conn: u64, request: Vec<u8>) -> Vec<Vec<u8>> {
         let now = self.now;
         let input = Input::Request {
@@ -181,7 +180,6 @@ impl Cluster {
     }
 }
 
-/// The error of an answer.
 pub(crate) fn error(answers: &[Vec<u8>]) -> i32 {
     assert_eq!(answers.len(), 1, "exactly one answer");
     Fields::new(&answers[0]).i32(16).unwrap()

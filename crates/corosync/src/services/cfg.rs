@@ -16,7 +16,6 @@ use crate::wire::{CsError, Fields, Message};
 const SUBSYS: &str = "CFG";
 /// Longest wait for votes about a shutdown.
 const SHUTDOWN_TIMEOUT_MS: u32 = 5000;
-/// Exit status of a killed node.
 const STATUS_KILLED: i32 = -1;
 
 mod function {

@@ -19,12 +19,10 @@ const SUBSYS: &str = "CMAP";
 const VERSION_KEY: &str = "totem.config_version";
 /// How old the snapshot of the statistics may get.
 const STATS_AGE_MS: u64 = 100;
-/// The polling interval for tracked statistics.
 const STATS_POLL: Duration = Duration::from_millis(1500);
 /// The statistics that can be reset by writing to the hidden keys `stats.clear.*`.
 const CLEARABLE: &[&str] = &["knet", "ipc", "totem", "schedmiss", "all"];
 
-/// The prefix of the services' message counters.
 const COUNTERS: &str = "runtime.services.";
 
 const TRACK_DELETE: i32 = 1;
@@ -131,7 +129,6 @@ impl Cmap {
         });
     }
 
-    /// Notifies the trackers of a changed key.
     pub fn notify(&self, ctx: &mut Ctx<'_>, change: &Change) {
         self.notify_trackers(ctx, MapKind::Config, change);
     }
@@ -234,7 +231,7 @@ impl Cmap {
         let key = key_at(message, 16)?;
         let len = usize::try_from(message.u64(280)?).ok()?;
         let kind = message.u8(288)?;
-        // A string also ends at the end of the message.
+        // A string (type 11) also ends at the end of the message.
         let available = message.tail(296)?;
         let bytes =
             if kind == 11 && len > available.len() { available } else { available.get(..len)? };

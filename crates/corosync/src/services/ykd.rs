@@ -42,7 +42,6 @@ enum Mode {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Output {
-    /// Multicast this.
     Send(Vec<u8>),
     /// This partition is the primary component.
     Primary,

@@ -29,12 +29,11 @@ With a single address, messages are echoed locally.
 
 /// The same size as the smallest messages of `cpg-load`.
 const MESSAGE: usize = 64;
-/// The token retransmission timeout.
 const TOKEN_TIMEOUT: Duration = Duration::from_millis(50);
 /// Latency is not recorded during this warm-up, while nodes may still be starting.
 const WARM_UP: Duration = Duration::from_millis(300);
 /// Passed instead of a node number to run the client side.
-const PROGRAM: &str = "program";
+const CLIENT: &str = "program";
 
 pub(super) fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("bare-ring", String::as_str);
@@ -56,7 +55,7 @@ pub(super) fn run(args: &[String]) -> i32 {
     let length = Duration::from_secs(seconds);
     let done = match number {
         _ if bad || !rate.is_normal() || rate < 0.0 => None,
-        _ if me == PROGRAM => Some(run_client(rate, length)),
+        _ if me == CLIENT => Some(run_client(rate, length)),
         Some(number) => Some(run_engine(number - 1, &addresses, rate, length)),
         None => None,
     };
@@ -78,20 +77,20 @@ pub(super) fn run(args: &[String]) -> i32 {
 fn run_engine(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io::Result<()> {
     let socket = UdpSocket::bind(all[me])?;
     socket.set_read_timeout(Some(TOKEN_TIMEOUT))?;
-    let (programs, theirs) = UnixDatagram::pair()?;
-    programs.set_nonblocking(true)?;
+    let (client_socket, theirs) = UnixDatagram::pair()?;
+    client_socket.set_nonblocking(true)?;
     // The client runs at a lower priority than the engine, as in the other benchmarks.
     let mut child = Command::new("chrt")
         .args(["-r", "1"])
         .arg(std::env::current_exe()?)
-        .args(["bare-ring", "-i", PROGRAM, "-r", &rate.to_string()])
+        .args(["bare-ring", "-i", CLIENT, "-r", &rate.to_string()])
         .args(["-d", &length.as_secs().to_string()])
         .stdin(Stdio::from(OwnedFd::from(theirs)))
         .spawn()?;
     if all.len() == 1 {
-        programs.set_nonblocking(false)?;
-        programs.set_read_timeout(Some(TOKEN_TIMEOUT))?;
-        return echo(&programs, &mut child);
+        client_socket.set_nonblocking(false)?;
+        client_socket.set_read_timeout(Some(TOKEN_TIMEOUT))?;
+        return echo(&client_socket, &mut child);
     }
     let next = all[(me + 1) % all.len()];
     let others = || all.iter().enumerate().filter(|(n, _)| *n != me).map(|(_, address)| address);
@@ -100,7 +99,7 @@ fn run_engine(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io:
     while child.try_wait()?.is_none() {
         // Check on the child only occasionally, because that costs a system call.
         for _ in 0..1000 {
-            let is_mine = match socket.recv(&mut buffer) {
+            let has_token = match socket.recv(&mut buffer) {
                 Ok(8) => {
                     let number = buffer.first_chunk().map_or(0, |bytes| u64::from_ne_bytes(*bytes));
                     let is_new = number > token;
@@ -109,7 +108,7 @@ fn run_engine(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io:
                 }
                 Ok(count) => {
                     // Messages are dropped if the client is not reading.
-                    let _ = programs.send(&buffer[..count]);
+                    let _ = client_socket.send(&buffer[..count]);
                     false
                 }
                 Err(_) => {
@@ -118,16 +117,16 @@ fn run_engine(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io:
                     break;
                 }
             };
-            if !is_mine {
+            if !has_token {
                 continue;
             }
             // Wake the client first, as our engine does; this order is fastest.
             own.clear();
-            while let Ok(count) = programs.recv(&mut buffer) {
+            while let Ok(count) = client_socket.recv(&mut buffer) {
                 own.push(buffer[..count].to_vec());
             }
             for message in &own {
-                let _ = programs.send(message);
+                let _ = client_socket.send(message);
             }
             for message in &own {
                 for address in others() {

@@ -83,7 +83,7 @@ pub(super) fn run(args: &[String]) -> i32 {
     let (mut filter, mut file, mut json) = (Filter::default(), None, false);
     for (letter, value) in parsed.options {
         let value = value.unwrap_or_default();
-        let fine = match letter {
+        let is_valid = match letter {
             'f' => {
                 file = Some(PathBuf::from(&value));
                 true
@@ -123,7 +123,7 @@ pub(super) fn run(args: &[String]) -> i32 {
                 return 0;
             }
         };
-        if !fine {
+        if !is_valid {
             print_error(format_args!("{program}: `{value}` is not a valid value for -{letter}"));
             return 1;
         }
@@ -207,7 +207,7 @@ fn last_dump(dir: &Path, why: String) -> Result<PathBuf, String> {
         return Err(why);
     }
     print_error(why);
-    print_error("These records are the last that were written:");
+    print_error("Showing the last records that were written:");
     Ok(link)
 }
 

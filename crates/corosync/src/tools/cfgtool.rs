@@ -253,6 +253,11 @@ fn status(cfg: &mut Cfg, brief: bool, old_layout: bool) -> i32 {
         }
         Ok(text)
     });
+    print_status(done)
+}
+
+/// Prints a status text or the error, and returns the exit status.
+fn print_status(done: Result<String, CsError>) -> i32 {
     match done {
         Ok(text) => {
             print_out(&text);
@@ -272,8 +277,8 @@ fn with_own_addresses<'a>(
     local: NodeId,
     transport: &str,
 ) -> Option<&'a NodeStatus> {
-    let is_it = |status: &&NodeStatus| (status.node == local) != (transport == "knet");
-    statuses.iter().rfind(is_it).or(statuses.first())
+    let is_match = |status: &&NodeStatus| (status.node == local) != (transport == "knet");
+    statuses.iter().rfind(is_match).or(statuses.first())
 }
 
 fn write_link(
@@ -362,16 +367,7 @@ fn nodes(cfg: &mut Cfg) -> i32 {
         }
         Ok(text)
     });
-    match done {
-        Ok(text) => {
-            print_out(&text);
-            0
-        }
-        Err(error) => {
-            print_error(format_args!("Could not get the status. Error {error}"));
-            1
-        }
-    }
+    print_status(done)
 }
 
 #[cfg(test)]

@@ -184,7 +184,6 @@ fn print(cmap: &mut Cmap, prefixes: &[String], style: Style) -> Result<i32, Stri
     Ok(i32::from(!found))
 }
 
-/// One value as a line.
 fn line(key: &str, value: &Value, style: Style) -> String {
     let kind = value.kind().as_str();
     let mut text = match (style.quiet, value) {

@@ -51,7 +51,6 @@ fn print_out(text: &str) {
     let _ = stdout.flush();
 }
 
-/// Writes a line to stderr.
 fn print_error(text: impl std::fmt::Display) {
     let _ = writeln!(std::io::stderr().lock(), "{text}");
 }

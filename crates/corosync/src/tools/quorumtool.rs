@@ -360,7 +360,6 @@ impl Services {
         Ok(text)
     }
 
-    /// The table of members.
     fn membership(
         &mut self,
         own: NodeId,

@@ -5,7 +5,6 @@ use base::paths;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-/// An address of a local interface.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct InterfaceAddr {
     pub name: String,
@@ -15,7 +14,6 @@ pub struct InterfaceAddr {
     pub up: bool,
 }
 
-/// All addresses of this host.
 pub fn interfaces() -> io::Result<Vec<InterfaceAddr>> {
     let all = sys::interfaces()?;
     let own = paths::addresses_of(&paths::host_name());

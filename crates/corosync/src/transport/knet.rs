@@ -152,10 +152,10 @@ impl Knet {
             }
         }
         let is_wanted = |number: u8, local: SocketAddr, carrier: Carrier| {
-            let is_it = |link: &KnetLink| {
+            let is_match = |link: &KnetLink| {
                 (link.number, link.local, link.carrier) == (number, local, carrier)
             };
-            links.iter().any(is_it)
+            links.iter().any(is_match)
         };
         self.links.retain(|open| is_wanted(open.number, open.local, Carrier::Udp));
         if let Some(sctp) = &mut self.sctp {

@@ -214,7 +214,7 @@ mod sctp {
 
     #[test]
     #[ignore = "needs a kernel with SCTP"]
-    fn messages_travel_whole() {
+    fn messages_arrive_unchanged() {
         let (mut one, mut two) = pair(45_605);
         assert_eq!(one.fds().len(), 1, "one descriptor, whatever comes and goes");
         one.send_mcast(&message(0, 60_000));

@@ -36,7 +36,6 @@ use std::net::IpAddr;
 use std::os::fd::RawFd;
 use totem::Bytes;
 
-/// Largest datagram accepted.
 pub(crate) const MAX_DATAGRAM: usize = 65536;
 /// Datagrams taken from the kernel in one call.
 pub(crate) const BATCH: usize = 32;
@@ -84,7 +83,6 @@ impl Link {
 #[derive(Debug)]
 pub enum Transport {
     Knet(Knet),
-    /// UDP multicast.
     Udp(Udp),
     /// UDP unicast.
     Udpu(Udpu),
@@ -225,9 +223,9 @@ impl Transport {
     }
 
     /// A node's address as learned from its packets.
-    pub fn learnt(&self, node: NodeId) -> Option<IpAddr> {
+    pub fn learned(&self, node: NodeId) -> Option<IpAddr> {
         match self {
-            Transport::Udp(udp) => udp.learnt(node),
+            Transport::Udp(udp) => udp.learned(node),
             Transport::Knet(_) | Transport::Udpu(_) => None,
         }
     }

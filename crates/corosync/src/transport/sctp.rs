@@ -94,7 +94,6 @@ struct Incoming {
     part: Vec<u8>,
 }
 
-/// The result of reading from an association.
 enum ReadResult {
     Empty,
     More,
@@ -238,11 +237,11 @@ impl Sctp {
                 let (link, buffer) = (&mut self.links[index], &mut self.buffer);
                 if let Some(place) = link.incoming.iter().position(|incoming| incoming.key == key) {
                     let incoming = &mut link.incoming[place];
-                    let look = incoming.read(buffer, |from, packet| {
+                    let read_result = incoming.read(buffer, |from, packet| {
                         any = true;
                         to.take(from, packet);
                     });
-                    match look {
+                    match read_result {
                         ReadResult::Empty => {}
                         ReadResult::More => self.is_drained = false,
                         ReadResult::Ended => drop(link.incoming.remove(place)),

@@ -118,8 +118,8 @@ impl SourceFilter {
             ),
             Refusal::WrongId { claimed, known: Some(known) } => base::warning!(
                 sub: "TOTEM",
-                "Packets from {from} are ignored: it says it is node {claimed}, but the nodelist here \
-                 says node {known}. Make corosync.conf the same on both."
+                "Packets from {from} are ignored: it claims to be node {claimed}, but the local \
+                 nodelist has it as node {known}. Make corosync.conf the same on both."
             ),
             Refusal::WrongId { claimed, known: None } => base::warning!(
                 sub: "TOTEM",

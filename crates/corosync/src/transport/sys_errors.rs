@@ -51,7 +51,6 @@ pub(super) fn prepare(fd: BorrowedFd<'_>, is_ipv6: bool) -> io::Result<()> {
     Ok(())
 }
 
-/// The next report, if there is one.
 pub(super) fn next_report(fd: BorrowedFd<'_>) -> Option<Report> {
     let mut control: Control = [0; 32];
     // SAFETY: all-zero bytes are valid for these plain C structs.

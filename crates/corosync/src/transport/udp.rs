@@ -51,14 +51,14 @@ struct Sockets {
 }
 
 /// Maximum number of learned addresses; more than any ring has.
-const LEARNT_MAX: usize = 2 * totem::wire::MAX_PROCESSORS;
+const LEARNED_MAX: usize = 2 * totem::wire::MAX_PROCESSORS;
 
 #[derive(Debug)]
 pub struct Udp {
     config: UdpConfig,
     link: Link,
     sockets: Option<Sockets>,
-    learnt: BTreeMap<NodeId, IpAddr>,
+    learned: BTreeMap<NodeId, IpAddr>,
     outbox: Outbox,
     mcasts: RecvBatch,
     mcast_count: usize,
@@ -78,7 +78,7 @@ impl Udp {
             config,
             link: Link::Down,
             sockets: None,
-            learnt: BTreeMap::new(),
+            learned: BTreeMap::new(),
             outbox: Outbox::default(),
             mcasts: RecvBatch::new(),
             mcast_count: 0,
@@ -170,15 +170,15 @@ impl Udp {
 
     pub(super) fn send_token(&mut self, to: NodeId, packet: Bytes) {
         let listed = self.config.members.iter().find(|m| m.node == to).map(|m| m.addr);
-        let addr = listed.or_else(|| self.learnt.get(&to).copied());
+        let addr = listed.or_else(|| self.learned.get(&to).copied());
         if let (Some(addr), Some(sockets)) = (addr, &self.sockets) {
             self.outbox.push(socket_addr(addr, self.config.port, sockets.index), packet);
         }
     }
 
     /// A node's address as learned from its packets.
-    pub(super) fn learnt(&self, node: NodeId) -> Option<IpAddr> {
-        self.learnt.get(&node).copied()
+    pub(super) fn learned(&self, node: NodeId) -> Option<IpAddr> {
+        self.learned.get(&node).copied()
     }
 
     pub(super) fn flush(&mut self) -> usize {
@@ -250,7 +250,7 @@ impl Udp {
                 && header.nodeid != 0
                 && header.nodeid != self.config.me.0
             {
-                note(&mut self.learnt, NodeId(header.nodeid), from);
+                note(&mut self.learned, NodeId(header.nodeid), from);
             }
         }
     }
@@ -284,11 +284,11 @@ impl Udp {
 
 /// Records a node's address. Ids can be forged, so the table is cleared when it is full; real nodes
 /// are soon learned again.
-fn note(learnt: &mut BTreeMap<NodeId, IpAddr>, node: NodeId, from: IpAddr) {
-    if learnt.len() >= LEARNT_MAX && !learnt.contains_key(&node) {
-        learnt.clear();
+fn note(learned: &mut BTreeMap<NodeId, IpAddr>, node: NodeId, from: IpAddr) {
+    if learned.len() >= LEARNED_MAX && !learned.contains_key(&node) {
+        learned.clear();
     }
-    learnt.insert(node, from);
+    learned.insert(node, from);
 }
 
 #[cfg(test)]
@@ -318,13 +318,13 @@ mod tests {
 
     #[test]
     fn forged_ids_are_bounded_and_block_no_node() {
-        let (mut learnt, honest) = (BTreeMap::new(), IpAddr::from([10, 0, 0, 2]));
+        let (mut learned, honest) = (BTreeMap::new(), IpAddr::from([10, 0, 0, 2]));
         for name in 1000..100_000 {
-            note(&mut learnt, NodeId(name), IpAddr::from([10, 0, 0, 66]));
-            assert!(learnt.len() <= LEARNT_MAX);
+            note(&mut learned, NodeId(name), IpAddr::from([10, 0, 0, 66]));
+            assert!(learned.len() <= LEARNED_MAX);
         }
-        note(&mut learnt, NodeId(2), honest);
-        assert_eq!(learnt.get(&NodeId(2)), Some(&honest));
+        note(&mut learned, NodeId(2), honest);
+        assert_eq!(learned.get(&NodeId(2)), Some(&honest));
     }
 
     #[test]

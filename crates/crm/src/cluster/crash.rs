@@ -26,7 +26,6 @@ struct Cluster {
     has_device: bool,
     /// `reboot` or `off`.
     action: String,
-    /// The fencing timeout.
     timeout: Duration,
 }
 
@@ -99,7 +98,6 @@ fn expected(fault: &Fault, kill_loop: bool) -> String {
 struct Observation {
     /// The daemon's PID.
     process: Option<u32>,
-    /// Whether the local node is online.
     is_online: bool,
     /// A node that was fenced since the fault.
     fenced: Option<String>,
@@ -115,7 +113,6 @@ enum Step {
     End(Result<String, String>),
 }
 
-/// The state of a running test.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct CrashTest {
     fault: Fault,

@@ -15,7 +15,6 @@ use crate::programs;
 use crate::ra::InstalledAgents;
 use crate::shell::{Options, Shell};
 
-/// The default cluster name.
 const DEFAULT_NAME: &str = "hacluster";
 
 /// A step of `init` that can be run on its own.

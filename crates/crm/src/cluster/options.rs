@@ -13,7 +13,6 @@ pub(super) enum Daemon {
 }
 
 impl Daemon {
-    /// The process name.
     pub(super) fn process(self) -> &'static str {
         match self {
             Daemon::Sbd => "sbd",
@@ -22,7 +21,6 @@ impl Daemon {
         }
     }
 
-    /// The systemd unit.
     pub(super) fn unit(self) -> &'static str {
         match self {
             Daemon::Sbd => "sbd.service",
@@ -35,9 +33,7 @@ impl Daemon {
 /// The fault that a crash test injects.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Fault {
-    /// Kills a daemon of this node.
     Kill(Daemon),
-    /// Fences a node.
     Fence(String),
     /// Isolates this node from the ring.
     Split,

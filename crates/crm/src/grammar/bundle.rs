@@ -5,7 +5,6 @@ use xml::Element;
 use super::attrs::{attr_list, description};
 use super::{Cursor, Definition, SyntaxError};
 
-/// The supported container runtimes.
 pub(crate) const CONTAINERS: &[&str] = &["docker", "podman", "rkt"];
 
 pub(super) fn bundle(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {

@@ -21,7 +21,6 @@ use xml::Element;
 pub use cursor::{Cursor, SyntaxError};
 pub use score::{parse_score, show_score};
 
-/// A parsed definition.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Definition {
     /// Any object that the other variants do not cover.
@@ -45,11 +44,7 @@ pub enum Definition {
         comments: Vec<String>,
     },
     /// `monitor RSC[:ROLE] INTERVAL[:TIMEOUT]`: adds an operation to an existing primitive.
-    Monitor {
-        resource: String,
-        /// The `op` element.
-        op: Element,
-    },
+    Monitor { resource: String, op: Element },
 }
 
 /// One level of a fencing topology as typed.
@@ -63,7 +58,6 @@ pub struct FencingLevel {
     pub devices: String,
 }
 
-/// The three kinds of default sets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DefaultsKind {
     /// `property`: cluster options.
@@ -102,7 +96,6 @@ impl DefaultsKind {
         }
     }
 
-    /// The element name of a set.
     pub fn set_name(self) -> &'static str {
         match self {
             DefaultsKind::Property => "cluster_property_set",

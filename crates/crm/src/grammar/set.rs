@@ -14,7 +14,6 @@ pub struct Member {
 /// The resources of a constraint.
 #[derive(Debug)]
 pub enum Resources {
-    /// One resource.
     One(Member),
     /// `first then` or `dependent primary`.
     Pair(Member, Member),

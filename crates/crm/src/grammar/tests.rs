@@ -1,6 +1,8 @@
 //! Checks that definitions produce the same XML as in crmsh 4.4.1 (observed, and `spec/crmsh.md`
 //! §5.5).
 
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 use xml::Element;
 
 use super::{AgentResolver, parse};
@@ -333,15 +335,11 @@ fn no_line_makes_the_parser_panic() {
         "t:",
         "\u{e9}=",
     ];
-    let mut state = 1u64;
-    let mut next = |n: usize| {
-        state =
-            state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (state >> 33) as usize % n
-    };
+    let mut rng = StdRng::seed_from_u64(1);
+    let mut below = |bound: usize| rng.random_range(0..bound);
     for _ in 0..20_000 {
         let line: Vec<String> =
-            (0..next(9) + 1).map(|_| words[next(words.len())].to_owned()).collect();
+            (0..below(9) + 1).map(|_| words[below(words.len())].to_owned()).collect();
         if let Ok(definition) = parse(&line, &Heartbeat) {
             let mut session = Session::new(empty());
             if session.define(definition).is_ok() {

@@ -4,17 +4,12 @@ use super::Completion::{Nothing, Resource, Words};
 use super::{Level, command};
 use crate::commands::{Action, AssistCmd, OptionsCmd, ScriptCmd, SiteCmd, TemplateCmd};
 
+#[rustfmt::skip]
 pub const ASSIST: Level = Level {
     name: "assist",
     help: "Configuration assistant\n\nGenerates definitions for common patterns.",
     commands: &[
-        command(
-            "template",
-            Action::Assist(AssistCmd::Template),
-            "RSC [RSC...]",
-            "Create a template for primitives with the same agent",
-            &[Resource],
-        ),
+        command("template", Action::Assist(AssistCmd::Template), "RSC [RSC...]", "Create a template for primitives with the same agent", &[Resource]),
         command(
             "weak-bond",
             Action::Assist(AssistCmd::WeakBond),

@@ -48,8 +48,10 @@ pub enum ActionKind {
     /// Loads definitions into the configuration.
     Cib(String),
     /// Defines a primitive with the parameters in the action's scope.
-    Agent { agent: String, ops: String },
-    /// Runs a crm command.
+    Agent {
+        agent: String,
+        ops: String,
+    },
     Crm(String),
     /// Runs a shell command on the nodes.
     Call(String),
@@ -58,7 +60,11 @@ pub enum ActionKind {
     /// Controls services: pairs of unit and `systemctl` verb.
     Service(Vec<(String, String)>),
     /// Copies one of the script's files to the nodes, substituting values if `template` is set.
-    Copy { from: String, to: String, template: bool },
+    Copy {
+        from: String,
+        to: String,
+        template: bool,
+    },
     /// Runs a program that needs crmsh's Python library. Not supported.
     Program(String),
 }
@@ -67,7 +73,6 @@ pub enum ActionKind {
 pub struct Action {
     pub short: String,
     pub long: String,
-    /// The scope in which names are resolved.
     pub scope: String,
     pub when: Option<String>,
     pub nodes: Option<String>,
@@ -118,7 +123,6 @@ fn below(scope: &str, name: &str) -> String {
     if scope.is_empty() { name.to_owned() } else { format!("{scope}:{name}") }
 }
 
-/// Loads a script with its includes.
 pub fn load(name: &str, find: Find<'_>, agents: &InstalledAgents) -> Result<Script, String> {
     load_scoped(name, "", find, agents, MAX_DEPTH)
 }
@@ -228,7 +232,6 @@ struct Included {
     step: Step,
     actions: Vec<Action>,
     agents: Vec<(String, Action)>,
-    /// The agent's long description.
     long: String,
 }
 

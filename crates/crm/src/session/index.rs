@@ -53,7 +53,6 @@ impl DerefMut for Document {
 /// The ids and objects of a document.
 #[derive(Debug, Clone)]
 pub struct Index {
-    /// All ids in use.
     pub ids: BTreeSet<String>,
     objects: BTreeMap<String, Object>,
     /// Ids that constraints refer to. May include stale entries.
@@ -70,7 +69,6 @@ pub struct Object {
 }
 
 impl Object {
-    /// The name of its element.
     pub fn name(&self) -> &str {
         &self.name
     }
@@ -134,7 +132,6 @@ impl Index {
         }
     }
 
-    /// Releases all ids used in an element.
     pub fn release_ids(&mut self, old: &Element) {
         for id in old.descendants().filter_map(Element::id) {
             self.ids.remove(id);

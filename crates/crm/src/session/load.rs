@@ -55,9 +55,8 @@ struct Resource {
     is_nested: bool,
 }
 
-/// Definitions grouped by kind.
 #[derive(Default)]
-struct Sorted {
+struct ByKind {
     resources: Vec<Resource>,
     others: Vec<Element>,
     sets: Vec<(DefaultsKind, Element)>,
@@ -303,8 +302,8 @@ impl Session {
     }
 }
 
-fn sort(definitions: Vec<Definition>) -> Sorted {
-    let mut sorted = Sorted::default();
+fn sort(definitions: Vec<Definition>) -> ByKind {
+    let mut sorted = ByKind::default();
     for definition in definitions {
         match definition {
             Definition::Object { element, members } if is_part(element.name()) => {

@@ -38,8 +38,8 @@ impl Knet {
             self.event(Event::LinkDown { host, link: number });
         }
         self.event(Event::LinkDisabled { host, link: number });
-        if self.run.as_ref().is_some_and(|run| (run.host, run.link) == (host, number)) {
-            self.run = None;
+        if self.discovery.as_ref().is_some_and(|run| (run.host, run.link) == (host, number)) {
+            self.discovery = None;
         }
         self.refresh(host);
         if self.peers.get(&host).is_some_and(|peer| peer.each_link().next().is_none()) {

@@ -71,7 +71,7 @@ impl Knet {
             let header = DataHeader { seq, compress, broadcast, fragments, nth, channel };
             let mut packet = Vec::with_capacity(wire::DATA_HEADER + part.len() + 128);
             wire::put_data(&mut packet, me, &header, part);
-            let packet = self.wrap(packet);
+            let packet = self.encrypt(packet);
             let bytes = packet.as_ref().len();
             let peers = self.peers.iter_mut().filter(|(host, _)| is_for(**host));
             for (host, peer) in peers {

@@ -18,9 +18,9 @@ const RETRY: Duration = Duration::from_secs(2);
 impl Knet {
     /// The kernel rejected a probe. `mtu` is the limit that it reported.
     pub fn handle_refused(&mut self, now: Time, host: u16, link: u8, mtu: Option<usize>) {
-        let Some(mut run) = self.run.take() else { return };
+        let Some(mut run) = self.discovery.take() else { return };
         if (run.host, run.link) != (host, link) {
-            self.run = Some(run);
+            self.discovery = Some(run);
             return;
         }
         if let Some(link) = self.peers.get_mut(&host).and_then(|peer| peer.link_mut(link)) {
@@ -32,7 +32,8 @@ impl Knet {
 
     /// The kernel rejected a data packet as too large, so the path has changed.
     pub fn handle_too_big(&mut self, now: Time, host: u16, link: u8) {
-        let is_running = self.run.as_ref().is_some_and(|run| (run.host, run.link) == (host, link));
+        let is_running =
+            self.discovery.as_ref().is_some_and(|run| (run.host, run.link) == (host, link));
         if !is_running {
             self.schedule_pmtud(now, host, link);
         }
@@ -50,11 +51,11 @@ impl Knet {
         if let Some(link) = self.peers.get_mut(&host).and_then(|peer| peer.link_mut(number)) {
             link.stats.rx.pmtu.add(bytes);
         }
-        let Some(mut run) = self.run.take() else { return };
+        let Some(mut run) = self.discovery.take() else { return };
         let step = if (run.host, run.link) == (host, number) { run.reply(now, size) } else { None };
         match step {
             Some(step) => self.step(now, run, step),
-            None => self.run = Some(run),
+            None => self.discovery = Some(run),
         }
     }
 
@@ -64,7 +65,7 @@ impl Knet {
         let Some(to) = self.remote(host, number) else { return };
         let mut packet = Vec::with_capacity(96);
         wire::put_probe_reply(&mut packet, self.config.me, link, size);
-        let packet = self.wrap(packet);
+        let packet = self.encrypt(packet);
         if let Some(link) = self.peers.get_mut(&host).and_then(|peer| peer.link_mut(number)) {
             link.stats.rx.pmtu.add(bytes);
             link.stats.tx.pmtu.add(packet.as_ref().len());
@@ -84,7 +85,7 @@ impl Knet {
     }
 
     pub(super) fn schedule_pmtud_on_all_links(&mut self, now: Time) {
-        self.run = None;
+        self.discovery = None;
         let all: Vec<(u16, u8)> = self.links().map(|(host, link, _)| (host, link)).collect();
         for (host, link) in all {
             self.schedule_pmtud(now, host, link);
@@ -93,7 +94,7 @@ impl Knet {
 
     /// Continues the running discovery or starts the next.
     pub(super) fn run_pmtud(&mut self, now: Time) {
-        if let Some(mut run) = self.run.take_if(|run| run.deadline <= now) {
+        if let Some(mut run) = self.discovery.take_if(|run| run.deadline <= now) {
             let step = run.timeout(now);
             if let Some(mtu) = run.is_misconfigured.take() {
                 let (host, link) = (run.host, run.link);
@@ -101,7 +102,7 @@ impl Knet {
             }
             self.step(now, run, step);
         }
-        while self.run.is_none() {
+        while self.discovery.is_none() {
             let due = self.peers.iter().find_map(|(host, peer)| {
                 let is_due = |at: Option<Time>| at.is_some_and(|at| at <= now);
                 let (number, link) = peer.each_link().find(|(_, link)| is_due(link.pmtud_at))?;
@@ -131,13 +132,13 @@ impl Knet {
                 let Some(to) = self.remote(host, number) else { return };
                 let mut packet = Vec::with_capacity(probe.clear + 128);
                 wire::put_probe(&mut packet, self.config.me, number, probe.size, probe.clear);
-                let packet = self.wrap(packet);
+                let packet = self.encrypt(packet);
                 run.probe_bytes = packet.as_ref().len();
                 let peer = self.peers.get_mut(&host);
                 if let Some(link) = peer.and_then(|peer| peer.link_mut(number)) {
                     link.stats.tx.pmtu.add(packet.as_ref().len());
                 }
-                self.run = Some(run);
+                self.discovery = Some(run);
                 self.out.push_back(Output::Probe { host, link: number, to, packet });
             }
         }

@@ -5,7 +5,7 @@
 use super::{Knet, LINKS, Output, Policy};
 use crate::event::Event;
 use crate::link::Pong;
-use crate::wire::{self, Beat};
+use crate::wire::{self, PingBody};
 use base::Time;
 use std::net::SocketAddr;
 
@@ -13,10 +13,10 @@ impl Knet {
     /// When to call [`Knet::handle_timeout`] at the latest. A time in the past means at once.
     pub fn next_deadline(&self) -> Option<Time> {
         let links = self.peers.values().flat_map(|peer| peer.links.iter().flatten());
-        let discovery = self.run.as_ref().map(|run| run.deadline);
+        let discovery = self.discovery.as_ref().map(|run| run.deadline);
         links
             .flat_map(|link| {
-                let run_pmtud = link.pmtud_at.filter(|_| self.run.is_none());
+                let run_pmtud = link.pmtud_at.filter(|_| self.discovery.is_none());
                 [link.ping_deadline(), link.pong_deadline(), run_pmtud]
             })
             .chain([discovery])
@@ -59,10 +59,10 @@ impl Knet {
 
     pub(super) fn ping(&mut self, now: Time, host: u16, number: u8, timed: bool) {
         let Some(to) = self.remote(host, number) else { return };
-        let beat = Beat { link: number, time: wire::stamp(now), seq: self.seq, timed };
+        let beat = PingBody { link: number, time: wire::stamp(now), seq: self.seq, timed };
         let mut packet = Vec::with_capacity(96);
         wire::put_ping(&mut packet, self.config.me, &beat);
-        let packet = self.wrap(packet);
+        let packet = self.encrypt(packet);
         let Some(link) = self.peers.get_mut(&host).and_then(|peer| peer.link_mut(number)) else {
             return;
         };
@@ -73,7 +73,7 @@ impl Knet {
         self.out.push_back(Output::Transmit { host, link: number, to, packet });
     }
 
-    pub(super) fn on_ping(&mut self, host: u16, beat: &Beat, bytes: usize) {
+    pub(super) fn on_ping(&mut self, host: u16, beat: &PingBody, bytes: usize) {
         let number = beat.link % LINKS;
         let Some(peer) = self.peers.get_mut(&host) else { return };
         let Some(link) = peer.link_mut(number) else { return };
@@ -82,14 +82,14 @@ impl Knet {
         let Some(to) = self.remote(host, number) else { return };
         let mut packet = Vec::with_capacity(96);
         wire::put_pong(&mut packet, self.config.me, beat);
-        let packet = self.wrap(packet);
+        let packet = self.encrypt(packet);
         if let Some(link) = self.peers.get_mut(&host).and_then(|peer| peer.link_mut(number)) {
             link.stats.tx.pong.add(packet.as_ref().len());
         }
         self.out.push_back(Output::Transmit { host, link: number, to, packet });
     }
 
-    pub(super) fn on_pong(&mut self, now: Time, host: u16, beat: &Beat, bytes: usize) {
+    pub(super) fn on_pong(&mut self, now: Time, host: u16, beat: &PingBody, bytes: usize) {
         let number = beat.link % LINKS;
         let Some(link) = self.peers.get_mut(&host).and_then(|peer| peer.link_mut(number)) else {
             return;
@@ -115,8 +115,8 @@ impl Knet {
         };
         if link.down(now) {
             self.event(Event::LinkDown { host, link: number });
-            if self.run.as_ref().is_some_and(|run| (run.host, run.link) == (host, number)) {
-                self.run = None;
+            if self.discovery.as_ref().is_some_and(|run| (run.host, run.link) == (host, number)) {
+                self.discovery = None;
             }
             self.refresh(host);
             self.update_data_mtu();
@@ -164,7 +164,7 @@ impl Knet {
 
 impl super::peer::Peer {
     /// Uses the sequence number in a ping to detect that the peer has restarted.
-    fn note_seq(&mut self, beat: &Beat) {
+    fn note_seq(&mut self, beat: &PingBody) {
         if beat.timed {
             if beat.seq != self.timed_seq {
                 self.timed_seq = beat.seq;

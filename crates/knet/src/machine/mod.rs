@@ -98,37 +98,29 @@ impl AsRef<[u8]> for Packet {
 
 /// An action for the shell. Outputs must be performed in order.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Output {
     /// Send a datagram.
     Transmit {
-        /// The peer.
         host: u16,
         /// Which link's socket to use.
         link: u8,
-        /// The destination address.
         to: SocketAddr,
-        /// The bytes.
         packet: Packet,
     },
     /// Send an MTU probe immediately, and call [`Knet::handle_refused`] if the kernel rejects it.
     Probe {
-        /// The peer.
         host: u16,
         /// Which link's socket to use.
         link: u8,
-        /// The destination address.
         to: SocketAddr,
-        /// The bytes.
         packet: Packet,
     },
     /// A message from this host, looped back.
     Own {
-        /// Its channel.
         channel: i8,
-        /// The message.
         data: Vec<u8>,
     },
-    /// An event to log.
     Event(Event),
 }
 
@@ -175,7 +167,8 @@ pub struct Knet {
     seq: u16,
     /// The largest payload per packet that fits every link.
     data_mtu: usize,
-    run: Option<Discovery>,
+    /// The path MTU discovery in progress.
+    discovery: Option<Discovery>,
     out: VecDeque<Output>,
     stats: HandleStats,
     bad_packet_logged_at: Option<Time>,
@@ -197,7 +190,7 @@ impl Knet {
             is_clear_allowed: true,
             seq: 0,
             data_mtu: Envelope::default().minimum(),
-            run: None,
+            discovery: None,
             out: VecDeque::new(),
             stats: HandleStats::default(),
             bad_packet_logged_at: None,
@@ -293,7 +286,7 @@ impl Knet {
     }
 
     /// Encrypts a packet if encryption is enabled.
-    fn wrap(&mut self, mut packet: Vec<u8>) -> Packet {
+    fn encrypt(&mut self, mut packet: Vec<u8>) -> Packet {
         if let Some(crypto) = self.in_use.and_then(|slot| self.crypto[slot as usize].as_ref()) {
             let mut salt = [0; 16];
             self.rng.fill_bytes(&mut salt);

@@ -10,12 +10,11 @@ use super::{Op, Request, call};
 
 /// An asynchronous message from the CIB manager.
 #[derive(Debug, Clone)]
+#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Event {
     /// An asynchronous request ended.
     Reply {
-        /// Its call number.
         call: u32,
-        /// The result code.
         rc: ResultCode,
         /// The reply's data.
         output: Option<Element>,
@@ -28,7 +27,6 @@ pub enum Event {
         op: String,
         /// The patch to apply to a local copy.
         patch: Option<Element>,
-        /// The whole notification.
         notify: Element,
     },
     /// The document was replaced and sections changed (bits: 1 nodes, 2 alerts, 4 status).

@@ -15,17 +15,16 @@ pub const FORWARD: &str = "ipc_fwd";
 
 /// A message from the remote node to the cluster.
 #[derive(Debug, Clone, PartialEq)]
+#[allow(missing_docs, reason = "some names need no comment")]
 pub enum ToCluster {
     /// A tool connected.
     New {
-        /// The id of the new session.
         session: String,
         /// What it connected to: `cib_rw`, `crmd`, ….
         service: String,
     },
     /// A tool sent a request.
     Request {
-        /// The session id.
         session: String,
         /// The tool's name in logs.
         client: String,
@@ -35,42 +34,24 @@ pub enum ToCluster {
         id: i32,
         /// The request's IPC flags.
         flags: u32,
-        /// The request.
         message: Element,
     },
     /// The tool disconnected, or the session is unknown.
-    Destroy {
-        /// The session id.
-        session: String,
-    },
+    Destroy { session: String },
     /// The remote node wants to shut down: its resources have to be stopped first.
     ShutdownRequest,
 }
 
 /// A message from the cluster to the remote node.
 #[derive(Debug, Clone, PartialEq)]
+#[allow(missing_docs, reason = "some names need no comment")]
 pub enum ToRemote {
     /// The answer to a request.
-    Response {
-        /// The session id.
-        session: String,
-        /// The id of the request.
-        id: i32,
-        /// The answer.
-        message: Element,
-    },
+    Response { session: String, id: i32, message: Element },
     /// An event from a daemon to a tool.
-    Event {
-        /// The session id.
-        session: String,
-        /// The event.
-        message: Element,
-    },
+    Event { session: String, message: Element },
     /// The daemon ended the connection.
-    Destroy {
-        /// The session id.
-        session: String,
-    },
+    Destroy { session: String },
     /// The cluster will stop the remote node's resources and then disconnect.
     ShutdownAck,
     /// The cluster will not stop the resources; the remote node shuts down without waiting.

@@ -95,7 +95,6 @@ pub enum Output {
     },
     /// Delete a lost node's attributes from the CIB. No result is expected.
     Erase {
-        /// The node's name.
         node: String,
     },
     Respond(Caller, Element),

@@ -4,6 +4,8 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use base::{NodeId, Now, Time};
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 use xml::Element;
 
 use super::core::{Attrd, Caller, Input, Output};
@@ -332,36 +334,31 @@ fn random_messages_are_survived() {
         "",
     ];
     let mut cluster = Cluster::new(2);
-    let mut state = 88_172_645_463_325_252_u64;
-    let mut roll = |sides: usize| {
-        state ^= state << 13;
-        state ^= state >> 7;
-        state ^= state << 17;
-        (state % sides as u64) as usize
-    };
+    let mut rng = StdRng::seed_from_u64(1);
+    let mut below = |bound: usize| rng.random_range(0..bound);
     for _ in 0..5_000 {
         let mut message = Element::new("op");
-        for depth in 0..=roll(3) {
-            let mut outer = Element::new(["op", "attrd_peer_sync"][roll(2)]);
-            for _ in 0..roll(7) {
-                outer.set(NAMES[roll(NAMES.len())], VALUES[roll(VALUES.len())]);
+        for depth in 0..=below(3) {
+            let mut outer = Element::new(["op", "attrd_peer_sync"][below(2)]);
+            for _ in 0..below(7) {
+                outer.set(NAMES[below(NAMES.len())], VALUES[below(VALUES.len())]);
             }
             if depth > 0 {
                 outer.push(message);
             }
             message = outer;
         }
-        message.set("task", VALUES[roll(10)]);
+        message.set("task", VALUES[below(10)]);
         let node = &mut cluster.nodes[0];
-        if roll(2) == 0 {
+        if below(2) == 0 {
             node.input(cluster.now, Input::Request(Caller::default(), &message));
         } else {
-            message.set("src", ["n1", "n2", "stranger"][roll(3)]);
+            message.set("src", ["n1", "n2", "stranger"][below(3)]);
             node.input(cluster.now, Input::Peer(&message));
         }
         cluster.run();
-        if roll(10) == 0 {
-            cluster.now = cluster.now + Duration::from_secs(roll(200) as u64);
+        if below(10) == 0 {
+            cluster.now = cluster.now + Duration::from_secs(below(200) as u64);
             for at in 0..cluster.nodes.len() {
                 let node = &mut cluster.nodes[at];
                 node.attrd.handle_timeout(Now { mono: cluster.now, epoch: 1000 });

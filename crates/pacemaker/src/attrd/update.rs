@@ -77,7 +77,6 @@ pub(super) fn modification(entries: &[Entry]) -> Update {
     Update::Modify(status, if is_mixed { MIXED_UPDATE_LOCAL } else { call::QUORUM_OVERRIDE })
 }
 
-/// Combines the entries into one transaction.
 pub(super) fn transaction(entries: &[Entry]) -> Update {
     let mut commands = Element::new("cib_transaction");
     let mut add = |op: Op, section: &str, options: u32, data: Option<Element>| {

@@ -18,7 +18,6 @@ pub struct Value {
     pub requested: Option<String>,
     /// The node's cluster id; 0 if unknown.
     pub node_id: u32,
-    /// A Pacemaker Remote node.
     pub is_remote: bool,
     /// Whether the writer's latest sync included this value.
     pub seen: bool,
@@ -71,7 +70,6 @@ pub struct Attribute {
     pub force_write: bool,
     /// A value waits for its node's id.
     pub unknown_peer: bool,
-    /// The CIB update in flight.
     pub in_flight: Option<u64>,
     /// Values by node name in lower case.
     pub values: BTreeMap<String, Value>,

@@ -47,7 +47,6 @@ pub type Age = (u64, u64);
 /// What the caller must do next.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Outcome {
-    /// Broadcast this.
     pub vote: Option<Element>,
     /// Send this to the node of that name.
     pub no_vote: Option<(String, Element)>,
@@ -69,7 +68,6 @@ pub struct Election {
     last_loss: Option<Time>,
     /// The cached age, and when it was read.
     age: Option<(Time, Age)>,
-    /// Our current feature set.
     feature_set: FeatureSet,
     /// The feature set in our vote of this round, which peers compare with theirs.
     voted_as: FeatureSet,
@@ -209,7 +207,7 @@ impl Election {
             return Outcome::default();
         } else {
             let own_age = self.age(now, own_age);
-            self.beaten_by(&ballot, own_age)
+            self.loses_to(&ballot, own_age)
         };
         if !lost && self.phase == Phase::InProgress && !self.is_vote_delivered {
             // Our pending vote is delivered after this one and already answers it. Voting again
@@ -232,7 +230,7 @@ impl Election {
         Outcome { no_vote: Some((src, answer)), ..Outcome::default() }
     }
 
-    fn beaten_by(&self, ballot: &Ballot<'_>, own_age: Age) -> bool {
+    fn loses_to(&self, ballot: &Ballot<'_>, own_age: Age) -> bool {
         use std::cmp::Ordering::{Equal, Greater, Less};
         let is_running = self.phase == Phase::InProgress;
         let ours = if is_running { self.voted_as } else { self.feature_set };

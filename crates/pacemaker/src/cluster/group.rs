@@ -20,7 +20,6 @@ pub enum Event {
     /// A message for us (our own broadcasts too). The element has `src` set to the sender's name.
     Message {
         from: NodeId,
-        /// The sender's name.
         name: String,
         xml: Element,
     },
@@ -102,7 +101,6 @@ impl Group {
         &mut self.peers
     }
 
-    /// Sets the names from corosync's nodelist.
     pub fn set_names(&mut self, names: BTreeMap<NodeId, String>) {
         for (id, name) in &names {
             if self.peers.get(*id).is_some_and(|peer| peer.name.is_none()) {
@@ -116,17 +114,16 @@ impl Group {
     pub fn forget(&mut self, id: Option<NodeId>, name: Option<&str>) {
         self.peers.forget(id, name);
         let peers = &self.peers;
-        self.names.retain(|known, called| {
+        self.names.retain(|known, known_name| {
             let matches = match (id, name) {
                 (Some(id), _) => id == *known,
-                (None, Some(name)) => called.eq_ignore_ascii_case(name),
+                (None, Some(name)) => known_name.eq_ignore_ascii_case(name),
                 (None, None) => false,
             };
             !matches || peers.get(*known).is_some()
         });
     }
 
-    /// The nodelist's names.
     pub fn names(&self) -> &BTreeMap<NodeId, String> {
         &self.names
     }
@@ -141,9 +138,10 @@ impl Group {
 
     /// A node's id from the peer cache, or else from the nodelist.
     pub fn id_of(&self, name: &str) -> Option<NodeId> {
-        let is_it = |known: &str| known.eq_ignore_ascii_case(name);
+        let matches_name = |known: &str| known.eq_ignore_ascii_case(name);
         let known = self.peers.by_name(name).map(|peer| peer.id);
-        known.or_else(|| self.names.iter().find(|(_, known)| is_it(known)).map(|(id, _)| *id))
+        known
+            .or_else(|| self.names.iter().find(|(_, known)| matches_name(known)).map(|(id, _)| *id))
     }
 
     /// Takes the pending changes of the peer cache.

@@ -9,7 +9,6 @@ use base::limits::TEXT_MAX;
 use bzip2::{Action, Compress, Compression, Decompress, Status};
 use xml::Element;
 
-/// Bytes of the header.
 pub const HEADER_SIZE: usize = 592;
 /// Texts of this size (with their NUL) and more are compressed.
 const COMPRESS_FROM: usize = 128 * 1024;
@@ -228,6 +227,9 @@ fn decompress(packed: &[u8], size: usize) -> Option<Vec<u8>> {
 
 #[cfg(test)]
 mod tests {
+    use rand::rngs::StdRng;
+    use rand::{RngExt, SeedableRng};
+
     use super::*;
 
     const US: NodeId = NodeId(2);
@@ -298,14 +300,8 @@ mod tests {
         let good = encode(1, 9, "node1", Kind::Cib, &To::All, &sample());
         let packed =
             encode(1, 9, "n", Kind::Cib, &To::All, &sample().with("v", "x".repeat(200_000)));
-        // A small xorshift generator: deterministic, no dependency.
-        let mut seed = 0x2545_f491_4f6c_dd1du64;
-        let mut random = move || {
-            seed ^= seed << 13;
-            seed ^= seed >> 7;
-            seed ^= seed << 17;
-            seed as usize
-        };
+        let mut rng = StdRng::seed_from_u64(1);
+        let mut random = || rng.random::<u32>() as usize;
         for round in 0..2000 {
             let mut bytes = if round % 2 == 0 { good.clone() } else { packed.clone() };
             for _ in 0..1 + random() % 4 {

@@ -37,7 +37,6 @@ impl State {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Peer {
     pub id: NodeId,
-    /// Its name, once known.
     pub name: Option<String>,
     /// `None` until the membership is first reported.
     pub state: Option<State>,
@@ -134,7 +133,6 @@ impl PeerCache {
         self.by_name(name).is_some_and(Peer::is_active)
     }
 
-    /// Number of active peers.
     pub fn n_active(&self) -> usize {
         self.peers.values().filter(|peer| peer.is_active()).count()
     }

@@ -29,7 +29,6 @@ const TRIES: u32 = 6000;
 /// The delay between retries.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// The nodes in corosync's configuration.
 #[derive(Clone, Debug, Default)]
 pub struct NodeList {
     /// Names by id.
@@ -204,7 +203,6 @@ impl Wire {
         }
     }
 
-    /// Whether the connection to corosync is lost.
     pub fn is_lost(&self) -> bool {
         self.lost
     }

@@ -17,7 +17,6 @@ pub struct JobId(pub u64);
 /// A requested action. A recurring one is kept between runs.
 #[derive(Clone, Debug)]
 pub struct Cmd {
-    /// The id returned to the client.
     pub call_id: u32,
     pub client: u64,
     pub options: u32,
@@ -113,7 +112,6 @@ impl Cmd {
         }
     }
 
-    /// Whether this is the same recurring action.
     pub fn same_recurring(&self, action: &str, interval_ms: u32) -> bool {
         self.interval_ms == interval_ms && self.action.eq_ignore_ascii_case(action)
     }

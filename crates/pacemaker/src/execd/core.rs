@@ -23,7 +23,6 @@ use super::wire::{self, EACCES, EINPROGRESS, EINVAL, ENODEV, EOPNOTSUPP};
 
 #[derive(Debug)]
 pub enum Input<'a> {
-    /// A local client connected.
     Connected {
         /// Assigned by the shell.
         client: u64,
@@ -48,7 +47,6 @@ pub enum Input<'a> {
         client: u64,
         request: &'a Element,
     },
-    /// A job ended.
     Ended {
         job: JobId,
         outcome: Outcome,

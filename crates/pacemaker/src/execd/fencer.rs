@@ -33,7 +33,6 @@ enum Pending {
 /// What to do after a reply.
 #[derive(Debug)]
 pub enum Next {
-    /// A job has ended.
     Ended(JobId, Outcome),
     /// Send the job's next request.
     Send(Element),
@@ -171,7 +170,6 @@ pub struct Fencer {
 }
 
 impl Fencer {
-    /// Connects and registers.
     pub fn connect() -> io::Result<Fencer> {
         let size = u32::try_from(frame::DEFAULT_BUFFER).unwrap_or(u32::MAX);
         let mut client = ipc::Client::connect("stonith-ng", size)?;

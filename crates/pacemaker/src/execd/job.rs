@@ -10,7 +10,6 @@ use agents::process::{Finished, Process};
 use agents::run::file_step;
 use agents::{AgentDirs, Call, Plan};
 
-/// How a job ended.
 #[derive(Debug)]
 pub struct JobResult {
     pub outcome: Outcome,

@@ -15,7 +15,6 @@ pub use base::paths::SECRETS as SECRETS_DIR;
 
 const PLACEHOLDER: &str = "lrm://";
 
-/// Longest secret, in bytes.
 const SECRET_MAX: usize = 255;
 
 /// Why a secret cannot be used, and how to fix it. Never contains the secret's value.

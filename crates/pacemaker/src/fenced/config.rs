@@ -24,18 +24,14 @@ pub struct Config {
     pub changes_at: Option<i64>,
 }
 
-/// Selects the targets of a level.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Selector {
-    /// A node by name.
     Name(String),
     /// Nodes whose names match an expression.
     Pattern(String),
-    /// Nodes that have an attribute.
     Attribute(String, String),
 }
 
-/// A topology level.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Level {
     pub selector: Selector,
@@ -68,7 +64,6 @@ impl Selector {
         }
     }
 
-    /// Whether it selects a node.
     pub fn selects(
         &self,
         node: &str,

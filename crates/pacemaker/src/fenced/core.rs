@@ -49,12 +49,11 @@ pub enum Input<'a> {
         /// The peer's name.
         from: &'a str,
         message: &'a Element,
-        /// As for requests.
+        /// A unique id, in case the message starts an operation.
         fresh_id: String,
     },
     /// The active fencers: node ids by name.
     Peers(BTreeMap<String, u32>),
-    /// An agent ended.
     Ended {
         job: u64,
         ended: Ended,
@@ -66,7 +65,6 @@ pub enum Input<'a> {
         agent: String,
         abilities: Option<Capabilities>,
     },
-    /// The fencing configuration changed.
     Configured(Config),
     /// The effective watchdog settings changed.
     Watchdog(Watchdog),
@@ -108,11 +106,7 @@ pub enum Output {
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum ReplyTo {
-    /// A client of this node.
-    Client {
-        client: u64,
-        ticket: Option<u64>,
-    },
+    Client { client: u64, ticket: Option<u64> },
     Peer(String),
 }
 
@@ -135,6 +129,7 @@ impl Client {
 
 #[derive(Debug)]
 pub struct Core {
+    /// This node's name.
     pub(super) own: String,
     /// Part of the client name in relayed requests.
     pub(super) pid: u32,
@@ -228,7 +223,7 @@ impl Core {
                 }
                 // The client number may be reused, and the next client must not get this reply.
                 self.awaiting.retain(|(_, to, _)| match to {
-                    ReplyTo::Client { client: whose, .. } => *whose != client,
+                    ReplyTo::Client { client: waiting, .. } => *waiting != client,
                     ReplyTo::Peer(_) => true,
                 });
             }
@@ -238,7 +233,7 @@ impl Core {
             Input::Peer { from, message, fresh_id } => self.on_peer(now, from, message, fresh_id),
             Input::Peers(peers) => {
                 let before = std::mem::replace(&mut self.peers, peers);
-                self.peers_came_back(&before);
+                self.mark_rejoined_targets(&before);
                 self.sync_new_peers(&before);
                 self.peers_changed(now);
             }

@@ -9,6 +9,8 @@ use std::collections::BTreeMap;
 use agents::exit_status::Ended;
 use agents::fence::Capabilities;
 use base::{Now, Time};
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 use xml::Element;
 
 use super::core::{Core, Input, Output};
@@ -345,31 +347,26 @@ fn random_messages_are_survived() {
     ];
     let mut net = Net::new(2);
     net.register("n2", "dev", "pcmk_host_list='n1'");
-    let mut state = 88_172_645_463_325_252_u64;
-    let mut random_below = |sides: usize| {
-        state ^= state << 13;
-        state ^= state >> 7;
-        state ^= state << 17;
-        (state % sides as u64) as usize
-    };
+    let mut rng = StdRng::seed_from_u64(1);
+    let mut below = |bound: usize| rng.random_range(0..bound);
     for round in 0..5_000u64 {
-        let mut element = Element::new(TAGS[random_below(TAGS.len())]);
+        let mut element = Element::new(TAGS[below(TAGS.len())]);
         for _ in 0..3 {
-            let mut outer = Element::new(TAGS[random_below(TAGS.len())]);
-            for _ in 0..random_below(6) {
-                outer.set(NAMES[random_below(NAMES.len())], VALUES[random_below(VALUES.len())]);
+            let mut outer = Element::new(TAGS[below(TAGS.len())]);
+            for _ in 0..below(6) {
+                outer.set(NAMES[below(NAMES.len())], VALUES[below(VALUES.len())]);
             }
             outer.push(element);
             element = outer;
         }
-        element.set("st_op", VALUES[random_below(12)]);
-        net.exit = random_below(3) as i32;
+        element.set("st_op", VALUES[below(12)]);
+        net.exit = below(3) as i32;
         let now = at(round);
         let fresh_id = format!("random-{round}");
         let node = net.nodes.get_mut("n1").unwrap();
         let message = &element;
-        if random_below(2) == 0 {
-            let ticket = (random_below(2) == 0).then_some(9);
+        if below(2) == 0 {
+            let ticket = (below(2) == 0).then_some(9);
             node.handle_input(
                 now,
                 Input::Request { client: 1, ticket, request: message, fresh_id },
@@ -378,7 +375,7 @@ fn random_messages_are_survived() {
             node.handle_input(now, Input::Peer { from: "n2", message, fresh_id });
         }
         net.settle(now);
-        if random_below(10) == 0 {
+        if below(10) == 0 {
             net.time(now);
         }
         net.client_messages.clear();

@@ -41,7 +41,6 @@ pub enum Capability {
 /// A device of this node.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Device {
-    /// Its id (that of the resource).
     pub id: String,
     pub agent: String,
     pub params: BTreeMap<String, String>,
@@ -49,9 +48,7 @@ pub struct Device {
     pub provides_unfencing: bool,
     /// What the agent can do; `None` until its metadata was read.
     pub abilities: Option<Capabilities>,
-    /// Registered by a client.
     pub by_api: bool,
-    /// Registered from the CIB.
     pub by_cib: bool,
     /// The agent has succeeded at least once.
     pub verified: bool,

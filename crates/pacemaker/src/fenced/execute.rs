@@ -290,8 +290,8 @@ impl Core {
         }
         job.tries_left = job.tries_left.saturating_sub(1);
         let spent = job.begun.map_or(Duration::ZERO, |begun| now.mono.since(begun));
-        let hopeless = outcome.status == ExecStatus::Timeout || spent >= job.timeout * 7 / 10;
-        if !answered && job.tries_left > 0 && !hopeless {
+        let skip_retry = outcome.status == ExecStatus::Timeout || spent >= job.timeout * 7 / 10;
+        if !answered && job.tries_left > 0 && !skip_retry {
             job.running = false;
             job.not_before = Some(now.mono + RETRY_PAUSE);
             self.jobs.insert(number, job);

@@ -15,7 +15,6 @@ use super::plan::Plan;
 pub enum State {
     /// Querying peers for capable devices.
     Query = 0,
-    /// A peer is executing it.
     Exec = 1,
     Done = 2,
     /// Merged with an equivalent operation.
@@ -39,7 +38,6 @@ impl State {
     }
 }
 
-/// The client that requested an operation.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Requester {
     /// The client's id at its fencer.
@@ -48,7 +46,6 @@ pub struct Requester {
     pub client_name: String,
     pub call_id: String,
     pub options: u32,
-    /// The node of its fencer.
     pub node: String,
 }
 
@@ -59,7 +56,6 @@ impl Requester {
     }
 }
 
-/// This fencer's role in an operation.
 #[derive(Clone, Debug)]
 pub enum Role {
     /// A peer is the originator, or the operation has ended.
@@ -94,7 +90,6 @@ impl Role {
     pub const FOLLOWER: Role = Role::Follower { orphaned: None, announced_timeout_s: None };
 }
 
-/// The record of an operation.
 #[derive(Clone, Debug)]
 pub struct Operation {
     /// Unique in the cluster.
@@ -188,7 +183,7 @@ impl Operation {
 
     /// Whether the target may have rebooted and rejoined before the result arrived. The result then
     /// does not cover a later loss of the node.
-    pub fn is_outlived(&self) -> bool {
+    pub fn target_may_have_rejoined(&self) -> bool {
         self.target_is_back && !self.off_after_rejoin
     }
 
@@ -205,7 +200,6 @@ impl Operation {
         self.role = Role::FOLLOWER;
     }
 
-    /// Its entry in the history.
     pub fn history_entry(&self, with_id: bool) -> Element {
         let mut entry = Element::new("st_execute");
         if with_id {

@@ -24,7 +24,6 @@ use super::wire::{self, options};
 /// The timeout per device if the request has none.
 const DEFAULT_TIMEOUT_S: u32 = 60;
 
-/// A parsed fencing request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct FenceRequest {
     target: String,
@@ -256,7 +255,8 @@ impl Core {
                 && op.action != "on"
                 && op.target.eq_ignore_ascii_case(&parsed.target)
         });
-        plan.needs_split = last.max_by_key(|op| op.completed).is_some_and(Operation::is_outlived);
+        plan.needs_split =
+            last.max_by_key(|op| op.completed).is_some_and(Operation::target_may_have_rejoined);
         let Some(op) = self.operations.get_mut(id) else { return };
         op.role = Role::Originator(Box::new(plan));
         op.state = State::Query;
@@ -305,7 +305,7 @@ impl Core {
             op.state == State::Done
                 && op.target.eq_ignore_ascii_case(&new.target)
                 && op.action != "on"
-                && !op.is_outlived()
+                && !op.target_may_have_rejoined()
         })
     }
 
@@ -379,7 +379,6 @@ impl Core {
         self.notify("st_notify_history", &wire::done(), None);
     }
 
-    /// Handles a peer's reply to the query.
     fn on_query_reply(&mut self, now: Now, from: &str, message: &Element) {
         let id = wire::attr(message, "st_remote_op").unwrap_or_default().to_owned();
         let Some(plan) = self.operations.get_mut(&id).and_then(Operation::plan) else { return };

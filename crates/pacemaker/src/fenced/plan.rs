@@ -33,7 +33,6 @@ pub struct Step {
     pub phase: Phase,
 }
 
-/// The state of the current step.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum StepState {
     /// No peer has been selected yet.
@@ -75,11 +74,9 @@ pub struct Plan {
     /// Peers that tried the current step.
     tried: BTreeSet<String>,
     pub step_state: StepState,
-    /// The deadline for query replies.
     pub query_until: Time,
     /// The deadline of the operation; `None` before the first step.
     pub total_until: Option<Time>,
-    /// The timeout announced to clients, in seconds.
     pub announced_timeout_s: Option<u32>,
     /// The default timeout per device, in seconds.
     pub base_timeout_s: u32,
@@ -169,7 +166,6 @@ impl Plan {
         self.levels.front().and_then(VecDeque::front)
     }
 
-    /// The device action for a phase.
     pub fn action_of(&self, phase: Phase) -> &str {
         match phase {
             Phase::Whole => &self.action,
@@ -384,7 +380,6 @@ impl Plan {
         !self.levels.is_empty()
     }
 
-    /// The earliest pending timeout.
     pub fn next_deadline(&self) -> Option<Time> {
         let step = match &self.step_state {
             StepState::Choosing => (!self.silent.is_empty()).then_some(self.query_until),

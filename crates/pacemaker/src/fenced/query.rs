@@ -81,7 +81,6 @@ fn phase_relation(relation: TargetRelation, half: &str) -> TargetRelation {
     }
 }
 
-/// Whether unfencing must include this device.
 pub fn is_required_for_unfencing(device: &Device) -> bool {
     device.provides_unfencing || device.abilities.is_some_and(|abilities| abilities.automatic)
 }
@@ -172,7 +171,6 @@ impl QueryResult {
         })
     }
 
-    /// The properties for one phase.
     pub fn properties(&self, phase: Phase) -> &ActionProperties {
         match phase {
             Phase::Whole => &self.requested,

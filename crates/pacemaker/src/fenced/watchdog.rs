@@ -42,7 +42,6 @@ const ABILITIES: Capabilities = Capabilities {
     on_target: false,
 };
 
-/// The watchdog settings in the CIB.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Settings {
     /// `stonith-watchdog-timeout` as it was configured, in ms; negative: twice sbd's own.

@@ -10,11 +10,9 @@ pub mod options {
     pub const ALLOW_SELF: u32 = 0x2;
     /// An administrator confirms that the node is down.
     pub const MANUAL_ACK: u32 = 0x8;
-    /// No reply is wanted.
     pub const DISCARD_REPLY: u32 = 0x10;
     /// A step for one of several devices.
     pub const TOPOLOGY: u32 = 0x40;
-    /// The target is a node id.
     pub const NODE_ID: u32 = 0x200;
     /// The answer goes to the response channel.
     pub const SYNC: u32 = 0x1000;
@@ -71,7 +69,6 @@ pub fn legacy_rc(outcome: &Outcome) -> i32 {
     }
 }
 
-/// Puts a result into a message.
 pub fn put_outcome(message: &mut Element, outcome: &Outcome, output: Option<&str>) {
     message.set("op-status", outcome.status.code().to_string());
     message.set("rc-code", outcome.rc.to_string());
@@ -106,12 +103,10 @@ pub fn outcome_of(message: &Element) -> Outcome {
     Outcome { rc, status, reason }
 }
 
-/// Success.
 pub const fn done() -> Outcome {
     Outcome::new(0, ExecStatus::Done)
 }
 
-/// The result for an invalid request.
 pub fn invalid(rc: i32, reason: impl Into<String>) -> Outcome {
     Outcome::new(rc, ExecStatus::Invalid).with_reason(reason)
 }
@@ -145,7 +140,6 @@ pub fn reply(origin: &str, request: &Element, outcome: &Outcome, data: Option<El
     reply
 }
 
-/// A notification for subscribers.
 pub fn notification(kind: &str, outcome: &Outcome, data: Option<Element>) -> Element {
     let mut notify =
         Element::new("notify").with("t", "st_notify").with("subt", kind).with("st_op", kind);

@@ -56,7 +56,6 @@ pub enum ExitStatus {
     Gone,
 }
 
-/// The result of checking one daemon.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum HealthCheck {
     Healthy,
@@ -82,7 +81,6 @@ pub enum Input {
     /// The cluster engine was lost (`false`) or is back.
     Cluster(bool),
     SbdPing,
-    /// Stop everything.
     Stop,
 }
 

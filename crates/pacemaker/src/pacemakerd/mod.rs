@@ -25,15 +25,10 @@ pub mod spawn;
 pub enum Daemon {
     /// The CIB manager.
     Based,
-    /// The fencer.
     Fenced,
-    /// The executor.
     Execd,
-    /// The attribute manager.
     Attrd,
-    /// The scheduler.
     Schedulerd,
-    /// The controller.
     Controld,
 }
 
@@ -48,7 +43,6 @@ impl Daemon {
         Daemon::Controld,
     ];
 
-    /// The process name.
     pub const fn name(self) -> &'static str {
         match self {
             Daemon::Based => "pacemaker-based",

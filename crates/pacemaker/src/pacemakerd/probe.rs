@@ -20,7 +20,6 @@ use super::core::{Activity, HealthCheck};
 pub enum Listener {
     /// A trusted process, with its pid.
     Trusted(u32),
-    /// An untrusted process.
     Untrusted,
     Absent,
 }

@@ -8,16 +8,15 @@ use std::process::{Child, Command, Stdio};
 
 use super::Daemon;
 
-/// The default directory of the daemons.
 const DAEMON_DIR: &str = "/usr/lib/pacemaker";
 
 /// The path of a daemon: in `PREFIX/lib/pacemaker` if this executable is in `PREFIX/bin` or
 /// `PREFIX/sbin`, otherwise in the default directory.
 pub fn path_of(daemon: Daemon, own_exe: Option<&Path>) -> PathBuf {
-    let usual = Path::new(DAEMON_DIR).join(daemon.name());
+    let standard = Path::new(DAEMON_DIR).join(daemon.name());
     let prefix = own_exe.and_then(Path::parent).and_then(Path::parent);
     let ours = prefix.map(|prefix| prefix.join("lib/pacemaker").join(daemon.name()));
-    ours.filter(|path| path.exists()).unwrap_or(usual)
+    ours.filter(|path| path.exists()).unwrap_or(standard)
 }
 
 /// Starts a daemon in its own session, with stdio on `/dev/null`. Unless it needs root, it runs as
@@ -57,9 +56,9 @@ mod tests {
 
     #[test]
     fn paths_follow_the_prefix() {
-        let usual = Path::new("/usr/lib/pacemaker/pacemaker-based");
-        assert_eq!(path_of(Daemon::Based, None), usual);
-        assert_eq!(path_of(Daemon::Based, Some(Path::new("/no/such/bin/quorate"))), usual);
+        let standard = Path::new("/usr/lib/pacemaker/pacemaker-based");
+        assert_eq!(path_of(Daemon::Based, None), standard);
+        assert_eq!(path_of(Daemon::Based, Some(Path::new("/no/such/bin/quorate"))), standard);
         let root = std::env::temp_dir().join(format!("pacemakerd-spawn-{}", std::process::id()));
         std::fs::create_dir_all(root.join("lib/pacemaker")).unwrap();
         std::fs::write(root.join("lib/pacemaker/pacemaker-based"), "").unwrap();

@@ -126,13 +126,11 @@ impl ControllerConnections {
         deadlines.chain(self.paused_until).min()
     }
 
-    /// Stops accepting connections.
     pub fn stop_listening(&mut self) {
         self.listener = None;
         self.paused_until = None;
     }
 
-    /// Whether a client came over the network.
     pub fn is_network_client(client: u64) -> bool {
         client >= FIRST_CLIENT_ID
     }

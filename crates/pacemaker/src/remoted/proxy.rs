@@ -16,7 +16,6 @@ use super::schemas::{File, SchemaFetch, Step};
 /// How long the cluster may take to answer a shutdown request.
 const SHUTDOWN_REPLY_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// A tool's connection.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Tool {
     pub endpoint: IpcService,
@@ -65,9 +64,7 @@ pub enum Output {
     },
     Respond {
         tool: Tool,
-        /// The id of the request.
         id: i32,
-        /// The IPC flags of the request.
         flags: u32,
         message: Element,
     },

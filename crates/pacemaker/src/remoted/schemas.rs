@@ -14,7 +14,6 @@ use xml::Element;
 /// The call option for a synchronous request.
 const SYNC: &str = "4096";
 
-/// A file to be written.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct File {
     /// The file name, without a directory.
@@ -25,7 +24,6 @@ pub struct File {
 /// What to do after a reply.
 #[derive(Debug, PartialEq)]
 pub enum Step {
-    /// Send this request.
     Send(ToCluster),
     /// The download is complete.
     End(Vec<File>),

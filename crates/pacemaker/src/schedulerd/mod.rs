@@ -23,9 +23,7 @@ use crate::cluster::envelope;
 /// A series of numbered files in which scheduler inputs are saved.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Series {
-    /// Processing found errors.
     Error,
-    /// Processing produced warnings.
     Warn,
     /// No errors or warnings.
     Input,
@@ -69,12 +67,9 @@ pub enum SaveDecision {
 pub struct Answer {
     /// The reply, still without the name of the saved input.
     pub reply: Element,
-    /// Whether to save the input.
     pub saving: SaveDecision,
     pub transition: u32,
-    /// Items of the transition summary.
     pub summary: Vec<String>,
-    /// Messages to log.
     pub messages: Vec<Message>,
 }
 

@@ -77,9 +77,9 @@ impl AsFd for Worker {
     }
 }
 
-/// An input that is to be saved.
-struct Input {
+struct InputToSave {
     series: Series,
+    /// The sequence number at which the series starts over.
     wrap: i64,
     now: i64,
 }
@@ -91,7 +91,7 @@ struct Planner {
 }
 
 impl Planner {
-    fn save(&mut self, request: &Element, input: &Input) {
+    fn save(&mut self, request: &Element, input: &InputToSave) {
         let Some(cib) = data(request) else { return };
         let saved = store::save(store::DIR.path(), input.series, input.wrap, cib, input.now);
         if let Err(error) = saved {
@@ -100,7 +100,7 @@ impl Planner {
         }
     }
 
-    fn plan(&mut self, request: &Element) -> (Element, Option<Input>) {
+    fn plan(&mut self, request: &Element) -> (Element, Option<InputToSave>) {
         let empty = Element::new("cib");
         let cib = data(request).unwrap_or(&empty);
         let now = SystemTime::now()
@@ -110,7 +110,7 @@ impl Planner {
         self.finish(now, answer)
     }
 
-    fn finish(&mut self, now: i64, answer: Answer) -> (Element, Option<Input>) {
+    fn finish(&mut self, now: i64, answer: Answer) -> (Element, Option<InputToSave>) {
         for message in &answer.messages {
             log(message);
         }
@@ -125,7 +125,7 @@ impl Planner {
             SaveDecision::Save { series, wrap } => {
                 let file = store::next_file(store::DIR.path(), series);
                 self.last_file = Some(file.to_string_lossy().into_owned());
-                input = Some(Input { series, wrap, now });
+                input = Some(InputToSave { series, wrap, now });
             }
         }
         match &self.last_file {

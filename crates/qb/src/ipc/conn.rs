@@ -41,12 +41,10 @@ impl FileOwner {
 
 /// The statistics of a connection.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+#[allow(missing_docs, reason = "some names need no comment")]
 pub struct ConnStats {
-    /// Requests received.
     pub requests: u64,
-    /// Responses sent.
     pub responses: u64,
-    /// Events sent.
     pub events: u64,
     /// How often a response or event had to be queued.
     pub send_retries: u64,

@@ -178,18 +178,15 @@ pub fn link_latest(dir: &Path, dump: &Path) -> io::Result<()> {
 
 /// A record decoded from a dump.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "some names need no comment")]
 pub struct Entry {
     /// The time since 1970.
     pub time: Duration,
-    /// The log priority.
     pub priority: Priority,
     /// The subsystem's number; see [`subsystem`].
     pub tag: u32,
-    /// The function that logged.
     pub function: String,
-    /// Its line in the source.
     pub line: u32,
-    /// The text.
     pub message: String,
 }
 
@@ -285,6 +282,9 @@ fn priority(number: u8) -> Priority {
 
 #[cfg(test)]
 mod tests {
+    use rand::rngs::StdRng;
+    use rand::{RngExt, SeedableRng};
+
     use super::*;
 
     fn record(recorder: &Recorder, subsys: &str, text: &str, seconds: u64) {
@@ -343,15 +343,13 @@ mod tests {
         let good = dumped(&recorder);
         assert_eq!(decode(&good[..20]), Err(DecodeError::Empty));
         assert_eq!(decode(b"no"), Err(DecodeError::Header));
-        let mut seed = 1u32;
+        let mut rng = StdRng::seed_from_u64(1);
         for _ in 0..20_000 {
             let mut bad = good.clone();
             for _ in 0..3 {
-                seed = seed.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
-                let at = (seed >> 8) as usize % bad.len();
-                bad[at] = (seed >> 3) as u8;
+                bad[rng.random_range(0..good.len())] = rng.random();
             }
-            let cut = (seed >> 16) as usize % (bad.len() + 1);
+            let cut = rng.random_range(0..=bad.len());
             let _ = decode(&bad[..cut]);
             let _ = decode(&bad);
         }

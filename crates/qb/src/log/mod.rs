@@ -81,18 +81,16 @@ impl Targets {
 
 /// The logging configuration.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "some names need no comment")]
 pub struct Config {
     /// The program's name in syslog and files.
     pub ident: String,
     /// The host's name in files.
     pub host: String,
-    /// The lines' format.
     pub format: Format,
-    /// The default targets.
     pub targets: Targets,
     /// Overrides for individual subsystems.
     pub subsystems: BTreeMap<String, Targets>,
-    /// Syslog's facility.
     pub facility: Facility,
     /// Owner and group of new log files, if this process is allowed to set them.
     pub file_owner: Option<(u32, u32)>,

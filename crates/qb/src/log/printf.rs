@@ -121,6 +121,9 @@ fn pad(text: &str, spec: &str, kind: char) -> String {
 
 #[cfg(test)]
 mod tests {
+    use rand::rngs::StdRng;
+    use rand::{RngExt, SeedableRng};
+
     use super::expand;
 
     fn with(format: &str, arguments: &[&[u8]]) -> String {
@@ -153,14 +156,11 @@ mod tests {
 
     #[test]
     fn random_bytes_do_no_harm() {
-        let mut seed = 7u32;
+        let mut rng = StdRng::seed_from_u64(1);
+        let alphabet = b"%%%dsxlz*.-0459fpc\0\xffab";
         for _ in 0..20_000 {
-            let mut record = Vec::new();
-            for _ in 0..40 {
-                seed = seed.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
-                let alphabet = b"%%%dsxlz*.-0459fpc\0\xffab";
-                record.push(alphabet[(seed >> 16) as usize % alphabet.len()]);
-            }
+            let record: Vec<u8> =
+                (0..40).map(|_| alphabet[rng.random_range(0..alphabet.len())]).collect();
             expand(&record);
         }
     }

@@ -442,7 +442,7 @@ pub fn differing(theirs: &str, ours: &str) -> String {
 
 #[test]
 #[ignore = "needs Debian's pacemaker-cli-utils; see the head of main.rs"]
-fn cibadmin_refuses_alike() {
+fn cibadmin_rejects_the_same_input() {
     let mut sides = Sides::new("debian-cibadmin");
     let mut rng = Rng(0x9e37_79b9_7f4a_7c15);
     let documents = documents();

@@ -56,7 +56,7 @@ const VALUES: &[&str] = &[
     "udp",
 ];
 
-/// Whole lines, most of them wrong, put before a good file.
+/// Mostly invalid lines, which are prepended to a valid file.
 const LINES: &[&str] = &[
     "}",
     "abc",
@@ -98,7 +98,6 @@ fn good_file() -> String {
     )
 }
 
-/// A line inside of its section.
 fn in_section(section: &str, line: &str) -> String {
     section.rsplit('.').fold(line.to_owned(), |inner, name| format!("{name} {{\n{inner}\n}}"))
 }
@@ -142,7 +141,7 @@ fn classify(theirs: &Outcome, ours: &Outcome) -> Verdict {
 
 #[test]
 #[ignore = "needs Debian's corosync 3.1.7"]
-fn files_are_refused_alike() {
+fn engines_reject_the_same_files() {
     let mut sides = Sides::new("engine");
     let good = good_file();
     let line: Vec<String> =

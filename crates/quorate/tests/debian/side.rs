@@ -5,11 +5,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// Random numbers that are the same in every run (xorshift).
+/// xorshift rather than `rand`, so that an update of that crate does not change the command lines
+/// that are compared with Debian's programs.
 pub struct Rng(pub u64);
 
 impl Rng {
-    /// A number below the bound.
     pub fn below(&mut self, bound: usize) -> usize {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
@@ -17,7 +17,6 @@ impl Rng {
         (self.0 % bound.max(1) as u64) as usize
     }
 
-    /// Picks a random element.
     pub fn pick<'a, T>(&mut self, from: &'a [T]) -> &'a T {
         &from[self.below(from.len())]
     }

@@ -449,7 +449,7 @@ fn classify(line: &[String], theirs: &Outcome, ours: &Outcome) -> Verdict {
 
 #[test]
 #[ignore = "needs Debian's pacemaker-cli-utils; see the head of main.rs"]
-fn tools_refuse_alike() {
+fn tools_reject_the_same_input() {
     let mut sides = Sides::new("debian-tools");
     let mut rng = Rng(0x1357_9bdf_0246_8ace);
     let rounds = std::env::var("QUORATE_ROUNDS").ok().and_then(|n| n.parse().ok()).unwrap_or(300);

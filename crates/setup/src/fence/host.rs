@@ -47,7 +47,6 @@ pub struct Disk {
     pub bus: &'static str,
     /// In bytes.
     pub size: u64,
-    /// The disk is initialized for sbd.
     pub is_sbd: bool,
 }
 

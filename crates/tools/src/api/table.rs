@@ -90,9 +90,8 @@ pub(super) const ROWS: &[Row] = &[
     ("resources", "", "(resource|group|clone|bundle)*"),
     (
         "resource",
-        "id resource_agent role target_role? active:b orphaned:b removed:b blocked:b \
-         maintenance:b managed:b failed:b failure_ignored:b nodes_running_on:n pending? \
-         locked_to? description?",
+        "id resource_agent role target_role? active:b orphaned:b removed:b blocked:b maintenance:b \
+         managed:b failed:b failure_ignored:b nodes_running_on:n pending? locked_to? description?",
         "node.host*",
     ),
     ("node.host", "name id cached:b", ""),

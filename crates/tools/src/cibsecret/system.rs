@@ -38,11 +38,9 @@ pub(super) trait System {
     fn reachable(&mut self, hosts: &[String]) -> Vec<String>;
     /// Runs a program on the user's terminal and returns its exit status.
     fn command(&mut self, words: &[&str]) -> i32;
-    /// Prints a line to stdout.
     fn print(&mut self, text: &str);
     /// Prints a line unless `--quiet` was given.
     fn print_info(&mut self, text: &str);
-    /// Prints a line to stderr.
     fn print_error(&mut self, text: &str);
     fn set_quiet(&mut self);
     /// Enables printing of the commands run on other nodes.

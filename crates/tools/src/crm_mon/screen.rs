@@ -23,7 +23,6 @@ use crate::output::{Fail, print_best_effort};
 
 /// Changes arrive in bursts, so wait this long before redrawing.
 const REDRAW_DELAY: Duration = Duration::from_millis(250);
-/// The delay between attempts to reconnect.
 pub(super) const RECONNECT_DELAY: Duration = Duration::from_secs(2);
 
 /// Switches to the alternate screen with unbuffered input and no echo, until dropped.

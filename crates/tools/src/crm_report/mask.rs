@@ -205,6 +205,9 @@ fn bare(value: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
+    use rand::rngs::StdRng;
+    use rand::{RngExt, SeedableRng};
+
     use super::*;
 
     #[test]
@@ -268,13 +271,9 @@ mod tests {
         let masker = Masker::new([]).unwrap();
         let pieces =
             ["<", ">", "\"", "'", "name=", "passwd", "=", "é", "\n", "value=", " ", "<a", "/>"];
-        let mut seed: u32 = 7;
+        let mut rng = StdRng::seed_from_u64(1);
         for _ in 0..2_000 {
-            let mut text = String::new();
-            for _ in 0..12 {
-                seed = seed.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
-                text.push_str(pieces[(seed >> 16) as usize % pieces.len()]);
-            }
+            let text: String = (0..12).map(|_| pieces[rng.random_range(0..pieces.len())]).collect();
             let masked = masker.mask(&text);
             assert_eq!(masker.mask(&masked).len(), masked.len(), "{text}");
         }

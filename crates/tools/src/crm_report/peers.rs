@@ -13,7 +13,6 @@ pub(super) struct RemoteShell<'a> {
     pub(super) shell: &'a str,
     /// Additional options from `--ssh-options`.
     pub(super) options: &'a [String],
-    /// The remote user name.
     pub(super) user: &'a str,
 }
 

@@ -67,7 +67,7 @@ pub(super) fn bash(table: &Table) -> String {
     for option in table.listed() {
         words.push(format!("--{}", option.long));
         words.extend(option.short.map(|short| format!("-{short}")));
-        let spelled = match option.short {
+        let spellings = match option.short {
             Some(short) => format!("--{}|-{short}", option.long),
             None => format!("--{}", option.long),
         };
@@ -77,8 +77,8 @@ pub(super) fn bash(table: &Table) -> String {
             Values::File => "$(compgen -f -- \"$cur\")".to_owned(),
             Values::Any => continue,
         };
-        let spelled = spelled.replace('$', "\\$").replace('!', "\\!");
-        let _ = writeln!(cases, "        {spelled}) COMPREPLY=({reply}); return ;;");
+        let spellings = spellings.replace('$', "\\$").replace('!', "\\!");
+        let _ = writeln!(cases, "        {spellings}) COMPREPLY=({reply}); return ;;");
     }
     words.push("--help".to_owned());
     words.extend(commands(table).into_iter().map(str::to_owned));

@@ -7,7 +7,6 @@ use cib::settings::{self, Kind, Setting};
 
 use base::options::{Arg, Opt, Table};
 
-/// Escapes text for roff.
 fn escaped(text: &str) -> String {
     let mut out = String::with_capacity(text.len() + 8);
     for (index, line) in text.split('\n').enumerate() {
@@ -104,16 +103,16 @@ pub(super) fn agent_page(name: &str, agent: &Metadata) -> String {
 }
 
 fn option(out: &mut String, option: &Opt) {
-    let mut spelled = match option.short {
+    let mut spellings = match option.short {
         Some(short) => format!("-{short}, --{}", option.long),
         None => format!("--{}", option.long),
     };
     match option.arg {
         Arg::None => {}
-        Arg::Required(arg) => spelled.push_str(&format!("={arg}")),
-        Arg::Optional(arg) => spelled.push_str(&format!("[={arg}]")),
+        Arg::Required(arg) => spellings.push_str(&format!("={arg}")),
+        Arg::Optional(arg) => spellings.push_str(&format!("[={arg}]")),
     }
-    let _ = writeln!(out, ".TP\n\\fB{}\\fR\n{}", escaped(&spelled), escaped(option.help));
+    let _ = writeln!(out, ".TP\n\\fB{}\\fR\n{}", escaped(&spellings), escaped(option.help));
 }
 
 /// The page of a tool.

@@ -16,25 +16,15 @@ use scheduler::survive::{Baseline, Quorum, Verdict};
 use super::{FILE, JSON, State, placement_json};
 use crate::output::{self, Fail, Out};
 
+#[rustfmt::skip]
 const TABLE: Table = Table {
     tool: "quorate survive",
     summary: "simulate node failures and list the resources that would stop running",
     usage: "[OPTION…]",
     groups: &[],
     options: &[
-        value(
-            "failures",
-            'k',
-            "K",
-            "",
-            "Maximum number of simultaneous node failures (1 or 2; default 1)",
-        ),
-        flag(
-            "keep-quorum",
-            ' ',
-            "",
-            "Assume that quorum is never lost (a quorum device, no-quorum-policy=ignore)",
-        ),
+        value("failures", 'k', "K", "", "Maximum number of simultaneous node failures (1 or 2; default 1)"),
+        flag("keep-quorum", ' ', "", "Assume that quorum is never lost (a quorum device, no-quorum-policy=ignore)"),
         value("threads", ' ', "N", "", "Number of threads (default: one per CPU)"),
         FILE,
         JSON,
@@ -76,31 +66,31 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         .unwrap_or(1);
     let state = State::read(location, "survive", parsed)?;
     let quorum = if parsed.has("keep-quorum") { Quorum::Always } else { Quorum::Count };
-    let study = Baseline::new(&state.cib, state.input(), quorum);
-    let sets = study.sets(failures);
-    let verdicts = try_all(&study, &sets, threads, out.quiet);
+    let baseline = Baseline::new(&state.cib, state.input(), quorum);
+    let sets = baseline.sets(failures);
+    let verdicts = try_all(&baseline, &sets, threads, out.quiet);
     if parsed.has("json") {
-        out.line(&as_json(&study, failures, &verdicts).to_string());
+        out.line(&as_json(&baseline, failures, &verdicts).to_string());
     } else {
-        out.text(&as_text(&study, &verdicts, parsed.has("verbose")));
+        out.text(&as_text(&baseline, &verdicts, parsed.has("verbose")));
     }
-    let all_well = study.stable && verdicts.iter().all(|v| v.lost.is_empty() && v.stable);
+    let all_well = baseline.stable && verdicts.iter().all(|v| v.lost.is_empty() && v.stable);
     Ok(if all_well { CrmExit::Ok } else { CrmExit::Error })
 }
 
 /// Simulates the failure of each set of nodes in parallel. Results are in the order of `sets`.
-fn try_all(study: &Baseline, sets: &[Vec<NodeIx>], threads: usize, quiet: bool) -> Vec<Verdict> {
+fn try_all(baseline: &Baseline, sets: &[Vec<NodeIx>], threads: usize, quiet: bool) -> Vec<Verdict> {
     let next = AtomicUsize::new(0);
     let verdicts: Mutex<Vec<(usize, Verdict)>> = Mutex::new(Vec::new());
     let progress = Progress::new(sets.len(), quiet);
     std::thread::scope(|scope| {
         for _ in 0..threads.min(sets.len()) {
             scope.spawn(|| {
-                let trial = study.simulator();
+                let simulator = baseline.simulator();
                 loop {
                     let at = next.fetch_add(1, Ordering::Relaxed);
                     let Some(set) = sets.get(at) else { return };
-                    let verdict = trial.try_set(set);
+                    let verdict = simulator.try_set(set);
                     // A panic in another thread cannot leave the list inconsistent.
                     let mut all = verdicts.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
                     all.push((at, verdict));
@@ -150,26 +140,26 @@ fn words(names: &[EcoString]) -> Vec<String> {
     names.iter().map(ToString::to_string).collect()
 }
 
-fn as_text(study: &Baseline, verdicts: &[Verdict], detail: bool) -> String {
-    let mut lines: Vec<String> = study.notes.clone();
-    let running = study.placement.0.values().filter(|places| !places.is_empty()).count();
+fn as_text(baseline: &Baseline, verdicts: &[Verdict], detail: bool) -> String {
+    let mut lines: Vec<String> = baseline.notes.clone();
+    let running = baseline.placement.0.values().filter(|places| !places.is_empty()).count();
     lines.push(format!(
         "{} nodes, {running} of {} resources run when the cluster is at rest.",
-        study.nodes.len(),
-        study.placement.0.len()
+        baseline.nodes.len(),
+        baseline.placement.0.len()
     ));
-    if !study.stable {
+    if !baseline.stable {
         lines.push("The cluster does not come to rest even without a failure.".into());
     }
-    for (rsc, why) in &study.exempt {
+    for (rsc, why) in &baseline.exempt {
         lines.push(format!("  {rsc} is exempt: {}", why.text()));
-        if let Some(idle) = study.idle.get(rsc) {
+        if let Some(idle) = baseline.idle.get(rsc) {
             lines.push(format!("    {idle}"));
         }
     }
     lines.push(String::new());
     for verdict in verdicts {
-        verdict_lines(study, verdict, detail, &mut lines);
+        verdict_lines(baseline, verdict, detail, &mut lines);
     }
     let bad: Vec<&Verdict> = verdicts.iter().filter(|v| !v.lost.is_empty() || !v.stable).collect();
     lines.push(String::new());
@@ -207,10 +197,10 @@ const WORST_SHOWN: usize = 10;
 /// How many lost resources are named per reason, unless details are requested.
 const LOSSES_SHOWN: usize = 5;
 
-fn verdict_lines(study: &Baseline, verdict: &Verdict, detail: bool, lines: &mut Vec<String>) {
+fn verdict_lines(baseline: &Baseline, verdict: &Verdict, detail: bool, lines: &mut Vec<String>) {
     let failed = list(&words(&verdict.failed));
     let mut facts = Vec::new();
-    if !verdict.quorate && study.quorate {
+    if !verdict.quorate && baseline.quorate {
         facts.push("quorum is lost".to_owned());
     }
     if !verdict.fenced.is_empty() {
@@ -255,7 +245,7 @@ fn verdict_lines(study: &Baseline, verdict: &Verdict, detail: bool, lines: &mut 
         lines.push(format!("        {how}: {}. {why}", list(&names)));
     }
     if detail {
-        for change in study.placement.changes(&verdict.placement) {
+        for change in baseline.placement.changes(&verdict.placement) {
             let to: Vec<String> = change.to.iter().map(|(node, _)| node.to_string()).collect();
             if !to.is_empty() {
                 lines.push(format!("        {} on {}", change.resource, list(&to)));
@@ -264,13 +254,13 @@ fn verdict_lines(study: &Baseline, verdict: &Verdict, detail: bool, lines: &mut 
     }
 }
 
-fn as_json(study: &Baseline, failures: usize, verdicts: &[Verdict]) -> Json {
+fn as_json(baseline: &Baseline, failures: usize, verdicts: &[Verdict]) -> Json {
     let texts = |names: &[EcoString]| Json::from(words(names));
-    let exempt = study.exempt.iter().map(|(rsc, why)| {
+    let exempt = baseline.exempt.iter().map(|(rsc, why)| {
         Json::Object(vec![
             ("resource", rsc.as_str().into()),
             ("reason", why.word().into()),
-            ("text", study.idle.get(rsc).map_or(why.text(), String::as_str).into()),
+            ("text", baseline.idle.get(rsc).map_or(why.text(), String::as_str).into()),
         ])
     });
     let verdict = |v: &Verdict| {
@@ -297,13 +287,13 @@ fn as_json(study: &Baseline, failures: usize, verdicts: &[Verdict]) -> Json {
     };
     json::document(
         "survive",
-        study.notes.clone(),
+        baseline.notes.clone(),
         vec![
             ("failures", failures.into()),
             ("survived", verdicts.iter().all(|v| v.lost.is_empty() && v.stable).into()),
             ("exempt", Json::List(exempt.collect())),
-            ("cloned", texts(&study.cloned)),
-            ("placement", placement_json(&study.placement)),
+            ("cloned", texts(&baseline.cloned)),
+            ("placement", placement_json(&baseline.placement)),
             ("sets", Json::List(verdicts.iter().map(verdict).collect())),
         ],
     )

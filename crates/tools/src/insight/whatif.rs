@@ -17,6 +17,7 @@ use super::{FILE, JSON, State, read_document};
 use crate::crm_simulate::events;
 use crate::output::{self, Fail, Out};
 
+#[rustfmt::skip]
 const TABLE: Table = Table {
     tool: "quorate whatif",
     summary: "show how the cluster would react to events",
@@ -27,13 +28,7 @@ const TABLE: Table = Table {
         events::NODE_FAIL,
         value("standby", 's', "NODE", "", "The node is put into standby"),
         value("online", 'u', "NODE", "", "The node comes online and leaves standby"),
-        value(
-            "resource-fail",
-            'r',
-            "RSC[@NODE]",
-            "",
-            "The resource fails: its monitor finds it not running (where it runs, or on NODE)",
-        ),
+        value("resource-fail", 'r', "RSC[@NODE]", "", "The resource fails: its monitor finds it not running (where it runs, or on NODE)"),
         events::OP_FAIL,
         value("cib", 'c', "FILE", "", "Use the configuration in this file with the current status"),
         value("quorum", 'q', "yes|no", "", "The partition gains or loses quorum"),
@@ -128,8 +123,8 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         .map_err(Fail::usage)?;
     let mut state = State::read(location, "whatif", parsed)?;
     let before = scheduler::status(&state.cib, state.input());
-    let happens = apply(&mut state.cib, &events, &before, state.now).map_err(event_failure)?;
-    let report = Report::new(happens, &before, &state, &op_fail);
+    let descriptions = apply(&mut state.cib, &events, &before, state.now).map_err(event_failure)?;
+    let report = Report::new(descriptions, &before, &state, &op_fail);
     if parsed.has("json") {
         out.line(&report.json().to_string());
     } else {
@@ -258,7 +253,11 @@ impl Report {
         }
         if !self.end.stable {
             lines.push(String::new());
-            lines.push("The cluster does not come to rest: a transition cannot be completed, or there is always another.".into());
+            lines.push(
+                "The cluster does not come to rest: a transition cannot be completed, or \
+                        the transitions never end."
+                    .into(),
+            );
         }
         if all {
             lines.push(String::new());

@@ -27,7 +27,7 @@ fn events(fencer: &mut Fenced, target: &str, timeout: u32) -> Result<Vec<FenceEv
 }
 
 /// Describes a fencing event in the format of `stonith_admin`.
-fn words(event: &FenceEvent, last: bool) -> String {
+fn describe(event: &FenceEvent, last: bool) -> String {
     let action = match event.action.as_str() {
         "off" => "turning off",
         "on" => "unfencing",
@@ -74,22 +74,22 @@ pub(super) fn history(
         return Ok(CrmExit::Ok);
     }
     let all = events(fencer, shown, timeout)?;
-    let every = parsed.has("verbose");
+    let show_all = parsed.has("verbose");
     let mut seen: Vec<(String, String, FenceState)> = Vec::new();
     let mut shown = Vec::new();
     for event in &all {
-        if !every {
+        if !show_all {
             // Keep only the newest success per action and target.
-            let flavour = (event.action.clone(), event.target.clone(), event.state);
-            if event.state != FenceState::Success || seen.contains(&flavour) {
+            let identity = (event.action.clone(), event.target.clone(), event.state);
+            if event.state != FenceState::Success || seen.contains(&identity) {
                 continue;
             }
-            seen.push(flavour);
+            seen.push(identity);
         }
         if out.quiet {
             out.line(&event.completed.to_string());
         } else {
-            out.line(&words(event, !every));
+            out.line(&describe(event, !show_all));
             shown.push(fence_event_xml(event));
         }
     }

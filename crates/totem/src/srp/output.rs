@@ -8,19 +8,17 @@ use base::NodeId;
 /// An action for the shell. Outputs must be performed in order.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
+#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Output {
     /// Send to every other node. The transport may loop the packet back, but does not have to.
     Multicast(Bytes),
     /// Send to one other node. A token for this node itself is handled internally.
     Unicast {
-        /// The destination.
         to: NodeId,
-        /// The packet.
         packet: Bytes,
     },
     /// Store the ring sequence number on disk before sending any later packet.
     Persist {
-        /// The number.
         ring_seq: u64,
     },
     /// The next message in the total order.
@@ -34,7 +32,6 @@ pub enum Output {
     CheckInterface,
     /// The ring is idle: release spare buffers.
     Idle,
-    /// An event to log.
     Event(Event),
 }
 

@@ -3,7 +3,8 @@
 use super::{DecodeError, MAX_PROCESSORS, Reader, Writer};
 use base::NodeId;
 
-/// A gathering node's view of the membership. With node id 0 in the header, it is a leave message.
+/// The membership that a node in the gather state proposes. With node id 0 in the header, it is a
+/// leave message.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Join {
     /// The sender.

@@ -100,25 +100,21 @@ impl DecodeError {
 
 /// A decoded message.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Message {
-    /// See [`Token`].
     Token(Token),
     /// See [`McastHeader`]; the frame is the packet from [`MCAST_LEN`] on.
     Mcast(McastHeader),
     /// A ring announces itself.
     MergeDetect {
-        /// The sender.
         system_from: NodeId,
-        /// Its ring.
         ring_id: RingId,
     },
-    /// See [`Join`].
     Join(Join),
     /// See [`CommitToken`].
     Commit(CommitToken),
     /// Asks the representative to release the token.
     HoldCancel {
-        /// The sender's ring.
         ring_id: RingId,
     },
 }

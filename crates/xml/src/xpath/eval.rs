@@ -243,7 +243,7 @@ impl<'a> Eval<'a> {
                     .into_iter()
                     .map(|id| super::Match {
                         path: self.index.path(id.0),
-                        kind: match (id.1, self.index.what(id.0)) {
+                        kind: match (id.1, self.index.content(id.0)) {
                             (0, NodeRef::Document) => super::Kind::Document,
                             (0, NodeRef::Element(_)) => super::Kind::Element,
                             (0, NodeRef::Text(_)) => super::Kind::Text,

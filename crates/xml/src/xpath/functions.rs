@@ -119,7 +119,7 @@ fn two(eval: &mut Eval<'_>, a: Option<Item>, b: Option<Item>) -> Result<(String,
 }
 
 fn name_of<'a>(eval: &Eval<'a>, id: Id) -> &'a str {
-    match (id.1, eval.index.what(id.0)) {
+    match (id.1, eval.index.content(id.0)) {
         (0, NodeRef::Element(element)) => element.name(),
         (0, _) => "",
         _ => eval.index.attr(id).map_or("", |(name, _)| name),
@@ -146,7 +146,7 @@ fn id(eval: &mut Eval<'_>, arg: Option<Item>) -> Result<Item> {
         |_| Ok::<(), XPathError>(()),
     )?;
     eval.spend(all.len().saturating_mul(1 + ids.len()))?;
-    let found = all.into_iter().filter(|node| match eval.index.what(node.0) {
+    let found = all.into_iter().filter(|node| match eval.index.content(node.0) {
         NodeRef::Element(element) => element.get("xml:id").is_some_and(|id| ids.contains(&id)),
         _ => false,
     });
@@ -180,7 +180,7 @@ fn round(number: f64) -> f64 {
 fn lang(eval: &Eval<'_>, id: Id, wanted: &str) -> bool {
     let mut at = id.0;
     loop {
-        if let NodeRef::Element(element) = eval.index.what(at)
+        if let NodeRef::Element(element) = eval.index.content(at)
             && let Some(lang) = element.get("xml:lang")
         {
             let (lang, wanted) = (lang.to_ascii_lowercase(), wanted.to_ascii_lowercase());

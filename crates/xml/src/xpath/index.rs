@@ -6,7 +6,8 @@ use crate::path::NodePath;
 
 use super::parse::{Axis, Test};
 
-/// A node of the view: the position in document order, and which attribute (from 1) or 0.
+/// Identifies a node: its index in document order, then 0 for the node itself or N for its Nth
+/// attribute.
 pub(super) type Id = (u32, u32);
 
 #[derive(Clone, Copy)]
@@ -18,7 +19,7 @@ pub(super) enum NodeRef<'a> {
 }
 
 struct Entry<'a> {
-    what: NodeRef<'a>,
+    content: NodeRef<'a>,
     parent: u32,
     /// One past the last node of the subtree.
     end: u32,
@@ -32,7 +33,7 @@ pub(super) struct Index<'a> {
 
 impl<'a> Index<'a> {
     pub(super) fn new(root: &'a Element) -> Index<'a> {
-        let document = Entry { what: NodeRef::Document, parent: 0, end: 0, position: 0 };
+        let document = Entry { content: NodeRef::Document, parent: 0, end: 0, position: 0 };
         let mut index = Index { entries: vec![document] };
         index.add(root, 0, 0);
         index.entries[0].end = index.entries.len() as u32;
@@ -42,9 +43,9 @@ impl<'a> Index<'a> {
     fn add(&mut self, element: &'a Element, parent: u32, position: usize) {
         let own = self.entries.len() as u32;
         let position = position as u32;
-        self.entries.push(Entry { what: NodeRef::Element(element), parent, end: 0, position });
+        self.entries.push(Entry { content: NodeRef::Element(element), parent, end: 0, position });
         for (position, node) in element.nodes().iter().enumerate() {
-            let what = match node {
+            let content = match node {
                 Node::Element(child) => {
                     self.add(child, own, position);
                     continue;
@@ -53,13 +54,13 @@ impl<'a> Index<'a> {
                 Node::Comment(text) => NodeRef::Comment(text),
             };
             let end = self.entries.len() as u32 + 1;
-            self.entries.push(Entry { what, parent: own, end, position: position as u32 });
+            self.entries.push(Entry { content, parent: own, end, position: position as u32 });
         }
         self.entries[own as usize].end = self.entries.len() as u32;
     }
 
-    pub(super) fn what(&self, node: u32) -> NodeRef<'a> {
-        self.entries.get(node as usize).map_or(NodeRef::Document, |entry| entry.what)
+    pub(super) fn content(&self, node: u32) -> NodeRef<'a> {
+        self.entries.get(node as usize).map_or(NodeRef::Document, |entry| entry.content)
     }
 
     fn end(&self, node: u32) -> u32 {
@@ -72,7 +73,7 @@ impl<'a> Index<'a> {
 
     /// Name and value of an attribute node.
     pub(super) fn attr(&self, id: Id) -> Option<(&'a str, &'a str)> {
-        match self.what(id.0) {
+        match self.content(id.0) {
             NodeRef::Element(element) => element.attrs().nth((id.1 as usize).checked_sub(1)?),
             _ => None,
         }
@@ -95,12 +96,12 @@ impl<'a> Index<'a> {
         if id.1 != 0 {
             return self.attr(id).map_or_else(String::new, |(_, value)| value.to_owned());
         }
-        match self.what(id.0) {
+        match self.content(id.0) {
             NodeRef::Text(text) | NodeRef::Comment(text) => text.to_owned(),
             NodeRef::Document | NodeRef::Element(_) => {
                 let mut joined = String::new();
                 for node in id.0..self.end(id.0) {
-                    if let NodeRef::Text(text) = self.what(node) {
+                    if let NodeRef::Text(text) = self.content(node) {
                         joined.push_str(text);
                     }
                 }
@@ -130,7 +131,7 @@ impl<'a> Index<'a> {
         match axis {
             Axis::SelfNode => take(from)?,
             Axis::Attribute => {
-                if let (0, NodeRef::Element(element)) = (attr, self.what(node)) {
+                if let (0, NodeRef::Element(element)) = (attr, self.content(node)) {
                     for position in 1..=element.attrs().len() {
                         take((node, position as u32))?;
                     }
@@ -232,9 +233,9 @@ impl<'a> Index<'a> {
         match test {
             Test::Node => true,
             Test::ProcessingInstruction => false,
-            Test::Text => id.1 == 0 && matches!(self.what(id.0), NodeRef::Text(_)),
-            Test::Comment => id.1 == 0 && matches!(self.what(id.0), NodeRef::Comment(_)),
-            Test::Any | Test::Name(_) | Test::Prefix(_) => match (id.1, self.what(id.0)) {
+            Test::Text => id.1 == 0 && matches!(self.content(id.0), NodeRef::Text(_)),
+            Test::Comment => id.1 == 0 && matches!(self.content(id.0), NodeRef::Comment(_)),
+            Test::Any | Test::Name(_) | Test::Prefix(_) => match (id.1, self.content(id.0)) {
                 (0, NodeRef::Element(element)) => {
                     axis != Axis::Attribute && name_passes(element.name())
                 }

@@ -52,29 +52,24 @@ pub struct Match {
 
 /// What kind of node a [`Match`] is.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Kind {
     /// The document above the root element.
     Document,
-    /// An element.
     Element,
-    /// Text.
     Text,
-    /// A comment.
     Comment,
-    /// The attribute of that name.
     Attribute(EcoString),
 }
 
 /// What an expression evaluates to.
 #[derive(Debug, Clone, PartialEq)]
+#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Value {
     /// Nodes in document order.
     Nodes(Vec<Match>),
-    /// A number.
     Number(f64),
-    /// A string.
     Text(String),
-    /// A boolean.
     Bool(bool),
 }
 

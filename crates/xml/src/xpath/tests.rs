@@ -1,3 +1,6 @@
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
 use super::*;
 
 const DOC: &str = r#"<cib epoch="3"><configuration><!--note--><nodes>
@@ -214,17 +217,12 @@ fn random_expressions_never_panic() {
         "\"",
         "$",
     ];
-    let mut seed = 0x2545_f491_4f6c_dd1d_u64;
-    let mut next = |bound: usize| {
-        seed ^= seed << 13;
-        seed ^= seed >> 7;
-        seed ^= seed << 17;
-        (seed % bound as u64) as usize
-    };
+    let mut rng = StdRng::seed_from_u64(1);
+    let mut below = |bound: usize| rng.random_range(0..bound);
     let mut evaluated = 0;
     for _ in 0..60_000 {
-        let len = 1 + next(9);
-        let expr: String = (0..len).map(|_| words[next(words.len())]).collect();
+        let len = 1 + below(9);
+        let expr: String = (0..len).map(|_| words[below(words.len())]).collect();
         if let Ok(expr) = XPath::parse(&expr) {
             let _ = expr.evaluate(&doc);
             evaluated += 1;

@@ -230,8 +230,8 @@ fn date_expression(s: &Scope) -> Vec<Element> {
         [ends, s.child("duration").into_iter().map(optional).collect()].concat()
     } else {
         let to = group([s.may("start"), s.must("end")].concat());
-        let lasting = group([s.must("start"), s.child("duration")].concat());
-        choice(vec![to, lasting])
+        let with_duration = group([s.must("start"), s.child("duration")].concat());
+        choice(vec![to, with_duration])
     };
     let range = [vec![operation("in_range")], range].concat();
     let ways = vec![group(range), group(gt), group(lt), group(spec)];

@@ -120,7 +120,6 @@ fn definition(name: &str, parent: &str) -> String {
 struct Scope {
     version: Version,
     rule: &'static Rule,
-    /// The parent, where it matters.
     parent: &'static str,
 }
 

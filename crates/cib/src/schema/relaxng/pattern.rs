@@ -18,7 +18,6 @@ pub fn reference(name: &str) -> Element {
     Element::new("ref").with("name", name)
 }
 
-/// A container of patterns.
 pub fn all(container: &str, patterns: Vec<Element>) -> Element {
     let mut all = Element::new(container);
     patterns.into_iter().for_each(|pattern| all.push(pattern));
@@ -74,7 +73,6 @@ pub fn limited(ty: &str, facet: &str, limit: &str) -> Element {
     data(ty).with_child(param)
 }
 
-/// A fixed value.
 pub fn value(text: &str) -> Element {
     let mut value = Element::new("value");
     value.push_text(text);

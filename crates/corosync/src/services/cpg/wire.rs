@@ -9,7 +9,6 @@ use crate::engine::{ServiceId, exec_id};
 use crate::ring::RingId;
 use crate::wire::{CsError, Fields, Message, RESPONSE_HEADER};
 
-/// Longest group name.
 pub const NAME_MAX: usize = 128;
 /// Most nodes in a down list.
 const NODES_MAX: usize = 384;
@@ -20,13 +19,10 @@ const JOINLIST_ENTRY: usize = 144;
 
 /// The cluster message types.
 pub mod function {
-    /// A process joined.
     pub const PROCJOIN: u16 = 0;
-    /// A process left.
     pub const PROCLEAVE: u16 = 1;
     /// The processes of a node, at synchronisation.
     pub const JOINLIST: u16 = 2;
-    /// A message.
     pub const MCAST: u16 = 3;
     // 4 was the down list of old versions.
     /// The nodes that left, at synchronisation.
@@ -41,11 +37,9 @@ pub mod function {
 pub enum Reason {
     Join = 1,
     Leave = 2,
-    /// Its node left the ring.
     NodeDown = 3,
     /// Its node came into the ring.
     NodeUp = 4,
-    /// It died.
     ProcDown = 5,
 }
 
@@ -93,7 +87,6 @@ pub fn mcast(group: &[u8], pid: u32, source: NodeId, body: &[u8]) -> Vec<u8> {
     message.into_bytes()
 }
 
-/// A fragment of a large message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fragment<'a> {
     /// Size of the whole message.
@@ -155,7 +148,6 @@ pub fn downlist(old_members: usize, left: &[NodeId]) -> Vec<u8> {
 /// Node, pid and reason. The reason is 0 in member lists.
 pub type Listed = (NodeId, u32, u32);
 
-/// CONFCHG event.
 pub fn confchg(group: &[u8], members: &[Listed], left: &[Listed], joined: &[Listed]) -> Message {
     let size = 184 + ADDRESS_SIZE * (members.len() + left.len() + joined.len());
     let mut message = Message::response(4, size, CsError::Ok);
@@ -169,7 +161,6 @@ pub fn confchg(group: &[u8], members: &[Listed], left: &[Listed], joined: &[List
     message
 }
 
-/// DELIVER event.
 pub fn deliver(group: &[u8], node: NodeId, pid: u32, body: &[u8]) -> Message {
     let mut message = Message::response_with(5, 184, CsError::Ok, body);
     put_group(&mut message, 24, group);
@@ -179,7 +170,6 @@ pub fn deliver(group: &[u8], node: NodeId, pid: u32, body: &[u8]) -> Message {
     message
 }
 
-/// PARTIAL_DELIVER event.
 pub fn partial_deliver(group: &[u8], node: NodeId, pid: u32, fragment: Fragment<'_>) -> Message {
     let mut message = Message::response_with(17, 200, CsError::Ok, fragment.body);
     put_group(&mut message, 24, group);
@@ -191,7 +181,6 @@ pub fn partial_deliver(group: &[u8], node: NodeId, pid: u32, fragment: Fragment<
     message
 }
 
-/// TOTEM_CONFCHG event.
 pub fn totem_confchg(ring: RingId, members: &[NodeId]) -> Message {
     let mut message = Message::response(13, 48 + 4 * members.len(), CsError::Ok);
     message.put_u32(24, ring.rep.0);
@@ -203,7 +192,6 @@ pub fn totem_confchg(ring: RingId, members: &[NodeId]) -> Message {
     message
 }
 
-/// Answer to MEMBERSHIP.
 pub fn membership(members: &[Listed]) -> Message {
     let mut message = Message::response(3, 32 + ADDRESS_SIZE * MEMBERS_MAX, CsError::Ok);
     message.put_u32(24, members.len().min(MEMBERS_MAX) as u32);
@@ -213,7 +201,6 @@ pub fn membership(members: &[Listed]) -> Message {
     message
 }
 
-/// Answer to ITERATIONNEXT.
 pub fn iteration_next(process: &Process) -> Message {
     let mut message = Message::response(10, 168, CsError::Ok);
     put_group(&mut message, 24, &process.group);

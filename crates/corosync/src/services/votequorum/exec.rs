@@ -14,7 +14,6 @@ use crate::engine::{Ctx, ServiceId};
 use crate::ring::RingId;
 use crate::wire::Fields;
 
-/// A NODEINFO's body.
 #[derive(Clone, Copy)]
 struct NodeInfo {
     id: u32,

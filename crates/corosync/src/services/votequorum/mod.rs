@@ -46,7 +46,6 @@ const FIXED_KEYS: &[&str] = &[
 pub enum NodeState {
     /// Not known yet (a quorum device that never registered).
     None = 0,
-    /// In the partition.
     Member = 1,
     /// Not in the partition.
     Dead = 2,

@@ -15,18 +15,19 @@ pub(super) enum Phase {
     Running,
 }
 
-/// Sums over the nodelist.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Listed {
+struct NodelistTotals {
     present: bool,
     own_votes: u32,
     nodes: u32,
     expected: u32,
 }
 
-fn listed(map: &Map) -> Listed {
-    let Some(own) = map.get_u32("nodelist.local_node_pos") else { return Listed::default() };
-    let mut sums = Listed { present: true, own_votes: 1, ..Listed::default() };
+fn listed(map: &Map) -> NodelistTotals {
+    let Some(own) = map.get_u32("nodelist.local_node_pos") else {
+        return NodelistTotals::default();
+    };
+    let mut sums = NodelistTotals { present: true, own_votes: 1, ..NodelistTotals::default() };
     let prefix = "nodelist.node.";
     let mut positions: Vec<&str> =
         map.iter(prefix).filter_map(|(key, _)| key[prefix.len()..].split('.').next()).collect();
@@ -186,7 +187,7 @@ impl Votequorum {
     fn set_votes(
         &mut self,
         ctx: &Ctx<'_>,
-        list: &Listed,
+        list: &NodelistTotals,
         node_expected: u32,
         expected: Option<u32>,
     ) {

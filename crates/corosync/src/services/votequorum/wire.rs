@@ -43,9 +43,7 @@ pub mod flag {
 
 /// What a RECONFIGURE changes.
 pub mod param {
-    /// The cluster's expected votes.
     pub const EXPECTED_VOTES: u8 = 1;
-    /// The votes of a node.
     pub const NODE_VOTES: u8 = 2;
     /// Cancel `wait_for_all`.
     pub const CANCEL_WFA: u8 = 3;
@@ -139,7 +137,6 @@ pub fn info(error: CsError, info: &Info) -> Message {
     message
 }
 
-/// QUORUM_NOTIFICATION.
 pub fn quorum_event(quorate: bool, context: u64, nodes: &[Node], device: Option<&Node>) -> Message {
     let count = nodes.len() + usize::from(device.is_some());
     let mut event = Message::response(3, 48 + 8 * count, CsError::Ok);
@@ -153,7 +150,6 @@ pub fn quorum_event(quorate: bool, context: u64, nodes: &[Node], device: Option<
     event
 }
 
-/// EXPECTEDVOTES_NOTIFICATION.
 pub fn expected_event(context: u64, expected: u32) -> Message {
     let mut event = Message::response(4, 40, CsError::Ok);
     event.put_u64(24, context);
@@ -161,7 +157,6 @@ pub fn expected_event(context: u64, expected: u32) -> Message {
     event
 }
 
-/// NODELIST_NOTIFICATION.
 pub fn nodelist_event(context: u64, ring: RingId, members: &[NodeId]) -> Message {
     let mut event = Message::response(5, 56 + 4 * members.len(), CsError::Ok);
     event.put_u64(24, context);

@@ -24,12 +24,7 @@ pub(super) enum Event {
         is_connected: bool,
     },
     /// A link went up or down.
-    Link {
-        /// The peer's node id.
-        id: u32,
-        link: u32,
-        is_connected: bool,
-    },
+    Link { id: u32, link: u32, is_connected: bool },
 }
 
 impl Event {

@@ -11,14 +11,12 @@ use super::event::{Event, link_word, quorum_word};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Connects to the system bus.
 pub(super) fn connect() -> Result<Bus, CallError> {
     let mut bus = Bus::system()?;
     bus.set_timeout(TIMEOUT)?;
     Ok(bus)
 }
 
-/// Sends the signal of an event.
 pub(super) fn send(bus: &mut Bus, event: &Event, host: &str, me: u32) -> io::Result<()> {
     let (member, args) = signal(event, host, me);
     bus.emit_signal("/org/corosync", "org.corosync", member, args)

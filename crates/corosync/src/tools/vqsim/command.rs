@@ -11,7 +11,6 @@ pub(super) struct Placement {
 pub(super) enum Command {
     /// Start nodes.
     Up(Vec<Placement>),
-    /// Shut nodes down.
     Down(Vec<u32>),
     /// Move nodes to other partitions.
     Split(Vec<Placement>),
@@ -23,7 +22,6 @@ pub(super) enum Command {
     Autofence(bool),
     /// Accepted for compatibility with scripts. Our commands always complete synchronously.
     Settled,
-    /// Show all nodes.
     Show,
     Exit,
     /// An empty line or a comment.

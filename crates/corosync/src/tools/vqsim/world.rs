@@ -246,8 +246,9 @@ impl Node {
         before: &BTreeMap<NodeId, RingId>,
     ) {
         let old = std::mem::replace(&mut self.members, members.to_vec());
-        let came_along = |node: &&NodeId| old.contains(node) && before[*node] == before[&self.id];
-        let survivors: Vec<NodeId> = members.iter().filter(came_along).copied().collect();
+        let shared_old_ring =
+            |node: &&NodeId| old.contains(node) && before[*node] == before[&self.id];
+        let survivors: Vec<NodeId> = members.iter().filter(shared_old_ring).copied().collect();
         self.ring = ring;
         for change in Membership::changes(ring, &old, &survivors, members) {
             let input = Input::Membership { change: &change, ip_text: &|_| String::new() };

@@ -9,7 +9,6 @@ use corosync_conf::totem::{self, TotemConfig};
 
 use crate::conf_file;
 
-/// A port that carries ring traffic.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct RingPort {
     is_v6: bool,

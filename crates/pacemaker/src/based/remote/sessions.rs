@@ -55,17 +55,14 @@ pub enum Output {
         user: String,
         password: Password,
     },
-    /// Authentication succeeded.
     Authenticated {
         conn: u64,
         /// The new client's id.
         uuid: String,
         user: String,
     },
-    /// Close the connection.
     Close {
         conn: u64,
-        /// Whether it was authenticated.
         was_client: bool,
     },
     Log(Priority, String),
@@ -85,9 +82,13 @@ enum State {
     /// The TLS handshake or the login message is incomplete.
     Unauthenticated,
     /// Queued for a password check.
-    Waiting { user: String, password: Password },
-    /// The password check is running.
-    Checking { user: String },
+    Waiting {
+        user: String,
+        password: Password,
+    },
+    Checking {
+        user: String,
+    },
     /// Authenticated.
     Client,
 }

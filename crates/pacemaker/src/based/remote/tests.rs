@@ -4,6 +4,8 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use base::Time;
 use pacemaker_client::remote::frame::{Decoder, HEADER_LEN, encode};
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 use xml::Element;
 
 use super::sessions::{AuthResult, Input, Output, RemoteSessions};
@@ -249,13 +251,8 @@ fn clients_take_turns_and_wait_while_they_do_not_read() {
 
 #[test]
 fn corrupt_input_neither_authenticates_nor_panics() {
-    let mut seed = 0x1234_5678_9abc_def1_u64;
-    let mut next = || {
-        seed ^= seed << 13;
-        seed ^= seed >> 7;
-        seed ^= seed << 17;
-        seed
-    };
+    let mut rng = StdRng::seed_from_u64(1);
+    let mut next = || rng.random::<u64>();
     for round in 0..3000_u64 {
         let mut sessions = sessions();
         accept(&mut sessions, 1);

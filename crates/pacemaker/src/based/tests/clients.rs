@@ -82,7 +82,7 @@ fn tcp_clients_get_only_operation_replies_and_obey_acls() {
         world.input(0, Input::Connected(client, new));
     }
     world.nodes[0].responses.clear();
-    let say = |world: &mut World, client: u64, text: &str| {
+    let send_text = |world: &mut World, client: u64, text: &str| {
         let request = xml::parse(text).ok();
         world.input(0, Input::Request { client, id: 0, flags: 0, xml: request });
         world.deliver_all();
@@ -90,10 +90,10 @@ fn tcp_clients_get_only_operation_replies_and_obey_acls() {
         std::mem::take(&mut world.nodes[0].events)
     };
     let register = "<cib_command cib_op='register' cib_clientname='tool' cib_async_id='uuid-7' cib_callid='0'/>";
-    assert_eq!(say(&mut world, 3, register), []);
+    assert_eq!(send_text(&mut world, 3, register), []);
     let follow = "<cib_command cib_op='cib_notify' cib_notify_type='cib_diff_notify' \
                   cib_notify_activate='1'/>";
-    assert_eq!(say(&mut world, 7, follow), []);
+    assert_eq!(send_text(&mut world, 7, follow), []);
     // Remote clients cannot choose the user or the node. Both concurrent requests get a reply.
     let change = |id: u32| {
         format!(
@@ -128,7 +128,7 @@ fn tcp_clients_get_only_operation_replies_and_obey_acls() {
     world.nodes[0].events.clear();
     for op in ["cib_query", "cib_bump"] {
         let text = format!("<cib_command cib_op='{op}' cib_callid='6' cib_user='root'/>");
-        let answer = say(&mut world, 11, &text);
+        let answer = send_text(&mut world, 11, &text);
         assert_eq!(answer[0].1.get("cib_rc"), Some("-13"), "{op}");
     }
 }

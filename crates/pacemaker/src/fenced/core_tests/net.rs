@@ -203,7 +203,6 @@ impl Net {
         }
     }
 
-    /// Heals all partitions.
     pub(super) fn heal(&mut self) {
         self.update_peers();
     }
@@ -359,7 +358,6 @@ impl Net {
         Some((*when, format!("{}/{}", of("op-status"), of("rc-code"))))
     }
 
-    /// The timeout updates that a client received.
     pub(super) fn timeout_updates(&self, from: (&str, u64)) -> Vec<u32> {
         let received = self.client_messages.iter().filter(|(_, node, client, message)| {
             (node.as_str(), *client) == from && message.name() == "st-async-timeout-value"

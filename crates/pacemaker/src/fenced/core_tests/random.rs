@@ -1,66 +1,58 @@
-//! Tests with random devices, levels, requests and power cuts. Every surviving client must get one
+//! Tests with random devices, levels, requests and power lost. Every surviving client must get one
 //! reply, all operations must end, and no node may fence itself without permission.
+
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 
 use super::net::Net;
 
-struct Rng(u64);
-
-impl Rng {
-    fn random_below(&mut self, sides: u64) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        self.0 % sides
-    }
-
-    fn of<'a, T: ?Sized>(&mut self, choices: &[&'a T]) -> &'a T {
-        choices[self.random_below(choices.len() as u64) as usize]
-    }
+fn pick<'a, T: ?Sized>(rng: &mut StdRng, choices: &[&'a T]) -> &'a T {
+    choices[rng.random_range(0..choices.len())]
 }
 
 #[test]
 fn random_runs_end_and_answer_all_clients() {
-    let (mut runs, mut cuts) = (0, 0);
+    let (mut runs, mut lost) = (0, 0);
     for seed in 1..=150 {
         let net = random_run(seed);
         runs += net.runs.len();
-        cuts += net.dead.len();
+        lost += net.dead.len();
     }
-    assert!(runs > 500 && cuts > 150, "a calm: {runs} runs, {cuts} hosts lost");
+    assert!(runs > 500 && lost > 150, "too few faults: {runs} runs, {lost} hosts lost");
 }
 
 fn random_run(seed: u64) -> Net {
-    let mut rng = Rng(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+    let mut rng = StdRng::seed_from_u64(seed);
     let mut net = Net::new(4);
     let names = ["n1", "n2", "n3", "n4"];
     for id in ["a", "b", "c"] {
-        let there: Vec<&str> = names.into_iter().filter(|_| rng.random_below(3) > 0).collect();
-        let behave = rng.of(&["", "", "behave='fail'", "behave='mute'"]);
-        let slow = rng.of(&["", "slow='3'", "slow='90' pcmk_off_timeout='200'"]);
-        let real = rng.of(&["", "real='1'"]);
-        let agent = rng.of(&["fence_x", "fence_x", "fence_reserve"]);
+        let there: Vec<&str> = names.into_iter().filter(|_| rng.random_range(0..3) > 0).collect();
+        let behave = pick(&mut rng, &["", "", "behave='fail'", "behave='mute'"]);
+        let slow = pick(&mut rng, &["", "slow='3'", "slow='90' pcmk_off_timeout='200'"]);
+        let real = pick(&mut rng, &["", "real='1'"]);
+        let agent = pick(&mut rng, &["fence_x", "fence_x", "fence_reserve"]);
         let params = format!("pcmk_host_list='n1 n2 n3 n4' {behave} {slow} {real}");
         net.device(&there, id, agent, &params);
     }
     for target in ["n1", "n2"] {
-        let levels = rng.of(&[&[][..], &["a", "b"], &["a,b", "c"]]);
+        let levels = pick(&mut rng, &[&[][..], &["a", "b"], &["a,b", "c"]]);
         for (index, devices) in (1..).zip(levels) {
             net.level(target, index, devices);
         }
     }
     let mut asked = Vec::new();
     for call in 10..16 {
-        let from = rng.of(&names);
-        let target = rng.of(&["n1", "n2"]);
-        let action = rng.of(&["off", "reboot", "on"]);
+        let from = pick(&mut rng, &names);
+        let target = pick(&mut rng, &["n1", "n2"]);
+        let action = pick(&mut rng, &["off", "reboot", "on"]);
         if net.names().iter().any(|name| name == from) {
             net.fence((from, 1), call, action, target);
             asked.push((from, call));
         }
-        if rng.random_below(5) == 0 {
-            net.kill(rng.of(&names));
+        if rng.random_range(0..5) == 0 {
+            net.kill(pick(&mut rng, &names));
         }
-        net.wait(rng.random_below(8));
+        net.wait(rng.random_range(0..8));
     }
     net.wait(10_000);
     let alive = net.names();

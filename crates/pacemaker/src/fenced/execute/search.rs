@@ -13,7 +13,6 @@ use super::super::query::{self, TargetRelation};
 use super::super::wire::{self, options};
 use super::Purpose;
 
-/// A search in progress.
 #[derive(Clone, Debug)]
 pub(in crate::fenced) struct Search {
     target: Option<String>,
@@ -26,7 +25,6 @@ pub(in crate::fenced) struct Search {
     then: SearchPurpose,
 }
 
-/// What a search is for.
 #[derive(Clone, Debug)]
 pub(super) enum SearchPurpose {
     /// To answer a query.

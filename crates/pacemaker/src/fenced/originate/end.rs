@@ -20,7 +20,6 @@ impl Core {
         self.send(None, message);
     }
 
-    /// Handles a broadcast result.
     pub(super) fn on_result(&mut self, now: Now, from: &str, message: &Element) {
         match message.descendants().find(|element| element.name() == "st_notify_fence") {
             Some(result) => self.on_end(now, from, result, message.has("st_op_merged")),
@@ -125,7 +124,7 @@ impl Core {
     fn reply_to_waiters(&mut self, id: &str, outcome: &Outcome, message: &Element) {
         let op = self.operations.get(id);
         let delegate = op.and_then(|op| op.delegate.clone());
-        let is_outlived = op.is_some_and(Operation::is_outlived);
+        let target_may_have_rejoined = op.is_some_and(Operation::target_may_have_rejoined);
         let (ours, others): (Vec<_>, Vec<_>) =
             std::mem::take(&mut self.awaiting).into_iter().partition(|(waited, ..)| waited == id);
         self.awaiting = others;
@@ -135,7 +134,7 @@ impl Core {
             if let Some(delegate) = &delegate {
                 reply.set("st_delegate", delegate.as_str());
             }
-            reply.set("st_outlived", is_outlived.to_string());
+            reply.set("st_outlived", target_may_have_rejoined.to_string());
             self.deliver(&to, reply);
         }
     }
@@ -172,12 +171,12 @@ impl Core {
         if op.unseen {
             data.set("st_unseen", "true");
         }
-        data.set("st_outlived", op.is_outlived().to_string());
+        data.set("st_outlived", op.target_may_have_rejoined().to_string());
         // Local monotonic time, for clients that read the notification late.
         data.set("st_ended", now.mono.as_millis().to_string());
         let is_remote = merged && op.requester.node != self.own;
         let target = op.target.clone();
-        let is_down = is_good(outcome) && op.action != "on" && !op.is_outlived();
+        let is_down = is_good(outcome) && op.action != "on" && !op.target_may_have_rejoined();
         self.reply_to_waiters(id, outcome, &message);
         if is_shadow {
             self.operations.remove(id);

@@ -26,7 +26,7 @@ enum Loss {
 
 impl Core {
     /// Marks rejoined targets, which a pending operation may already have rebooted.
-    pub(in crate::fenced) fn peers_came_back(&mut self, before: &BTreeMap<String, u32>) {
+    pub(in crate::fenced) fn mark_rejoined_targets(&mut self, before: &BTreeMap<String, u32>) {
         let peers = &self.peers;
         let is_back = |target: &str| {
             peers.keys().any(|peer| peer.eq_ignore_ascii_case(target) && !before.contains_key(peer))
@@ -53,12 +53,12 @@ impl Core {
         if self.peers.keys().all(|peer| before.contains_key(peer) || *peer == self.own) {
             return;
         }
-        let is_led =
+        let is_originated_here =
             |op: &&Operation| !op.state.is_final() && matches!(op.role, Role::Originator(_));
-        let led: Vec<String> =
-            self.operations.values().filter(is_led).map(|op| op.id.clone()).collect();
-        if !led.is_empty() {
-            self.share_history(Some(&led));
+        let originated: Vec<String> =
+            self.operations.values().filter(is_originated_here).map(|op| op.id.clone()).collect();
+        if !originated.is_empty() {
+            self.share_history(Some(&originated));
         }
     }
 
@@ -93,9 +93,9 @@ impl Core {
             }
             Purpose::Action { .. } | Purpose::Check { .. } => false,
         };
-        let orders: Vec<u64> =
+        let orphaned_jobs: Vec<u64> =
             self.jobs.iter().filter(|(_, job)| is_lost(job)).map(|(number, _)| *number).collect();
-        for number in orders {
+        for number in orphaned_jobs {
             let Some(job) = self.jobs.remove(&number) else { continue };
             let text = format!(
                 "Not starting '{}' targeting {} using {}: its originator left the cluster",

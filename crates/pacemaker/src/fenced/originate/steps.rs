@@ -140,7 +140,6 @@ impl Core {
         }
     }
 
-    /// Handles a peer's result for a step.
     pub(super) fn on_step_result(&mut self, now: Now, from: &str, message: &Element) {
         let id = wire::attr(message, "st_remote_op").unwrap_or_default().to_owned();
         let device = message.get("st_device_id");

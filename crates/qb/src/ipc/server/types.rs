@@ -71,24 +71,18 @@ impl ServerConfig {
 
 /// An event returned by [`Server::next`](super::Server::next).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "some names need no comment")]
 pub enum ServerEvent {
     /// A client requests a connection. Call [`Server::accept`](super::Server::accept) or
     /// [`Server::reject`](super::Server::reject), now or later.
     Connect {
-        /// The pending connection.
         conn: ConnId,
         /// The client's identity.
         credentials: Credentials,
     },
     /// A request is in the buffer. It has a complete header, whose `size` equals the buffer's
     /// length.
-    Request {
-        /// The sender.
-        conn: ConnId,
-    },
+    Request { conn: ConnId },
     /// Either side closed an accepted connection. This is its last event.
-    Disconnect {
-        /// The closed connection.
-        conn: ConnId,
-    },
+    Disconnect { conn: ConnId },
 }

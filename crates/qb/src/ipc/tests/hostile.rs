@@ -1,5 +1,8 @@
 //! Clients that send garbage, write garbage into the shared rings, truncate the files under the
-//! server, or vanish at the worst time. The server must go on serving the others.
+//! server, or disconnect in the middle of a request. The server must keep serving the others.
+
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 
 use super::*;
 use crate::ipc::address;
@@ -10,35 +13,19 @@ use rustix::net::{AddressFamily, SendFlags, SocketFlags, SocketType};
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 
-/// A xorshift generator, so that the garbage is reproducible.
-struct Garbage(u64);
+fn random_bytes(rng: &mut StdRng) -> Vec<u8> {
+    (0..rng.random_range(0..64)).map(|_| rng.random()).collect()
+}
 
-impl Garbage {
-    fn next(&mut self) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        self.0
-    }
-
-    fn below(&mut self, end: u64) -> u64 {
-        self.next() % end
-    }
-
-    fn bytes(&mut self, length: u64) -> Vec<u8> {
-        (0..length).map(|_| self.next() as u8).collect()
-    }
-
-    /// A random word, biased towards values that are meaningful in the protocol.
-    fn word(&mut self) -> u32 {
-        match self.below(6) {
-            0 => 0xA1A1_A1A1,
-            1 => 16,
-            2 => u32::MAX,
-            3 => self.below(64) as u32,
-            4 => self.below(4000) as u32,
-            _ => self.next() as u32,
-        }
+/// A random word, biased towards values that are meaningful in the protocol.
+fn random_word(rng: &mut StdRng) -> u32 {
+    match rng.random_range(0..6) {
+        0 => 0xA1A1_A1A1,
+        1 => 16,
+        2 => u32::MAX,
+        3 => rng.random_range(0..64),
+        4 => rng.random_range(0..4000),
+        _ => rng.random(),
     }
 }
 
@@ -65,22 +52,19 @@ fn still_serves(echo: &Echo) {
 
 #[test]
 fn garbage_instead_of_a_handshake() {
-    let mut garbage = Garbage(1);
+    let mut rng = StdRng::seed_from_u64(1);
     let echo = Echo::start(Transport::Shm);
     let mut half_open = vec![];
     for _ in 0..200 {
         let stream = stream(&echo.name);
-        let mut bytes = match garbage.below(3) {
-            0 => wire::connect_request(garbage.below(1 << 20) as u32),
-            _ => {
-                let length = garbage.below(64);
-                garbage.bytes(length)
-            }
+        let mut bytes = match rng.random_range(0..3) {
+            0 => wire::connect_request(rng.random_range(0..1 << 20)),
+            _ => random_bytes(&mut rng),
         };
-        let length = garbage.below(bytes.len() as u64 + 1) as usize;
+        let length = rng.random_range(0..=bytes.len());
         bytes.truncate(length);
         send(&stream, &bytes);
-        if garbage.below(4) == 0 {
+        if rng.random_range(0..4) == 0 {
             half_open.push(stream);
         }
     }
@@ -104,7 +88,7 @@ fn raw_connection(name: &str) -> (OwnedFd, Vec<PathBuf>) {
 
 #[test]
 fn garbage_in_the_rings() {
-    let mut garbage = Garbage(2);
+    let mut rng = StdRng::seed_from_u64(2);
     let echo = Echo::start(Transport::Shm);
     for round in 0..150 {
         let (stream, paths) = raw_connection(&echo.name);
@@ -114,25 +98,25 @@ fn garbage_in_the_rings() {
             };
             let is_header = path.to_string_lossy().ends_with("-header");
             let length = file.metadata().unwrap().len();
-            match garbage.below(8) {
+            match rng.random_range(0..8) {
                 0 => file.set_len(0).unwrap(),
-                1 => file.set_len(garbage.below(length)).unwrap(),
+                1 => file.set_len(rng.random_range(0..length)).unwrap(),
                 // The server may already have removed it.
                 2 => drop(std::fs::remove_file(path)),
                 _ => {}
             }
-            for _ in 0..garbage.below(40) {
+            for _ in 0..rng.random_range(0..40) {
                 let at = if is_header {
                     // The indices, the sizes, the semaphore, the flow-control word.
-                    [0, 4, 8, 8204, 8208, 8212, 8216, 8240][garbage.below(8) as usize]
+                    [0, 4, 8, 8204, 8208, 8212, 8216, 8240][rng.random_range(0..8)]
                 } else {
-                    garbage.below(64) * 4
+                    rng.random_range(0..64) * 4
                 };
-                file.write_all_at(&garbage.word().to_ne_bytes(), at).unwrap();
+                file.write_all_at(&random_word(&mut rng).to_ne_bytes(), at).unwrap();
             }
             send(&stream, &[0; 8]);
         }
-        send(&stream, &vec![0; garbage.below(300) as usize]);
+        send(&stream, &vec![0; rng.random_range(0..300)]);
         if round % 10 == 0 {
             still_serves(&echo);
         }
@@ -174,7 +158,7 @@ fn a_chunk_that_lies_about_its_size_ends_the_connection() {
 
 #[test]
 fn garbage_datagrams() {
-    let mut garbage = Garbage(3);
+    let mut rng = StdRng::seed_from_u64(3);
     let echo = Echo::start(Transport::Socket);
     let foreign = std::os::unix::net::UnixDatagram::unbound().unwrap();
     for round in 0..40 {
@@ -189,9 +173,8 @@ fn garbage_datagrams() {
             rustix::net::bind(&own, &names.response).unwrap();
         }
         for _ in 0..8 {
-            let length = garbage.below(64);
-            let mut bytes = garbage.bytes(length);
-            if garbage.below(2) == 0 {
+            let mut bytes = random_bytes(&mut rng);
+            if rng.random_range(0..2) == 0 {
                 bytes.splice(..bytes.len().min(12), wire::request(1, 16)[..12].to_vec());
             }
             let flags = SendFlags::DONTWAIT;
