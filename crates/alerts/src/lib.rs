@@ -1,0 +1,1 @@
+//! Sends problems to webhooks and by mail.
