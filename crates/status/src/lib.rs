@@ -22,6 +22,7 @@ mod fencing;
 pub mod html;
 pub mod messages;
 mod one_line;
+pub mod problems;
 pub mod resources;
 pub mod sections;
 pub mod text;

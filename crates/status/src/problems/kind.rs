@@ -1,0 +1,129 @@
+//! The levels, kinds and subjects of problems. Their words are part of the API and the metrics.
+
+use std::fmt;
+
+/// Whether an administrator must act. The worst level sorts first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Level {
+    /// The cluster cannot solve the problem.
+    Act,
+    /// The cluster is solving the problem.
+    Wait,
+    /// Services run, but are at risk or held by an administrator.
+    Watch,
+}
+
+impl Level {
+    pub const ALL: [Level; 3] = [Level::Act, Level::Wait, Level::Watch];
+
+    pub fn word(self) -> &'static str {
+        match self {
+            Level::Act => "act",
+            Level::Wait => "wait",
+            Level::Watch => "watch",
+        }
+    }
+
+    pub fn parse(word: &str) -> Option<Level> {
+        Level::ALL.into_iter().find(|level| level.word() == word)
+    }
+}
+
+macro_rules! kinds {
+    ($($(#[$doc:meta])* $kind:ident = $word:literal,)*) => {
+        /// What is wrong. Within a level, problems sort in this order: causes before consequences.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        pub enum Kind {
+            $($(#[$doc])* $kind,)*
+        }
+
+        impl Kind {
+            pub const ALL: &[Kind] = &[$(Kind::$kind,)*];
+
+            pub fn word(self) -> &'static str {
+                match self {
+                    $(Kind::$kind => $word,)*
+                }
+            }
+        }
+    };
+}
+
+kinds! {
+    /// The cluster does not run on the local node.
+    ClusterDown = "cluster_down",
+    /// The local partition has no quorum.
+    NoQuorum = "no_quorum",
+    /// A node is unclean and not fenced yet.
+    NodeLost = "node_lost",
+    DaemonDown = "daemon_down",
+    NoDc = "no_dc",
+    /// Fencing is enabled without a fence device, so no resource starts.
+    NoFenceDevice = "no_fence_device",
+    /// The cluster does not recover a resource, for example after a failed stop.
+    ResourceBlocked = "resource_blocked",
+    /// A resource is active on more than one node.
+    MultipleActive = "multiple_active",
+    /// A resource that should run runs nowhere.
+    ResourceStopped = "resource_stopped",
+    /// A promotable clone runs without a promoted instance.
+    NotPromoted = "not_promoted",
+    /// The DC is delaying an action that keeps repeating.
+    ActionRepeats = "action_repeats",
+    /// The loss of one more vote ends quorum.
+    QuorumAtRisk = "quorum_at_risk",
+    FenceDeviceDown = "fence_device_down",
+    LinkDown = "link_down",
+    NodeOffline = "node_offline",
+    /// A resource runs, but has failures that were not cleaned up.
+    ResourceFailed = "resource_failed",
+    /// A resource stays down if a certain node fails.
+    NodeLossNotSurvived = "node_loss_not_survived",
+    ConfigurationError = "configuration_error",
+    /// The whole cluster is in maintenance mode, or all resources are stopped by an option.
+    Maintenance = "maintenance",
+    NodeMaintenance = "node_maintenance",
+    NodeStandby = "node_standby",
+    ResourceUnmanaged = "resource_unmanaged",
+    FencingDisabled = "fencing_disabled",
+}
+
+impl Kind {
+    pub fn parse(word: &str) -> Option<Kind> {
+        Kind::ALL.iter().copied().find(|kind| kind.word() == word)
+    }
+
+    /// Whether an administrator set this state on purpose.
+    pub fn is_held(self) -> bool {
+        use Kind::{Maintenance, NodeMaintenance, NodeStandby, ResourceUnmanaged};
+        matches!(self, Maintenance | NodeMaintenance | NodeStandby | ResourceUnmanaged)
+    }
+}
+
+/// What a problem is about.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Subject {
+    Cluster,
+    Node(String),
+    /// A configured id, without an instance number.
+    Resource(String),
+    /// A link from the local node.
+    Link {
+        peer: String,
+        number: u8,
+    },
+    /// A daemon of the local node.
+    Daemon(String),
+}
+
+impl fmt::Display for Subject {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Subject::Cluster => f.write_str("cluster"),
+            Subject::Node(name) | Subject::Resource(name) | Subject::Daemon(name) => {
+                f.write_str(name)
+            }
+            Subject::Link { peer, number } => write!(f, "{peer}/{number}"),
+        }
+    }
+}

@@ -1,0 +1,50 @@
+//! The facts that the CIB does not contain.
+
+use crate::FenceEvent;
+
+/// What the daemons of one node report. The default means that nothing is known, as for a file.
+#[derive(Clone, Debug, Default)]
+pub struct Observed {
+    /// The name of the local node.
+    pub node: Option<String>,
+    /// `None` if votequorum does not respond.
+    pub votes: Option<Votes>,
+    /// The links from this node to each other node.
+    pub links: Vec<Link>,
+    /// The daemons of this node that do not respond, by process name, such as `pacemaker-fenced`.
+    pub daemons_down: Vec<String>,
+    /// The fencing history, in any order. If it is empty, that of [`View::live`](crate::View::live)
+    /// is used.
+    pub fencing: Vec<FenceEvent>,
+    /// The node failures after which a resource stays down, if they were simulated.
+    pub not_survived: Vec<NotSurvived>,
+}
+
+/// The state of votequorum.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Votes {
+    pub quorate: bool,
+    /// The votes in this partition.
+    pub total: u32,
+    pub expected: u32,
+    pub highest_expected: u32,
+    /// The votes that quorum requires.
+    pub needed: u32,
+}
+
+/// One link from this node to another node.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Link {
+    /// The name of the other node.
+    pub peer: String,
+    pub number: u8,
+    pub up: bool,
+}
+
+/// A result of [`scheduler::survive`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct NotSurvived {
+    pub node: String,
+    /// The resources that stay down if the node fails.
+    pub resources: Vec<String>,
+}
