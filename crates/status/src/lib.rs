@@ -147,13 +147,16 @@ pub struct View {
 impl View {
     pub fn new(cib: Element, now: i64, live: Option<Live>) -> View {
         let cib = Arc::new(cib);
-        let input = Input { now, local_offset: clock::local_offset(now), ..Input::default() };
-        let input = if live.is_some() { input.in_cluster(&cib) } else { input };
-        let mut sched = scheduler::status(&cib, input);
+        let mut sched = scheduler::status(&cib, View::input(&cib, now, live.is_some()));
         for state in tickets::without_state(&cib) {
             sched.tickets.entry(state.id().unwrap_or("").into()).or_default();
         }
         View { sched, cib, now, live }
+    }
+
+    fn input(cib: &Element, now: i64, is_live: bool) -> Input {
+        let input = Input { now, local_offset: clock::local_offset(now), ..Input::default() };
+        if is_live { input.in_cluster(cib) } else { input }
     }
 
     /// The wording that matches the CIB's feature set.

@@ -3,17 +3,28 @@
 //! The page, the API, the metrics, alerts, `crm status` and `quorate doctor` all read this list,
 //! so they cannot disagree.
 
-use std::collections::HashMap;
+use std::cell::LazyCell;
+use std::collections::{HashMap, HashSet};
 
-use scheduler::Plan;
+use base::text::escape_line;
+use scheduler::{Plan, PlanOptions};
 
 use crate::View;
 
+mod cluster;
 mod kind;
+mod nodes;
 mod observed;
+mod resources;
+mod services;
+mod table;
+#[cfg(test)]
+mod tests;
 
 pub use kind::{Kind, Level, Subject};
 pub use observed::{Link, NotSurvived, Observed, Votes};
+pub use services::{Service, is_serving, services};
+use table::Finding;
 
 /// Something that is wrong. All texts are plain text; sentences end with a full stop.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,33 +54,80 @@ pub struct Problem {
 ///
 /// This runs the scheduler if a resource is not in its configured state.
 pub fn problems(view: Option<&View>, observed: &Observed) -> Vec<Problem> {
-    if view.is_some() {
-        return Vec::new();
-    }
-    let node = observed.node.clone().unwrap_or_else(|| "this node".into());
-    vec![Problem {
-        id: format!("cluster_down:{node}"),
-        level: Level::Act,
-        kind: Kind::ClusterDown,
-        text: format!("The cluster does not run on {node}."),
-        subject: Subject::Node(node),
-        since: None,
-        says: None,
-        now: None,
-        help: "Start it, or check another node.".into(),
-        command: Some("crm cluster start".into()),
-        away: Vec::new(),
-    }]
+    let Some(view) = view else {
+        return vec![Finding::ClusterDown { node: observed.node.as_deref() }.problem()];
+    };
+    let plan = LazyCell::new(|| {
+        let input = View::input(&view.cib, view.now, view.live.is_some());
+        scheduler::schedule(&view.cib, PlanOptions { input, ..PlanOptions::default() })
+    });
+    list(view, &|| &plan, observed)
 }
 
 /// Like [`problems`], for a caller that already has the plan for `view`.
-pub fn problems_with_plan(view: &View, _plan: &Plan, observed: &Observed) -> Vec<Problem> {
-    problems(Some(view), observed)
+pub fn problems_with_plan(view: &View, plan: &Plan, observed: &Observed) -> Vec<Problem> {
+    list(view, &|| plan, observed)
+}
+
+fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) -> Vec<Problem> {
+    let services = services(view);
+    let mut found = match cluster::blocker(view, observed, &services) {
+        Some(blocker) => vec![blocker],
+        None => {
+            let lost = nodes::lost(view, observed, &services);
+            [lost, resources::unavailable(view, plan, &services)].concat()
+        }
+    };
+    found.extend(resources::others(view, &services));
+    found.extend(cluster::others(view, observed, &services));
+    found.extend(nodes::others(view, observed));
+    // A failure explains more than the resources that wait for it.
+    found.sort_by_key(|problem| (problem.level, problem.kind, problem.says.is_none()));
+    let mut ids = HashSet::new();
+    found.retain(|problem| ids.insert(problem.id.clone()));
+    found
 }
 
 /// One line for the whole cluster: the worst problem, or that everything runs.
 pub fn headline(problems: &[Problem]) -> String {
-    problems.first().map_or_else(|| "Everything runs.".into(), |worst| worst.text.clone())
+    let Some((worst, rest)) = problems.split_first() else { return "Everything runs.".into() };
+    let named: HashSet<&String> = worst.away.iter().collect();
+    let others = rest.iter().flat_map(|problem| &problem.away).filter(|id| !named.contains(id));
+    match others.collect::<HashSet<_>>().len() {
+        0 => worst.text.clone(),
+        1 => format!("{} 1 other resource is unavailable.", worst.text),
+        count => format!("{} {count} other resources are unavailable.", worst.text),
+    }
+}
+
+impl Problem {
+    /// The labelled lines that follow the headline on a terminal and in a mail.
+    pub fn details(&self) -> Vec<(&'static str, String)> {
+        let lines = [
+            ("Since", self.since.map(crate::clock::iso_local)),
+            ("Unavailable", (!self.away.is_empty()).then(|| table::names(&self.away))),
+            ("Reason", self.says.as_ref().map(|words| format!("\"{words}\""))),
+            ("Now", self.now.clone()),
+            ("Advice", Some(self.help.clone())),
+            ("Command", self.command.clone()),
+        ];
+        lines.into_iter().filter_map(|(label, text)| Some((label, text?))).collect()
+    }
+}
+
+/// Formats the list for a terminal.
+pub fn text(problems: &[Problem]) -> String {
+    if problems.is_empty() {
+        return "No problems.\n".into();
+    }
+    let mut out = String::new();
+    for problem in problems {
+        out += &format!("{:<6}{}\n", problem.level.word(), escape_line(&problem.text));
+        for (label, text) in problem.details() {
+            out += &format!("      {label}: {}\n", escape_line(&text));
+        }
+    }
+    out
 }
 
 /// Supplies [`Problem::since`] in a long-running process, where the cluster records no time.

@@ -1,0 +1,101 @@
+//! Finds the problems of nodes and links.
+
+use std::collections::BTreeMap;
+
+use scheduler::ids::NodeIx;
+use scheduler::model::NodeKind;
+
+use super::services::Service;
+use super::table::{Fencing, Finding};
+use super::{Observed, Problem};
+use crate::{FenceEvent, FenceState, View};
+
+/// One failure is often a device that was busy. After this many, waiting is unlikely to help.
+const FENCING_FAILURES_MAX: usize = 2;
+
+/// The unclean nodes, each with the resources that wait for its fencing.
+pub(super) fn lost(view: &View, observed: &Observed, services: &[Service]) -> Vec<Problem> {
+    let sched = &view.sched;
+    let mut waiting: BTreeMap<NodeIx, Vec<String>> = BTreeMap::new();
+    for service in services {
+        if service.is_unavailable(sched)
+            && !service.is_fence_device(sched)
+            && let Some(node) = service.lost_hosts(sched).next()
+        {
+            waiting.entry(node).or_default().push(service.id.clone());
+        }
+    }
+    let history = match view.live.as_ref().map(|live| &live.fencing) {
+        Some(Ok(history)) if observed.fencing.is_empty() => history,
+        _ => &observed.fencing,
+    };
+    let is_lost = |node: &NodeIx| sched.nodes[*node].unclean && !sched.is_guest(*node);
+    let problem = |node: NodeIx| {
+        let n = &sched.nodes[node];
+        let failures = failures_since_success(history, &n.name);
+        let fencing = if !sched.options.fencing {
+            Fencing::Disabled
+        } else if sched.options.maintenance {
+            Fencing::Suspended
+        } else if failures.len() >= FENCING_FAILURES_MAX {
+            Fencing::KeepsFailing { failures: failures.len() }
+        } else {
+            Fencing::Running { has_failed: !failures.is_empty() }
+        };
+        let away = waiting.remove(&node).unwrap_or_default();
+        let finding = Finding::NodeLost { node: &n.name, online: n.online, away: &away, fencing };
+        let problem = finding.problem();
+        let says = failures.iter().rev().find_map(|failure| failure.reason.clone());
+        Problem { says, away, ..problem }
+    };
+    sched.node_order.iter().copied().filter(is_lost).map(problem).collect()
+}
+
+/// The failed attempts to fence a node since it was last fenced, oldest first.
+fn failures_since_success<'a>(history: &'a [FenceEvent], node: &str) -> Vec<&'a FenceEvent> {
+    let time = |event: &FenceEvent| (event.completed, event.nanoseconds);
+    let attempts = history.iter().filter(|event| event.target == node && event.action != "on");
+    let success = attempts.clone().filter(|e| e.state == FenceState::Success).map(time).max();
+    let mut failures: Vec<&FenceEvent> = attempts
+        .filter(|event| event.state == FenceState::Failed && Some(time(event)) > success)
+        .collect();
+    failures.sort_by_key(|event| time(event));
+    failures
+}
+
+pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
+    let sched = &view.sched;
+    let mut found = Vec::new();
+    // Until a DC is elected, the CIB shows every node as offline.
+    for n in sched.node_order.iter().map(|node| &sched.nodes[*node]).filter(|_| sched.dc.is_some())
+    {
+        let node = n.name.as_str();
+        if n.unclean || n.pending {
+            continue;
+        }
+        if !n.online {
+            // The connection resource reports the state of a remote node.
+            if n.kind == NodeKind::Cluster {
+                found.push(Finding::NodeOffline { node });
+            }
+            continue;
+        }
+        if n.maintenance {
+            found.push(Finding::NodeMaintenance { node });
+        }
+        if n.standby || n.fail_standby {
+            found.push(Finding::NodeStandby { node, after_failure: n.fail_standby });
+        }
+    }
+    for link in observed.links.iter().filter(|link| !link.up) {
+        let left = observed.links.iter().filter(|other| other.peer == link.peer && other.up);
+        // A node without any link is reported as lost or offline.
+        if let left @ 1.. = left.count() {
+            found.push(Finding::LinkDown { link, left });
+        }
+    }
+    for loss in observed.not_survived.iter().filter(|loss| !loss.resources.is_empty()) {
+        found.push(Finding::NotSurvived(loss));
+    }
+    found.iter().map(Finding::problem).collect()
+}

@@ -1,0 +1,174 @@
+//! Finds the problems of resources. The plan decides between `act` and `wait`.
+
+use std::collections::HashMap;
+
+use scheduler::action::flag;
+use scheduler::ids::RscIx;
+use scheduler::model::{Role, Variant};
+use scheduler::{ClusterState, Plan};
+
+use super::services::{Service, lineage};
+use super::table::Finding;
+use super::{Level, Problem};
+use crate::View;
+use crate::facts::Failure;
+
+/// The services that should run but do not, except those that wait for a node to be fenced.
+pub(super) fn unavailable<'a>(
+    view: &View,
+    plan: &dyn Fn() -> &'a Plan,
+    services: &[Service],
+) -> Vec<Problem> {
+    let sched = &view.sched;
+    let mut found: Vec<Problem> = Vec::new();
+    // For each group, why its later members do not run: a position in `found`, or `None` if a
+    // member is stopped on purpose.
+    let mut causes: HashMap<RscIx, Option<usize>> = HashMap::new();
+    for service in services {
+        let group = sched.rscs[service.first()].parent.filter(|parent| {
+            sched.rscs[*parent].variant == Variant::Group && sched.rscs[*parent].ordered
+        });
+        if service.is_disabled(sched) {
+            causes.extend(group.filter(|group| !causes.contains_key(group)).map(|g| (g, None)));
+            continue;
+        }
+        let is_blocked = service.is_blocked(sched);
+        if !service.is_unavailable(sched) || is_blocked || service.lost_hosts(sched).count() > 0 {
+            continue;
+        }
+        let problem = examine(view, plan(), service);
+        match (group.and_then(|group| causes.get(&group)), problem) {
+            (_, None) | (Some(None), _) => {}
+            (Some(Some(at)), Some(problem)) if found[*at].level <= problem.level => {
+                found[*at].away.extend(problem.away);
+            }
+            (_, Some(problem)) => {
+                causes.extend(group.map(|group| (group, Some(found.len()))));
+                found.push(problem);
+            }
+        }
+    }
+    found
+}
+
+fn examine(view: &View, plan: &Plan, service: &Service) -> Option<Problem> {
+    let sched = &view.sched;
+    let (resource, runs) = (service.id.as_str(), service.runs(sched));
+    let planned = service.instances.iter();
+    let planned: Vec<RscIx> =
+        planned.filter_map(|rsc| plan.state.find_resource(&sched.rscs[*rsc].id)).collect();
+    if lacks_ticket(&plan.state, *planned.first()?, runs) {
+        return None;
+    }
+    let pending = |task: &str| {
+        let instances = service.instances.iter().map(|rsc| &sched.rscs[*rsc]);
+        let mut busy = instances.filter(|r| r.pending_action.as_deref() == Some(task));
+        busy.find_map(|r| r.pending_node.or(r.active.first().copied()))
+            .map(|node| sched.nodes[node].name.as_str())
+    };
+    let next = |task: &str| pending(task).or_else(|| target(plan, &planned, task));
+    let failure = service.failures.last();
+    let finding = if service.is_fence_device(sched) {
+        if next("start").is_some() {
+            return None;
+        }
+        Finding::FenceDeviceDown { resource }
+    } else if runs {
+        // An agent sets its promotion score when it starts, so a later plan may promote.
+        let is_starting = |rsc: &RscIx| {
+            let r = &plan.state.rscs[*rsc];
+            (r.active.is_empty() || r.failed) && target(plan, &[*rsc], "start").is_some()
+        };
+        match (next("promote"), pending("start").is_some() || planned.iter().any(is_starting)) {
+            (None, false) => Finding::NotPromoted { resource, has_failed: failure.is_some() },
+            (node, _) => Finding::Promoting { resource, node },
+        }
+    } else {
+        match (next("start"), failure) {
+            (Some(node), failure) => Finding::Starting { resource, node, failure },
+            (None, Some(failure)) => Finding::StartsNowhere { resource, failure },
+            (None, None) => Finding::NotAllowed { resource },
+        }
+    };
+    let problem = with_failure(view, &finding, failure);
+    let away = if problem.level == Level::Watch { Vec::new() } else { vec![service.id.clone()] };
+    Some(Problem { away, ..problem })
+}
+
+/// The node on which the plan runs `task` for one of the instances.
+fn target<'a>(plan: &'a Plan, instances: &[RscIx], task: &str) -> Option<&'a str> {
+    let actions = instances.iter().flat_map(|rsc| &plan.state.rscs[*rsc].actions);
+    actions
+        .map(|action| &plan.actions[*action])
+        .filter(|a| a.task == task && a.is(flag::RUNNABLE) && a.not(flag::OPTIONAL))
+        .find_map(|action| action.node)
+        .map(|node| plan.state.nodes[node].name.as_str())
+}
+
+/// Whether the service is meant to run, or to be promoted, at another site.
+fn lacks_ticket(planned: &ClusterState, rsc: RscIx, runs: bool) -> bool {
+    lineage(planned, rsc).flat_map(|rsc| &planned.rscs[rsc].tickets).any(|needed| {
+        let ticket = planned.tickets.get(&needed.ticket);
+        (runs || needed.role != Role::Promoted)
+            && ticket.is_none_or(|ticket| !ticket.granted || ticket.standby)
+    })
+}
+
+/// Adds the time and the reason of a failure. Most agents give no reason, so the status stands in.
+fn with_failure(view: &View, finding: &Finding<'_>, failure: Option<&Failure>) -> Problem {
+    let says = failure.map(|failure| match (failure.reason.as_str(), failure.status) {
+        ("", 0) => base::exit::agent_status_text(failure.rc).to_owned(),
+        ("", status) => view.wording().status(status).to_owned(),
+        (reason, _) => reason.to_owned(),
+    });
+    let since = failure.and_then(|failure| failure.last_rc_change);
+    Problem { says, since, ..finding.problem() }
+}
+
+/// The problems that do not depend on the plan.
+pub(super) fn others(view: &View, services: &[Service]) -> Vec<Problem> {
+    services.iter().filter_map(|service| other(view, service)).collect()
+}
+
+fn other(view: &View, service: &Service) -> Option<Problem> {
+    let sched = &view.sched;
+    let resource = service.id.as_str();
+    let failure = service.failures.last();
+    let is_blocked = service.is_blocked(sched);
+    if let Some(nodes) = multiple_nodes(sched, service) {
+        let is_managed = !is_blocked && sched.rscs[service.first()].managed;
+        return Some(Finding::MultipleActive { resource, nodes: &nodes, is_managed }.problem());
+    }
+    if is_blocked {
+        let problem = with_failure(view, &Finding::Blocked { resource, failure }, failure);
+        let away = service.is_unavailable(sched).then(|| service.id.clone());
+        return Some(Problem { away: away.into_iter().collect(), ..problem });
+    }
+    let is_held_above = sched.options.maintenance
+        || service.active(sched).any(|node| sched.nodes[node].maintenance);
+    if !is_held_above && service.instances.iter().all(|rsc| !sched.rscs[*rsc].managed) {
+        let maintenance = sched.rscs[service.first()].maintenance;
+        // The setting is inherited, and must be changed where it was made.
+        let is_held = |rsc: &RscIx| !sched.rscs[*rsc].managed;
+        let holder = lineage(sched, service.first()).take_while(is_held).last()?;
+        let resource = sched.rscs[holder].xml.id()?;
+        return Some(Finding::Unmanaged { resource, maintenance }.problem());
+    }
+    let failure = failure.filter(|_| service.runs(sched) && !service.is_unavailable(sched))?;
+    Some(with_failure(view, &Finding::Failed { resource, failure }, Some(failure)))
+}
+
+/// The online nodes of an instance that is active on several, unless it is migrating.
+fn multiple_nodes(sched: &ClusterState, service: &Service) -> Option<Vec<String>> {
+    service.instances.iter().map(|rsc| &sched.rscs[*rsc]).find_map(|r| {
+        let is_migrating = r.partial_source.is_some()
+            || matches!(r.pending_action.as_deref(), Some("migrate_to" | "migrate_from"));
+        if r.active.len() < 2 || is_migrating {
+            return None;
+        }
+        let online = r.active.iter().map(|node| &sched.nodes[*node]).filter(|node| node.online);
+        let mut names: Vec<String> = online.map(|node| node.name.to_string()).collect();
+        names.sort();
+        (names.len() > 1).then_some(names)
+    })
+}

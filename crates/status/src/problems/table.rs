@@ -1,0 +1,330 @@
+//! The table of all texts: one row per finding, with its level, headline and advice.
+
+use pacemaker_client::brake::Notice;
+
+use super::{Kind, Level, Link, NotSurvived, Problem, Subject, Votes};
+use crate::facts::Failure;
+
+/// The state of the fencing of an unclean node.
+#[derive(Clone, Copy)]
+pub(super) enum Fencing {
+    Running {
+        has_failed: bool,
+    },
+    KeepsFailing {
+        failures: usize,
+    },
+    /// The cluster is in maintenance mode.
+    Suspended,
+    Disabled,
+}
+
+/// A problem as facts, before it has a text.
+pub(super) enum Finding<'a> {
+    ClusterDown { node: Option<&'a str> },
+    NoQuorum { node: Option<&'a str>, votes: Option<Votes> },
+    QuorumIgnored,
+    QuorumAtRisk(Votes),
+    NoDc,
+    DaemonDown { daemon: &'a str, node: Option<&'a str> },
+    NoFenceDevice { has_resources: bool },
+    FencingDisabled,
+    ConfigurationError,
+    Maintenance,
+    AllStopped,
+    NodeLost { node: &'a str, online: bool, away: &'a [String], fencing: Fencing },
+    NodeOffline { node: &'a str },
+    NodeStandby { node: &'a str, after_failure: bool },
+    NodeMaintenance { node: &'a str },
+    LinkDown { link: &'a Link, left: usize },
+    NotSurvived(&'a NotSurvived),
+    Starting { resource: &'a str, node: &'a str, failure: Option<&'a Failure> },
+    StartsNowhere { resource: &'a str, failure: &'a Failure },
+    NotAllowed { resource: &'a str },
+    Promoting { resource: &'a str, node: Option<&'a str> },
+    NotPromoted { resource: &'a str, has_failed: bool },
+    Blocked { resource: &'a str, failure: Option<&'a Failure> },
+    MultipleActive { resource: &'a str, nodes: &'a [String], is_managed: bool },
+    ActionRepeats { resource: &'a str, notice: &'a Notice },
+    FenceDeviceDown { resource: &'a str },
+    Failed { resource: &'a str, failure: &'a Failure },
+    Unmanaged { resource: &'a str, maintenance: bool },
+}
+
+const NOTHING_YET: &str = "Nothing to do yet.";
+const CLEAN_UP: &str = "Fix the cause, then clean up the failures so that the cluster retries.";
+
+impl Finding<'_> {
+    #[rustfmt::skip]
+    pub(super) fn problem(&self) -> Problem {
+        use Level::{Act, Wait, Watch};
+        let cluster = || Subject::Cluster;
+        let on = |node: &str| Subject::Node(node.into());
+        let of = |resource: &str| Subject::Resource(resource.into());
+        match *self {
+            Finding::ClusterDown { node } => {
+                row(Act, Kind::ClusterDown, node.map_or_else(cluster, on),
+                    format!("The cluster does not run on {}.", node.unwrap_or("this node")))
+                    .help("Check another node: the services may run there. Then start the cluster on this node.")
+                    .command("crm cluster start", None)
+            }
+            Finding::NoQuorum { node, votes } => {
+                let count = votes.map(|votes| format!(": {}", count(votes))).unwrap_or_default();
+                row(Act, Kind::NoQuorum, node.map_or_else(cluster, on),
+                    format!("{} has no quorum{count}.", node.unwrap_or("The partition")))
+                    .now("This partition starts no resource and fences no node.")
+                    .help("Check another node: the services may run there. Then start the missing nodes or repair the network.")
+                    .command("quorate doctor", None)
+            }
+            Finding::QuorumIgnored => {
+                row(Watch, Kind::NoQuorum, cluster(), "The partition runs resources without quorum.")
+                    .help("Make sure that no other partition runs them too: no-quorum-policy is ignore.")
+            }
+            Finding::QuorumAtRisk(votes) => {
+                row(Watch, Kind::QuorumAtRisk, cluster(),
+                    format!("One more failure ends quorum: {}.", count(votes)))
+                    .help("Bring back the missing nodes or the quorum device.")
+                    .command("corosync-quorumtool", None)
+            }
+            Finding::NoDc => {
+                row(Wait, Kind::NoDc, cluster(), "The cluster has no DC.")
+                    .now("The nodes are electing one.")
+                    .help(NOTHING_YET)
+            }
+            Finding::DaemonDown { daemon, node } => {
+                let down = |level| row(level, Kind::DaemonDown, Subject::Daemon(daemon.into()),
+                    format!("{daemon} does not respond on {}.", node.unwrap_or("this node")));
+                match daemon {
+                    "corosync" | "pacemakerd" => down(Act)
+                        .help("Read its log, then restart the cluster on this node.")
+                        .command("journalctl -u corosync -u pacemaker", None),
+                    _ => down(Wait).now("pacemakerd restarts it.").help(NOTHING_YET),
+                }
+            }
+            Finding::NoFenceDevice { has_resources } => {
+                row(if has_resources { Act } else { Watch }, Kind::NoFenceDevice, cluster(),
+                    "No fence device is configured, so no resource can start.")
+                    .help("Configure a fence device for each node.")
+                    .command("crm ra list stonith", None)
+            }
+            Finding::FencingDisabled => {
+                row(Watch, Kind::FencingDisabled, cluster(),
+                    "Fencing is disabled, so two nodes may run the same resource.")
+                    .help("Configure a fence device for each node, then enable fencing.")
+            }
+            Finding::ConfigurationError => {
+                row(Watch, Kind::ConfigurationError, cluster(), "The configuration has errors.")
+                    .help("List the errors and fix them.")
+                    .command("crm_verify --live-check --verbose", None)
+            }
+            Finding::Maintenance => {
+                row(Watch, Kind::Maintenance, cluster(),
+                    "The cluster is in maintenance mode and recovers nothing.")
+                    .help("End maintenance mode when the work is done.")
+                    .command("crm maintenance off", None)
+            }
+            Finding::AllStopped => {
+                row(Watch, Kind::Maintenance, cluster(), "stop-all-resources keeps all resources stopped.")
+                    .help("Reset the option to start them.")
+                    .command("crm configure property stop-all-resources=false", None)
+            }
+            Finding::NodeLost { node, online, away, fencing } => {
+                let state = if online { "must be fenced" } else { "is lost" };
+                let consequence = match away {
+                    [] => String::new(),
+                    [one] => format!(" {one} is unavailable."),
+                    _ => format!(" {} are unavailable.", names(away)),
+                };
+                let lost = |level| row(level, Kind::NodeLost, on(node), format!("{node} {state}.{consequence}"));
+                let by_hand = |now: String| lost(Act).now(now)
+                    .help(format!("Power {node} off by hand, then confirm that it is off."))
+                    .command("stonith_admin --confirm", Some(node));
+                match fencing {
+                    Fencing::Running { has_failed: false } => {
+                        lost(Wait).now(format!("The cluster is fencing {node}.")).help(NOTHING_YET)
+                    }
+                    Fencing::Running { has_failed: true } => {
+                        lost(Wait).now(format!("Fencing {node} failed once; the cluster is retrying.")).help(NOTHING_YET)
+                    }
+                    Fencing::KeepsFailing { failures } => by_hand(format!("Fencing {node} failed {failures} times.")),
+                    Fencing::Suspended => by_hand("The cluster fences no node in maintenance mode.".into()),
+                    Fencing::Disabled => {
+                        lost(Wait).now("Fencing is disabled; the cluster assumes that the node is off.").help(NOTHING_YET)
+                    }
+                }
+            }
+            Finding::NodeOffline { node } => {
+                row(Watch, Kind::NodeOffline, on(node), format!("{node} is offline."))
+                    .help(format!("Start the cluster on {node}."))
+            }
+            Finding::NodeStandby { node, after_failure: false } => {
+                row(Watch, Kind::NodeStandby, on(node), format!("{node} is in standby."))
+                    .help("Set it online when the work is done.")
+                    .command("crm node online", Some(node))
+            }
+            Finding::NodeStandby { node, after_failure: true } => {
+                row(Watch, Kind::NodeStandby, on(node), format!("{node} is in standby after a resource failed."))
+                    .help("Fix the cause, then clean up the failures on the node.")
+                    .command("crm_resource --cleanup --node", Some(node))
+            }
+            Finding::NodeMaintenance { node } => {
+                row(Watch, Kind::NodeMaintenance, on(node), format!("{node} is in maintenance mode."))
+                    .help("End maintenance mode when the work is done.")
+                    .command("crm node ready", Some(node))
+            }
+            Finding::LinkDown { link: Link { peer, number, .. }, left } => {
+                let risk = if left == 1 { " Only one link is left." } else { "" };
+                row(Watch, Kind::LinkDown, Subject::Link { peer: peer.clone(), number: *number },
+                    format!("Link {number} to {peer} is down.{risk}"))
+                    .help("Check the cable, switch and firewall of that link.")
+                    .command("corosync-cfgtool -n", None)
+            }
+            Finding::NotSurvived(NotSurvived { node, resources }) => {
+                row(Watch, Kind::NodeLossNotSurvived, on(node),
+                    format!("If {node} fails, the cluster cannot recover {}.", names(resources)))
+                    .help("Check the constraints, the capacity and the quorum of the other nodes.")
+                    .command("quorate whatif --node-fail", Some(node))
+            }
+            Finding::Starting { resource, node, failure } => {
+                let text = match failure {
+                    Some(failure) => format!("{resource} is recovering: {}.", failed(failure)),
+                    None => format!("{resource} does not run yet."),
+                };
+                row(Wait, Kind::ResourceStopped, of(resource), text)
+                    .now(format!("The cluster is starting it on {node}."))
+                    .help(NOTHING_YET)
+            }
+            Finding::StartsNowhere { resource, failure } => {
+                row(Act, Kind::ResourceStopped, of(resource), format!("{resource} starts on no node."))
+                    .now(format!("The cluster stopped retrying after {}.", failed(failure)))
+                    .help(CLEAN_UP)
+                    .command("crm resource cleanup", Some(resource))
+            }
+            Finding::NotAllowed { resource } => {
+                row(Act, Kind::ResourceStopped, of(resource), format!("{resource} cannot run on any node."))
+                    .help("Find out which constraint, node state or other resource prevents it.")
+                    .command("quorate explain", Some(resource))
+            }
+            Finding::Promoting { resource, node } => {
+                row(Wait, Kind::NotPromoted, of(resource), format!("{resource} has no promoted instance yet."))
+                    .now(match node {
+                        Some(node) => format!("The cluster is promoting it on {node}."),
+                        None => "The cluster is starting its instances.".into(),
+                    })
+                    .help(NOTHING_YET)
+            }
+            Finding::NotPromoted { resource, has_failed } => {
+                let row = row(Act, Kind::NotPromoted, of(resource), format!("{resource} has no promoted instance."));
+                if has_failed {
+                    row.help(CLEAN_UP).command("crm resource cleanup", Some(resource))
+                } else {
+                    row.help("Check the promotion scores that its agent sets, and its constraints.")
+                        .command("quorate explain", Some(resource))
+                }
+            }
+            Finding::Blocked { resource, failure } => {
+                let cause = failure.map(|failure| format!(": {}", failed(failure))).unwrap_or_default();
+                row(Act, Kind::ResourceBlocked, of(resource), format!("{resource} is blocked{cause}."))
+                    .now("The cluster neither stops nor starts it.")
+                    .help("Stop it by hand and fix the cause, then clean up the failures.")
+                    .command("crm resource cleanup", Some(resource))
+            }
+            Finding::MultipleActive { resource, nodes, is_managed } => {
+                let active = |level| row(level, Kind::MultipleActive, of(resource),
+                    format!("{resource} is active on {} at once.", names(nodes)));
+                if is_managed {
+                    active(Wait).now("The cluster is stopping the extra instances.")
+                        .help("Make sure that nothing but the cluster starts it, such as systemd at boot.")
+                } else {
+                    active(Act).help("Stop it by hand on all nodes but one, then probe it again.")
+                        .command("crm resource refresh", Some(resource))
+                }
+            }
+            Finding::ActionRepeats { resource, notice } => {
+                row(Watch, Kind::ActionRepeats, of(resource), format!("{}.", notice.story()))
+                    .now("The cluster is delaying the retries.")
+                    .help("Read the log of that node and fix the cause.")
+                    .command("crm history log", Some(&notice.node))
+            }
+            Finding::FenceDeviceDown { resource } => {
+                row(Watch, Kind::FenceDeviceDown, of(resource), format!("The fence device {resource} does not run."))
+                    .help("Check the device, its parameters and its constraints, then clean up its failures.")
+                    .command("crm resource cleanup", Some(resource))
+            }
+            Finding::Failed { resource, failure } => {
+                row(Watch, Kind::ResourceFailed, of(resource), format!("{resource} runs, but {}.", failed(failure)))
+                    .help("Find the cause, then clean up: failures can keep a resource off a node.")
+                    .command("crm resource cleanup", Some(resource))
+            }
+            Finding::Unmanaged { resource, maintenance } => {
+                let (state, command) = match maintenance {
+                    true => ("in maintenance mode", "crm maintenance off"),
+                    false => ("unmanaged", "crm resource manage"),
+                };
+                row(Watch, Kind::ResourceUnmanaged, of(resource), format!("{resource} is {state} and is not recovered."))
+                    .help("Return it to the cluster when the work is done.")
+                    .command(command, Some(resource))
+            }
+        }
+    }
+}
+
+/// A problem that still lacks its advice.
+struct Row(Problem);
+
+fn row(level: Level, kind: Kind, subject: Subject, text: impl Into<String>) -> Row {
+    Row(Problem {
+        id: format!("{}:{subject}", kind.word()),
+        level,
+        kind,
+        subject,
+        since: None,
+        text: text.into(),
+        says: None,
+        now: None,
+        help: String::new(),
+        command: None,
+        away: Vec::new(),
+    })
+}
+
+impl Row {
+    fn now(self, now: impl Into<String>) -> Row {
+        Row(Problem { now: Some(now.into()), ..self.0 })
+    }
+
+    fn help(self, help: impl Into<String>) -> Problem {
+        Problem { help: help.into(), ..self.0 }
+    }
+}
+
+impl Problem {
+    /// Administrators paste the command into a root shell, so an unusual name is quoted.
+    fn command(self, words: &str, name: Option<&str>) -> Problem {
+        let is_plain = |c: char| c.is_alphanumeric() || "-_.:".contains(c);
+        let command = match name {
+            None => words.to_owned(),
+            Some(name) if name.chars().all(is_plain) => format!("{words} {name}"),
+            Some(name) => format!("{words} '{}'", name.replace('\'', r"'\''")),
+        };
+        Problem { command: Some(command), ..self }
+    }
+}
+
+fn count(votes: Votes) -> String {
+    format!("{} of {} votes, {} needed", votes.total, votes.expected, votes.needed)
+}
+
+fn failed(failure: &Failure) -> String {
+    let is_probe = failure.task == "monitor" && failure.interval_ms == 0;
+    format!("its {} failed on {}", if is_probe { "probe" } else { &failure.task }, failure.node)
+}
+
+/// Lists names in a sentence. A long list ends with a count.
+pub(super) fn names(names: &[String]) -> String {
+    const SHOWN: usize = 3;
+    match names.split_at_checked(SHOWN) {
+        Some((shown, rest @ [_, _, ..])) => format!("{} and {} more", shown.join(", "), rest.len()),
+        _ => scheduler::explain::list(names),
+    }
+}

@@ -1,0 +1,413 @@
+use scheduler::synthetic::{self, State};
+
+use super::*;
+use crate::{FenceEvent, FenceState};
+
+const NOW: i64 = 1_700_000_000;
+const FENCE: &str = "<primitive id='fence' class='stonith' type='fence_dummy'/>";
+
+/// A cluster of the nodes n1 to n3, with a fence device that runs on n1.
+#[derive(Default)]
+struct Cluster {
+    options: Vec<(&'static str, &'static str)>,
+    resources: String,
+    constraints: String,
+    /// Node number, resource, and the attributes of the history entry.
+    history: Vec<(usize, String, String)>,
+    attributes: [String; 3],
+    lost: Option<usize>,
+    offline: Option<usize>,
+    observed: Observed,
+}
+
+fn primitive(id: &str, inner: &str) -> String {
+    format!(
+        "<primitive id='{id}' class='ocf' provider='pacemaker' type='Dummy'>{inner}</primitive>"
+    )
+}
+
+fn meta(id: &str, name: &str, value: &str) -> String {
+    format!(
+        "<meta_attributes id='{id}-m'><nvpair id='{id}-p' name='{name}' value='{value}'/>\
+         </meta_attributes>"
+    )
+}
+
+fn promotable(id: &str) -> String {
+    format!("<clone id='{id}-c'>{}{}</clone>", meta(id, "promotable", "true"), primitive(id, ""))
+}
+
+impl Cluster {
+    fn new(resources: impl Into<String>) -> Cluster {
+        let resources = resources.into() + FENCE;
+        Cluster { resources, ..Cluster::default() }.did(1, "fence", "start", 0, "")
+    }
+
+    fn option(mut self, name: &'static str, value: &'static str) -> Cluster {
+        self.options.push((name, value));
+        self
+    }
+
+    fn attribute(mut self, node: usize, name: &str, value: &str) -> Cluster {
+        let id = format!("a{node}-{}", self.attributes[node - 1].len());
+        self.attributes[node - 1] += &format!("<nvpair id='{id}' name='{name}' value='{value}'/>");
+        self
+    }
+
+    /// Records an operation. Each is one second later than the previous one.
+    fn did(mut self, node: usize, id: &str, task: &str, rc: i32, reason: &str) -> Cluster {
+        let call = self.history.len() + 1;
+        let interval = if task == "monitor" { 10_000 } else { 0 };
+        let entry = format!(
+            "id='{id}_{call}' operation_key='{id}_{task}_{interval}' operation='{task}' \
+             transition-key='1:1:0:x' call-id='{call}' rc-code='{rc}' op-status='0' \
+             interval='{interval}' exit-reason='{reason}' last-rc-change='{}'",
+            NOW - 100 + call as i64
+        );
+        self.history.push((node, id.into(), entry));
+        self
+    }
+
+    fn runs(self, node: usize, id: &str) -> Cluster {
+        self.did(node, id, "start", 0, "")
+    }
+
+    fn failed_start(self, node: usize, id: &str, reason: &str) -> Cluster {
+        let count = format!("fail-count-{id}#start_0");
+        let cluster = self.did(node, id, "start", 1, reason).did(node, id, "stop", 0, "");
+        cluster.attribute(node, &count, "INFINITY")
+    }
+
+    fn node_state(&self, node: usize) -> String {
+        let (member, controller, join, expected) = match Some(node) {
+            node if node == self.lost => (false, "offline", "down", "member"),
+            node if node == self.offline => (false, "offline", "down", "down"),
+            _ => (true, "online", "member", "member"),
+        };
+        let mut entries = std::collections::BTreeMap::<&str, String>::new();
+        for (_, id, entry) in self.history.iter().filter(|(on, ..)| *on == node) {
+            *entries.entry(id).or_default() += &format!("<lrm_rsc_op {entry}/>");
+        }
+        let history = entries.iter().map(|(id, entries)| {
+            let agent = match *id {
+                "fence" => "class='stonith' type='fence_dummy'",
+                _ => "class='ocf' provider='pacemaker' type='Dummy'",
+            };
+            format!("<lrm_resource id='{id}' {agent}>{entries}</lrm_resource>")
+        });
+        format!(
+            "<node_state id='{node}' uname='n{node}' in_ccm='{member}' crmd='{controller}' \
+             join='{join}' expected='{expected}'><transient_attributes id='{node}'>\
+             <instance_attributes id='s{node}'>{}</instance_attributes></transient_attributes>\
+             <lrm id='{node}'><lrm_resources>{}</lrm_resources></lrm></node_state>",
+            self.attributes[node - 1],
+            history.collect::<String>()
+        )
+    }
+
+    fn cib(&self) -> xml::Element {
+        let pair =
+            |(name, value): &(_, _)| format!("<nvpair id='{name}' name='{name}' value='{value}'/>");
+        let text = format!(
+            "<cib validate-with='pacemaker-3.9' crm_feature_set='3.16.1' have-quorum='1' \
+             dc-uuid='1'><configuration><crm_config><cluster_property_set id='o'>{}\
+             </cluster_property_set></crm_config><nodes><node id='1' uname='n1'/>\
+             <node id='2' uname='n2'/><node id='3' uname='n3'/></nodes><resources>{}</resources>\
+             <constraints>{}</constraints></configuration><status>{}</status></cib>",
+            self.options.iter().map(pair).collect::<String>(),
+            self.resources,
+            self.constraints,
+            (1..=3).map(|node| self.node_state(node)).collect::<String>()
+        );
+        xml::parse(&text).unwrap()
+    }
+
+    fn problems(&self) -> Vec<Problem> {
+        problems(Some(&View::new(self.cib(), NOW, None)), &self.observed)
+    }
+
+    fn lines(&self) -> Vec<String> {
+        let line = |p: &Problem| format!("{} {} {}", p.level.word(), p.id, p.text);
+        self.problems().iter().map(line).collect()
+    }
+}
+
+fn web() -> Cluster {
+    Cluster::new(primitive("web", ""))
+}
+
+fn group(second: &str) -> Cluster {
+    let members = [primitive("ip", ""), primitive("fs", second), primitive("web", "")];
+    Cluster::new(format!("<group id='g'>{}</group>", members.concat()))
+}
+
+fn votes(total: u32) -> Option<Votes> {
+    Some(Votes { quorate: total >= 2, total, expected: 3, highest_expected: 3, needed: 2 })
+}
+
+#[test]
+fn a_healthy_cluster_has_no_problem() {
+    let disabled = primitive("report", &meta("report", "target-role", "Stopped"));
+    let mut cluster = Cluster::new(primitive("web", "") + &disabled).runs(2, "web");
+    cluster.observed.votes = votes(3);
+    assert_eq!(cluster.problems(), []);
+    assert_eq!(headline(&[]), "Everything runs.");
+}
+
+#[test]
+fn a_failed_start_needs_action_only_when_no_node_is_left() {
+    let once = web().failed_start(1, "web", "no config");
+    assert_eq!(
+        once.lines(),
+        ["wait resource_stopped:web web is recovering: its start failed on n1."]
+    );
+    let all = once.failed_start(2, "web", "no config").failed_start(3, "web", "no config file");
+    assert_eq!(all.lines(), ["act resource_stopped:web web starts on no node."]);
+    let problem = &all.problems()[0];
+    assert_eq!(problem.says.as_deref(), Some("no config file"));
+    assert_eq!(problem.since, Some(NOW - 94));
+    assert_eq!(problem.command.as_deref(), Some("crm resource cleanup web"));
+    assert_eq!(problem.away, ["web"]);
+}
+
+#[test]
+fn a_recovered_resource_is_watched_until_it_is_cleaned_up() {
+    let cluster = web().failed_start(1, "web", "").runs(2, "web");
+    assert_eq!(
+        cluster.lines(),
+        ["watch resource_failed:web web runs, but its start failed on n1."]
+    );
+    assert_eq!(cluster.problems()[0].says.as_deref(), Some("error"));
+    let monitor = web().runs(2, "web").did(2, "web", "monitor", 7, "");
+    assert_eq!(
+        monitor.lines(),
+        ["wait resource_stopped:web web is recovering: its monitor failed on n2."]
+    );
+}
+
+#[test]
+fn later_members_of_a_group_belong_to_the_problem_of_the_first() {
+    let failed = (1..=3).fold(group(""), |cluster, node| cluster.failed_start(node, "fs", "x"));
+    let failed = failed.runs(1, "ip");
+    assert_eq!(failed.lines(), ["act resource_stopped:fs fs starts on no node."]);
+    assert_eq!(failed.problems()[0].away, ["fs", "web"]);
+    assert_eq!(group(&meta("fs", "target-role", "Stopped")).runs(1, "ip").problems(), []);
+}
+
+#[test]
+fn a_resource_that_waits_for_a_failed_one_is_listed_after_it() {
+    let mut cluster = Cluster::new(primitive("app", "") + &primitive("db", ""));
+    cluster.constraints = "<rsc_order id='o1' first='db' then='app'/>".into();
+    let cluster = (1..=3).fold(cluster, |cluster, node| cluster.failed_start(node, "db", "x"));
+    assert_eq!(
+        cluster.lines(),
+        [
+            "act resource_stopped:db db starts on no node.",
+            "act resource_stopped:app app cannot run on any node."
+        ]
+    );
+    assert_eq!(
+        headline(&cluster.problems()),
+        "db starts on no node. 1 other resource is unavailable."
+    );
+}
+
+#[test]
+fn a_resource_whose_ticket_is_elsewhere_is_no_problem() {
+    let mut cluster = web();
+    cluster.constraints = "<rsc_ticket id='t' rsc='web' ticket='site'/>".into();
+    assert_eq!(cluster.problems(), []);
+}
+
+#[test]
+fn a_lost_node_needs_action_after_two_failed_fencings() {
+    let mut cluster = Cluster::new(promotable("db") + &primitive("web", ""));
+    cluster = cluster.runs(1, "db").runs(2, "db").did(2, "db", "promote", 0, "").runs(3, "db");
+    cluster = cluster.runs(2, "web");
+    cluster.lost = Some(2);
+    cluster.observed.votes = votes(2);
+    let event = |state, completed| FenceEvent {
+        target: "n2".into(),
+        state,
+        completed,
+        reason: Some(format!("no login at {completed}")),
+        ..FenceEvent::default()
+    };
+    cluster.observed.fencing = vec![
+        event(FenceState::Failed, 30),
+        event(FenceState::Success, 20),
+        event(FenceState::Failed, 10),
+    ];
+    assert_eq!(
+        cluster.lines(),
+        [
+            "wait node_lost:n2 n2 is lost. db and web are unavailable.",
+            "watch quorum_at_risk:cluster One more failure ends quorum: 2 of 3 votes, 2 needed."
+        ]
+    );
+    cluster.observed.fencing.insert(0, event(FenceState::Failed, 40));
+    let lost = &cluster.problems()[0];
+    assert_eq!((lost.level, lost.id.as_str()), (Level::Act, "node_lost:n2"));
+    assert_eq!(lost.says.as_deref(), Some("no login at 40"));
+    assert_eq!(lost.command.as_deref(), Some("stonith_admin --confirm n2"));
+}
+
+#[test]
+fn a_clone_without_a_promoted_instance() {
+    let started = || (1..=3).fold(Cluster::new(promotable("db")), |c, node| c.runs(node, "db"));
+    assert_eq!(started().lines(), ["act not_promoted:db db has no promoted instance."]);
+    let chosen = started().attribute(3, "master-db", "10");
+    assert_eq!(chosen.lines(), ["wait not_promoted:db db has no promoted instance yet."]);
+    assert_eq!(chosen.problems()[0].now.as_deref(), Some("The cluster is promoting it on n3."));
+    assert_eq!(chosen.did(3, "db", "promote", 0, "").problems(), []);
+}
+
+#[test]
+fn one_failed_instance_does_not_make_a_clone_unavailable() {
+    let cluster = Cluster::new(format!("<clone id='c'>{}</clone>", primitive("ping", "")));
+    assert_eq!(
+        cluster.runs(1, "ping").runs(2, "ping").failed_start(3, "ping", "x").lines(),
+        ["watch resource_failed:ping ping runs, but its start failed on n3."]
+    );
+}
+
+#[test]
+fn a_failed_stop_blocks_the_resource_or_fences_the_node() {
+    let failed = || web().runs(2, "web").did(2, "web", "stop", 1, "busy");
+    assert_eq!(failed().lines(), ["wait node_lost:n2 n2 must be fenced. web is unavailable."]);
+    assert_eq!(
+        failed().option("stonith-enabled", "false").lines(),
+        [
+            "act resource_blocked:web web is blocked: its stop failed on n2.",
+            "watch fencing_disabled:cluster Fencing is disabled, so two nodes may run the same \
+             resource."
+        ]
+    );
+}
+
+#[test]
+fn a_resource_that_is_active_twice() {
+    let twice = |inner: &str| Cluster::new(primitive("web", inner)).runs(1, "web").runs(2, "web");
+    let text = "multiple_active:web web is active on n1 and n2 at once.";
+    assert_eq!(twice("").lines(), [format!("wait {text}")]);
+    assert_eq!(twice(&meta("web", "multiple-active", "block")).lines(), [format!("act {text}")]);
+}
+
+#[test]
+fn a_cause_that_stops_everything_replaces_its_consequences() {
+    let mut alone = web();
+    alone.lost = Some(2);
+    alone.observed = Observed { node: Some("n1".into()), votes: votes(1), ..Observed::default() };
+    assert_eq!(alone.lines(), ["act no_quorum:n1 n1 has no quorum: 1 of 3 votes, 2 needed."]);
+    assert_eq!(alone.problems()[0].away, ["web"]);
+    let unfenced = Cluster { resources: primitive("web", ""), ..Cluster::default() };
+    assert_eq!(
+        unfenced.lines(),
+        ["act no_fence_device:cluster No fence device is configured, so no resource can start."]
+    );
+    let mut starting = web().cib();
+    starting.set("dc-uuid", "0");
+    let found = problems(Some(&View::new(starting, NOW, None)), &Observed::default());
+    assert_eq!(found.iter().map(|problem| problem.kind).collect::<Vec<_>>(), [Kind::NoDc]);
+    assert_eq!(headline(&problems(None, &alone.observed)), "The cluster does not run on n1.");
+}
+
+#[test]
+fn what_administrators_hold_is_watched() {
+    let members = [meta("g", "is-managed", "false"), primitive("a", ""), primitive("b", "")];
+    let mut cluster = Cluster::new(format!("<group id='g'>{}</group>", members.concat()))
+        .attribute(2, "standby", "on");
+    cluster.offline = Some(3);
+    assert_eq!(
+        cluster.lines(),
+        [
+            "watch node_offline:n3 n3 is offline.",
+            "watch node_standby:n2 n2 is in standby.",
+            "watch resource_unmanaged:g g is unmanaged and is not recovered."
+        ]
+    );
+    assert_eq!(
+        web().option("maintenance-mode", "true").lines(),
+        ["watch maintenance:cluster The cluster is in maintenance mode and recovers nothing."]
+    );
+    assert_eq!(
+        web().runs(2, "web").attribute(2, "maintenance", "true").lines(),
+        ["watch node_maintenance:n2 n2 is in maintenance mode."]
+    );
+}
+
+#[test]
+fn links_daemons_fence_devices_and_simulated_failures() {
+    let fence = Cluster { resources: FENCE.into(), ..Cluster::default() };
+    let mut cluster = (1..=3).fold(fence, |c, node| c.failed_start(node, "fence", "no login"));
+    let link = |peer: &str, number, up| Link { peer: peer.into(), number, up };
+    cluster.observed = Observed {
+        links: vec![link("n2", 0, true), link("n2", 1, false), link("n3", 0, false)],
+        daemons_down: vec!["pacemaker-attrd".into()],
+        not_survived: vec![NotSurvived {
+            node: "n'1".into(),
+            resources: ["a", "b", "c", "d", "e"].map(String::from).to_vec(),
+        }],
+        ..Observed::default()
+    };
+    assert_eq!(
+        cluster.lines(),
+        [
+            "wait daemon_down:pacemaker-attrd pacemaker-attrd does not respond on this node.",
+            "watch fence_device_down:fence The fence device fence does not run.",
+            "watch link_down:n2/1 Link 1 to n2 is down. Only one link is left.",
+            "watch node_loss_not_survived:n'1 If n'1 fails, the cluster cannot recover a, b, c \
+             and 2 more."
+        ]
+    );
+    let command = cluster.problems()[3].command.clone();
+    assert_eq!(command.as_deref(), Some(r"quorate whatif --node-fail 'n'\''1'"));
+}
+
+#[test]
+fn the_start_time_of_a_problem_does_not_change() {
+    let mut first_seen = FirstSeen::default();
+    let mut since = |cluster: Cluster, now| {
+        let mut found = cluster.problems();
+        first_seen.stamp(&mut found, now);
+        found.first().and_then(|problem| problem.since)
+    };
+    assert_eq!(since(web(), 10), None, "it began before the first list");
+    assert_eq!(since(web().runs(1, "web"), 20), None);
+    assert_eq!(since(web(), 30), Some(30));
+    assert_eq!(since(web().failed_start(1, "web", ""), 40), Some(30));
+}
+
+#[test]
+fn an_exit_reason_cannot_control_the_terminal() {
+    let mut found = web().failed_start(1, "web", "").problems();
+    found[0].says = Some("a\x1b[2J\nact   b".into());
+    let text = text(&found);
+    assert!(!text.contains('\x1b') && !text.contains("\nact"), "{text}");
+}
+
+#[test]
+fn a_large_cluster_is_summarized() {
+    let found = |state| {
+        let mut cib = xml::parse(&synthetic::big(16, 200, state)).unwrap();
+        cib.set("dc-uuid", "2");
+        problems(Some(&View::new(cib, NOW, None)), &Observed::default())
+    };
+    // The generator promotes no instance.
+    let is_expected = |p: &Problem| matches!(p.kind, Kind::NotPromoted | Kind::FencingDisabled);
+    assert!(found(State::Running).iter().all(is_expected));
+    let starting = found(State::Start);
+    assert!(starting.iter().all(|problem| problem.level != Level::Act));
+    assert_eq!(starting.iter().map(|problem| problem.away.len()).sum::<usize>(), 200);
+}
+
+#[test]
+fn random_clusters_give_complete_sentences() {
+    for seed in 0..150 {
+        let mut cib = synthetic::plausible(&mut synthetic::Dice::new(seed));
+        cib.set("dc-uuid", "1");
+        for problem in problems(Some(&View::new(cib, NOW, None)), &Observed::default()) {
+            assert!(problem.text.ends_with('.') && problem.help.ends_with('.'), "{problem:?}");
+        }
+    }
+}
