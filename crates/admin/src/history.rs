@@ -2,7 +2,7 @@
 //!
 //! [`records`] finds each node's scheduler inputs and logs, [`lines`] parses log lines,
 //! [`transitions`] lists the transitions, and [`incident`] describes the last failure and the
-//! recovery from it.
+//! recovery from it. [`timeline`] merges the nodes' journals of events.
 
 pub mod archive;
 pub mod incident;
@@ -10,5 +10,6 @@ pub mod lines;
 pub mod logs;
 pub mod peers;
 pub mod records;
+pub mod timeline;
 pub mod times;
 pub mod transitions;

@@ -129,6 +129,10 @@ host_paths! {
     CIB = "/var/lib/pacemaker/cib";
     /// The scheduler's inputs.
     SCHEDULER_INPUTS = "/var/lib/pacemaker/pengine";
+    /// The journal of events.
+    EVENTS = "/var/lib/pacemaker/events";
+    /// The socket at which the controller receives events for the journal.
+    EVENTS_SOCKET = "/run/crm/events";
     /// Parameters that are kept out of the CIB.
     SECRETS = "/var/lib/pacemaker/lrm/secrets";
     /// Logs of all programs.

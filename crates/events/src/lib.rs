@@ -1,1 +1,35 @@
 //! The journal of cluster events.
+//!
+//! Each node's controller runs a recorder. It gives each event an [`EventId`], writes it to the
+//! node's journal and sends it to the other recorders. A journal therefore holds the events of all
+//! nodes that were in its partition.
+//!
+//! | to | use |
+//! |---|---|
+//! | read this node's journal | [`Journal::read`] |
+//! | read the merged journals of all nodes | `admin::history::timeline::read` |
+//! | wait for new events | [`Journal::follow`] |
+//! | add an event | [`append`]; in a daemon, [`submit`] |
+//!
+//! `docs/reference.md` describes the format and the limits.
+
+mod event;
+mod exchange;
+mod filter;
+mod follow;
+mod id;
+mod record;
+mod store;
+mod submit;
+mod text;
+
+pub use event::{
+    ActionResult, At, Draft, Event, FencingResult, Key, Kind, NodeState, ResourceState, Step, What,
+};
+pub use exchange::Collection;
+pub use filter::Filter;
+pub use follow::{Follower, News};
+pub use id::{Clock, EventId, InvalidId};
+pub use record::Record;
+pub use store::{Journal, Writer};
+pub use submit::{Inbox, append, submit};

@@ -36,12 +36,21 @@ const REMOTE_BATCH: usize = 64;
 const CLUSTER: Token = Token(10);
 const SIGNALS: Token = Token(11);
 
-/// Reads the requested logs or scheduler inputs of this node.
+/// Reads the requested logs, scheduler inputs or events of this node.
 fn read_history(request: &xml::Element) -> Result<xml::Element, ResultCode> {
-    let question = messages::field(request, "cib_calldata").and_then(|data| Question::read(data));
-    let log = std::env::var("PCMK_logfile").ok().map(|log| base::paths::resolve(&log));
-    let answer = question.ok_or(ResultCode::EINVAL)?.answer(base::paths::root(), log.as_deref());
+    let data = messages::field(request, "cib_calldata").ok_or(ResultCode::EINVAL)?;
+    let answer = if data.name() == "events" {
+        events::Journal::local().answer(&data.text()).map(|answer| {
+            let mut reply = xml::Element::new("events");
+            reply.push_text(answer);
+            reply
+        })
+    } else {
+        let log = std::env::var("PCMK_logfile").ok().map(|log| base::paths::resolve(&log));
+        Question::read(data).ok_or(ResultCode::EINVAL)?.answer(base::paths::root(), log.as_deref())
+    };
     answer.map_err(|error| match error.kind() {
+        io::ErrorKind::InvalidInput => ResultCode::EINVAL,
         io::ErrorKind::NotFound => ResultCode::ENXIO,
         _ => ResultCode::EACCES,
     })

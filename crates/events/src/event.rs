@@ -1,0 +1,343 @@
+//! An event and its kinds. The serialized form is that of the API and of the journal.
+
+use std::fmt;
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+
+use crate::id::EventId;
+
+/// Unix time in milliseconds. Serialized as RFC 3339 in UTC.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(into = "String", try_from = "String")]
+pub struct At(pub i64);
+
+impl At {
+    /// The time of this host's wall clock.
+    pub fn now() -> At {
+        At(jiff::Timestamp::now().as_millisecond())
+    }
+}
+
+impl fmt::Display for At {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{:.3}", jiff::Timestamp::from_millisecond(self.0).unwrap_or_default())
+    }
+}
+
+impl FromStr for At {
+    type Err = jiff::Error;
+
+    fn from_str(text: &str) -> Result<At, jiff::Error> {
+        Ok(At(text.parse::<jiff::Timestamp>()?.as_millisecond()))
+    }
+}
+
+impl From<At> for String {
+    fn from(at: At) -> String {
+        at.to_string()
+    }
+}
+
+impl TryFrom<String> for At {
+    type Error = jiff::Error;
+
+    fn try_from(text: String) -> Result<At, jiff::Error> {
+        text.parse()
+    }
+}
+
+/// Something that happened in the cluster.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Event {
+    pub id: EventId,
+    /// The time on the clock of the node that recorded the event. Sort by `id`, not by this.
+    pub at: At,
+    /// The node where it happened.
+    pub node: String,
+    #[serde(flatten)]
+    pub what: What,
+    /// The event that caused this one.
+    pub because: Option<EventId>,
+    /// One sentence for people.
+    pub text: String,
+}
+
+/// An event that has no id yet.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Draft {
+    pub at: At,
+    /// The node where it happened; `None` for this node.
+    pub node: Option<String>,
+    pub what: What,
+    /// `None` lets the recorder determine the cause.
+    pub because: Option<EventId>,
+    /// `None` for the standard sentence of `what`.
+    pub text: Option<String>,
+    /// Set for a fact that all nodes observe. Only one of them records it.
+    pub key: Option<Key>,
+}
+
+/// Identifies a fact by a subject and its state. A report is a repeat if the subject's latest
+/// report has the same state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Key(pub String, pub String);
+
+impl Draft {
+    /// An event that happens now, on this node.
+    pub fn new(what: What) -> Draft {
+        Draft { at: At::now(), node: None, what, because: None, text: None, key: None }
+    }
+
+    /// Replaces the standard sentence.
+    #[must_use]
+    pub fn with_text(self, text: impl Into<String>) -> Draft {
+        Draft { text: Some(text.into()), ..self }
+    }
+
+    /// Names the node where it happened.
+    #[must_use]
+    pub fn on(self, node: impl Into<String>) -> Draft {
+        Draft { node: Some(node.into()), ..self }
+    }
+
+    /// Marks a fact that all nodes observe.
+    #[must_use]
+    pub fn shared(self, subject: impl Into<String>, state: impl Into<String>) -> Draft {
+        Draft { key: Some(Key(subject.into(), state.into())), ..self }
+    }
+
+    /// Completes the draft on `own_node`.
+    pub fn into_event(self, id: EventId, own_node: &str) -> Event {
+        let node = self.node.unwrap_or_else(|| own_node.to_owned());
+        let text = self.text.unwrap_or_else(|| self.what.sentence(&node));
+        Event { id, at: self.at, node, what: self.what, because: self.because, text }
+    }
+}
+
+/// The kind of an event, with the members of that kind.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub enum What {
+    /// The membership of the event's node changed.
+    Node { state: NodeState },
+    /// The partition of the event's node gained or lost quorum.
+    Quorum { quorate: bool, members: Vec<String> },
+    /// The event's node became DC.
+    Dc {},
+    /// A link from the event's node to `peer` went up or down.
+    Link { peer: String, link: u8, up: bool },
+    /// The scheduler planned a transition that changes something.
+    Decision {
+        transition: u32,
+        /// The saved scheduler input, such as `pe-input-12`.
+        input: Option<String>,
+        steps: Vec<Step>,
+        /// The number of steps beyond the size limit of an event.
+        omitted: u32,
+    },
+    /// An operation of a resource ended on the event's node.
+    Action {
+        resource: String,
+        task: String,
+        /// 0 unless the operation recurs.
+        interval_s: f64,
+        result: ActionResult,
+        /// The agent's exit status.
+        code: i32,
+        /// The exit reason.
+        says: Option<String>,
+        took_s: Option<f64>,
+        /// The transition that requested the operation.
+        transition: Option<u32>,
+    },
+    /// A step in fencing `target`. The event's node runs the device or requested the fencing.
+    Fencing {
+        target: String,
+        /// `reboot`, `off` or `on`.
+        action: String,
+        /// `None` if the event is about the whole operation.
+        device: Option<String>,
+        result: FencingResult,
+        says: Option<String>,
+    },
+    /// Something other than an operation's result happened to a resource on the event's node.
+    Resource {
+        resource: String,
+        state: ResourceState,
+        says: Option<String>,
+        /// For a timeout: the agent's processes, its last output and the host's pressure.
+        details: Vec<String>,
+    },
+    /// The configuration was changed from the event's node. Values are never recorded.
+    Change {
+        /// The CIB's epoch after the change, as `quorate undo` takes it.
+        number: u64,
+        /// The user.
+        by: Option<String>,
+        /// The program.
+        with: Option<String>,
+        /// The ids of the changed objects.
+        objects: Vec<String>,
+    },
+    /// A problem began. Several nodes may report it: the journal keeps one event per `problem`
+    /// and level until it is over.
+    Problem {
+        /// The problem's id, which is the same on all nodes.
+        problem: String,
+        problem_kind: String,
+        level: String,
+        subject: String,
+        says: Option<String>,
+    },
+    /// A problem ended.
+    ProblemOver { problem: String, subject: String, lasted_s: Option<f64> },
+    /// An alert program sent a message, or failed to.
+    Alert { alert: String, delivered: bool, says: Option<String> },
+    /// A kind that a later release added.
+    #[serde(other)]
+    Other,
+}
+
+/// What happened to a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum NodeState {
+    /// It joined the cluster.
+    Online,
+    /// Its controller stopped or, for a remote node, its connection ended.
+    Offline,
+    /// It left the ring while its controller was running.
+    Lost,
+}
+
+/// How an operation ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ActionResult {
+    Ok,
+    Failed,
+    Timeout,
+}
+
+/// The progress of fencing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum FencingResult {
+    Requested,
+    Ok,
+    Failed,
+}
+
+/// What happened to a resource.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ResourceState {
+    /// The executor is about to kill the agent.
+    TimedOut,
+}
+
+/// One part of a decision.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Step {
+    /// Such as `start`, `stop`, `move`, `recover`, `promote` or `fence`.
+    pub action: String,
+    /// `None` if the step is about a node.
+    pub resource: Option<String>,
+    /// The node that the resource leaves.
+    pub from: Option<String>,
+    /// The node where the step takes effect.
+    pub node: Option<String>,
+    pub reason: Option<String>,
+}
+
+macro_rules! kinds {
+    ($($kind:ident = $name:literal,)*) => {
+        /// The kind of an event, without its members.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum Kind {
+            $($kind,)*
+        }
+
+        impl Kind {
+            pub const ALL: &[Kind] = &[$(Kind::$kind,)*];
+
+            /// The value of the member `kind`.
+            pub fn name(self) -> &'static str {
+                match self {
+                    $(Kind::$kind => $name,)*
+                }
+            }
+        }
+
+        impl What {
+            pub fn kind(&self) -> Kind {
+                match self {
+                    $(What::$kind { .. } => Kind::$kind,)*
+                }
+            }
+        }
+    };
+}
+
+kinds! {
+    Node = "node",
+    Quorum = "quorum",
+    Dc = "dc",
+    Link = "link",
+    Decision = "decision",
+    Action = "action",
+    Fencing = "fencing",
+    Resource = "resource",
+    Change = "change",
+    Problem = "problem",
+    ProblemOver = "problem_over",
+    Alert = "alert",
+    Other = "other",
+}
+
+impl Kind {
+    /// The inverse of [`Kind::name`].
+    pub fn parse(name: &str) -> Option<Kind> {
+        Kind::ALL.iter().copied().find(|kind| kind.name() == name)
+    }
+}
+
+impl Event {
+    pub fn kind(&self) -> Kind {
+        self.what.kind()
+    }
+
+    /// The nodes that the event is about. A name may repeat.
+    pub fn nodes(&self) -> Vec<&str> {
+        let mut nodes = vec![self.node.as_str()];
+        match &self.what {
+            What::Link { peer: other, .. }
+            | What::Fencing { target: other, .. }
+            | What::Problem { subject: other, .. }
+            | What::ProblemOver { subject: other, .. } => nodes.push(other),
+            What::Decision { steps, .. } => nodes.extend(
+                steps.iter().flat_map(|step| [&step.from, &step.node]).flatten().map(String::as_str),
+            ),
+            _ => {}
+        }
+        nodes
+    }
+
+    /// The resources that the event is about. Includes a change's objects and a problem's subject,
+    /// which may be other things.
+    pub fn resources(&self) -> Vec<&str> {
+        match &self.what {
+            What::Action { resource, .. }
+            | What::Resource { resource, .. }
+            | What::Fencing { device: Some(resource), .. }
+            | What::Problem { subject: resource, .. }
+            | What::ProblemOver { subject: resource, .. } => vec![resource],
+            What::Decision { steps, .. } => {
+                steps.iter().filter_map(|step| step.resource.as_deref()).collect()
+            }
+            What::Change { objects, .. } => objects.iter().map(String::as_str).collect(),
+            _ => Vec::new(),
+        }
+    }
+}

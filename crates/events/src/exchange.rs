@@ -1,0 +1,164 @@
+//! Completes one journal with the records of another.
+//!
+//! Journals differ only for the times when their nodes were apart. The reader therefore sends a
+//! checksum of the ids that it has for each period, and receives only the periods that differ.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+
+use serde::{Deserialize, Serialize};
+
+use crate::event::Event;
+use crate::filter::Filter;
+use crate::id::EventId;
+use crate::record::{self, Record};
+use crate::store::Journal;
+
+/// A period is 2^30 ticks, which is about 17 minutes.
+const PERIOD_BITS: u32 = 30;
+/// A question has checksums for at most this many periods. Later ones are asked for afterwards.
+const PERIODS_MAX: usize = 1000;
+/// The limit on the records of one answer, in bytes.
+const ANSWER_MAX: usize = 64 << 10;
+
+type Checksums = BTreeMap<u64, u64>;
+
+fn add(checksums: &mut Checksums, id: EventId) {
+    let mixed = (id.tick ^ id.origin.rotate_left(34)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    let sum = checksums.entry(id.tick >> PERIOD_BITS).or_default();
+    *sum = sum.wrapping_add(mixed ^ mixed >> 29);
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Question {
+    from: EventId,
+    /// The first id that is not asked for.
+    until: Option<EventId>,
+    checksums: Checksums,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Answer {
+    /// Encoded records, which the answering node need not understand.
+    records: Vec<String>,
+    /// Where the next question begins, if the answer is incomplete.
+    next: Option<EventId>,
+}
+
+impl Journal {
+    /// The matching events, in causal order. Contacts no daemon.
+    ///
+    /// # Errors
+    /// The journal cannot be read.
+    pub fn read(&self, filter: &Filter) -> io::Result<Vec<Event>> {
+        let mut collection = Collection::new(filter);
+        collection.add_journal(self)?;
+        Ok(collection.into_events())
+    }
+
+    /// Answers a [`Collection::question`].
+    ///
+    /// # Errors
+    /// The question is invalid, or the journal cannot be read.
+    pub fn answer(&self, question: &str) -> io::Result<String> {
+        let question: Question = serde_json::from_str(question)
+            .map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?;
+        let is_asked = |id| id >= question.from && question.until.is_none_or(|until| id < until);
+        let mut differing = Checksums::new();
+        self.scan(|id, _| {
+            if is_asked(id) {
+                add(&mut differing, id);
+            }
+        })?;
+        differing.retain(|period, sum| question.checksums.get(period) != Some(sum));
+        let (mut page, mut size, mut next) = (BTreeMap::new(), 0, question.until);
+        if !differing.is_empty() {
+            self.scan(|id, line| {
+                let is_wanted = id >= question.from
+                    && next.is_none_or(|next| id < next)
+                    && differing.contains_key(&(id.tick >> PERIOD_BITS));
+                if is_wanted && line.len() <= record::RECORD_MAX && !page.contains_key(&id) {
+                    size += line.len();
+                    page.insert(id, line.to_vec());
+                }
+                while size > ANSWER_MAX
+                    && let Some((id, line)) = page.pop_last()
+                {
+                    (size, next) = (size - line.len(), Some(id));
+                }
+            })?;
+        }
+        let records = page.into_values().filter_map(|line| String::from_utf8(line).ok()).collect();
+        let answer = serde_json::to_string(&Answer { records, next })?;
+        // The answer travels in XML, which does not allow these two characters.
+        Ok(answer.replace('\u{fffe}', "\\ufffe").replace('\u{ffff}', "\\uffff"))
+    }
+}
+
+/// The matching records of several journals.
+#[derive(Debug)]
+pub struct Collection<'a> {
+    filter: &'a Filter,
+    /// Includes the ids of records that do not match.
+    ids: BTreeSet<EventId>,
+    records: Vec<Record>,
+}
+
+impl<'a> Collection<'a> {
+    pub fn new(filter: &'a Filter) -> Collection<'a> {
+        Collection { filter, ids: BTreeSet::new(), records: Vec::new() }
+    }
+
+    fn add_line(&mut self, id: EventId, line: &[u8]) {
+        if id >= self.filter.first_id()
+            && !self.ids.contains(&id)
+            && let Some(record) = Record::decode(line)
+        {
+            self.ids.insert(id);
+            self.records.extend(Some(record).filter(|record| self.filter.matches(&record.event)));
+        }
+    }
+
+    /// Adds the records of a journal on this host.
+    ///
+    /// # Errors
+    /// The journal cannot be read.
+    pub fn add_journal(&mut self, journal: &Journal) -> io::Result<()> {
+        journal.scan(|id, line| self.add_line(id, line))
+    }
+
+    /// Asks another journal for what is missing. `from` is `None` at first, and then what
+    /// [`add_answer`](Self::add_answer) returned.
+    pub fn question(&self, from: Option<EventId>) -> String {
+        let from = from.unwrap_or_else(|| self.filter.first_id());
+        let mut question = Question { from, until: None, checksums: Checksums::new() };
+        for id in self.ids.range(from..) {
+            let period = id.tick >> PERIOD_BITS;
+            if question.checksums.len() == PERIODS_MAX && !question.checksums.contains_key(&period) {
+                question.until = Some(EventId { tick: period << PERIOD_BITS, origin: 0 });
+                break;
+            }
+            add(&mut question.checksums, *id);
+        }
+        serde_json::to_string(&question).unwrap_or_default()
+    }
+
+    /// Adds the records of an answer. Returns where to continue, if that journal has more.
+    ///
+    /// # Errors
+    /// The answer is invalid.
+    pub fn add_answer(&mut self, answer: &str) -> io::Result<Option<EventId>> {
+        let answer: Answer = serde_json::from_str(answer)?;
+        for line in answer.records.iter().map(String::as_bytes) {
+            if let Some(id) = record::id_of(line) {
+                self.add_line(id, line);
+            }
+        }
+        Ok(answer.next)
+    }
+
+    /// The events in causal order.
+    pub fn into_events(self) -> Vec<Event> {
+        record::merge(self.records)
+    }
+}

@@ -1,0 +1,179 @@
+//! The journal on disk: numbered segment files with one record per line.
+
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, Write};
+use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, chown, fchown};
+use std::path::{Path, PathBuf};
+
+use crate::id::EventId;
+use crate::record::{self, Record};
+
+/// A new segment begins once the last one has this many bytes.
+pub(crate) const SEGMENT_SIZE: u64 = 512 << 10;
+/// The number of segments that are kept.
+pub(crate) const SEGMENTS_MAX: usize = 16;
+/// The version of the format is part of each file name. Other files are ignored.
+const PREFIX: &str = "v1-";
+const SUFFIX: &str = ".jsonl";
+
+/// A node's journal. Only root and the cluster user can read it.
+#[derive(Clone, Debug)]
+pub struct Journal {
+    pub(crate) folder: PathBuf,
+}
+
+/// The complete lines of `bytes`, without their line ends.
+pub(crate) fn lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
+    bytes.split_inclusive(|byte| *byte == b'\n').filter_map(|line| line.strip_suffix(b"\n"))
+}
+
+impl Journal {
+    /// This node's journal.
+    pub fn local() -> Journal {
+        Journal::at(base::paths::EVENTS.path())
+    }
+
+    /// The journal in `folder`. A missing folder is an empty journal.
+    pub fn at(folder: &Path) -> Journal {
+        Journal { folder: folder.to_owned() }
+    }
+
+    pub(crate) fn path(&self, segment: u64) -> PathBuf {
+        self.folder.join(format!("{PREFIX}{segment:08}{SUFFIX}"))
+    }
+
+    /// The numbers of the segments, oldest first.
+    pub(crate) fn segments(&self) -> io::Result<Vec<u64>> {
+        let entries = match fs::read_dir(&self.folder) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+            entries => entries?,
+        };
+        let number = |entry: fs::DirEntry| {
+            entry.file_name().to_str()?.strip_prefix(PREFIX)?.strip_suffix(SUFFIX)?.parse().ok()
+        };
+        let mut numbers: Vec<u64> = entries.flatten().filter_map(number).collect();
+        numbers.sort_unstable();
+        Ok(numbers)
+    }
+
+    /// A segment's bytes from `offset` on. Empty if the segment was deleted meanwhile.
+    pub(crate) fn bytes(&self, segment: u64, offset: u64) -> io::Result<Vec<u8>> {
+        use io::{Read, Seek};
+        let mut file = match File::open(self.path(segment)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+            file => file?,
+        };
+        file.seek(io::SeekFrom::Start(offset))?;
+        let mut bytes = Vec::new();
+        file.take(4 * SEGMENT_SIZE).read_to_end(&mut bytes)?;
+        Ok(bytes)
+    }
+
+    /// Calls `visit` with the id and the text of each line, in the order of writing.
+    pub(crate) fn scan(&self, mut visit: impl FnMut(EventId, &[u8])) -> io::Result<()> {
+        for segment in self.segments()? {
+            for line in lines(&self.bytes(segment, 0)?) {
+                if let Some(id) = record::id_of(line) {
+                    visit(id, line);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The last `count` records, in the order of writing.
+    ///
+    /// # Errors
+    /// The journal cannot be read.
+    pub fn tail(&self, count: usize) -> io::Result<Vec<Record>> {
+        let mut records = Vec::new();
+        for segment in self.segments()?.into_iter().rev() {
+            let bytes = self.bytes(segment, 0)?;
+            let lines: Vec<&[u8]> = lines(&bytes).collect();
+            let missing = count - records.len();
+            records.extend(lines.into_iter().rev().filter_map(Record::decode).take(missing));
+            if records.len() == count {
+                break;
+            }
+        }
+        records.reverse();
+        Ok(records)
+    }
+
+    /// Opens the journal for appending, and creates its folder if necessary. Waits until no other
+    /// writer has it open.
+    ///
+    /// # Errors
+    /// The folder cannot be created or locked.
+    pub fn writer(&self) -> io::Result<Writer<'_>> {
+        match fs::DirBuilder::new().mode(0o700).create(&self.folder) {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
+            Err(error) => return Err(error),
+            // The cluster user must be able to continue what root began.
+            Ok(()) if rustix::process::geteuid().is_root() => {
+                let parent = fs::metadata(self.folder.join(".."))?;
+                chown(&self.folder, Some(parent.uid()), Some(parent.gid()))?;
+            }
+            Ok(()) => {}
+        }
+        let folder = File::open(&self.folder)?;
+        folder.lock()?;
+        Ok(Writer { journal: self, folder })
+    }
+}
+
+/// Holds the journal's lock.
+#[derive(Debug)]
+pub struct Writer<'a> {
+    journal: &'a Journal,
+    folder: File,
+}
+
+impl Writer<'_> {
+    /// Appends encoded records, and deletes the oldest segments. Returns the last file written, for
+    /// the caller to sync.
+    ///
+    /// # Errors
+    /// A write failed. The journal stays valid, and has some of the records.
+    pub fn append(&mut self, records: &[impl AsRef<str>]) -> io::Result<File> {
+        let mut segments = self.journal.segments()?;
+        let mut number = segments.pop().unwrap_or(1);
+        let mut file = self.open(number)?;
+        let mut size = file.metadata()?.len();
+        let mut last = [b'\n'];
+        if size > 0 {
+            file.read_exact_at(&mut last, size - 1)?;
+        }
+        // A power cut or a full disk may have left an incomplete line.
+        let mut buffer = if last == [b'\n'] { Vec::new() } else { vec![b'\n'] };
+        for record in records {
+            if size + buffer.len() as u64 >= SEGMENT_SIZE {
+                file.write_all(&std::mem::take(&mut buffer))?;
+                segments.push(number);
+                let excess = (segments.len() + 1).saturating_sub(SEGMENTS_MAX);
+                for oldest in segments.drain(..excess) {
+                    fs::remove_file(self.journal.path(oldest))?;
+                }
+                number = number.saturating_add(1);
+                (file, size) = (self.open(number)?, 0);
+            }
+            buffer.extend(record.as_ref().as_bytes());
+            buffer.push(b'\n');
+        }
+        file.write_all(&buffer)?;
+        Ok(file)
+    }
+
+    fn open(&self, segment: u64) -> io::Result<File> {
+        let mut options = OpenOptions::new();
+        options.read(true).append(true).create(true).mode(0o600);
+        // Root writes here too, and must not follow a link that the cluster user made.
+        options.custom_flags(rustix::fs::OFlags::NOFOLLOW.bits().cast_signed());
+        let file = options.open(self.journal.path(segment))?;
+        let (folder, own) = (self.folder.metadata()?, file.metadata()?);
+        if own.len() == 0 && own.uid() != folder.uid() {
+            fchown(&file, Some(folder.uid()), Some(folder.gid()))?;
+        }
+        Ok(file)
+    }
+}

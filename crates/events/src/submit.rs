@@ -1,0 +1,150 @@
+//! Passes drafts from any process to this node's recorder.
+//!
+//! Each draft has a connection of its own. The kernel queues thousands of connections, but by
+//! default only ten datagrams.
+
+use std::collections::VecDeque;
+use std::io::{self, Read};
+use std::os::fd::{AsFd, BorrowedFd};
+use std::os::unix::fs::PermissionsExt;
+use std::os::unix::net::{UnixListener, UnixStream};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use base::paths;
+use rustix::net::{self, AddressFamily, SendFlags, SocketAddrUnix, SocketFlags, SocketType};
+
+use crate::event::Draft;
+use crate::id::Clock;
+use crate::record::{RECORD_MAX, Record, Repeats};
+use crate::store::Journal;
+
+/// Without a recorder, this many records are checked for a repeat and for the latest id.
+const TAIL: usize = 256;
+/// A sender must complete its draft within this time after connecting.
+const SENDER_TIMEOUT: Duration = Duration::from_secs(10);
+/// The limit on open connections.
+const SENDERS_MAX: usize = 16;
+
+fn too_large() -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidInput, format!("the event exceeds {RECORD_MAX} bytes"))
+}
+
+pub(crate) fn send(path: &Path, draft: &Draft) -> io::Result<()> {
+    let mut line = serde_json::to_vec(draft)?;
+    if line.len() > RECORD_MAX {
+        return Err(too_large());
+    }
+    line.push(b'\n');
+    let flags = SocketFlags::NONBLOCK | SocketFlags::CLOEXEC;
+    let socket = net::socket_with(AddressFamily::UNIX, SocketType::STREAM, flags, None)?;
+    net::connect(&socket, &SocketAddrUnix::new(path)?)?;
+    let sent = net::send(&socket, &line, SendFlags::NOSIGNAL)?;
+    if sent == line.len() { Ok(()) } else { Err(io::ErrorKind::WriteZero.into()) }
+}
+
+/// Adds an event without ever blocking. It is dropped if the recorder is absent or overloaded.
+pub fn submit(draft: &Draft) {
+    if let Err(error) = send(paths::EVENTS_SOCKET.path(), draft) {
+        base::debug!("Could not pass a {} event to the journal: {error}", draft.what.kind().name());
+    }
+}
+
+/// Adds an event, as root or the cluster user. While the controller is down, writes to the journal
+/// directly, and may then block for the disk.
+///
+/// # Errors
+/// The event is too large, or neither the recorder nor the journal accepts it.
+pub fn append(draft: Draft) -> io::Result<()> {
+    send(paths::EVENTS_SOCKET.path(), &draft)
+        .or_else(|_| Journal::local().append(draft, &paths::host_name()))
+}
+
+impl Journal {
+    /// Writes an event of `node` to this journal only.
+    ///
+    /// # Errors
+    /// The event is too large, or the journal cannot be written.
+    pub fn append(&self, draft: Draft, node: &str) -> io::Result<()> {
+        let mut writer = self.writer()?;
+        let (mut clock, mut repeats) = (Clock::new(node), Repeats::default());
+        for record in self.tail(TAIL)? {
+            clock.observe(record.event.id);
+            repeats.note(&record);
+        }
+        let id = clock.issue(draft.at.0);
+        let record = Record { key: draft.key.clone(), event: draft.into_event(id, node) };
+        if repeats.note(&record).is_none() {
+            writer.append(&[record.encode().ok_or_else(too_large)?])?;
+        }
+        Ok(())
+    }
+}
+
+#[derive(Debug)]
+struct Sender {
+    stream: UnixStream,
+    received: Vec<u8>,
+    since: Instant,
+}
+
+impl Sender {
+    /// Reads what has arrived. Returns whether more is expected.
+    fn is_incomplete(&mut self) -> bool {
+        let room = (RECORD_MAX + 1).saturating_sub(self.received.len());
+        let read = (&self.stream).take(room as u64).read_to_end(&mut self.received);
+        read.is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
+            && !self.received.ends_with(b"\n")
+            && self.since.elapsed() < SENDER_TIMEOUT
+    }
+}
+
+/// The recorder's socket.
+#[derive(Debug)]
+pub struct Inbox {
+    listener: UnixListener,
+    incomplete: VecDeque<Sender>,
+}
+
+impl Inbox {
+    /// Listens at `path`, replacing the socket of an earlier process.
+    ///
+    /// # Errors
+    /// The socket cannot be created.
+    pub fn bind(path: &Path) -> io::Result<Inbox> {
+        let _ = std::fs::remove_file(path);
+        let listener = UnixListener::bind(path)?;
+        std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o600))?;
+        listener.set_nonblocking(true)?;
+        Ok(Inbox { listener, incomplete: VecDeque::new() })
+    }
+
+    /// Readable when a sender has connected.
+    pub fn fd(&self) -> BorrowedFd<'_> {
+        self.listener.as_fd()
+    }
+
+    /// Whether a draft is incomplete. The descriptor does not signal the rest of it.
+    pub fn expects_more(&self) -> bool {
+        !self.incomplete.is_empty()
+    }
+
+    /// The valid drafts that have arrived, in the order of sending. Does not block.
+    pub fn receive(&mut self) -> Vec<Draft> {
+        let accept = || {
+            let (stream, _) = self.listener.accept().ok()?;
+            stream.set_nonblocking(true).ok()?;
+            Some(Sender { stream, received: Vec::new(), since: Instant::now() })
+        };
+        let earlier = std::mem::take(&mut self.incomplete);
+        let mut drafts = Vec::new();
+        for mut sender in earlier.into_iter().chain(std::iter::from_fn(accept).take(4096)) {
+            if !sender.is_incomplete() {
+                drafts.extend(serde_json::from_slice::<Draft>(&sender.received).ok());
+            } else if self.incomplete.len() < SENDERS_MAX {
+                self.incomplete.push_back(sender);
+            }
+        }
+        drafts
+    }
+}

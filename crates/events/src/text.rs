@@ -1,0 +1,105 @@
+//! The standard sentence of each kind of event.
+
+use std::fmt;
+
+use crate::event::{ActionResult, FencingResult, NodeState, ResourceState, Step, What};
+
+/// A sentence names at most this many steps or objects.
+const NAMED_MAX: usize = 3;
+
+impl fmt::Display for Step {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(&self.action)?;
+        if let Some(resource) = &self.resource {
+            write!(out, " {resource}")?;
+        }
+        match (&self.from, &self.node) {
+            (Some(from), Some(to)) => write!(out, " from {from} to {to}")?,
+            (None, Some(node)) if self.resource.is_none() => write!(out, " {node}")?,
+            (None, Some(node)) | (Some(node), None) => write!(out, " on {node}")?,
+            (None, None) => {}
+        }
+        self.reason.iter().try_for_each(|reason| write!(out, " ({reason})"))
+    }
+}
+
+fn list(items: &[impl ToString], omitted: usize) -> String {
+    let named: Vec<String> = items.iter().take(NAMED_MAX).map(ToString::to_string).collect();
+    match items.len() - named.len() + omitted {
+        0 => named.join(", "),
+        more => format!("{} and {more} more", named.join(", ")),
+    }
+}
+
+impl What {
+    /// Describes the event that happened on `node`. The agent's words are not part of it.
+    pub(crate) fn sentence(&self, node: &str) -> String {
+        match self {
+            What::Node { state: NodeState::Online } => format!("{node} joined the cluster."),
+            What::Node { state: NodeState::Offline } => format!("{node} left the cluster."),
+            What::Node { state: NodeState::Lost } => format!("{node} is lost."),
+            What::Quorum { quorate, members } => {
+                let has = if *quorate { "has quorum" } else { "has no quorum" };
+                format!("The partition of {} {has}.", list(members, 0))
+            }
+            What::Dc {} => format!("{node} is the DC."),
+            What::Link { peer, link, up } => {
+                format!("Link {link} from {node} to {peer} is {}.", if *up { "up" } else { "down" })
+            }
+            What::Decision { transition, steps, omitted, .. } => {
+                format!("Transition {transition}: {}.", list(steps, *omitted as usize))
+            }
+            What::Action { resource, task, result, .. } => {
+                let ended = match result {
+                    ActionResult::Ok => "succeeded",
+                    ActionResult::Failed => "failed",
+                    ActionResult::Timeout => "timed out",
+                };
+                format!("The {task} of {resource} on {node} {ended}.")
+            }
+            What::Fencing { target, action, device, result, .. } => match (device, result) {
+                (_, FencingResult::Requested) => {
+                    format!("{node} requested fencing ({action}) of {target}.")
+                }
+                (Some(device), FencingResult::Ok) => {
+                    format!("{device} completed '{action}' for {target}.")
+                }
+                (Some(device), FencingResult::Failed) => {
+                    format!("{device} failed '{action}' for {target}.")
+                }
+                (None, FencingResult::Ok) if action == "on" => format!("{target} was unfenced."),
+                (None, FencingResult::Ok) => format!("{target} was fenced ({action})."),
+                (None, FencingResult::Failed) => format!("Fencing ({action}) of {target} failed."),
+            },
+            What::Resource { resource, state: ResourceState::TimedOut, .. } => {
+                format!("The agent of {resource} on {node} exceeded its timeout and is killed.")
+            }
+            What::Change { number, by, with, objects } => {
+                let author = by.as_deref().unwrap_or("an unknown user");
+                let what =
+                    if objects.is_empty() { "the configuration".into() } else { list(objects, 0) };
+                let with = with.as_ref().map(|with| format!(" with {with}")).unwrap_or_default();
+                format!("Change {number}: {author} changed {what}{with}.")
+            }
+            What::Problem { problem_kind, subject, .. } => {
+                format!("{subject} has a problem: {problem_kind}.")
+            }
+            What::ProblemOver { subject, .. } => format!("The problem of {subject} is over."),
+            What::Alert { alert, delivered: true, .. } => format!("Alert {alert} was delivered."),
+            What::Alert { alert, .. } => format!("Alert {alert} could not be delivered."),
+            What::Other => "An event of an unknown kind.".to_owned(),
+        }
+    }
+
+    /// The words of the agent, device or server, if the event has any.
+    pub fn says(&self) -> Option<&str> {
+        match self {
+            What::Action { says, .. }
+            | What::Fencing { says, .. }
+            | What::Resource { says, .. }
+            | What::Problem { says, .. }
+            | What::Alert { says, .. } => says.as_deref(),
+            _ => None,
+        }
+    }
+}
