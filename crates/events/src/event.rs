@@ -171,7 +171,7 @@ pub enum What {
     },
     /// The configuration was changed from the event's node. Values are never recorded.
     Change {
-        /// The CIB's epoch after the change, as `quorate undo` takes it.
+        /// The CIB's epoch after the change.
         number: u64,
         /// The user.
         by: Option<String>,
@@ -317,7 +317,11 @@ impl Event {
             | What::Problem { subject: other, .. }
             | What::ProblemOver { subject: other, .. } => nodes.push(other),
             What::Decision { steps, .. } => nodes.extend(
-                steps.iter().flat_map(|step| [&step.from, &step.node]).flatten().map(String::as_str),
+                steps
+                    .iter()
+                    .flat_map(|step| [&step.from, &step.node])
+                    .flatten()
+                    .map(String::as_str),
             ),
             _ => {}
         }

@@ -134,7 +134,8 @@ impl<'a> Collection<'a> {
         let mut question = Question { from, until: None, checksums: Checksums::new() };
         for id in self.ids.range(from..) {
             let period = id.tick >> PERIOD_BITS;
-            if question.checksums.len() == PERIODS_MAX && !question.checksums.contains_key(&period) {
+            if question.checksums.len() == PERIODS_MAX && !question.checksums.contains_key(&period)
+            {
                 question.until = Some(EventId { tick: period << PERIOD_BITS, origin: 0 });
                 break;
             }

@@ -45,8 +45,15 @@ impl Journal {
     /// The journal cannot be read.
     pub fn follow(&self, after: Option<EventId>) -> io::Result<Follower> {
         let journal = self.clone();
-        let mut follower =
-            Follower { journal, segment: 0, offset: 0, cursor: None, backlog: None, repeats: Repeats::default(), watch: None };
+        let mut follower = Follower {
+            journal,
+            segment: 0,
+            offset: 0,
+            cursor: None,
+            backlog: None,
+            repeats: Repeats::default(),
+            watch: None,
+        };
         let segments = self.segments()?;
         // The last segment may be empty, so the cursor may be in the one before.
         let skipped = if after.is_some() { 0 } else { segments.len().saturating_sub(2) };

@@ -15,8 +15,9 @@ const TICK_MAX: u64 = (1 << (5 * TICK_DIGITS)) - 1;
 
 /// Identifies an event in the whole cluster. An effect has a greater id than its cause, also when
 /// the nodes' clocks differ. The text form sorts in the same order.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[derive(Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
 #[serde(into = "String", try_from = "String")]
 pub struct EventId {
     pub(crate) tick: u64,
@@ -62,10 +63,12 @@ impl FromStr for EventId {
 
     fn from_str(text: &str) -> Result<EventId, InvalidId> {
         let number = |text: &str, count: usize| {
-            let digit = |value: u64, byte: u8| {
-                Some(value << 5 | DIGITS.binary_search(&byte).ok()? as u64)
-            };
-            (text.len() == count).then(|| text.bytes().try_fold(0, digit)).flatten().ok_or(InvalidId)
+            let digit =
+                |value: u64, byte: u8| Some(value << 5 | DIGITS.binary_search(&byte).ok()? as u64);
+            (text.len() == count)
+                .then(|| text.bytes().try_fold(0, digit))
+                .flatten()
+                .ok_or(InvalidId)
         };
         let (tick, origin) = text.split_once('-').ok_or(InvalidId)?;
         Ok(EventId { tick: number(tick, TICK_DIGITS)?, origin: number(origin, ORIGIN_DIGITS)? })

@@ -13,12 +13,14 @@
 //!
 //! `docs/reference.md` describes the format and the limits.
 
+mod causes;
 mod event;
 mod exchange;
 mod filter;
 mod follow;
 mod id;
 mod record;
+pub mod recorder;
 mod store;
 mod submit;
 mod text;

@@ -78,9 +78,12 @@ fn connect() -> Option<(Live, Vec<(String, bool)>)> {
     let (nodes, states) = (query("/cib/configuration/nodes/node"), query("/cib/status/node_state"));
     let is_online = |name: &str| {
         let state = states.iter().find(|state| state.get("uname") == Some(name));
-        state.and_then(|state| state.get("crmd")).is_some_and(|crmd| !matches!(crmd, "offline" | "0"))
+        state
+            .and_then(|state| state.get("crmd"))
+            .is_some_and(|crmd| !matches!(crmd, "offline" | "0"))
     };
-    let nodes = cluster_nodes(nodes.iter()).map(|name| (name.to_owned(), is_online(name))).collect();
+    let nodes =
+        cluster_nodes(nodes.iter()).map(|name| (name.to_owned(), is_online(name))).collect();
     Some((manager, nodes))
 }
 

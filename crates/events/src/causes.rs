@@ -1,0 +1,91 @@
+//! Determines the cause of an event from the events before it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use base::Time;
+
+use crate::event::{ActionResult, Event, FencingResult, What};
+use crate::id::EventId;
+
+/// A decision this long after an event has another cause, such as a timer.
+const TRIGGER_TIMEOUT: Duration = Duration::from_secs(60);
+/// The limit on the fencing targets that are tracked.
+const TARGETS_MAX: usize = 1024;
+
+/// The latest event that the scheduler reacts to.
+#[derive(Debug)]
+struct Trigger {
+    id: EventId,
+    until: Time,
+    is_membership: bool,
+    /// The transition that was planned because of it.
+    transition: Option<u32>,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Causes {
+    trigger: Option<Trigger>,
+    /// The DC's latest decision and its transition.
+    decision: Option<(u32, EventId)>,
+    /// For each target, the decision or request to fence it.
+    fencing: BTreeMap<String, EventId>,
+}
+
+impl Causes {
+    pub(crate) fn of(&self, now: Time, what: &What) -> Option<EventId> {
+        let trigger = self.trigger.as_ref().filter(|trigger| now < trigger.until);
+        match what {
+            What::Decision { .. } => trigger.map(|trigger| trigger.id),
+            What::Quorum { .. } | What::Dc {} => {
+                trigger.filter(|trigger| trigger.is_membership).map(|trigger| trigger.id)
+            }
+            // A recurring monitor fails by itself, long after its transition.
+            What::Action { transition, interval_s, .. } if *interval_s == 0.0 => {
+                self.decision.filter(|(number, _)| Some(*number) == *transition).map(|(_, id)| id)
+            }
+            What::Fencing { target, .. } => self.fencing.get(target).copied(),
+            _ => None,
+        }
+    }
+
+    /// The scheduler found nothing to do.
+    pub(crate) fn note_idle(&mut self) {
+        self.trigger = None;
+    }
+
+    pub(crate) fn note(&mut self, now: Time, event: &Event) {
+        let (id, until) = (event.id, now + TRIGGER_TIMEOUT);
+        let trigger = |is_membership| Some(Trigger { id, until, is_membership, transition: None });
+        if self.fencing.len() >= TARGETS_MAX {
+            self.fencing.clear();
+        }
+        match &event.what {
+            What::Node { .. } => self.trigger = trigger(true),
+            // A new DC numbers its transitions anew.
+            What::Dc {} => self.decision = None,
+            What::Decision { transition, steps, .. } => {
+                self.decision = Some((*transition, id));
+                if let Some(trigger) = &mut self.trigger {
+                    trigger.transition = Some(*transition);
+                }
+                let fenced = steps.iter().filter(|step| step.action == "fence");
+                self.fencing.extend(fenced.filter_map(|step| Some((step.node.clone()?, id))));
+            }
+            // Until an action succeeds, the transition may be planned again for the same cause.
+            What::Action { result: ActionResult::Ok, transition: Some(transition), .. } => {
+                self.trigger.take_if(|trigger| trigger.transition == Some(*transition));
+            }
+            What::Action { result: ActionResult::Failed | ActionResult::Timeout, .. }
+            | What::Change { .. } => self.trigger = trigger(false),
+            What::Fencing { target, result: FencingResult::Requested, .. } => {
+                self.fencing.insert(target.clone(), id);
+            }
+            What::Fencing { target, device: None, .. } => {
+                self.fencing.remove(target);
+                self.trigger = trigger(false);
+            }
+            _ => {}
+        }
+    }
+}

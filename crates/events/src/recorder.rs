@@ -1,0 +1,221 @@
+//! The core of a node's recorder: gives ids to drafts, and exchanges records with the other nodes.
+//!
+//! The recorders form a process group. Facts that all nodes observe are recorded by one of them,
+//! the reporter. That is the DC if it has a recorder, so that causes, decisions and results get
+//! their ids from one clock. The others keep such drafts until the reporter's record arrives, and
+//! record them if the reporter leaves before that.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use base::{NodeId, Time};
+
+use crate::causes::Causes;
+use crate::event::{Draft, NodeState, What};
+use crate::id::{Clock, EventId};
+use crate::record::{Record, Repeats};
+
+/// How long a new recorder waits for the group's latest id before it issues ids of its own.
+const JOIN_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a draft waits for the reporter. Exceeds the time to detect a node failure.
+const HOLD_TIME: Duration = Duration::from_secs(120);
+/// The limit on the drafts that wait.
+const WAITING_MAX: usize = 4096;
+/// The first byte of a message with a record, or with the sender's latest id. Others are ignored.
+const RECORD: u8 = b'R';
+const LATEST: u8 = b'L';
+
+#[derive(Clone, Debug)]
+pub enum Input {
+    /// From this node.
+    Draft(Draft),
+    /// The DC according to the CIB.
+    Dc(Option<NodeId>),
+    /// The nodes that run a recorder.
+    Members(Vec<NodeId>),
+    /// From another node's recorder.
+    Message(Vec<u8>),
+    /// Record whatever waits for the join. The process is about to exit.
+    Shutdown,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Output {
+    /// Append this encoded record to the journal.
+    Store(String),
+    /// Send to all recorders.
+    Send(Vec<u8>),
+}
+
+#[derive(Debug)]
+enum Phase {
+    /// This node's clock may be behind the group's ids, so its drafts wait.
+    Joining {
+        until: Time,
+        drafts: Vec<Draft>,
+    },
+    Running,
+}
+
+#[derive(Debug)]
+pub struct Recorder {
+    own: NodeId,
+    name: String,
+    phase: Phase,
+    clock: Clock,
+    repeats: Repeats,
+    causes: Causes,
+    dc: Option<NodeId>,
+    members: Vec<NodeId>,
+    /// Shared facts that the reporter has not recorded yet, and when they expire.
+    held: VecDeque<(Time, Draft)>,
+    outputs: VecDeque<Output>,
+}
+
+impl Recorder {
+    /// `latest` is the end of this node's journal.
+    pub fn new(now: Time, own: NodeId, name: &str, latest: &[Record]) -> Recorder {
+        let mut clock = Clock::new(name);
+        latest.iter().for_each(|record| clock.observe(record.event.id));
+        let mut repeats = Repeats::default();
+        // Keys of shared facts are unique only while the cluster runs.
+        for record in latest.iter().filter(|record| record.key.is_none()) {
+            repeats.note(record);
+        }
+        Recorder {
+            own,
+            name: name.to_owned(),
+            phase: Phase::Joining { until: now + JOIN_TIMEOUT, drafts: Vec::new() },
+            clock,
+            repeats,
+            causes: Causes::default(),
+            dc: None,
+            members: Vec::new(),
+            held: VecDeque::new(),
+            outputs: VecDeque::new(),
+        }
+    }
+
+    pub fn handle_input(&mut self, now: Time, input: Input) {
+        match input {
+            Input::Draft(draft) => self.on_draft(now, draft),
+            Input::Dc(dc) => self.dc = dc,
+            Input::Members(members) => self.on_members(now, members),
+            Input::Message(message) => self.on_message(now, &message),
+            Input::Shutdown => self.run(now),
+        }
+    }
+
+    pub fn handle_timeout(&mut self, now: Time) {
+        if self.next_deadline().is_some_and(|deadline| deadline <= now) {
+            self.run(now);
+        }
+    }
+
+    pub fn poll_output(&mut self) -> Option<Output> {
+        self.outputs.pop_front()
+    }
+
+    pub fn next_deadline(&self) -> Option<Time> {
+        match self.phase {
+            Phase::Joining { until, .. } => Some(until),
+            Phase::Running => None,
+        }
+    }
+
+    fn reporter(&self) -> NodeId {
+        let dc = self.dc.filter(|dc| self.members.contains(dc));
+        dc.or_else(|| self.members.iter().copied().min()).unwrap_or(self.own)
+    }
+
+    /// The reporter misses this node's join if its own controller joins later.
+    fn is_own_join(&self, draft: &Draft) -> bool {
+        draft.what == What::Node { state: NodeState::Online }
+            && draft.node.as_ref() == Some(&self.name)
+    }
+
+    fn run(&mut self, now: Time) {
+        if let Phase::Joining { drafts, .. } = std::mem::replace(&mut self.phase, Phase::Running) {
+            drafts.into_iter().for_each(|draft| self.on_draft(now, draft));
+        }
+    }
+
+    fn on_draft(&mut self, now: Time, draft: Draft) {
+        if let Phase::Joining { drafts, .. } = &mut self.phase {
+            drafts.extend((drafts.len() < WAITING_MAX).then_some(draft));
+        } else if draft.key.as_ref().is_some_and(|key| self.repeats.contains(key)) {
+            // The reporter was faster.
+        } else if draft.key.is_none() || self.reporter() == self.own || self.is_own_join(&draft) {
+            self.record(now, draft);
+        } else {
+            while self.held.len() >= WAITING_MAX
+                || self.held.front().is_some_and(|(until, _)| *until <= now)
+            {
+                self.held.pop_front();
+            }
+            self.held.push_back((now + HOLD_TIME, draft));
+        }
+    }
+
+    fn on_members(&mut self, now: Time, members: Vec<NodeId>) {
+        let has_grown = members.iter().any(|member| !self.members.contains(member));
+        let has_lost_reporter = !members.contains(&self.reporter());
+        self.members = members;
+        if has_grown {
+            let latest = self.clock.latest().to_string();
+            self.outputs.push_back(Output::Send([&[LATEST], latest.as_bytes()].concat()));
+        }
+        if self.members == [self.own] {
+            self.run(now);
+        }
+        if has_lost_reporter && self.reporter() == self.own {
+            for (_, draft) in std::mem::take(&mut self.held).into_iter().filter(|held| now < held.0)
+            {
+                self.on_draft(now, draft);
+            }
+        }
+    }
+
+    fn on_message(&mut self, now: Time, message: &[u8]) {
+        match message.split_first() {
+            Some((&LATEST, id)) => {
+                if let Ok(id) = String::from_utf8_lossy(id).parse::<EventId>() {
+                    self.clock.observe(id);
+                    self.run(now);
+                }
+            }
+            Some((&RECORD, line)) if !line.contains(&b'\n') => {
+                let (Some(record), Ok(line)) = (Record::decode(line), str::from_utf8(line)) else {
+                    return;
+                };
+                self.clock.observe(record.event.id);
+                if self.repeats.note(&record).is_none() {
+                    self.causes.note(now, &record.event);
+                }
+                // The reporter has also seen what this node observed before that fact.
+                if let Some(at) = self.held.iter().position(|(_, held)| held.key == record.key) {
+                    self.held.drain(..=at);
+                }
+                // Repeats are stored too, so that all journals have the same checksums.
+                self.outputs.push_back(Output::Store(line.to_owned()));
+            }
+            _ => {}
+        }
+    }
+
+    fn record(&mut self, now: Time, mut draft: Draft) {
+        if matches!(&draft.what, What::Decision { steps, .. } if steps.is_empty()) {
+            return self.causes.note_idle();
+        }
+        draft.because = draft.because.or_else(|| self.causes.of(now, &draft.what));
+        let id = self.clock.issue(draft.at.0);
+        let record = Record { key: draft.key.clone(), event: draft.into_event(id, &self.name) };
+        if let Some(line) = record.encode()
+            && self.repeats.note(&record).is_none()
+        {
+            self.causes.note(now, &record.event);
+            self.outputs.push_back(Output::Send([&[RECORD], line.as_bytes()].concat()));
+            self.outputs.push_back(Output::Store(line));
+        }
+    }
+}
