@@ -164,6 +164,17 @@ host_paths! {
     /// Booth's key.
     BOOTH_KEY = "/etc/booth/authkey";
 
+    /// The administrator's own certificate chain for `quorate web`.
+    WEB_CERTIFICATE = "/etc/quorate/web/cert.pem";
+    /// The private key of that certificate.
+    WEB_KEY = "/etc/quorate/web/key.pem";
+    /// Further names and addresses for the certificate that the cluster issues.
+    WEB_NAMES = "/etc/quorate/web/names";
+    /// The PAM service of `quorate web`, if the administrator has created one.
+    WEB_PAM_SERVICE = "/etc/pam.d/quorate-web";
+    /// The socket of the privileged part of `quorate web`.
+    WEB_AUTH_SOCKET = "/run/quorate-web/auth";
+
     /// The code that admits a machine to the cluster.
     JOIN_CODE = "/run/quorate/join-code";
     /// The machine that is joining now.

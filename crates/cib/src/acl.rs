@@ -45,6 +45,11 @@ fn is_on(options: &Values<'_>) -> bool {
     options.get(&ENABLE_ACL)
 }
 
+/// Whether the user has any `write` permission, even one that matches no element yet.
+pub fn grants_write(cib: &Element, user: &str, groups: &[String]) -> bool {
+    entries(cib, user, groups).iter().any(|(kind, _)| *kind == Kind::Write)
+}
+
 /// The entries of a user, in document order (§10.2).
 fn entries(cib: &Element, user: &str, groups: &[String]) -> Vec<(Kind, String)> {
     let mut found = Vec::new();

@@ -1,1 +1,3 @@
 //! The page, the HTTP API and the metrics.
+
+pub mod auth;

@@ -20,4 +20,5 @@ pub mod identity;
 pub mod key;
 pub mod library;
 pub mod link;
+pub mod pam;
 pub mod proxy;

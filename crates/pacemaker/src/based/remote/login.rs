@@ -8,10 +8,10 @@ use std::io::{self, Read, Write};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 
+use pacemaker_client::remote::pam::{self, PamError};
 use qb::mainloop::{ChildExit, ChildWatch};
 use rustix::process::Signal;
 
-use super::pam::{self, PamError};
 use super::sessions::AuthResult;
 
 /// The argument that selects this mode.

@@ -1,7 +1,7 @@
 //! Password authentication with PAM.
 //!
-//! `libpam` is loaded on demand. This code runs in a child process ([`super::login`]), so it may
-//! block.
+//! `libpam` is loaded on demand. PAM blocks and runs third-party code, so call this in a process of
+//! its own.
 //!
 //! Source: `pam(3)`, `pam_start(3)`, `pam_conv(3)`, `pam_authenticate(3)`, `pam_acct_mgmt(3)`;
 //! numbers from Linux-PAM's interface.
@@ -10,7 +10,7 @@
 use std::ffi::{CStr, CString, c_char, c_int, c_void};
 use std::ptr;
 
-use pacemaker_client::remote::library::{Library, LoadError};
+use super::library::{Library, LoadError};
 
 const PAM_SUCCESS: c_int = 0;
 const PAM_BUF_ERR: c_int = 5;
@@ -18,6 +18,8 @@ const PAM_CONV_ERR: c_int = 19;
 const PAM_PROMPT_ECHO_OFF: c_int = 1;
 const PAM_PROMPT_ECHO_ON: c_int = 2;
 const PAM_MAX_NUM_MSG: c_int = 32;
+const PAM_RHOST: c_int = 4;
+const PAM_DISALLOW_NULL_AUTHTOK: c_int = 1;
 
 /// `struct pam_message` of pam_conv(3).
 #[repr(C)]
@@ -46,6 +48,7 @@ struct Conv {
 struct Functions {
     start:
         unsafe extern "C" fn(*const c_char, *const c_char, *const Conv, *mut *mut c_void) -> c_int,
+    set_item: unsafe extern "C" fn(*mut c_void, c_int, *const c_void) -> c_int,
     authenticate: unsafe extern "C" fn(*mut c_void, c_int) -> c_int,
     account: unsafe extern "C" fn(*mut c_void, c_int) -> c_int,
     end: unsafe extern "C" fn(*mut c_void, c_int) -> c_int,
@@ -60,6 +63,7 @@ fn load() -> Result<Functions, LoadError> {
     unsafe {
         Ok(Functions {
             start: library.function(c"pam_start")?,
+            set_item: library.function(c"pam_set_item")?,
             authenticate: library.function(c"pam_authenticate")?,
             account: library.function(c"pam_acct_mgmt")?,
             end: library.function(c"pam_end")?,
@@ -133,6 +137,25 @@ pub enum PamError {
 /// # Errors
 /// The login was rejected, or PAM is unavailable.
 pub fn check(service: &str, user: &str, password: &str) -> Result<(), PamError> {
+    run(service, user, password, None, 0)
+}
+
+/// Like [`check`], for a client at the address `host`. PAM logs the address and may restrict it.
+/// Accounts without a password are rejected.
+///
+/// # Errors
+/// The login was rejected, or PAM is unavailable.
+pub fn check_from(service: &str, user: &str, password: &str, host: &str) -> Result<(), PamError> {
+    run(service, user, password, Some(host), PAM_DISALLOW_NULL_AUTHTOK)
+}
+
+fn run(
+    service: &str,
+    user: &str,
+    password: &str,
+    host: Option<&str>,
+    flags: c_int,
+) -> Result<(), PamError> {
     let text = |text: &str| {
         CString::new(text).map_err(|_| {
             PamError::Refused("the user name or password contains a NUL byte".to_owned())
@@ -140,6 +163,7 @@ pub fn check(service: &str, user: &str, password: &str) -> Result<(), PamError> 
     };
     let f = load().map_err(|error| PamError::Unavailable(error.to_string()))?;
     let service = text(service)?;
+    let host = host.map(text).transpose()?;
     let answers = Answers { user: text(user)?, password: text(password)? };
     let conv = Conv { call: converse, data: ptr::from_ref(&answers).cast_mut().cast() };
     let mut handle = ptr::null_mut();
@@ -149,11 +173,19 @@ pub fn check(service: &str, user: &str, password: &str) -> Result<(), PamError> 
     if started != PAM_SUCCESS || handle.is_null() {
         return Err(PamError::Unavailable(format!("pam_start gives {started}")));
     }
-    // SAFETY: the handle of a started transaction.
-    let mut result = unsafe { (f.authenticate)(handle, 0) };
+    let mut result = PAM_SUCCESS;
+    if let Some(host) = &host {
+        // SAFETY: the handle of a started transaction. This item is a NUL-terminated string, which
+        // PAM copies.
+        result = unsafe { (f.set_item)(handle, PAM_RHOST, host.as_ptr().cast()) };
+    }
+    if result == PAM_SUCCESS {
+        // SAFETY: the handle of a started transaction.
+        result = unsafe { (f.authenticate)(handle, flags) };
+    }
     if result == PAM_SUCCESS {
         // SAFETY: as above.
-        result = unsafe { (f.account)(handle, 0) };
+        result = unsafe { (f.account)(handle, flags) };
     }
     // SAFETY: pam_strerror returns a static string or null for any code.
     let reason = unsafe {

@@ -1,0 +1,356 @@
+//! Authenticates requests and decides their role.
+//!
+//! Handlers use three extractors: [`Caller`], [`Auth`] and [`Peer`]. The server rejects a request
+//! without a valid session or token unless its route is in [`PUBLIC`]. It also applies the rule
+//! against cross-site requests, and ends an event stream when its session or token ends.
+
+mod caller;
+mod error;
+pub(crate) mod protocol;
+pub(crate) mod registry;
+mod role;
+pub(crate) mod sessions;
+mod token;
+
+use std::collections::HashMap;
+use std::net::IpAddr;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, Method, header};
+use axum::response::{IntoResponseParts, ResponseParts};
+use base::{notice, warning};
+use jiff::Timestamp;
+use pacemaker_client::account;
+use xml::Element;
+
+pub use caller::{Account, Caller, CallerKind};
+pub use error::AuthError;
+use protocol::{FIELD_MAX, Login, Request, Verdict};
+pub use registry::{IssuedToken, NewToken, TOKEN_SET, TokenInfo};
+pub use role::Role;
+use sessions::{LoginLimit, SessionId, Sessions};
+use token::Claims;
+pub use token::{LIFETIME_MAX, TokenKey, parse_lifetime};
+
+/// The routes that need no session or token. A final `*` matches any rest. GET includes HEAD.
+pub const PUBLIC: &[(Method, &str)] = &[
+    (Method::GET, "/login"),
+    (Method::POST, "/login"),
+    // Exchanges the token of a wall screen's link, `/login#token=TOKEN`, for a cookie.
+    (Method::POST, "/login/token"),
+    (Method::POST, "/logout"),
+    (Method::GET, "/assets/*"),
+    (Method::GET, "/favicon.ico"),
+    (Method::GET, "/api/errors"),
+    (Method::GET, "/api/v1/openapi.json"),
+];
+
+const COOKIE: &str = "__Host-quorate";
+/// How long a user's groups are cached.
+const GROUPS_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// An extractor: the client's address.
+#[derive(Clone, Copy, Debug)]
+pub struct Peer(pub IpAddr);
+
+/// A `Set-Cookie` header. Return it with a response: `(cookie, Redirect::to("/"))`.
+#[must_use]
+pub struct SetCookie(String);
+
+impl SetCookie {
+    fn new(value: &str, max_age_s: Option<i64>) -> SetCookie {
+        let max_age = max_age_s.map(|seconds| format!("; Max-Age={seconds}")).unwrap_or_default();
+        SetCookie(format!("{COOKIE}={value}; Path=/; Secure; HttpOnly; SameSite=Strict{max_age}"))
+    }
+}
+
+impl IntoResponseParts for SetCookie {
+    type Error = <[(header::HeaderName, String); 1] as IntoResponseParts>::Error;
+
+    fn into_response_parts(self, parts: ResponseParts) -> Result<ResponseParts, Self::Error> {
+        [(header::SET_COOKIE, self.0)].into_response_parts(parts)
+    }
+}
+
+/// What a request presents.
+#[derive(Clone)]
+pub enum Credential {
+    Session(SessionId),
+    /// A wall screen's cookie is its token, so that the screen survives a restart of the server.
+    TokenCookie(String),
+    Bearer(String),
+}
+
+impl Credential {
+    /// The header `Authorization` takes precedence over the cookie, even if it is invalid.
+    pub fn of(headers: &HeaderMap) -> Option<Credential> {
+        if let Some(value) = headers.get(header::AUTHORIZATION) {
+            let words = value.to_str().ok().and_then(|value| value.split_once(' '));
+            let token = words.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
+            return Some(Credential::Bearer(token.map_or("", |(_, token)| token.trim()).into()));
+        }
+        // Other programs on the same host may set cookies that are not ASCII.
+        let lines = headers.get_all(header::COOKIE).into_iter();
+        let mut cookies = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+        let value = cookies.find_map(|cookie| {
+            str::from_utf8(cookie).ok()?.trim().strip_prefix(COOKIE)?.strip_prefix('=')
+        })?;
+        Some(if value.starts_with(token::PREFIX) {
+            Credential::TokenCookie(value.to_owned())
+        } else {
+            Credential::Session(SessionId::of_cookie(value))
+        })
+    }
+}
+
+struct KnownUser {
+    groups: Vec<String>,
+    looked_up: Instant,
+    /// Cached until the configuration or the groups change.
+    role: Option<Role>,
+}
+
+struct State {
+    key: TokenKey,
+    /// The latest CIB of this node, without its status. Until there is one, tokens are rejected
+    /// and users can only read.
+    cib: Option<Element>,
+    sessions: Sessions,
+    limit: LoginLimit,
+    users: HashMap<String, KnownUser>,
+}
+
+/// An extractor: the sessions and tokens of this process.
+#[derive(Clone)]
+pub struct Auth(Arc<Mutex<State>>);
+
+impl Auth {
+    pub fn new(key: TokenKey) -> Auth {
+        let (sessions, limit, users) = Default::default();
+        Auth(Arc::new(Mutex::new(State { key, cib: None, sessions, limit, users })))
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn set_key(&self, key: TokenKey) {
+        self.state().key = key;
+    }
+
+    /// Takes ACLs and the list of tokens from a complete CIB. Cheap if only the status changed.
+    pub fn observe(&self, cib: &Element) {
+        let mut state = self.state();
+        let is_known = state.cib.as_ref().is_some_and(|known| {
+            registry::version(known) == registry::version(cib)
+                && known.at(&["configuration", "crm_config"])
+                    == cib.at(&["configuration", "crm_config"])
+                && known.at(&["configuration", "acls"]) == cib.at(&["configuration", "acls"])
+        });
+        if !is_known {
+            let mut cib = cib.clone();
+            let is_status =
+                |node: &xml::Node| matches!(node, xml::Node::Element(e) if e.name() == "status");
+            cib.nodes_mut().retain(|node| !is_status(node));
+            state.cib = Some(cib);
+            state.users.values_mut().for_each(|user| user.role = None);
+        }
+    }
+
+    /// Checks a password and starts a session.
+    ///
+    /// # Errors
+    /// `WrongPassword`, `TooManyLogins` or `LoginUnavailable`.
+    pub async fn login(
+        &self,
+        Peer(address): Peer,
+        user: &str,
+        password: &str,
+    ) -> Result<SetCookie, AuthError> {
+        let started = Instant::now();
+        let too_many =
+            |wait: Duration| AuthError::TooManyLogins { retry_after_s: wait.as_secs() + 1 };
+        self.state().limit.start(started, address).map_err(too_many)?;
+        if [user, password].iter().any(|field| field.is_empty() || field.len() > FIELD_MAX) {
+            return Err(AuthError::WrongPassword);
+        }
+        let login = Login { user: user.to_owned(), password: password.to_owned(), address };
+        let verdict = protocol::call(&Request::Login(login)).await.unwrap_or_else(|error| {
+            Verdict::Unavailable(format!("quorate-web-auth does not respond ({error})"))
+        });
+        match verdict {
+            Verdict::Accepted(user) => {
+                notice!("Accepted the login of {user} from {address}");
+                let cookie = format!("s{}", token::random::<32>()?);
+                let mut state = self.state();
+                state.limit.forgive(started, address);
+                state.users.remove(&user);
+                state.sessions.start(Instant::now(), SessionId::of_cookie(&cookie), &user);
+                Ok(SetCookie::new(&cookie, None))
+            }
+            Verdict::Rejected(reason) => {
+                notice!("Rejected a login from {address}: {reason}");
+                Err(AuthError::WrongPassword)
+            }
+            Verdict::Unavailable(reason) => {
+                warning!("Cannot check a login from {address}: {reason}");
+                Err(AuthError::LoginUnavailable(reason))
+            }
+        }
+    }
+
+    /// Ends the session of the request with these headers, if it has one.
+    pub fn logout(&self, headers: &HeaderMap) -> SetCookie {
+        if let Some(Credential::Session(id)) = Credential::of(headers) {
+            self.state().sessions.end(id);
+        }
+        SetCookie::new("", Some(0))
+    }
+
+    /// Exchanges a wall screen's token for a cookie.
+    ///
+    /// # Errors
+    /// `InvalidToken`; `Invalid` if the token's role is not `read`.
+    pub fn exchange_token(&self, token: &str) -> Result<SetCookie, AuthError> {
+        let claims = self.claims(token)?;
+        if claims.role != Role::Read {
+            let text = "Only a token with the role read opens the page.";
+            return Err(AuthError::Invalid(text.into()));
+        }
+        Ok(SetCookie::new(token, Some(claims.expires - Timestamp::now().as_second())))
+    }
+
+    /// Creates a token. The caller's ACLs apply to it.
+    ///
+    /// # Errors
+    /// `Needs`, `Invalid`, `TokenExists` or `Cluster`.
+    pub async fn add_token(
+        &self,
+        caller: &Caller,
+        new: NewToken,
+    ) -> Result<IssuedToken, AuthError> {
+        caller.require(Role::Administer)?;
+        let (key, caller) = (self.state().key.clone(), caller.clone());
+        let by = match caller.kind {
+            CallerKind::User => caller.name.clone(),
+            CallerKind::Token => format!("token:{}", caller.name),
+        };
+        self.change_tokens(move || registry::add(&key, &new, &by, caller.acting_user())).await
+    }
+
+    /// The tokens by name, including expired ones.
+    ///
+    /// # Errors
+    /// `Needs`.
+    pub fn list_tokens(&self, caller: &Caller) -> Result<Vec<TokenInfo>, AuthError> {
+        caller.require(Role::Administer)?;
+        Ok(self.state().cib.as_ref().map(registry::list).unwrap_or_default())
+    }
+
+    /// # Errors
+    /// `Needs`, `UnknownToken` or `Cluster`.
+    pub async fn remove_token(&self, caller: &Caller, name: &str) -> Result<(), AuthError> {
+        caller.require(Role::Administer)?;
+        let (caller, name) = (caller.clone(), name.to_owned());
+        self.change_tokens(move || registry::remove(&name, caller.acting_user())).await
+    }
+
+    /// Runs a change of the list, and applies it to this process before the caller gets a response.
+    async fn change_tokens<T: Send + 'static>(
+        &self,
+        change: impl FnOnce() -> Result<T, AuthError> + Send + 'static,
+    ) -> Result<T, AuthError> {
+        let auth = self.clone();
+        let work = tokio::task::spawn_blocking(move || {
+            let result = change()?;
+            if let Ok(cib) = registry::read_cib() {
+                auth.observe(&cib);
+            }
+            Ok(result)
+        });
+        work.await.map_err(|error| AuthError::Cluster(error.to_string()))?
+    }
+
+    /// Records a request, which keeps its session from ending as idle.
+    pub fn touch(&self, credential: &Credential) {
+        if let Credential::Session(id) = credential {
+            self.state().sessions.touch(Instant::now(), *id);
+        }
+    }
+
+    /// Determines who a credential stands for now.
+    ///
+    /// # Errors
+    /// `SessionEnded` or `InvalidToken`.
+    pub async fn caller(&self, credential: &Credential) -> Result<Caller, AuthError> {
+        let (token, highest) = match credential {
+            Credential::Session(id) => {
+                let name = self.state().sessions.user(Instant::now(), *id).map(str::to_owned);
+                let name = name.ok_or(AuthError::SessionEnded)?;
+                let (account, role) = self.member(&name).await.ok_or(AuthError::SessionEnded)?;
+                return Ok(Caller { kind: CallerKind::User, name, role, account: Some(account) });
+            }
+            Credential::TokenCookie(token) => (token, Role::Read),
+            Credential::Bearer(token) => (token, Role::Administer),
+        };
+        let Claims { name, role, user, .. } = self.claims(token)?;
+        let mut caller =
+            Caller { kind: CallerKind::Token, name, role: role.min(highest), account: None };
+        if let Some(user) = user {
+            let (account, role) = self.member(&user).await.ok_or(AuthError::InvalidToken)?;
+            caller.role = caller.role.min(role);
+            caller.account = Some(account);
+        }
+        Ok(caller)
+    }
+
+    fn claims(&self, token: &str) -> Result<Claims, AuthError> {
+        let state = self.state();
+        let is_accepted = |claims: &Claims| {
+            state.cib.as_ref().is_some_and(|cib| registry::accepts(cib, claims, Timestamp::now()))
+        };
+        state.key.verify(token).filter(is_accepted).ok_or(AuthError::InvalidToken)
+    }
+
+    /// A user's account and role; `None` unless the user is in `haclient`.
+    async fn member(&self, name: &str) -> Option<(Account, Role)> {
+        let is_fresh = |user: &KnownUser| user.looked_up.elapsed() < GROUPS_TIMEOUT;
+        if !self.state().users.get(name).is_some_and(is_fresh) {
+            // The user database may be on the network.
+            let user = name.to_owned();
+            let lookup = tokio::task::spawn_blocking(move || account::groups_of_user(&user));
+            let groups = lookup.await.ok()?;
+            let users = &mut self.state().users;
+            let role = users.get(name).filter(|old| old.groups == groups).and_then(|old| old.role);
+            users.insert(name.to_owned(), KnownUser { groups, looked_up: Instant::now(), role });
+        }
+        let State { cib, users, .. } = &mut *self.state();
+        let KnownUser { groups, role, .. } = users.get_mut(name)?;
+        if !groups.iter().any(|group| group == account::DAEMON_GROUP) {
+            return None;
+        }
+        let role = *role.get_or_insert_with(|| {
+            cib.as_ref().map_or(Role::Read, |cib| Role::of_user(cib, name, groups))
+        });
+        Some((Account { name: name.to_owned(), groups: groups.clone() }, role))
+    }
+}
+
+impl<S: Sync> FromRequestParts<S> for Auth {
+    type Rejection = AuthError;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Auth, AuthError> {
+        parts.extensions.get().cloned().ok_or(AuthError::NoCredential)
+    }
+}
+
+impl<S: Sync> FromRequestParts<S> for Peer {
+    type Rejection = AuthError;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Peer, AuthError> {
+        parts.extensions.get().copied().ok_or(AuthError::NoCredential)
+    }
+}
