@@ -23,6 +23,7 @@ fn applets() -> Vec<Applet> {
         doctor::applets(),
         setup::applets(),
         import::applets(),
+        web::applets(),
     ]
     .concat()
 }

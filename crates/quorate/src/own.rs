@@ -27,6 +27,10 @@ pub const OWN: &[Group] = &[
         ],
     ),
     (
+        "Page, API and monitoring",
+        &[("web", web::command::HELP.about), ("token", web::command::token::HELP.about)],
+    ),
+    (
         "Development",
         &[
             ("lab", "run persistent test hosts in namespaces"),

@@ -14,6 +14,8 @@ use crate::own::OWN;
 pub fn installed() -> Vec<(String, String)> {
     let pages = [
         ("quorate", quorate()),
+        ("quorate-web", subcommand(&web::command::HELP)),
+        ("quorate-token", subcommand(&web::command::token::HELP)),
         ("crm", crm()),
         ("pacemakerd", launcher()),
         ("pacemaker-remoted", remote()),
@@ -40,6 +42,15 @@ fn quorate() -> String {
         page = commands.iter().fold(page, |page, (name, about)| page.item(name, about));
     }
     page.finish("corosync(8), pacemakerd(8), crm(8), corosync.conf(5), pacemaker-options(7)")
+}
+
+fn subcommand(help: &web::command::Help) -> String {
+    let page = Manual::new(&format!("quorate-{}", help.name), help.about, help.usage);
+    let page = help.description.split("\n\n").fold(page.section("Description"), Manual::text);
+    let options = help.options();
+    let page =
+        options.fold(page.section("Options"), |page, (option, what)| page.item(&option, what));
+    page.section("Notes").text(help.notes).finish("quorate(8), crm(8)")
 }
 
 fn crm() -> String {

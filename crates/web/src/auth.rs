@@ -113,8 +113,9 @@ struct KnownUser {
     role: Option<Role>,
 }
 
+#[derive(Default)]
 struct State {
-    key: TokenKey,
+    key: Option<TokenKey>,
     /// The latest CIB of this node, without its status. Until there is one, tokens are rejected
     /// and users can only read.
     cib: Option<Element>,
@@ -124,21 +125,16 @@ struct State {
 }
 
 /// An extractor: the sessions and tokens of this process.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub struct Auth(Arc<Mutex<State>>);
 
 impl Auth {
-    pub fn new(key: TokenKey) -> Auth {
-        let (sessions, limit, users) = Default::default();
-        Auth(Arc::new(Mutex::new(State { key, cib: None, sessions, limit, users })))
-    }
-
     fn state(&self) -> MutexGuard<'_, State> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub fn set_key(&self, key: TokenKey) {
-        self.state().key = key;
+        self.state().key = Some(key);
     }
 
     /// Takes ACLs and the list of tokens from a complete CIB. Cheap if only the status changed.
@@ -233,7 +229,8 @@ impl Auth {
         new: NewToken,
     ) -> Result<IssuedToken, AuthError> {
         caller.require(Role::Administer)?;
-        let (key, caller) = (self.state().key.clone(), caller.clone());
+        let key = self.state().key.clone().ok_or(AuthError::InvalidToken)?;
+        let caller = caller.clone();
         let by = match caller.kind {
             CallerKind::User => caller.name.clone(),
             CallerKind::Token => format!("token:{}", caller.name),
@@ -312,7 +309,8 @@ impl Auth {
         let is_accepted = |claims: &Claims| {
             state.cib.as_ref().is_some_and(|cib| registry::accepts(cib, claims, Timestamp::now()))
         };
-        state.key.verify(token).filter(is_accepted).ok_or(AuthError::InvalidToken)
+        let claims = state.key.as_ref().and_then(|key| key.verify(token));
+        claims.filter(is_accepted).ok_or(AuthError::InvalidToken)
     }
 
     /// A user's account and role; `None` unless the user is in `haclient`.

@@ -1,3 +1,20 @@
 //! The page, the HTTP API and the metrics.
+//!
+//! [`command`] starts the [`server`], which authenticates each request with [`auth`] and passes it
+//! to the routers that `routes` mounts.
 
 pub mod auth;
+pub mod command;
+mod routes;
+pub mod server;
+mod tls;
+
+use base::Applet;
+
+/// The commands of this crate.
+pub fn applets() -> Vec<Applet> {
+    vec![
+        Applet { name: "web", dir: "", run: command::main },
+        Applet { name: "token", dir: "", run: command::token::main },
+    ]
+}

@@ -122,6 +122,7 @@ struct Answers {
     password: CString,
 }
 
+/// Why a login failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PamError {
     /// PAM is missing or failed to start.

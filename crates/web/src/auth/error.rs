@@ -66,7 +66,9 @@ impl AuthError {
             Cluster(_) => {
                 (StatusCode::SERVICE_UNAVAILABLE, "cluster-down", "The cluster is unavailable")
             }
-            LoginUnavailable(_) => (StatusCode::SERVICE_UNAVAILABLE, "busy", "Login is unavailable"),
+            LoginUnavailable(_) => {
+                (StatusCode::SERVICE_UNAVAILABLE, "busy", "Login is unavailable")
+            }
         }
     }
 

@@ -72,7 +72,8 @@ pub(super) fn may_fence(cib: &Element, user: &str, groups: &[String], node: &str
         Some((configuration.at(&["nodes"])?, path, access))
     };
     let Some((nodes, path, access)) = nodes() else { return false };
-    let is_node = |entry: &Element| entry.get("uname").is_some_and(|n| n.eq_ignore_ascii_case(node));
+    let is_node =
+        |entry: &Element| entry.get("uname").is_some_and(|n| n.eq_ignore_ascii_case(node));
     let entry = map.children(nodes, &path, access).find(|(entry, ..)| is_node(entry));
     match entry {
         Some((_, _, access)) => access == Access::Writable,
@@ -105,7 +106,9 @@ mod tests {
     fn cib(enabled: bool, permissions: &[(&str, &str)]) -> Element {
         let permissions: String = permissions
             .iter()
-            .map(|(kind, xpath)| format!("<acl_permission id='p' kind='{kind}' xpath=\"{xpath}\"/>"))
+            .map(|(kind, xpath)| {
+                format!("<acl_permission id='p' kind='{kind}' xpath=\"{xpath}\"/>")
+            })
             .collect();
         xml::parse(&format!(
             "<cib><configuration><crm_config><cluster_property_set id='o'>\

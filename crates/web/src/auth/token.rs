@@ -82,8 +82,7 @@ pub(super) fn check_name(name: &str) -> Result<(), AuthError> {
 /// # Errors
 /// The text is not a number with a unit.
 pub fn parse_lifetime(text: &str) -> Result<Duration, AuthError> {
-    let units =
-        [("s", 1), ("min", 60), ("h", 3600), ("d", DAY), ("w", 7 * DAY), ("y", 365 * DAY)];
+    let units = [("s", 1), ("min", 60), ("h", 3600), ("d", DAY), ("w", 7 * DAY), ("y", 365 * DAY)];
     let seconds = units.into_iter().find_map(|(unit, seconds)| {
         text.strip_suffix(unit)?.parse::<u64>().ok()?.checked_mul(seconds)
     });

@@ -1,0 +1,218 @@
+//! The privileged service of `quorate web`. It checks passwords, which `pam_unix` allows only root
+//! to do, and derives keys from the cluster key. Only root and `hacluster` can connect.
+
+use std::convert::Infallible;
+use std::fs;
+use std::io::{self, Read, Write};
+use std::os::unix::fs::{DirBuilderExt, chown};
+use std::os::unix::net::{UnixListener, UnixStream};
+use std::os::unix::process::CommandExt;
+use std::process::{Command, Stdio};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, SystemTime};
+
+use base::{notice, paths, warning};
+use pacemaker_client::account;
+use pacemaker_client::remote::pam::{self, PamError};
+use rustix::fs::Mode;
+use rustix::process::umask;
+use tokio::sync::Semaphore;
+
+use crate::auth::protocol::{Identity, Keys, LOGIN_TIMEOUT, Login, Request, Verdict};
+use crate::tls::authority::ClusterSecret;
+use crate::tls::names;
+
+/// The subcommand that runs [`check_login`].
+pub const CHECK_LOGIN: &str = "check-login";
+/// Not 0, so that a PAM module that calls `exit` cannot accept a login.
+const EXIT_ACCEPTED: i32 = 10;
+const EXIT_REJECTED: i32 = 11;
+const EXIT_UNAVAILABLE: i32 = 12;
+
+const REQUEST_MAX: u64 = 16 << 10;
+const FILE_MAX: u64 = 128 << 10;
+const IO_TIMEOUT: Duration = Duration::from_secs(5);
+const CONNECTIONS_MAX: usize = 64;
+const LOGINS_MAX: usize = 16;
+/// About as long as PAM delays a wrong password, so that the time does not reveal the members.
+const REJECTION_DELAY: Duration = Duration::from_secs(3);
+const RENEWAL_INTERVAL: Duration = Duration::from_secs(30 * 86_400);
+
+/// The latest certificate, and what it was made from.
+struct Issued {
+    secret: ClusterSecret,
+    names: Vec<String>,
+    at: SystemTime,
+    identity: Identity,
+}
+
+struct Service {
+    cluster_uid: u32,
+    logins: Semaphore,
+    issued: Mutex<Option<Issued>>,
+}
+
+pub fn is_running() -> bool {
+    UnixStream::connect(&paths::WEB_AUTH_SOCKET).is_ok()
+}
+
+/// # Errors
+/// The socket cannot be created.
+pub fn run(cluster_uid: u32) -> Result<Infallible, String> {
+    let path = &paths::WEB_AUTH_SOCKET;
+    let listener =
+        listen(cluster_uid).map_err(|error| format!("cannot listen on {path}: {error}"))?;
+    corosync::daemon::notify_ready();
+    let logins = Semaphore::new(LOGINS_MAX);
+    let service = Arc::new(Service { cluster_uid, logins, issued: Mutex::default() });
+    let connections = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    loop {
+        let started = listener.accept().and_then(|(socket, _)| {
+            let permit = connections.clone().try_acquire_owned();
+            let permit = permit.map_err(|_| io::Error::other("too many connections"))?;
+            let service = service.clone();
+            std::thread::Builder::new().spawn(move || {
+                if let Err(error) = service.respond(&socket) {
+                    warning!("Cannot respond to a request: {error}");
+                }
+                drop(permit);
+            })
+        });
+        if let Err(error) = started {
+            warning!("Cannot accept a connection: {error}");
+            std::thread::sleep(Duration::from_millis(100));
+        }
+    }
+}
+
+fn listen(cluster_uid: u32) -> io::Result<UnixListener> {
+    let path = paths::WEB_AUTH_SOCKET.path();
+    if is_running() {
+        return Err(io::ErrorKind::AddrInUse.into());
+    }
+    umask(Mode::from_raw_mode(0o022));
+    if let Some(folder) = path.parent() {
+        fs::DirBuilder::new().recursive(true).mode(0o755).create(folder)?;
+    }
+    // If a stale socket remains, binding reports it.
+    let _ = fs::remove_file(path);
+    let previous = umask(Mode::from_raw_mode(0o177));
+    let listener = UnixListener::bind(path);
+    umask(previous);
+    let listener = listener?;
+    chown(path, Some(cluster_uid), None)?;
+    Ok(listener)
+}
+
+impl Service {
+    fn respond(&self, mut socket: &UnixStream) -> io::Result<()> {
+        let uid = rustix::net::sockopt::socket_peercred(socket)?.uid.as_raw();
+        if uid != 0 && uid != self.cluster_uid {
+            return Err(io::Error::other(format!("user {uid} may not connect")));
+        }
+        socket.set_read_timeout(Some(IO_TIMEOUT))?;
+        socket.set_write_timeout(Some(IO_TIMEOUT))?;
+        let mut request = Vec::new();
+        // `is_running` sends nothing.
+        if socket.take(REQUEST_MAX).read_to_end(&mut request)? == 0 {
+            return Ok(());
+        }
+        // The parser's message could quote a password.
+        let invalid = |_| io::Error::other("invalid request");
+        let reply = match serde_json::from_slice(&request).map_err(invalid)? {
+            Request::Login(login) => serde_json::to_vec(&self.login(login)),
+            Request::Keys => serde_json::to_vec(&self.keys()),
+        };
+        socket.write_all(&reply?)
+    }
+
+    fn login(&self, login: Login) -> Verdict {
+        let Ok(_permit) = self.logins.try_acquire() else {
+            return Verdict::Unavailable("too many logins at once".into());
+        };
+        // Checked first, so that this service cannot be used to guess other passwords.
+        let is_member = |user: &String| {
+            account::groups_of_user(user).iter().any(|group| group == account::DAEMON_GROUP)
+        };
+        let Some(user) = account::user(&login.user).map(|user| user.name).filter(is_member) else {
+            std::thread::sleep(REJECTION_DELAY);
+            // The name is not logged: it may be a password typed into the wrong field.
+            return Verdict::Rejected("the user is not in the group haclient".into());
+        };
+        match run_check(&Login { user: user.clone(), ..login }) {
+            Ok(Some(EXIT_ACCEPTED)) => Verdict::Accepted(user),
+            Ok(Some(EXIT_REJECTED)) => Verdict::Rejected(format!("PAM rejected {user}")),
+            Ok(_) => Verdict::Unavailable("PAM failed or timed out".into()),
+            Err(error) => Verdict::Unavailable(format!("cannot start the check ({error})")),
+        }
+    }
+
+    fn keys(&self) -> Result<Keys, String> {
+        let (secret, names) = (ClusterSecret::read()?, names::of_this_host());
+        let token_key = secret.token_key();
+        let mut latest = self.issued.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_current = |issued: &Issued| {
+            (&issued.secret, &issued.names) == (&secret, &names)
+                && issued.at.elapsed().is_ok_and(|age| age < RENEWAL_INTERVAL)
+        };
+        let issued = match latest.take().filter(is_current) {
+            Some(issued) => issued,
+            None => {
+                let failed = |error| format!("cannot issue a certificate: {error}");
+                let identity = secret.issue(&names).map_err(failed)?;
+                notice!("Issued a certificate for {}", names.join(" "));
+                Issued { secret, names, at: SystemTime::now(), identity }
+            }
+        };
+        let issued = latest.insert(issued).identity.clone();
+        Ok(Keys { token_key, issued, own: own_identity() })
+    }
+}
+
+fn own_identity() -> Option<Result<Identity, String>> {
+    let read = |path: &paths::HostPath| {
+        let mut bytes = Vec::new();
+        let read =
+            fs::File::open(path).and_then(|file| file.take(FILE_MAX).read_to_end(&mut bytes));
+        match read {
+            Ok(length) if length as u64 == FILE_MAX => Err(format!("{path} exceeds 128 KiB")),
+            Ok(_) => Ok(String::from_utf8_lossy(&bytes).into_owned()),
+            Err(error) => Err(format!("cannot read {path}: {error}")),
+        }
+    };
+    let (chain, key) = (&paths::WEB_CERTIFICATE, &paths::WEB_KEY);
+    let exists = [chain, key].iter().any(|path| path.path().symlink_metadata().is_ok());
+    exists.then(|| Ok(Identity { chain: read(chain)?, key: read(key)? }))
+}
+
+/// Runs PAM in a child process, since its modules may block, crash or leak. Returns the exit status.
+fn run_check(login: &Login) -> io::Result<Option<i32>> {
+    let input = serde_json::to_vec(login)?;
+    let mut command = Command::new("/proc/self/exe");
+    command.arg0("quorate").args(["web", CHECK_LOGIN]).stdin(Stdio::piped()).stdout(Stdio::null());
+    let mut child = command.spawn()?;
+    // A failed write shows in the exit status.
+    let _ = child.stdin.take().map(|mut stdin| stdin.write_all(&input));
+    Ok(child.wait()?.code())
+}
+
+/// The child's entry point.
+pub fn check_login() -> i32 {
+    // A thread, because PAM modules use SIGALRM themselves.
+    std::thread::spawn(|| {
+        std::thread::sleep(LOGIN_TIMEOUT);
+        let _ = nix::sys::signal::raise(nix::sys::signal::SIGKILL);
+    });
+    let Ok(Login { user, password, address }) = serde_json::from_reader(io::stdin().lock()) else {
+        return EXIT_UNAVAILABLE;
+    };
+    let service = if paths::WEB_PAM_SERVICE.path().exists() { "quorate-web" } else { "login" };
+    let Err(error) = pam::check_from(service, &user, &password, &address.to_string()) else {
+        return EXIT_ACCEPTED;
+    };
+    notice!("Login of {user} from {address} with the PAM service {service}: {error}");
+    match error {
+        PamError::Refused(_) => EXIT_REJECTED,
+        PamError::Unavailable(_) => EXIT_UNAVAILABLE,
+    }
+}

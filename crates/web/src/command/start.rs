@@ -1,0 +1,132 @@
+//! Starts the two processes of `quorate web`, each with its privileges.
+//!
+//! systemd starts them as two units. If root starts the server directly, it starts the privileged
+//! service as its child, and then becomes `hacluster`.
+
+use std::convert::Infallible;
+use std::io;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
+use std::os::unix::process::CommandExt;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use nix::unistd::{Gid, Uid, geteuid, setgid, setgroups, setuid};
+use pacemaker_client::account;
+use rustix::net::{self, AddressFamily, SocketFlags, SocketType, sockopt};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
+use super::service;
+use crate::routes;
+use crate::server::{self, Listeners};
+
+/// The subcommand of the privileged service.
+pub const SERVICE: &str = "auth-service";
+/// Its argument to exit when standard input ends.
+pub const AS_CHILD: &str = "child";
+const SERVICE_TIMEOUT: Duration = Duration::from_secs(60);
+const BACKLOG: i32 = 512;
+/// More than the connections of both ports.
+const FILES_WANTED: u64 = 4096;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Address {
+    /// This port on all IPv4 and IPv6 addresses.
+    All(u16),
+    One(SocketAddr),
+}
+
+fn cluster_ids() -> Result<(Uid, Gid), String> {
+    let ids = account::daemon_ids().map(|(uid, gid)| (Uid::from_raw(uid), Gid::from_raw(gid)));
+    ids.ok_or_else(|| "this host has no user hacluster. Run `quorate install`".into())
+}
+
+pub fn privileged_service(is_child: bool) -> Result<Infallible, String> {
+    if is_child {
+        std::thread::spawn(|| {
+            let _ = io::copy(&mut io::stdin(), &mut io::sink());
+            std::process::exit(0);
+        });
+    }
+    service::run(cluster_ids()?.0.as_raw())
+}
+
+pub fn server(tls: &[Address], metrics: &[Address]) -> Result<(), String> {
+    let (uid, gid) = cluster_ids()?;
+    let is_root = geteuid().is_root();
+    if !is_root && geteuid() != uid {
+        return Err("only root and hacluster can run the server".into());
+    }
+    let bind_all = |addresses: &[Address]| addresses.iter().map(bind).collect::<Result<_, _>>();
+    let listeners = Listeners { tls: bind_all(tls)?, metrics: bind_all(metrics)? };
+    let may_start_service = is_root || base::paths::is_relocated();
+    let needs_service = !tls.is_empty() && !service::is_running();
+    let _child = (may_start_service && needs_service).then(start_service).transpose()?;
+    raise_file_limit();
+    if geteuid() != uid {
+        let changed = setgroups(&[gid]).and_then(|()| setgid(gid)).and_then(|()| setuid(uid));
+        changed.map_err(|error| format!("cannot become the user hacluster: {error}"))?;
+    }
+    server::run(listeners, routes::start)
+}
+
+fn start_service() -> Result<Child, String> {
+    let failed = |why: String| format!("cannot start the privileged service: {why}");
+    let mut command = Command::new("/proc/self/exe");
+    command.arg0("quorate").args(["web", SERVICE, AS_CHILD]);
+    command.stdin(Stdio::piped()).env_remove("NOTIFY_SOCKET");
+    let mut child = command.spawn().map_err(|error| failed(error.to_string()))?;
+    let deadline = Instant::now() + SERVICE_TIMEOUT;
+    while !service::is_running() {
+        if let Ok(Some(status)) = child.try_wait() {
+            return Err(failed(status.to_string()));
+        }
+        if Instant::now() > deadline {
+            return Err(failed("it did not open its socket within 60 s".into()));
+        }
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    Ok(child)
+}
+
+fn raise_file_limit() {
+    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    let wanted = maximum.map_or(FILES_WANTED, |maximum| maximum.min(FILES_WANTED));
+    if current.is_some_and(|current| current < wanted) {
+        // With a lower limit, the server accepts fewer connections and logs that.
+        let _ = setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), maximum });
+    }
+}
+
+fn bind(address: &Address) -> Result<TcpListener, String> {
+    let (bound, shown) = match *address {
+        Address::One(address) => (listen(address, true), address.to_string()),
+        Address::All(port) => {
+            let bound = match listen((Ipv6Addr::UNSPECIFIED, port).into(), false) {
+                // The host has no IPv6.
+                Err(rustix::io::Errno::AFNOSUPPORT | rustix::io::Errno::ADDRNOTAVAIL) => {
+                    listen((Ipv4Addr::UNSPECIFIED, port).into(), false)
+                }
+                bound => bound,
+            };
+            (bound, format!("port {port}"))
+        }
+    };
+    bound.map_err(|error| {
+        format!(
+            "cannot listen on {shown}: {error}. Stop the program that uses it, such as Hawk or \
+             ha_cluster_exporter, or choose another address with --listen or --metrics"
+        )
+    })
+}
+
+fn listen(address: SocketAddr, is_only_ipv6: bool) -> rustix::io::Result<TcpListener> {
+    let family = if address.is_ipv6() { AddressFamily::INET6 } else { AddressFamily::INET };
+    let socket = net::socket_with(family, SocketType::STREAM, SocketFlags::CLOEXEC, None)?;
+    sockopt::set_socket_reuseaddr(&socket, true)?;
+    if address.is_ipv6() {
+        sockopt::set_ipv6_v6only(&socket, is_only_ipv6)?;
+    }
+    net::bind(&socket, &address)?;
+    net::listen(&socket, BACKLOG)?;
+    Ok(socket.into())
+}
