@@ -22,6 +22,7 @@ kept. It is safe to run again; a newer executable updates the installation.
   --prefix PREFIX      where to install: /usr (default), /usr/local, /opt/quorate, ...
   --root DIR           install under DIR; if DIR has no etc/passwd, only the files are written
   --enable SERVICE...  start these services at boot: corosync pacemaker corosync-notifyd
+                       quorate-web
   --now                with --enable: also start them now
   --no-files           only create the missing user, group, folders, keys and settings (for
                        packages, which contain the files)

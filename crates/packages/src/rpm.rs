@@ -59,6 +59,7 @@ fn build(
             // Lua is built into rpm, but the `rpm` crate adds a dependency on it by name.
             .provides(Dependency::any("<lua>"))
             .post_install_script("/usr/bin/quorate install --no-files\n")
+            .pre_uninstall_script(format!("[ $1 -eq 0 ] || exit 0\n{}\n", scripts::DISABLE_WEB))
             .post_trans_script(POSTTRANS);
     } else {
         builder.requires(Dependency::eq(PROGRAM, full.as_str()));

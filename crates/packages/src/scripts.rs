@@ -84,8 +84,14 @@ pub fn after_install(package: &Package) -> Option<String> {
     ))
 }
 
+/// Stops and disables `quorate web` when the executable is removed. No package enables it.
+pub const DISABLE_WEB: &str = "if [ -d /run/systemd/system ]; then systemctl disable --now --quiet quorate-web.service || :; fi";
+
 /// `prerm`.
 pub fn before_removal(package: &Package) -> Option<String> {
+    if package.name == PROGRAM {
+        return Some(format!("#!/bin/sh\nset -e\n[ \"$1\" = remove ] || exit 0\n{DISABLE_WEB}\n"));
+    }
     let name = package.service.as_ref()?.name;
     Some(format!(
         "#!/bin/sh\nset -e\nif [ \"$1\" = remove ] && [ -d /run/systemd/system ]; then\n    \

@@ -62,7 +62,7 @@ pub static PACKAGES: &[Package] = &[
         ],
         recommends: &["resource-agents", "fence-agents", "dbus"],
         suggests: &["pcs", "sbd", "corosync-qdevice"],
-        state: &["/etc/needrestart/conf.d/quorate.conf"],
+        state: &["/etc/needrestart/conf.d/quorate.conf", "/etc/default/quorate-web"],
         ..DEFAULTS
     },
     Package {
@@ -285,6 +285,8 @@ mod tests {
             ("/usr/lib/ocf/resource.d/quorate/IPaddr", "quorate"),
             ("/usr/share/pacemaker/pacemaker.rng", "pacemaker-common"),
             ("/usr/lib/tmpfiles.d/quorate.conf", "quorate"),
+            ("/usr/lib/systemd/system/quorate-web.service", "quorate"),
+            ("/usr/share/man/man8/quorate-web.8", "quorate"),
         ] {
             assert_eq!(package_of(path).map(|package| package.name), Some(name), "{path}");
         }

@@ -51,6 +51,7 @@ pub const PUBLIC: &[(Method, &str)] = &[
 const COOKIE: &str = "__Host-quorate";
 /// How long a user's groups are cached.
 const GROUPS_TIMEOUT: Duration = Duration::from_secs(5);
+const SNAPSHOT_DELAY_MAX: Duration = Duration::from_secs(10);
 
 /// An extractor: the client's address.
 #[derive(Clone, Copy, Debug)]
@@ -119,6 +120,8 @@ struct State {
     /// The latest CIB of this node, without its status. Until there is one, tokens are rejected
     /// and users can only read.
     cib: Option<Element>,
+    /// Until this time, CIBs older than `cib` are ignored. See [`Auth::change_tokens`].
+    ahead_until: Option<Instant>,
     sessions: Sessions,
     limit: LoginLimit,
     users: HashMap<String, KnownUser>,
@@ -141,6 +144,10 @@ impl Auth {
     pub fn observe(&self, cib: &Element) {
         let mut state = self.state();
         let is_known = state.cib.as_ref().is_some_and(|known| {
+            let is_ahead = state.ahead_until.is_some_and(|until| Instant::now() < until);
+            if is_ahead && registry::version(cib) < registry::version(known) {
+                return true;
+            }
             registry::version(known) == registry::version(cib)
                 && known.at(&["configuration", "crm_config"])
                     == cib.at(&["configuration", "crm_config"])
@@ -264,6 +271,8 @@ impl Auth {
         let work = tokio::task::spawn_blocking(move || {
             let result = change()?;
             if let Ok(cib) = registry::read_cib() {
+                // A snapshot from before the change must not bring back a removed token.
+                auth.state().ahead_until = Some(Instant::now() + SNAPSHOT_DELAY_MAX);
                 auth.observe(&cib);
             }
             Ok(result)

@@ -35,6 +35,7 @@ mod shell;
 mod start;
 mod text;
 mod versions;
+mod web;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -68,6 +69,7 @@ const SCENARIOS: &[Scenario] = &[
     ("import", "migration from Heartbeat, cman, keepalived and Corosync 1", import::run),
     ("outside", "remote administration over TLS and in clear text", outside::run),
     ("doors", "access control of the daemons", doors::run),
+    ("web-access", "quorate web: TLS, logins, sessions, tokens and roles", web::access::run),
     ("text", "control characters, invalid files, full disks", text::run),
     ("changes", "several administrators change the configuration; nothing acknowledged is lost", changes::run),
     ("files", "tools write into the file that CIB_file names; pcs on top of them", files::run),
@@ -99,6 +101,7 @@ const NEEDS: &[(&str, &str)] = &[
     ("import", "network interfaces"),
     ("outside", "other users"),
     ("doors", "other users"),
+    ("web-access", "other users"),
     ("remote", FAILING_NETWORK),
     ("bundles", "containers"),
     ("fence-devices", "Debian's fencer, whose paths are fixed"),

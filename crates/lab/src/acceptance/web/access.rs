@@ -1,0 +1,90 @@
+//! Who may use `quorate web`: TLS, logins, sessions, tokens and roles.
+
+use std::io;
+
+use super::http::Request;
+use super::{LOG, Web, output};
+use crate::acceptance::Runner;
+use crate::lab::{address, name};
+
+pub(crate) fn run(runner: &mut Runner) -> io::Result<()> {
+    let web = super::start(runner)?;
+    tls(runner, &web);
+    privileges(runner);
+    own_certificate(runner, &web)?;
+    super::enable_acls(runner);
+    Ok(())
+}
+
+fn tls(runner: &mut Runner, web: &Web) {
+    for n in 1..=3 {
+        let line = "quorate web ca | cmp - /run/lab/web-ca.pem";
+        runner.step(&format!("{} has the same authority", name(n)), n, line).check();
+        let line = format!(
+            "openssl s_client -brief -x509_strict -verify_return_error -verify_hostname {} \
+             -CAfile /run/lab/web-ca.pem -connect {}:7630",
+            name(n),
+            address(n)
+        );
+        runner.step("its certificate has its name", 1, &line).has(&["Verification: OK"]).check();
+    }
+    let headers = ["default-src 'none'", "nosniff", "cache-control: no-store", "problem+json"];
+    for (option, version) in [("--http1.1", "HTTP/1.1"), ("--http2", "HTTP/2")] {
+        let response = web.get(2, "/api/v1/status").flag(option).send();
+        let name = format!("{version}: no token, no status");
+        response.check(runner, &name, 401, &[&headers[..], &[version]].concat());
+    }
+    let plain = Request::new("GET", &format!("http://{}:7630/timeline", address(1)));
+    let target = super::url(1, "/timeline");
+    plain.send().check(runner, "plain HTTP is redirected", 307, &[&target]);
+    plain.token("x").send().check(runner, "but not with a token", 400, &["unencrypted"]);
+    let long = format!("X-Long: {}", "x".repeat(40_000));
+    let request = web.get(1, "/login").flag("--http1.1").header(&long);
+    request.send().check(runner, "headers are limited", 431, &[]);
+    let request = web.post(1, "/login").flag("--http1.1").field("user", &"x".repeat(9000));
+    request.send().check(runner, "bodies are limited", 413, &["8 KiB"]);
+}
+
+fn privileges(runner: &mut Runner) {
+    let line = "for pid in $(pgrep -xf 'quorate web'); do ps -o user:20=,supgrp= -p $pid; \
+                grep CapEff /proc/$pid/status; done; stat -c '%U %a' /run/quorate-web/auth";
+    let expected = ["hacluster*haclient", "CapEff:*0000000000000000", "hacluster 600"];
+    runner.step("the server runs as hacluster", 1, line).has(&expected).lacks(&["root"]).check();
+    let as_alice = "setpriv --reuid alice --regid haclient --clear-groups";
+    runner
+        .step("only root adds tokens", 1, &format!("{as_alice} quorate token add x --role read"))
+        .fails()
+        .has(&["cannot read the cluster key*as root"])
+        .check();
+    runner
+        .step("a second server names the port", 1, "quorate web")
+        .fails()
+        .has(&["cannot listen on port 7630*--listen"])
+        .check();
+}
+
+fn own_certificate(runner: &mut Runner, web: &Web) -> io::Result<()> {
+    let create = format!(
+        "mkdir -p /etc/quorate/web && cd /etc/quorate/web && \
+         openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=own \
+         -addext subjectAltName=IP:{} -keyout key.pem -out cert.pem && cp cert.pem /run/lab/own.pem",
+        address(3)
+    );
+    output(runner, 3, &create)?;
+    let own = runner.lab.shared().join("own.pem");
+    let usual = web.get(3, "/api/v1/status");
+    let request = usual.clone().option("--cacert", &own.to_string_lossy());
+    let response = request.until(60, |response| response.status != 0);
+    response.check(runner, "an own certificate is used without a restart", 401, &[]);
+    output(runner, 3, "echo x >/etc/quorate/web/key.pem")?;
+    runner
+        .step("an invalid key is logged", 3, &format!("cat {LOG}"))
+        .has(&["Cannot use*not an unencrypted private key"])
+        .within(60)
+        .check();
+    request.send().check(runner, "and the certificate stays", 401, &[]);
+    output(runner, 3, "rm /etc/quorate/web/*.pem")?;
+    let response = usual.until(60, |response| response.status != 0);
+    response.check(runner, "without the files, the cluster's is used again", 401, &[]);
+    Ok(())
+}

@@ -1,0 +1,126 @@
+//! Sends HTTP requests with curl.
+
+use std::fmt;
+use std::process::{Command, Stdio};
+
+use super::within;
+use crate::acceptance::Runner;
+
+#[derive(Clone)]
+pub struct Request(Vec<String>);
+
+pub struct Response {
+    /// 0 if there is no response. The body then has curl's error.
+    pub status: u16,
+    /// The status line and the headers.
+    pub head: String,
+    pub body: String,
+}
+
+impl Request {
+    pub fn new(method: &str, url: &str) -> Request {
+        let fixed =
+            ["-q", "-sSi", "--globoff", "--noproxy", "*", "--max-time", "120", "-H", "Expect:"];
+        Request(fixed.map(String::from).into()).option("--request", method).flag(url)
+    }
+
+    /// Adds an option of curl.
+    pub fn flag(mut self, flag: &str) -> Request {
+        self.0.push(flag.to_owned());
+        self
+    }
+
+    /// Adds an option of curl with its value.
+    pub fn option(self, option: &str, value: &str) -> Request {
+        self.flag(option).flag(value)
+    }
+
+    /// Adds `Name: value`.
+    pub fn header(self, line: &str) -> Request {
+        self.option("--header", line)
+    }
+
+    pub fn token(self, token: &str) -> Request {
+        self.header(&format!("Authorization: Bearer {token}"))
+    }
+
+    /// Sends a cookie as a browser does from the cluster's own page.
+    pub fn session(self, cookie: &str) -> Request {
+        self.header(&format!("Cookie: {cookie}")).header("Sec-Fetch-Site: same-origin")
+    }
+
+    pub fn json(self, body: &str) -> Request {
+        self.header("Content-Type: application/json").option("--data-raw", body)
+    }
+
+    /// Adds a field of a form.
+    pub fn field(self, name: &str, value: &str) -> Request {
+        self.option("--data-urlencode", &format!("{name}={value}"))
+    }
+
+    /// The command, for event streams.
+    pub fn command(&self) -> Command {
+        let mut command = Command::new("curl");
+        command.args(&self.0).arg("--no-buffer").stdin(Stdio::null());
+        command
+    }
+
+    pub fn send(&self) -> Response {
+        let (text, error) = match self.command().output() {
+            Ok(output) => [output.stdout, output.stderr]
+                .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
+                .into(),
+            Err(error) => (String::new(), format!("cannot run curl: {error}")),
+        };
+        let (head, body) = text.split_once("\r\n\r\n").unwrap_or(("", &error));
+        let status = head.split_whitespace().nth(1).and_then(|code| code.parse().ok());
+        Response { status: status.unwrap_or(0), head: head.to_owned(), body: body.to_owned() }
+    }
+
+    /// Repeats the request for up to this many seconds. Returns the last response.
+    pub fn until(&self, seconds: u64, is_done: impl Fn(&Response) -> bool) -> Response {
+        let mut response = self.send();
+        if !is_done(&response) {
+            within(seconds, || {
+                response = self.send();
+                is_done(&response)
+            });
+        }
+        response
+    }
+}
+
+impl Response {
+    pub fn header(&self, name: &str) -> Option<&str> {
+        let mut headers = self.head.lines().filter_map(|line| line.split_once(':'));
+        headers.find(|(found, _)| found.eq_ignore_ascii_case(name)).map(|(_, value)| value.trim())
+    }
+
+    /// The `name=value` of the cookie that it sets.
+    pub fn cookie(&self) -> Option<String> {
+        self.header("set-cookie")?.split(';').next().map(str::to_owned)
+    }
+
+    /// The body; `null` if it is not JSON.
+    pub fn json(&self) -> serde_json::Value {
+        serde_json::from_str(&self.body).unwrap_or_default()
+    }
+
+    /// Whether it has this status, and each text in its headers or body.
+    pub fn is(&self, status: u16, texts: &[&str]) -> bool {
+        let has = |text: &&str| self.head.contains(text) || self.body.contains(text);
+        self.status == status && texts.iter().all(has)
+    }
+
+    /// Records [`is`](Self::is) as a step.
+    pub(crate) fn check(&self, runner: &mut Runner, name: &str, status: u16, texts: &[&str]) {
+        let failure = || format!("expected {status} with {texts:?}, got:\n{self}");
+        runner.verdict(name, self.is(status, texts).then_some(()).ok_or_else(failure));
+    }
+}
+
+impl fmt::Display for Response {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{}\n{:.1500}", self.head, self.body)
+    }
+}
