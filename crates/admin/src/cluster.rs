@@ -31,19 +31,20 @@ impl Cluster {
         Ok(Cluster { source, view, tool })
     }
 
+    /// Reads the state from a CIB that is already open.
+    pub fn of_source(mut source: Source, tool: &'static str) -> Result<Cluster, AdminError> {
+        let view = read(&mut source)?;
+        Ok(Cluster { source, view, tool })
+    }
+
     /// An in-memory copy of the CIB as last read, for trying out changes.
     pub(crate) fn in_memory(&self) -> Result<Cluster, AdminError> {
         Cluster::of_document(self.view.cib.clone(), self.tool)
     }
 
     /// A cluster backed only by an in-memory CIB.
-    pub(crate) fn of_document(
-        document: Arc<Element>,
-        tool: &'static str,
-    ) -> Result<Cluster, AdminError> {
-        let mut source = Source::in_memory(document);
-        let view = read(&mut source)?;
-        Ok(Cluster { source, view, tool })
+    pub fn of_document(document: Arc<Element>, tool: &'static str) -> Result<Cluster, AdminError> {
+        Cluster::of_source(Source::in_memory(document), tool)
     }
 
     /// Reads the CIB again and updates `view`.

@@ -13,6 +13,7 @@ pub mod file_cib;
 mod heap;
 pub mod history;
 mod in_place;
+pub mod insight;
 pub mod log;
 pub mod moves;
 pub mod nodes;

@@ -64,6 +64,17 @@ pub fn restart(
     wait_idle::until_idle(&mut cluster.source, cluster.tool, request.deadline)
 }
 
+/// The resources that a restart would stop and start, each with its node. Changes nothing.
+///
+/// # Errors
+/// The resource is not running, or the cluster would not stop it.
+pub fn affected(cluster: &Cluster, resource: &str) -> Result<Vec<(String, String)>, AdminError> {
+    let request =
+        Restart { resource, node: None, deadline: Instant::now(), is_interrupted: &|| false };
+    let stops = Plan::of(cluster, &request)?.stops;
+    Ok(stops.iter().map(|(unit, node)| (unit.to_string(), node.to_string())).collect())
+}
+
 /// One warning for each resource that will restart because of the configuration changes made since
 /// `cluster` was last read. Returns none if the CIB cannot be read.
 pub fn warnings(cluster: &mut Cluster) -> Vec<String> {

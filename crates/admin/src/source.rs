@@ -223,7 +223,7 @@ impl Source {
     }
 
     /// A CIB whose changes are not saved.
-    pub(crate) fn in_memory(document: Arc<Element>) -> Source {
+    pub fn in_memory(document: Arc<Element>) -> Source {
         Source { inner: Inner::File(FileCib::in_memory(document)), user: None, timeout: TIMEOUT }
     }
 

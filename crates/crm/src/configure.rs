@@ -428,7 +428,7 @@ pub(crate) fn commit(shell: &mut Shell, force: bool) -> Outcome {
             return Outcome::Failed;
         }
     }
-    let stops = running::unintended_stops(location, session, agents);
+    let stops = running::unintended_stops(|| running::state(location), session, agents);
     if !stops.is_empty() {
         stops.iter().for_each(|why| console::error(why));
         console::error("nothing was committed");

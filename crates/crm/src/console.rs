@@ -1,7 +1,31 @@
 //! Messages, output and prompts. Severity labels are coloured only on a terminal.
 
+use std::cell::RefCell;
 use std::io::{IsTerminal, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
+
+thread_local! {
+    /// Set during [`capture`].
+    static CAPTURED: RefCell<Option<Messages>> = const { RefCell::new(None) };
+}
+
+#[derive(Debug, Default)]
+pub struct Messages {
+    pub errors: Vec<String>,
+    pub warnings: Vec<String>,
+}
+
+/// Returns the errors and warnings of `work` instead of printing them.
+pub fn capture<T>(work: impl FnOnce() -> T) -> (T, Messages) {
+    CAPTURED.set(Some(Messages::default()));
+    let result = work();
+    (result, CAPTURED.take().unwrap_or_default())
+}
+
+fn is_captured(text: &str, list: fn(&mut Messages) -> &mut Vec<String>) -> bool {
+    CAPTURED
+        .with_borrow_mut(|all| all.as_mut().map(|all| list(all).push(text.to_owned())).is_some())
+}
 
 fn line(keyword: &str, colour: &str, text: &str) {
     let mut stderr = std::io::stderr().lock();
@@ -16,12 +40,16 @@ fn line(keyword: &str, colour: &str, text: &str) {
 
 /// `ERROR: …` on standard error.
 pub fn error(text: &str) {
-    line("ERROR", "31", text);
+    if !is_captured(text, |all| &mut all.errors) {
+        line("ERROR", "31", text);
+    }
 }
 
 /// `WARNING: …` on standard error.
 pub fn warning(text: &str) {
-    line("WARNING", "33", text);
+    if !is_captured(text, |all| &mut all.warnings) {
+        line("WARNING", "33", text);
+    }
 }
 
 static QUIET: AtomicBool = AtomicBool::new(false);

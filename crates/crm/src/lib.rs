@@ -21,6 +21,7 @@ mod console;
 mod corosync_level;
 mod edit;
 mod editor;
+pub mod embedded;
 mod equivalence;
 pub mod examples;
 pub mod grammar;

@@ -83,7 +83,7 @@ pub(crate) fn stop(location: &CibLocation, cluster: &mut Cluster, id: &str) -> R
 
 /// One error message for each running service that a commit would unintentionally stop.
 pub(crate) fn unintended_stops(
-    location: &CibLocation,
+    read_state: impl FnOnce() -> Option<Cluster>,
     session: &Session,
     agents: &InstalledAgents,
 ) -> Vec<String> {
@@ -92,7 +92,7 @@ pub(crate) fn unintended_stops(
     if gone.is_empty() {
         return Vec::new();
     }
-    let Some(cluster) = state(location) else { return Vec::new() };
+    let Some(cluster) = read_state() else { return Vec::new() };
     let new: Vec<Service<'_>> = after
         .iter()
         .filter(|(id, _)| !before.contains_key(*id))

@@ -97,16 +97,6 @@ fn read_document(path: &str) -> Result<Element, Fail> {
     xml::parse(&text).map_err(|error| Fail::new(CrmExit::Dataerr, format!("{path}: {error}")))
 }
 
-fn placement_json(placement: &scheduler::whatif::Placement) -> base::Json {
-    let resource = |(rsc, places): (&ecow::EcoString, &scheduler::whatif::Locations)| {
-        base::Json::Object(vec![
-            ("resource", rsc.as_str().into()),
-            ("on", whatif::places_json(places)),
-        ])
-    };
-    base::Json::List(placement.0.iter().map(resource).collect())
-}
-
 /// Finds a node by name or id.
 fn node_named(sched: &scheduler::ClusterState, word: &str) -> Result<scheduler::ids::NodeIx, Fail> {
     sched

@@ -3,11 +3,19 @@
 //! [`command`] starts the [`server`], which authenticates each request with [`auth`] and passes it
 //! to the routers that `routes` mounts.
 
+pub mod api;
 pub mod auth;
 pub mod command;
+pub mod error;
+pub mod model;
+pub mod plans;
 mod routes;
 pub mod server;
+pub mod services;
+pub mod snapshot;
+pub mod state;
 mod tls;
+pub mod watcher;
 
 use base::Applet;
 

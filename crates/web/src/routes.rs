@@ -1,25 +1,30 @@
-//! Connects the parts: starts the thread that follows the cluster, and mounts the routers.
-
-use std::time::Duration;
+//! Connects the parts: starts the threads that follow the cluster, and mounts the routers.
 
 use axum::Router;
 
-use crate::auth::{Auth, registry};
+use crate::auth::Auth;
 use crate::server::Routes;
+use crate::state::AppState;
+use crate::{api, watcher};
 
 /// Runs inside the server's runtime. The server puts `tls` behind its guard; `metrics` needs no
 /// login.
 pub fn start(auth: &Auth) -> Result<Routes, String> {
-    let auth = auth.clone();
-    std::thread::spawn(move || {
-        loop {
-            if let Ok(cib) = registry::read_cib() {
-                auth.observe(&cib);
-            }
-            std::thread::sleep(Duration::from_secs(1));
-        }
-    });
-    let tls = Router::new();
+    let state = watcher::start().map_err(|error| format!("cannot start a thread: {error}"))?;
+    observe(auth, &state);
+    let tls = api::router(&state);
     let metrics = Router::new();
     Ok(Routes { tls, metrics })
+}
+
+/// Keeps the ACLs and tokens that `auth` applies current.
+fn observe(auth: &Auth, state: &AppState) {
+    let (auth, mut snapshots) = (auth.clone(), state.subscribe());
+    snapshots.mark_changed();
+    tokio::spawn(async move {
+        while snapshots.changed().await.is_ok() {
+            let cib = snapshots.borrow_and_update().readings.cib.clone();
+            cib.inspect(|cib| auth.observe(cib));
+        }
+    });
 }

@@ -5,15 +5,16 @@ use std::num::NonZero;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use admin::insight::survival_json;
 use admin::source::CibLocation;
+use base::CrmExit;
 use base::options::{Parsed, Table, flag, value};
-use base::{CrmExit, Json};
 use ecow::EcoString;
-use scheduler::explain::{json, list};
+use scheduler::explain::list;
 use scheduler::ids::NodeIx;
 use scheduler::survive::{Baseline, Quorum, Verdict};
 
-use super::{FILE, JSON, State, placement_json};
+use super::{FILE, JSON, State};
 use crate::output::{self, Fail, Out};
 
 const TABLE: Table = Table {
@@ -80,7 +81,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let sets = study.sets(failures);
     let verdicts = try_all(&study, &sets, threads, out.quiet);
     if parsed.has("json") {
-        out.line(&as_json(&study, failures, &verdicts).to_string());
+        out.line(&survival_json(&study, failures, &verdicts).to_string());
     } else {
         out.text(&as_text(&study, &verdicts, parsed.has("verbose")));
     }
@@ -262,49 +263,4 @@ fn verdict_lines(study: &Baseline, verdict: &Verdict, detail: bool, lines: &mut 
             }
         }
     }
-}
-
-fn as_json(study: &Baseline, failures: usize, verdicts: &[Verdict]) -> Json {
-    let texts = |names: &[EcoString]| Json::from(words(names));
-    let exempt = study.exempt.iter().map(|(rsc, why)| {
-        Json::Object(vec![
-            ("resource", rsc.as_str().into()),
-            ("reason", why.word().into()),
-            ("text", study.idle.get(rsc).map_or(why.text(), String::as_str).into()),
-        ])
-    });
-    let verdict = |v: &Verdict| {
-        let lost = v.lost.iter().map(|loss| {
-            Json::Object(vec![
-                ("resource", loss.resource.as_str().into()),
-                ("was_on", texts(&loss.was)),
-                ("demoted", loss.demoted.into()),
-                ("why", loss.why.as_str().into()),
-            ])
-        });
-        Json::Object(vec![
-            ("failed", texts(&v.failed)),
-            ("survived", (v.lost.is_empty() && v.stable).into()),
-            ("quorum", v.quorate.into()),
-            ("fenced", texts(&v.fenced)),
-            ("operations", v.operations.into()),
-            ("stable", v.stable.into()),
-            ("moved", v.moved.into()),
-            ("degraded", texts(&v.degraded)),
-            ("lost", Json::List(lost.collect())),
-            ("placement", placement_json(&v.placement)),
-        ])
-    };
-    json::document(
-        "survive",
-        study.notes.clone(),
-        vec![
-            ("failures", failures.into()),
-            ("survived", verdicts.iter().all(|v| v.lost.is_empty() && v.stable).into()),
-            ("exempt", Json::List(exempt.collect())),
-            ("cloned", texts(&study.cloned)),
-            ("placement", placement_json(&study.placement)),
-            ("sets", Json::List(verdicts.iter().map(verdict).collect())),
-        ],
-    )
 }

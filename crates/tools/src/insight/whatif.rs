@@ -1,16 +1,15 @@
 //! `quorate whatif`: simulates events and shows the resulting actions and placement.
 
+use admin::insight::Report;
 use admin::plan::Outcome;
 use admin::source::CibLocation;
+use base::CrmExit;
 use base::options::{Arg, Parsed, Table, flag, hidden_alias, value};
-use base::{CrmExit, Json};
 use ecow::EcoString;
-use scheduler::explain::{json, list};
+use scheduler::explain::list;
 use scheduler::model::Role;
 use scheduler::simulate::OpSpec;
-use scheduler::whatif::{
-    Change, EventError, Events, Placement, SettleOptions, Settled, apply, settle,
-};
+use scheduler::whatif::{Change, EventError, Events, apply};
 use xml::Element;
 
 use super::{FILE, JSON, State, read_document};
@@ -109,7 +108,7 @@ pub fn of_configuration(outcome: Outcome) -> String {
     let before = scheduler::status(&state.cib, state.input());
     let events = Events { configuration: Some(outcome.after.into()), ..Events::default() };
     match apply(&mut state.cib, &events, &before, state.now) {
-        Ok(_) => Report::new(Vec::new(), &before, &state, &[]).text(false),
+        Ok(_) => text(&Report::new(Vec::new(), &before, &state.cib, state.input(), &[]), false),
         Err(error) => format!("{error}\n"),
     }
 }
@@ -129,39 +128,14 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let mut state = State::read(location, "whatif", parsed)?;
     let before = scheduler::status(&state.cib, state.input());
     let happens = apply(&mut state.cib, &events, &before, state.now).map_err(event_failure)?;
-    let report = Report::new(happens, &before, &state, &op_fail);
+    let report = Report::new(happens, &before, &state.cib, state.input(), &op_fail);
     if parsed.has("json") {
         out.line(&report.json().to_string());
     } else {
-        out.text(&report.text(parsed.has("all")));
+        out.text(&text(&report, parsed.has("all")));
     }
     let all_well = report.end.stable && report.stopped.is_empty();
     Ok(if all_well { CrmExit::Ok } else { CrmExit::Error })
-}
-
-/// Whether a resource was running and should still run, but does not.
-fn is_missing(
-    before: &scheduler::ClusterState,
-    was: &Placement,
-    end: &Settled,
-    is: &Placement,
-) -> Vec<(EcoString, String)> {
-    let missing: Vec<EcoString> = was
-        .0
-        .iter()
-        .filter(|(unit, places)| !places.is_empty() && is.of(unit).is_empty())
-        .filter(|(unit, _)| end.state.should_run(unit) && before.should_run(unit))
-        .map(|(unit, _)| unit.clone())
-        .collect();
-    end.reasons(&missing).into_iter().collect()
-}
-
-struct Report {
-    events: Vec<String>,
-    changes: Vec<Change>,
-    stopped: Vec<(EcoString, String)>,
-    placement: Placement,
-    end: Settled,
 }
 
 /// "alpha", "alpha (Promoted)"
@@ -176,133 +150,65 @@ fn places(places: &[(EcoString, Role)]) -> String {
     if words.is_empty() { "nowhere".into() } else { list(&words) }
 }
 
-pub(super) fn places_json(places: &[(EcoString, Role)]) -> Json {
-    let place = |(node, role): &(EcoString, Role)| {
-        Json::Object(vec![("node", node.as_str().into()), ("role", role.name().into())])
-    };
-    Json::List(places.iter().map(place).collect())
-}
-
-impl Report {
-    fn new(
-        events: Vec<String>,
-        before: &scheduler::ClusterState,
-        state: &State,
-        op_fail: &[OpSpec],
-    ) -> Report {
-        let end = settle(
-            &state.cib,
-            SettleOptions { input: state.input(), op_fail, stop_when_placed: false },
-        );
-        let (was, is) = (before.placement(), end.placement());
-        Report {
-            events,
-            changes: was.changes(&is),
-            stopped: is_missing(before, &was, &end, &is),
-            placement: is,
-            end,
+fn text(report: &Report, all: bool) -> String {
+    let mut lines: Vec<String> = Vec::new();
+    if !report.events.is_empty() {
+        lines.push("If this happens:".into());
+        lines.extend(report.events.iter().map(|event| format!("  {event}")));
+        lines.push(String::new());
+    }
+    if report.end.transitions.is_empty() {
+        lines.push("The cluster has nothing to do.".into());
+    }
+    for (n, summary) in report.end.transitions.iter().enumerate() {
+        lines.push(if n == 0 { "the cluster does this:".into() } else { "and then:".to_owned() });
+        lines.extend(summary.iter().map(|line| format!("  {}", line.text)));
+        if summary.is_empty() {
+            lines.push("  (only checks and monitors)".into());
         }
     }
-
-    fn text(&self, all: bool) -> String {
-        let mut lines: Vec<String> = Vec::new();
-        if !self.events.is_empty() {
-            lines.push("If this happens:".into());
-            lines.extend(self.events.iter().map(|event| format!("  {event}")));
-            lines.push(String::new());
-        }
-        if self.end.transitions.is_empty() {
-            lines.push("The cluster has nothing to do.".into());
-        }
-        for (n, summary) in self.end.transitions.iter().enumerate() {
-            lines.push(if n == 0 {
-                "the cluster does this:".into()
-            } else {
-                "and then:".to_owned()
+    lines.push(String::new());
+    if report.changes.is_empty() {
+        lines.push("Everything runs where it runs now.".into());
+    } else {
+        lines.push("In the end:".into());
+        for change in &report.changes {
+            let Change { resource, what, from, to } = change;
+            lines.push(match *what {
+                "starts" => format!("  {resource} starts on {}", places(to)),
+                "stops" => format!("  {resource} no longer runs (was on {})", places(from)),
+                "moves" => {
+                    format!("  {resource} moves from {} to {}", places(from), places(to))
+                }
+                "promotes" | "demotes" => format!("  {resource} is on {}", places(to)),
+                _ => format!("  {resource} was on {}, is on {}", places(from), places(to)),
             });
-            lines.extend(summary.iter().map(|line| format!("  {}", line.text)));
-            if summary.is_empty() {
-                lines.push("  (only checks and monitors)".into());
-            }
         }
-        lines.push(String::new());
-        if self.changes.is_empty() {
-            lines.push("Everything runs where it runs now.".into());
-        } else {
-            lines.push("In the end:".into());
-            for change in &self.changes {
-                let Change { resource, what, from, to } = change;
-                lines.push(match *what {
-                    "starts" => format!("  {resource} starts on {}", places(to)),
-                    "stops" => format!("  {resource} no longer runs (was on {})", places(from)),
-                    "moves" => {
-                        format!("  {resource} moves from {} to {}", places(from), places(to))
-                    }
-                    "promotes" | "demotes" => format!("  {resource} is on {}", places(to)),
-                    _ => format!("  {resource} was on {}, is on {}", places(from), places(to)),
-                });
-            }
-        }
-        if !self.end.restarted.is_empty() {
-            let names: Vec<String> = self.end.restarted.iter().map(ToString::to_string).collect();
-            lines.push(format!("Restarted where they are: {}", list(&names)));
-        }
-        if !self.end.fenced.is_empty() {
-            let names: Vec<String> = self.end.fenced.iter().map(ToString::to_string).collect();
-            lines.push(format!("Fenced: {}", list(&names)));
-        }
-        if !self.stopped.is_empty() {
-            lines.push(String::new());
-            lines.push("These should run and do not:".into());
-            lines.extend(self.stopped.iter().map(|(rsc, why)| format!("  {rsc}: {why}")));
-        }
-        if !self.end.stable {
-            lines.push(String::new());
-            lines.push("The cluster does not come to rest: a transition cannot be completed, or there is always another.".into());
-        }
-        if all {
-            lines.push(String::new());
-            lines.push("Where everything runs then:".into());
-            for (rsc, at) in &self.placement.0 {
-                lines.push(format!("  {rsc}: {}", places(at)));
-            }
-        }
-        lines.push(String::new());
-        lines.join("\n")
     }
-
-    fn json(&self) -> Json {
-        let change = |change: &Change| {
-            Json::Object(vec![
-                ("resource", change.resource.as_str().into()),
-                ("what", change.what.into()),
-                ("from", places_json(&change.from)),
-                ("to", places_json(&change.to)),
-            ])
-        };
-        let texts = |words: &[EcoString]| {
-            Json::List(words.iter().map(|word| word.as_str().into()).collect())
-        };
-        let transitions = self.end.transitions.iter().map(|summary| {
-            Json::List(summary.iter().map(|line| line.text.as_str().into()).collect())
-        });
-        let stopped = self.stopped.iter().map(|(rsc, why)| {
-            Json::Object(vec![("resource", rsc.as_str().into()), ("why", why.as_str().into())])
-        });
-        json::document(
-            "whatif",
-            self.end.state.cluster_notes(),
-            vec![
-                ("events", self.events.clone().into()),
-                ("transitions", Json::List(transitions.collect())),
-                ("changes", Json::List(self.changes.iter().map(change).collect())),
-                ("restarted", texts(&self.end.restarted)),
-                ("fenced", texts(&self.end.fenced)),
-                ("operations", self.end.operations.into()),
-                ("stable", self.end.stable.into()),
-                ("not_running", Json::List(stopped.collect())),
-                ("placement", super::placement_json(&self.placement)),
-            ],
-        )
+    if !report.end.restarted.is_empty() {
+        let names: Vec<String> = report.end.restarted.iter().map(ToString::to_string).collect();
+        lines.push(format!("Restarted where they are: {}", list(&names)));
     }
+    if !report.end.fenced.is_empty() {
+        let names: Vec<String> = report.end.fenced.iter().map(ToString::to_string).collect();
+        lines.push(format!("Fenced: {}", list(&names)));
+    }
+    if !report.stopped.is_empty() {
+        lines.push(String::new());
+        lines.push("These should run and do not:".into());
+        lines.extend(report.stopped.iter().map(|(rsc, why)| format!("  {rsc}: {why}")));
+    }
+    if !report.end.stable {
+        lines.push(String::new());
+        lines.push("The cluster does not come to rest: a transition cannot be completed, or there is always another.".into());
+    }
+    if all {
+        lines.push(String::new());
+        lines.push("Where everything runs then:".into());
+        for (rsc, at) in &report.placement.0 {
+            lines.push(format!("  {rsc}: {}", places(at)));
+        }
+    }
+    lines.push(String::new());
+    lines.join("\n")
 }

@@ -1,0 +1,95 @@
+//! Splits lists into pages.
+
+use axum::Json;
+use axum::response::{IntoResponse, Response};
+use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
+use serde::Serialize;
+use utoipa::{IntoParams, ToSchema};
+
+use super::description::BASE;
+use super::query::Query;
+use crate::error::{Error, Result};
+
+const LIMIT_DEFAULT: usize = 100;
+const LIMIT_MAX: usize = 1000;
+
+/// One page of a list.
+#[derive(Serialize, ToSchema)]
+pub(super) struct List<T> {
+    items: Vec<T>,
+    /// The address of the next page; null on the last one.
+    next: Option<String>,
+}
+
+#[derive(IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct Paging {
+    /// The number of items per page. The default is 100.
+    #[param(value_type = Option<usize>, minimum = 1, maximum = 1000)]
+    pub limit: usize,
+    /// Where the page begins. Take it from `next`.
+    pub after: Option<String>,
+}
+
+impl Paging {
+    pub fn of(query: &Query) -> Result<Paging> {
+        let limit = query.one("limit")?.unwrap_or(LIMIT_DEFAULT);
+        if !(1..=LIMIT_MAX).contains(&limit) {
+            return Err(Error::invalid("limit", format!("`limit` must be from 1 to {LIMIT_MAX}.")));
+        }
+        Ok(Paging { limit, after: query.one("after")? })
+    }
+
+    /// Responds with the first of `items`. `cursor` returns the `after` that follows an item.
+    pub fn first<T: Serialize>(
+        &self,
+        query: &Query,
+        items: impl IntoIterator<Item = T>,
+        cursor: impl FnOnce(&T) -> String,
+    ) -> Response {
+        let mut rest = items.into_iter();
+        let items: Vec<T> = rest.by_ref().take(self.limit).collect();
+        let next = rest.next().and(items.last()).map(|last| {
+            let (after, kept) = (cursor(last), query.pairs.iter().filter(|(it, _)| it != "after"));
+            let kept: String =
+                kept.map(|(name, value)| format!("{name}={}&", encode(value))).collect();
+            format!("{BASE}{}?{kept}after={}", query.path, encode(&after))
+        });
+        Json(List { items, next }).into_response()
+    }
+}
+
+/// Responds with a page of a list whose items have unique keys.
+pub(super) fn page<T: Serialize>(
+    query: &Query,
+    items: impl IntoIterator<Item = T>,
+    key: impl Fn(&T) -> String,
+) -> Result<Response> {
+    let paging = Paging::of(query)?;
+    let items: Vec<T> = items.into_iter().collect();
+    let start = match &paging.after {
+        None => 0,
+        Some(after) => {
+            let text =
+                BASE64_URL_SAFE_NO_PAD.decode(after).ok().and_then(|it| String::from_utf8(it).ok());
+            let parts = text.as_deref().and_then(|text| text.split_once(':'));
+            let Some((Ok(position), last)) = parts.map(|(at, key)| (at.parse::<usize>(), key))
+            else {
+                return Err(Error::invalid("after", "`after` is not a value from `next`."));
+            };
+            // If the last item is gone, its successor has its position.
+            items.iter().position(|it| key(it) == last).map_or(position, |found| found + 1)
+        }
+    };
+    let position = start.saturating_add(paging.limit - 1);
+    let cursor = |last: &T| BASE64_URL_SAFE_NO_PAD.encode(format!("{position}:{}", key(last)));
+    Ok(paging.first(query, items.into_iter().skip(start), cursor))
+}
+
+fn encode(text: &str) -> String {
+    let encoded = |byte: u8| match byte.is_ascii_alphanumeric() || b"-_.,:*".contains(&byte) {
+        true => char::from(byte).to_string(),
+        false => format!("%{byte:02X}"),
+    };
+    text.bytes().map(encoded).collect()
+}

@@ -1,0 +1,5 @@
+//! Tests of the routes on a CIB file, without a cluster.
+
+mod changing;
+mod fixture;
+mod reading;

@@ -1,0 +1,245 @@
+//! The errors of the page and the API. As a response, an error is a problem document (RFC 9457).
+
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use axum::http::{HeaderValue, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::auth::{AuthError, Role};
+use crate::model::Plan;
+
+pub const CONTENT_TYPE: &str = "application/problem+json";
+
+pub type Result<T> = std::result::Result<T, Error>;
+
+macro_rules! kinds {
+    ($($kind:ident = ($status:literal, $word:literal, $title:literal, $help:literal),)*) => {
+        /// The types of errors that `/api/errors` lists.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum ErrorKind { $($kind,)* }
+
+        impl ErrorKind {
+            pub const ALL: &[ErrorKind] = &[$(ErrorKind::$kind,)*];
+
+            fn row(self) -> (u16, &'static str, &'static str, &'static str) {
+                match self { $(ErrorKind::$kind => ($status, $word, $title, $help),)* }
+            }
+        }
+    };
+}
+
+kinds! {
+    Invalid = (400, "invalid", "Invalid request", "Correct the request and send it again."),
+    Login = (401, "login", "Not logged in", "Log in, or send a valid token."),
+    Role = (403, "role", "Not allowed", "Ask an administrator for the required role."),
+    Unknown = (404, "unknown", "Not found", "Check the name."),
+    Method = (405, "method", "Method not allowed", "Use a method from the Allow header."),
+    NotAcceptable = (406, "format", "Format not available", "Change the Accept header."),
+    Conflict = (409, "conflict", "Conflicting change", "Make the plan again."),
+    PlanOutdated = (409, "plan-outdated", "The plan is outdated",
+        "Read the new plan, then commit it."),
+    PlanEnded = (409, "plan-ended", "The plan has expired", "Make the plan again."),
+    InTheWay = (409, "in-the-way", "Later changes conflict with this undo",
+        "Undo the later changes first."),
+    Size = (413, "size", "Request too large", "Split the request."),
+    MediaType = (415, "format", "Unsupported format", "Send Content-Type: application/json."),
+    Refused = (422, "refused", "The change was refused", "Correct the change and plan it again."),
+    Slower = (429, "slower", "Too many requests", "Retry after the time in Retry-After."),
+    Internal = (500, "internal", "Internal error", "Report this with the log of quorate web."),
+    NoQuorum = (503, "no-quorum", "This node has no quorum", "Use a node that has quorum."),
+    ClusterDown = (503, "cluster-down", "The cluster does not run on this node",
+        "Start it with `crm cluster start`, or use another node."),
+    Busy = (503, "busy", "The cluster is busy", "Retry in a few seconds."),
+}
+
+impl ErrorKind {
+    pub fn status(self) -> StatusCode {
+        StatusCode::from_u16(self.row().0).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
+    }
+
+    /// The fragment of the error's `type`.
+    pub fn word(self) -> &'static str {
+        self.row().1
+    }
+
+    pub fn title(self) -> &'static str {
+        self.row().2
+    }
+
+    /// The advice for errors that have none of their own.
+    pub fn help(self) -> &'static str {
+        self.row().3
+    }
+}
+
+/// One invalid part of a request.
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct Place {
+    /// A JSON pointer into the body, or the name of a parameter.
+    pub at: String,
+    pub detail: String,
+    /// Existing names that are similar.
+    pub near: Vec<String>,
+}
+
+/// Something that another administrator changed too.
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct Conflict {
+    pub object: String,
+    pub name: Option<String>,
+    pub yours: Option<String>,
+    pub theirs: Option<String>,
+    pub was: Option<String>,
+    pub text: String,
+}
+
+/// The members that only some errors have.
+#[derive(Clone, Debug, Default, Serialize, ToSchema)]
+pub struct Details {
+    /// For `invalid` and `refused`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub errors: Vec<Place>,
+    /// For `unknown`: existing names that are similar.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub near: Vec<String>,
+    /// For `role`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub needs: Option<Role>,
+    /// For `conflict` and `in-the-way`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub conflicts: Vec<Conflict>,
+    /// For `plan-outdated`: the new plan.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub plan: Option<Plan>,
+    /// For `slower`: the value of `Retry-After`.
+    #[serde(skip)]
+    pub retry_after_s: Option<u64>,
+}
+
+/// A failed request. All texts are plain text without secrets.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("{detail}")]
+pub struct Error {
+    pub kind: ErrorKind,
+    /// What failed, and why.
+    pub detail: String,
+    /// What to do.
+    pub help: String,
+    pub more: Box<Details>,
+}
+
+impl Error {
+    pub fn new(kind: ErrorKind, detail: impl Into<String>) -> Error {
+        Error { kind, detail: detail.into(), help: kind.help().into(), more: Box::default() }
+    }
+
+    #[must_use]
+    pub fn with_help(self, help: impl Into<String>) -> Error {
+        Error { help: help.into(), ..self }
+    }
+
+    /// The member or parameter `at` is invalid.
+    pub fn invalid(at: impl Into<String>, detail: impl Into<String>) -> Error {
+        Error::new(ErrorKind::Invalid, detail).at(at)
+    }
+
+    /// There is no `what` ("node", "resource") with this name.
+    pub fn unknown<'a>(what: &str, name: &str, known: impl IntoIterator<Item = &'a str>) -> Error {
+        let shown: String = name.chars().take(NAME_SHOWN_MAX).collect();
+        let mut error = Error::new(ErrorKind::Unknown, format!("There is no {what} `{shown}`."));
+        error.more.near = near(&shown, known);
+        error
+    }
+
+    /// Attributes the error to a member or parameter. An unknown name there is an invalid request.
+    #[must_use]
+    pub fn at(mut self, at: impl Into<String>) -> Error {
+        if self.kind == ErrorKind::Unknown {
+            self.kind = ErrorKind::Invalid;
+        }
+        let near = std::mem::take(&mut self.more.near);
+        self.more.errors.push(Place { at: at.into(), detail: self.detail.clone(), near });
+        self
+    }
+
+    pub fn slower(detail: impl Into<String>, retry_after_s: u64) -> Error {
+        let mut error = Error::new(ErrorKind::Slower, detail);
+        error.more.retry_after_s = Some(retry_after_s);
+        error
+    }
+}
+
+impl From<AuthError> for Error {
+    fn from(cause: AuthError) -> Error {
+        let kind = ErrorKind::ALL.iter().copied().find(|kind| kind.word() == cause.kind());
+        let mut error = Error::new(kind.unwrap_or(ErrorKind::Internal), cause.to_string());
+        match cause {
+            AuthError::Needs(role) => error.more.needs = Some(role),
+            AuthError::TooManyLogins { retry_after_s } => {
+                error.more.retry_after_s = Some(retry_after_s);
+            }
+            _ => {}
+        }
+        error.with_help(cause.help())
+    }
+}
+
+const NAME_SHOWN_MAX: usize = 200;
+
+/// Up to five of the `known` names that resemble `name`, the most similar first.
+pub fn near<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Vec<String> {
+    let name: String = name.to_lowercase().chars().take(NAME_SHOWN_MAX).collect();
+    let rated = known.into_iter().map(|it| (strsim::jaro_winkler(&name, &it.to_lowercase()), it));
+    let mut similar: Vec<(f64, &str)> = rated.filter(|(score, _)| *score > 0.8).collect();
+    similar.sort_by(|a, b| b.0.total_cmp(&a.0));
+    similar.into_iter().take(5).map(|(_, it)| it.to_owned()).collect()
+}
+
+/// An error, as the API sends it (RFC 9457).
+#[derive(Serialize, ToSchema)]
+#[schema(as = Error)]
+pub struct Document {
+    /// An address on this host that explains the error.
+    #[serde(rename = "type")]
+    kind: String,
+    title: &'static str,
+    status: u16,
+    detail: String,
+    help: String,
+    /// Identifies the request in the log.
+    request: String,
+    #[serde(flatten)]
+    more: Details,
+}
+
+impl IntoResponse for Error {
+    fn into_response(self) -> Response {
+        static SERIAL: AtomicU32 = AtomicU32::new(1);
+        let serial = SERIAL.fetch_add(1, Ordering::Relaxed);
+        let request = format!("r-{:x}-{serial:x}", std::process::id());
+        let Error { kind, detail, help, more } = self;
+        let (status, retry_after_s) = (kind.status(), more.retry_after_s);
+        base::info!("Request {request}: {status}: {}", base::text::escape_line(&detail));
+        let document = Document {
+            kind: format!("/api/errors#{}", kind.word()),
+            title: kind.title(),
+            status: status.as_u16(),
+            detail,
+            help,
+            request,
+            more: *more,
+        };
+        let mut response = (status, axum::Json(document)).into_response();
+        let headers = response.headers_mut();
+        headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(CONTENT_TYPE));
+        if let Some(seconds) = retry_after_s {
+            headers.insert(header::RETRY_AFTER, seconds.into());
+        }
+        if kind == ErrorKind::Login {
+            headers.insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
+        }
+        response
+    }
+}

@@ -1,0 +1,215 @@
+//! Builds the model from a CIB and the facts that the daemons report.
+
+use std::collections::BTreeMap;
+
+use cib::CibVersion;
+use scheduler::ids::NodeIx;
+use scheduler::text::scan_int;
+use scheduler::{Input, Plan};
+use status::problems::{self, Observed, Subject};
+use status::{FenceEvent, FenceState, View, clock};
+use xml::Element;
+
+use super::cluster::{
+    Fencing, FencingState, Level, Link, Model, Node, NodeFencing, NodeKind, NodeState, Problem,
+    Quorum, Resource, ResourceKind, ResourceState, Status,
+};
+use super::resources;
+pub use super::resources::{operations, role_of};
+use super::secrets::Secrets;
+use super::time::Time;
+
+/// Everything that the model needs besides the CIB.
+pub struct Context<'a> {
+    pub node: &'a str,
+    pub live: bool,
+    pub as_of: Time,
+    /// False for a CIB from disk, which does not say what runs.
+    pub has_status: bool,
+    pub observed: &'a Observed,
+    /// The address of each link, by peer and link number.
+    pub addresses: &'a BTreeMap<(String, u8), String>,
+    pub problems: &'a [problems::Problem],
+    pub secrets: &'a Secrets,
+}
+
+/// The scheduler's settings for a CIB of the running cluster.
+pub fn input(cib: &Element, now: i64) -> Input {
+    Input { now, local_offset: clock::local_offset(now), ..Input::default() }.in_cluster(cib)
+}
+
+/// The version of the configuration, without the counter of status updates.
+pub fn version(cib: &Element) -> String {
+    let version = CibVersion::of(cib);
+    format!("{}.{}.0", version.admin_epoch, version.epoch)
+}
+
+/// `cluster` is `None` if this process has not seen a CIB, or the caller may read none of it.
+pub fn model(cluster: Option<(&View, &Plan)>, context: &Context<'_>) -> Model {
+    let mut resources =
+        cluster.map(|(view, plan)| resources::all(view, plan, context.secrets)).unwrap_or_default();
+    if !context.has_status {
+        resources.iter_mut().for_each(|resource| resource.state = ResourceState::Unknown);
+    }
+    let nodes: Vec<Node> = cluster
+        .into_iter()
+        .flat_map(|(view, _)| view.sched.node_order.iter().map(move |node| (view, *node)))
+        .map(|(view, ix)| node(view, ix, &resources, context))
+        .collect();
+    let problems: Vec<Problem> =
+        context.problems.iter().map(|it| problem(it, context.secrets)).collect();
+    let sched = cluster.map(|(view, _)| &view.sched);
+    let votes = context.observed.votes;
+    let primitives = resources.iter().filter(|it| it.kind == ResourceKind::Primitive);
+    let devices = primitives.clone().filter(|it| it.fence_device);
+    let status = Status {
+        cluster: sched.and_then(|it| it.options.cluster_name.as_ref()).map(ToString::to_string),
+        seen_from: context.node.to_owned(),
+        live: context.live,
+        as_of: context.as_of,
+        version: cluster.map(|(view, _)| version(&view.cib)),
+        headline: context.secrets.redact(&problems::headline(context.problems)),
+        level: problems.first().map(|worst| worst.level),
+        quorum: Quorum {
+            has: votes.map(|votes| votes.quorate).or(context.live.then_some(true)),
+            votes: votes.map(|votes| votes.total),
+            expected: votes.map(|votes| votes.expected),
+            needed: votes.map(|votes| votes.needed),
+        },
+        dc: nodes.iter().find(|node| node.dc).map(|node| node.name.clone()),
+        at_rest: cluster.is_some_and(|(_, plan)| is_at_rest(plan)),
+        nodes: counted(
+            NodeState::ALL.iter().map(|it| it.word()),
+            nodes.iter().map(|it| it.state.word()),
+        ),
+        resources: counted(
+            ResourceState::ALL.iter().map(|it| it.word()),
+            primitives.map(|it| it.state.word()),
+        ),
+        fencing: Fencing {
+            enabled: sched.map(|it| it.options.fencing),
+            devices: devices.clone().count(),
+            answering: devices.filter(|it| it.state == ResourceState::Running).count(),
+        },
+        maintenance: sched.is_some_and(|it| it.options.maintenance),
+        cursor: None,
+    };
+    Model { status, problems, nodes, resources }
+}
+
+fn is_at_rest(plan: &Plan) -> bool {
+    use scheduler::action::flag;
+    let is_real = |it: &scheduler::action::Action| it.is(flag::ADDED) && it.not(flag::PSEUDO);
+    !plan.actions.iter().any(is_real)
+        && plan.state.rscs.iter().all(|rsc| rsc.pending_action.is_none())
+}
+
+fn counted<'a>(
+    words: impl Iterator<Item = &'a str>,
+    found: impl Iterator<Item = &'a str> + Clone,
+) -> BTreeMap<String, usize> {
+    words.map(|word| (word.to_owned(), found.clone().filter(|it| *it == word).count())).collect()
+}
+
+pub fn problem(problem: &problems::Problem, secrets: &Secrets) -> Problem {
+    Problem {
+        id: problem.id.clone(),
+        level: match problem.level {
+            problems::Level::Act => Level::Act,
+            problems::Level::Wait => Level::Wait,
+            problems::Level::Watch => Level::Watch,
+        },
+        kind: problem.kind.word().to_owned(),
+        subject: problem.subject.to_string(),
+        since: problem.since.map(Time::from_s),
+        text: secrets.redact(&problem.text),
+        says: problem.says.as_deref().map(|text| secrets.redact(text)),
+        now: problem.now.as_deref().map(|text| secrets.redact(text)),
+        help: problem.help.clone(),
+        command: problem.command.clone(),
+        away: problem.away.clone(),
+        typed: (problem.kind, problem.subject.clone()),
+    }
+}
+
+fn node(view: &View, ix: NodeIx, resources: &[Resource], context: &Context<'_>) -> Node {
+    let sched = &view.sched;
+    let n = &sched.nodes[ix];
+    let name = n.name.to_string();
+    let state = match (n.online, n.unclean) {
+        _ if !context.has_status => NodeState::Offline,
+        (false, true) => NodeState::Lost,
+        _ if n.pending => NodeState::Joining,
+        (true, _) if n.shutdown => NodeState::Leaving,
+        (true, _) => NodeState::Online,
+        (false, false) => NodeState::Offline,
+    };
+    // Newer controllers record when the node joined.
+    let joined = n.state.as_ref().and_then(|state| scan_int(state.get("crmd")?));
+    let subject = Subject::Node(name.clone());
+    let absent = context.problems.iter().find(|it| it.subject == subject).and_then(|it| it.since);
+    let primitives = resources.iter().filter(|it| it.kind == ResourceKind::Primitive);
+    let devices = primitives.clone().filter(|it| it.fence_device && can_fence(it, &name));
+    let fence_devices: Vec<String> = devices.map(|it| it.id.clone()).collect();
+    let ran = primitives.filter(|it| it.instances.iter().any(|instance| instance.node == name));
+    let links = context.observed.links.iter().filter(|link| link.peer == name).map(|link| Link {
+        number: link.number,
+        address: context.addresses.get(&(name.clone(), link.number)).cloned(),
+        up: link.up,
+    });
+    let shown = |(name, value, _): (String, String, _)| {
+        let value = context.secrets.shown(&name, &value);
+        (name, value)
+    };
+    Node {
+        id: n.id.parse().ok().filter(|_| !sched.is_remote_kind(ix)),
+        kind: match (sched.is_guest(ix), sched.is_remote_kind(ix)) {
+            (true, _) => NodeKind::Guest,
+            (false, true) => NodeKind::Remote,
+            (false, false) => NodeKind::Member,
+        },
+        state,
+        clean: !(n.unclean && context.has_status),
+        standby: n.standby,
+        maintenance: n.maintenance,
+        dc: sched.dc == Some(ix),
+        since: if n.online { joined.filter(|at| *at > 1) } else { absent }.map(Time::from_s),
+        links: links.collect(),
+        fencing: fencing(&name, &fence_devices, context),
+        fence_devices,
+        ran: ran.map(|it| it.id.clone()).collect(),
+        attributes: view.attributes(ix).into_iter().map(shown).collect(),
+        name,
+    }
+}
+
+fn can_fence(device: &Resource, node: &str) -> bool {
+    let lists = ["pcmk_host_list", "pcmk_host_map"].map(|name| device.parameters.get(name));
+    let entries = lists.iter().flatten().flat_map(|list| list.split([' ', ',', ';', '\t']));
+    lists == [None, None] || { entries }.any(|entry| entry.split([':', '=']).next() == Some(node))
+}
+
+fn fencing(node: &str, devices: &[String], context: &Context<'_>) -> Option<NodeFencing> {
+    let mut history: Vec<&FenceEvent> =
+        context.observed.fencing.iter().filter(|event| event.target == node).collect();
+    history.sort_by_key(|it| (it.state == FenceState::Pending, it.completed, it.nanoseconds));
+    let (last, earlier) = history.split_last()?;
+    let failed = earlier.iter().rev().take_while(|event| event.state == FenceState::Failed);
+    let says = match last.state {
+        FenceState::Success => None,
+        FenceState::Failed => last.reason.as_deref(),
+        FenceState::Pending => failed.clone().next().and_then(|event| event.reason.as_deref()),
+    };
+    Some(NodeFencing {
+        device: devices.first().filter(|_| devices.len() == 1).cloned(),
+        action: last.action.clone(),
+        state: match last.state {
+            FenceState::Success => FencingState::Done,
+            FenceState::Failed => FencingState::Failed,
+            FenceState::Pending => FencingState::Running,
+        },
+        attempt: failed.count() + 1,
+        at: Some(Time::from_s(last.completed)).filter(|_| last.state != FenceState::Pending),
+        says: says.map(|text| context.secrets.redact(text)),
+    })
+}

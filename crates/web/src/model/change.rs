@@ -1,0 +1,83 @@
+//! Recorded configuration changes.
+
+use std::fmt;
+use std::str::FromStr;
+
+use cib::CibVersion;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use utoipa::openapi::RefOr;
+use utoipa::openapi::schema::Schema;
+use utoipa::{PartialSchema, ToSchema};
+
+use super::time::Time;
+
+/// The number that `quorate changes` shows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ChangeNumber(pub CibVersion);
+
+/// An integer. It is text, such as `1.7`, if the cluster's `admin_epoch` is not 0.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(untagged, expecting = "invalid change number")]
+enum Written {
+    Integer(i64),
+    Text(String),
+}
+
+impl fmt::Display for ChangeNumber {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&admin::undo::number(self.0))
+    }
+}
+
+impl FromStr for ChangeNumber {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<ChangeNumber, Self::Err> {
+        admin::undo::version_of(text).map(ChangeNumber).ok_or("invalid change number")
+    }
+}
+
+impl Serialize for ChangeNumber {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let text = self.to_string();
+        text.parse().map_or(Written::Text(text), Written::Integer).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for ChangeNumber {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<ChangeNumber, D::Error> {
+        let text = match Written::deserialize(deserializer)? {
+            Written::Integer(number) => number.to_string(),
+            Written::Text(text) => text,
+        };
+        text.parse().map_err(serde::de::Error::custom)
+    }
+}
+
+impl PartialSchema for ChangeNumber {
+    fn schema() -> RefOr<Schema> {
+        Written::schema()
+    }
+}
+
+impl ToSchema for ChangeNumber {}
+
+/// A change of the configuration, made with any tool.
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct Change {
+    pub number: ChangeNumber,
+    /// The user, or `token:NAME`.
+    pub by: String,
+    /// The node on which it was made.
+    pub on: String,
+    /// The tool.
+    pub with: String,
+    pub at: Option<Time>,
+    /// False if the controller or an agent made it.
+    pub manual: bool,
+    /// Known only on the node whose `quorate web` committed the undo.
+    pub undoes: Option<ChangeNumber>,
+    pub objects: Vec<String>,
+    /// One line per changed object.
+    pub changes: Vec<String>,
+}

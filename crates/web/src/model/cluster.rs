@@ -1,0 +1,288 @@
+//! The status, problems, nodes and resources.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::time::Time;
+use super::words::words;
+
+/// The cluster as one caller may see it.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Model {
+    pub status: Status,
+    /// Worst first.
+    pub problems: Vec<Problem>,
+    /// Sorted by name.
+    pub nodes: Vec<Node>,
+    /// In the order of the configuration. A group, clone or bundle precedes its members.
+    pub resources: Vec<Resource>,
+}
+
+impl Model {
+    pub fn node(&self, name: &str) -> Option<&Node> {
+        self.nodes.iter().find(|node| node.name == name)
+    }
+
+    pub fn resource(&self, id: &str) -> Option<&Resource> {
+        self.resources.iter().find(|resource| resource.id == id)
+    }
+
+    pub fn node_names(&self) -> impl Iterator<Item = &str> {
+        self.nodes.iter().map(|node| node.name.as_str())
+    }
+
+    pub fn resource_ids(&self) -> impl Iterator<Item = &str> {
+        self.resources.iter().map(|resource| resource.id.as_str())
+    }
+}
+
+/// A summary of the cluster.
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct Status {
+    pub cluster: Option<String>,
+    /// The node that responds.
+    pub seen_from: String,
+    /// False if the cluster is down on this node or has no quorum here. Resources may then run
+    /// elsewhere.
+    pub live: bool,
+    /// When this state was read. If the cluster is down on this node, when it last ran.
+    pub as_of: Time,
+    /// The version of the configuration: `ADMIN_EPOCH.EPOCH.0`.
+    pub version: Option<String>,
+    pub headline: String,
+    /// The level of the worst problem.
+    pub level: Option<Level>,
+    pub quorum: Quorum,
+    pub dc: Option<String>,
+    /// Whether the cluster has no action to execute.
+    pub at_rest: bool,
+    /// The number of nodes by state.
+    pub nodes: BTreeMap<String, usize>,
+    /// The number of primitives by state.
+    pub resources: BTreeMap<String, usize>,
+    pub fencing: Fencing,
+    pub maintenance: bool,
+    /// Pass it to `/events?after=` to receive every later event.
+    pub cursor: Option<String>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, ToSchema)]
+pub struct Quorum {
+    pub has: Option<bool>,
+    pub votes: Option<u32>,
+    pub expected: Option<u32>,
+    pub needed: Option<u32>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, ToSchema)]
+pub struct Fencing {
+    pub enabled: Option<bool>,
+    pub devices: usize,
+    /// The devices that run.
+    pub answering: usize,
+}
+
+words! {
+    /// `act`: an administrator must act. `wait`: the cluster is recovering. `watch`: at risk.
+    Level { Act = "act", Wait = "wait", Watch = "watch", }
+}
+
+/// Something that is wrong.
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct Problem {
+    /// Stays the same while the problem lasts.
+    pub id: String,
+    pub level: Level,
+    pub kind: String,
+    pub subject: String,
+    pub since: Option<Time>,
+    pub text: String,
+    /// The agent's exit reason.
+    pub says: Option<String>,
+    /// What the cluster is doing about it.
+    pub now: Option<String>,
+    /// What the administrator can do.
+    pub help: String,
+    pub command: Option<String>,
+    /// The resources that are unavailable because of it.
+    pub away: Vec<String>,
+    /// `kind` and `subject` as types.
+    #[serde(skip)]
+    pub typed: (status::problems::Kind, status::problems::Subject),
+}
+
+words! {
+    NodeKind { Member = "member", Remote = "remote", Guest = "guest", }
+}
+
+words! {
+    NodeState {
+        Online = "online",
+        Joining = "joining",
+        Leaving = "leaving",
+        Offline = "offline",
+        Lost = "lost",
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct Node {
+    pub name: String,
+    /// The Corosync node id.
+    pub id: Option<u32>,
+    pub kind: NodeKind,
+    pub state: NodeState,
+    /// False while the node must be fenced.
+    pub clean: bool,
+    pub standby: bool,
+    pub maintenance: bool,
+    pub dc: bool,
+    pub since: Option<Time>,
+    /// The links from the responding node to this node.
+    pub links: Vec<Link>,
+    /// The latest fencing of this node.
+    pub fencing: Option<NodeFencing>,
+    /// The fence devices whose host list or host map includes this node, or that have neither.
+    pub fence_devices: Vec<String>,
+    /// The primitives that are active on the node, or were when it was lost.
+    pub ran: Vec<String>,
+    pub attributes: BTreeMap<String, String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct Link {
+    pub number: u8,
+    pub address: Option<String>,
+    pub up: bool,
+}
+
+words! {
+    FencingState { Running = "running", Failed = "failed", Done = "done", }
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct NodeFencing {
+    /// The device, if the node has exactly one.
+    pub device: Option<String>,
+    /// `reboot`, `off` or `on`.
+    pub action: String,
+    pub state: FencingState,
+    /// 1, plus the number of failures since the last success.
+    #[serde(rename = "try")]
+    pub attempt: usize,
+    /// When it ended.
+    pub at: Option<Time>,
+    /// The exit reason of the last failure.
+    pub says: Option<String>,
+}
+
+words! {
+    ResourceKind { Primitive = "primitive", Group = "group", Clone = "clone", Bundle = "bundle", }
+}
+
+words! {
+    /// `degraded`: only a part of it runs. `unknown`: its node is lost.
+    ResourceState {
+        Running = "running",
+        Starting = "starting",
+        Stopping = "stopping",
+        Stopped = "stopped",
+        Failed = "failed",
+        Degraded = "degraded",
+        Unknown = "unknown",
+    }
+}
+
+words! {
+    ResourceRole {
+        Started = "started",
+        Stopped = "stopped",
+        Promoted = "promoted",
+        Unpromoted = "unpromoted",
+    }
+}
+
+/// A configured resource. A group, clone or bundle summarizes its members.
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct Resource {
+    pub id: String,
+    pub kind: ResourceKind,
+    pub promotable: bool,
+    /// The agent of a primitive, or of the only primitive in a clone or bundle.
+    pub agent: Option<String>,
+    pub fence_device: bool,
+    pub description: Option<String>,
+    /// The group that contains it.
+    pub group: Option<String>,
+    /// The group, clone or bundle that directly contains it.
+    pub parent: Option<String>,
+    pub members: Vec<String>,
+    /// The target role.
+    pub wanted: ResourceRole,
+    pub managed: bool,
+    pub state: ResourceState,
+    pub instances: Vec<Instance>,
+    /// Where the next transition starts, promotes or demotes it.
+    pub next: Vec<Location>,
+    /// The online nodes that no constraint or failure excludes.
+    pub may_run: Vec<String>,
+    pub failures: Vec<Failure>,
+    /// The parameters of `agent`. Secrets are `******`.
+    pub parameters: BTreeMap<String, String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct Instance {
+    pub node: String,
+    pub role: ResourceRole,
+    pub state: ResourceState,
+    pub since: Option<Time>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, ToSchema)]
+pub struct Location {
+    pub node: String,
+    pub role: ResourceRole,
+}
+
+/// A failed operation that was not cleaned up.
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct Failure {
+    /// The primitive that failed.
+    pub resource: String,
+    pub task: String,
+    pub node: String,
+    pub at: Option<Time>,
+    /// The agent's exit status.
+    pub code: i32,
+    /// The meaning of `code`, or why the agent did not finish.
+    pub name: String,
+    /// The agent's exit reason.
+    pub says: Option<String>,
+    /// The fail count on this node.
+    pub count: i32,
+    /// The migration threshold.
+    pub limit: i32,
+    /// Whether the resource may not run on this node until a cleanup.
+    #[serde(rename = "final")]
+    pub is_final: bool,
+}
+
+/// A recorded operation of a resource.
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct Operation {
+    pub resource: String,
+    pub node: String,
+    /// `start`, `monitor`, `probe`, ….
+    pub task: String,
+    pub interval_s: f64,
+    pub at: Option<Time>,
+    /// Null while it is pending.
+    pub took_s: Option<f64>,
+    pub code: i32,
+    pub name: String,
+    pub failed: bool,
+    pub says: Option<String>,
+}

@@ -1,0 +1,103 @@
+//! Describes the result of a simulation.
+
+use std::collections::{BTreeMap, HashMap};
+
+use admin::insight::Report;
+use scheduler::text::{base_id, scan_int};
+use scheduler::whatif::{ExecutedAction, Locations};
+use xml::Element;
+
+use super::cluster::Location;
+use super::plan::{NotRunning, Outcome};
+use super::resources::{history, role_of};
+
+/// What the cluster would do. The members mean the same as in a [`Plan`](super::Plan).
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Forecast {
+    pub steps: Vec<String>,
+    pub in_the_end: Vec<Outcome>,
+    pub not_running: Vec<NotRunning>,
+    pub away_s: BTreeMap<String, f64>,
+    pub fenced: Vec<String>,
+    /// False if the cluster would not become idle.
+    pub stable: bool,
+}
+
+impl Forecast {
+    /// `measured` is a CIB whose history has the durations of earlier actions.
+    pub fn of(report: &Report, measured: &Element) -> Forecast {
+        let end = &report.end;
+        let fenced: Vec<String> = end.fenced.iter().map(ToString::to_string).collect();
+        let mut steps: Vec<String> = fenced.iter().map(|node| format!("fence {node}")).collect();
+        steps.extend(end.executed.iter().filter_map(step));
+        let outcome = |resource: &str, what: &str, from: &[_], to: &[_]| Outcome {
+            resource: resource.to_owned(),
+            what: what.to_owned(),
+            from: locations(from),
+            to: locations(to),
+        };
+        let changes = report.changes.iter();
+        let mut in_the_end: Vec<Outcome> =
+            changes.map(|it| outcome(&it.resource, it.what, &it.from, &it.to)).collect();
+        for id in end.restarted.iter().map(|id| base_id(id)) {
+            if !in_the_end.iter().any(|known| known.resource == id) {
+                let places = report.placement.of(id);
+                in_the_end.push(outcome(id, "restarts", places, places));
+            }
+        }
+        let not_running = (report.stopped.iter())
+            .map(|(resource, why)| NotRunning { resource: resource.to_string(), why: why.clone() });
+        // The duration of fencing is not recorded, so there is no estimate that includes it.
+        let away_s = match fenced.is_empty() {
+            true => downtimes(&end.executed, &in_the_end, measured),
+            false => BTreeMap::new(),
+        };
+        let not_running = not_running.collect();
+        Forecast { steps, in_the_end, not_running, away_s, fenced, stable: end.stable }
+    }
+}
+
+fn locations(places: &[<Locations as IntoIterator>::Item]) -> Vec<Location> {
+    let location = |(node, role): &<Locations as IntoIterator>::Item| Location {
+        node: node.to_string(),
+        role: role_of(*role),
+    };
+    places.iter().map(location).collect()
+}
+
+fn step(action: &ExecutedAction) -> Option<String> {
+    let (resource, node) = (base_id(&action.resource), &action.node);
+    match action.task.as_str() {
+        "migrate_to" => None,
+        "migrate_from" => Some(format!("migrate {resource} to {node}")),
+        "reload-agent" => Some(format!("reload {resource} on {node}")),
+        task => Some(format!("{task} {resource} on {node}")),
+    }
+}
+
+/// For each resource that stops and starts again, the sum of the last durations of the actions from
+/// its stop to its start. Independent actions run in parallel, so this is an upper estimate.
+fn downtimes(
+    executed: &[ExecutedAction],
+    outcomes: &[Outcome],
+    measured: &Element,
+) -> BTreeMap<String, f64> {
+    let mut took_ms: HashMap<(&str, &str), i64> = HashMap::new();
+    for (_, id, entry) in history(measured).filter(|(.., entry)| entry.get("rc-code") == Some("0"))
+    {
+        if let (Some(task), Some(ms)) = (entry.get("operation"), entry.get("exec-time")) {
+            took_ms.insert((id, task), scan_int(ms).unwrap_or(0));
+        }
+    }
+    let downtime = |outcome: &Outcome| {
+        let id = outcome.resource.as_str();
+        let is = |it: &ExecutedAction, task: &str| it.task == task && base_id(&it.resource) == id;
+        let stop = executed.iter().position(|it| is(it, "stop"))?;
+        let start = executed.iter().rposition(|it| is(it, "start"))?;
+        took_ms.get(&(id, "start")).filter(|_| outcome.from.len() == 1)?;
+        let actions = executed.get(stop..=start)?.iter();
+        let ms = actions.filter_map(|it| took_ms.get(&(base_id(&it.resource), it.task.as_str())));
+        Some((id.to_owned(), ms.fold(0.0, |sum, ms| sum + *ms as f64) / 1000.0))
+    };
+    outcomes.iter().filter_map(downtime).collect()
+}

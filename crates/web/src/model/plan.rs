@@ -1,0 +1,177 @@
+//! The operations that a plan can contain, and what a plan predicts.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::change::ChangeNumber;
+use super::cluster::{Location, ResourceRole};
+use super::time::Time;
+use super::words::words;
+
+words! {
+    FenceAction { Reboot = "reboot", Off = "off", }
+}
+
+words! {
+    /// The kind of a resource's setting.
+    Section { Parameter = "parameter", Meta = "meta", }
+}
+
+/// One thing to do. `set`, `configure` and `undo` need the role `administer`, all others `operate`.
+#[derive(Clone, Debug, PartialEq, Deserialize, ToSchema)]
+#[serde(tag = "op", rename_all = "snake_case", deny_unknown_fields)]
+pub enum Op {
+    Start {
+        resource: String,
+    },
+    Stop {
+        resource: String,
+    },
+    Restart {
+        resource: String,
+    },
+    Manage {
+        resource: String,
+    },
+    Unmanage {
+        resource: String,
+    },
+    /// Without `to`, moves the resource away from its node. `role` is `started` or `promoted`.
+    Move {
+        resource: String,
+        to: Option<String>,
+        role: Option<ResourceRole>,
+        until: Option<Time>,
+    },
+    /// Without `node`, bans the resource from its current node.
+    Ban {
+        resource: String,
+        node: Option<String>,
+        until: Option<Time>,
+    },
+    /// Removes the constraints of `move` and `ban`.
+    Clear {
+        resource: String,
+        node: Option<String>,
+    },
+    /// Clears failures. The defaults are all resources and all nodes.
+    Cleanup {
+        resource: Option<String>,
+        node: Option<String>,
+    },
+    Standby {
+        node: String,
+        reason: Option<String>,
+    },
+    Online {
+        node: String,
+    },
+    Maintenance {
+        node: String,
+        reason: Option<String>,
+    },
+    Ready {
+        node: String,
+    },
+    /// `sure` must repeat the node's name.
+    Fence {
+        node: String,
+        sure: String,
+        action: Option<FenceAction>,
+    },
+    /// Declares that a lost node is powered off. `sure` must repeat its name.
+    ConfirmOff {
+        node: String,
+        sure: String,
+    },
+    /// Sets a resource's parameter or meta-attribute, a node attribute or a cluster option. The
+    /// value `null` deletes it.
+    Set {
+        resource: Option<String>,
+        node: Option<String>,
+        section: Option<Section>,
+        name: String,
+        // A forgotten value must not delete the setting.
+        #[serde(deserialize_with = "Option::deserialize")]
+        #[schema(required = true)]
+        value: Option<String>,
+    },
+    /// Loads `text` (as `crm configure show` prints it) or `xml`.
+    Configure {
+        text: Option<String>,
+        xml: Option<String>,
+        /// Makes it the whole configuration.
+        #[serde(default)]
+        replace: bool,
+        /// With `text`: replaces these objects, and deletes those that `text` does not define.
+        #[serde(default)]
+        objects: Vec<String>,
+    },
+    Undo {
+        change: ChangeNumber,
+    },
+}
+
+/// What a commit would do.
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct Plan {
+    pub id: String,
+    pub by: String,
+    /// The version of the configuration that the plan is based on.
+    pub on_version: String,
+    pub ends_at: Time,
+    /// The changes of the configuration.
+    pub changes: Vec<String>,
+    /// The resources, nodes, constraints and option sets that change.
+    pub objects: Vec<String>,
+    /// What the cluster then does, in order.
+    pub steps: Vec<String>,
+    pub in_the_end: Vec<Outcome>,
+    pub not_running: Vec<NotRunning>,
+    /// The expected downtime of resources whose actions were measured before.
+    pub away_s: BTreeMap<String, f64>,
+    pub warnings: Vec<String>,
+    pub undoable: bool,
+    /// Shell commands with the same effect.
+    pub commands: Vec<String>,
+}
+
+/// A resource that ends on other nodes or in another role.
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct Outcome {
+    pub resource: String,
+    /// `starts`, `stops`, `moves`, `promotes`, `demotes`, `restarts` or `changes`.
+    pub what: String,
+    pub from: Vec<Location>,
+    pub to: Vec<Location>,
+}
+
+/// A resource that should run but does not.
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct NotRunning {
+    pub resource: String,
+    pub why: String,
+}
+
+/// The result of committing a plan.
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct Commit {
+    /// Null if the plan did not change the configuration.
+    pub number: Option<ChangeNumber>,
+    pub by: String,
+    pub on: String,
+    pub with: String,
+    pub at: Time,
+    pub undoes: Option<ChangeNumber>,
+    pub objects: Vec<String>,
+    /// Whether the cluster has finished its actions.
+    pub at_rest: bool,
+    /// The time until `at_rest`.
+    pub took_s: Option<f64>,
+    /// Once `at_rest`: the resources that the plan affected, and that should run but do not.
+    pub not_running: Vec<NotRunning>,
+    /// The cleanups, restarts and fencing operations that failed.
+    pub errors: Vec<String>,
+}

@@ -1,0 +1,86 @@
+//! The only way to change the cluster: make a plan, read it, commit it.
+
+mod access;
+mod commands;
+mod commit;
+mod configure;
+mod draft;
+mod effects;
+mod propose;
+mod simulate;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+pub use access::role_for;
+
+use crate::auth::Caller;
+use crate::error::{Error, ErrorKind, Result};
+use crate::model::{Commit, Op, Plan};
+use crate::state::{AppState, Entry, Progress};
+
+pub const OPS_MAX: usize = 100;
+/// The longest time that a commit's response can be delayed.
+pub const WAIT_MAX: Duration = Duration::from_secs(600);
+
+/// Works out what the operations would do. Errors point to `/do/INDEX/MEMBER`.
+pub async fn plan(state: &AppState, caller: &Caller, ops: Vec<Op>) -> Result<Plan> {
+    access::require_roles(caller, &ops)?;
+    if !(1..=OPS_MAX).contains(&ops.len()) {
+        return Err(Error::invalid("/do", format!("A plan has 1 to {OPS_MAX} operations.")));
+    }
+    let caller = caller.clone();
+    state.compute(move |state, cancelled| propose::propose(state, &caller, ops, cancelled)).await
+}
+
+/// A plan that this caller made on this node in the last ten minutes.
+pub fn get(state: &AppState, caller: &Caller, id: &str) -> Result<Plan> {
+    Ok(entry(state, caller, id)?.plan.clone())
+}
+
+/// The current result of a plan's commit; `None` if it is not committed.
+pub fn result(state: &AppState, caller: &Caller, id: &str) -> Result<Option<Commit>> {
+    Ok(match &*entry(state, caller, id)?.progress.borrow() {
+        Progress::Committed(commit) => Some(commit.clone()),
+        Progress::Open(..) | Progress::Committing => None,
+    })
+}
+
+/// Commits a plan, then waits up to `wait` until the cluster is at rest. Committing it again
+/// changes nothing. The commit continues if the client disconnects.
+pub async fn commit(state: &AppState, caller: &Caller, id: &str, wait: Duration) -> Result<Commit> {
+    caller.require(crate::auth::Role::Operate)?;
+    let entry = entry(state, caller, id)?;
+    let mut progress = entry.progress.subscribe();
+    let mut claimed = None;
+    entry.progress.send_if_modified(|now| {
+        if let Progress::Open(proposal, _) = now {
+            claimed = Some(proposal.clone());
+            *now = Progress::Committing;
+        }
+        claimed.is_some()
+    });
+    if let Some(proposal) = claimed {
+        tokio::spawn(commit::run(state.clone(), caller.clone(), entry.clone(), proposal));
+    }
+    // `entry` keeps the sender alive, so waiting cannot fail.
+    drop(progress.wait_for(|now| !matches!(now, Progress::Committing)).await);
+    let is_final = |now: &Progress| !matches!(now, Progress::Committed(it) if !it.at_rest);
+    drop(tokio::time::timeout(wait.min(WAIT_MAX), progress.wait_for(is_final)).await);
+    let now = progress.borrow().clone();
+    match now {
+        Progress::Committed(commit) => Ok(commit),
+        Progress::Open(_, Some(error)) => Err(error),
+        _ => Err(Error::new(ErrorKind::Busy, "Another request is committing this plan.")),
+    }
+}
+
+fn entry(state: &AppState, caller: &Caller, id: &str) -> Result<Arc<Entry>> {
+    state.plans().get(caller, id).ok_or_else(|| match propose::is_id(id) {
+        true => Error::new(
+            ErrorKind::PlanEnded,
+            "The plan has expired, or was made on another node or by another caller.",
+        ),
+        false => Error::unknown("plan", id, []),
+    })
+}

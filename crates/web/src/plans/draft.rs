@@ -1,0 +1,375 @@
+//! Applies operations to a copy of the CIB, with the functions that `crm` uses.
+
+use admin::attributes::NodeMode;
+use admin::cluster::Cluster;
+use admin::error::AdminError;
+use admin::moves::{self, Clear, Move};
+use admin::nvpairs::{self, AttributeError, Selector};
+use admin::params::{self, Kind, Parameter};
+use admin::source::Source;
+use admin::{nodes, restart};
+use crm::embedded::{Format, Scope};
+use crm::session::Session;
+use xml::Element;
+
+use super::{access, commands, configure, simulate};
+use crate::auth::Caller;
+use crate::error::{Error, ErrorKind, Result};
+use crate::model::secrets::{HIDDEN, Secrets};
+use crate::model::{FenceAction, Op, ResourceRole, Section, Time};
+use crate::services::changes::TOOL;
+use crate::state::{AppState, Effect};
+
+const NAME_MAX: usize = 256;
+/// The longest lifetime of a move or ban: ten years.
+const LIFETIME_MAX_S: i64 = 3660 * 86_400;
+
+pub(super) struct Draft<'a> {
+    pub state: &'a AppState,
+    pub caller: &'a Caller,
+    pub secrets: &'a Secrets,
+    /// The complete CIB, unchanged.
+    pub real: &'a Element,
+    /// What the caller may read, with the operations so far.
+    pub cib: Element,
+    pub effects: Vec<Effect>,
+    pub warnings: Vec<String>,
+}
+
+fn refused(why: impl ToString) -> Error {
+    Error::new(ErrorKind::Refused, why.to_string())
+}
+
+impl Draft<'_> {
+    /// `at` is the operation's place in the request, for errors.
+    pub fn apply(&mut self, op: &Op, at: &str) -> Result<()> {
+        self.check_members(op, at)?;
+        self.perform(op).map_err(|error| match error.kind {
+            ErrorKind::Invalid | ErrorKind::Refused if error.more.errors.is_empty() => error.at(at),
+            ErrorKind::Unknown => error.at(format!("{at}/change")),
+            _ => {
+                let mut error = error;
+                error.more.errors.iter_mut().for_each(|place| place.at.insert_str(0, at));
+                error
+            }
+        })
+    }
+
+    /// Checks the names and times that an operation contains.
+    fn check_members(&self, op: &Op, at: &str) -> Result<()> {
+        let (resource, node, until) = match op {
+            Op::Start { resource }
+            | Op::Stop { resource }
+            | Op::Restart { resource }
+            | Op::Manage { resource }
+            | Op::Unmanage { resource } => (Some(resource), None, None),
+            Op::Move { resource, to: node, until, .. } | Op::Ban { resource, node, until } => {
+                (Some(resource), node.as_ref(), *until)
+            }
+            Op::Clear { resource, node } => (Some(resource), node.as_ref(), None),
+            Op::Cleanup { resource, node } | Op::Set { resource, node, .. } => {
+                (resource.as_ref(), node.as_ref(), None)
+            }
+            Op::Standby { node, .. }
+            | Op::Online { node }
+            | Op::Maintenance { node, .. }
+            | Op::Ready { node }
+            | Op::Fence { node, .. }
+            | Op::ConfirmOff { node, .. } => (None, Some(node), None),
+            Op::Configure { .. } | Op::Undo { .. } => (None, None, None),
+        };
+        let resources = self.cib.at(&["configuration", "resources"]).into_iter();
+        let ids = || {
+            let all = resources.clone().flat_map(Element::descendants);
+            let is_resource =
+                |it: &&Element| crm::show::is_resource(it.name()) && it.name() != "template";
+            all.filter(is_resource).filter_map(Element::id)
+        };
+        if let Some(id) = resource.filter(|id| !ids().any(|known| known == *id)) {
+            return Err(Error::unknown("resource", id, ids()).at(format!("{at}/resource")));
+        }
+        let nodes = nodes::all(&self.cib);
+        if let Some(name) = node.filter(|name| !nodes.iter().any(|known| known.name == **name)) {
+            let member = if matches!(op, Op::Move { .. }) { "to" } else { "node" };
+            let known = nodes.iter().map(|node| node.name.as_str());
+            return Err(Error::unknown("node", name, known).at(format!("{at}/{member}")));
+        }
+        if until.is_some_and(|it| !(1..=LIFETIME_MAX_S).contains(&(it.s() - Time::now().s()))) {
+            let detail = "`until` must be in the future, and at most ten years from now.";
+            return Err(Error::invalid(format!("{at}/until"), detail));
+        }
+        match op {
+            Op::Fence { node, sure, .. } | Op::ConfirmOff { node, sure } if sure != node => {
+                Err(Error::invalid(
+                    format!("{at}/sure"),
+                    format!("`sure` must repeat the name {node}."),
+                ))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn perform(&mut self, op: &Op) -> Result<()> {
+        match op {
+            Op::Start { resource } => self.set_meta(resource, "target-role", "Started"),
+            Op::Stop { resource } => self.set_meta(resource, "target-role", "Stopped"),
+            Op::Manage { resource } => self.set_meta(resource, "is-managed", "true"),
+            Op::Unmanage { resource } => self.set_meta(resource, "is-managed", "false"),
+            Op::Restart { resource } => self.restart(resource),
+            Op::Move { role: Some(ResourceRole::Stopped | ResourceRole::Unpromoted), .. } => {
+                Err(Error::invalid("/role", "`role` must be started or promoted."))
+            }
+            Op::Move { resource, to: node, until, .. } | Op::Ban { resource, node, until } => {
+                let lifetime = until.map(commands::lifetime);
+                let request = Move {
+                    resource,
+                    node: node.as_deref(),
+                    promoted: matches!(op, Op::Move { role: Some(ResourceRole::Promoted), .. }),
+                    lifetime: lifetime.as_deref(),
+                    force: false,
+                };
+                if until.is_none() {
+                    let text = format!("The constraint on {resource} stays until it is cleared.");
+                    self.warnings.push(text);
+                }
+                let is_move = matches!(op, Op::Move { .. });
+                let change = if is_move { moves::relocate } else { moves::ban };
+                self.edit(|cluster| change(cluster, &request, &mut |_| {}))
+            }
+            Op::Clear { resource, node } => {
+                let which =
+                    Clear { resource: Some(resource), node: node.as_deref(), ..Clear::default() };
+                self.edit(|cluster| moves::clear(cluster, &which, &mut |_| {}))
+            }
+            Op::Cleanup { resource, node } => self.cleanup(resource.clone(), node.clone()),
+            Op::Standby { node, reason } => self.enter(node, NodeMode::Standby, reason.as_deref()),
+            Op::Maintenance { node, reason } => {
+                self.enter(node, NodeMode::Maintenance, reason.as_deref())
+            }
+            Op::Online { node } => self.leave(node, NodeMode::Standby),
+            Op::Ready { node } => self.leave(node, NodeMode::Maintenance),
+            Op::Fence { node, action, .. } => {
+                self.caller.require_fencing(self.real, node)?;
+                self.warnings.push(format!("{node} loses power at once, with all unsaved data."));
+                let action = action.unwrap_or(FenceAction::Reboot);
+                self.effects.push(Effect::Fence { node: node.clone(), action });
+                Ok(())
+            }
+            Op::ConfirmOff { node, .. } => {
+                self.caller.require_fencing(self.real, node)?;
+                simulate::require_absent(self.state, node)?;
+                self.warnings.push(format!(
+                    "If {node} still runs, two nodes use the same data and can destroy it."
+                ));
+                self.effects.push(Effect::ConfirmOff { node: node.clone() });
+                Ok(())
+            }
+            Op::Set { resource, node, section, name, value } => {
+                self.set(resource.as_deref(), node.as_deref(), *section, name, value.as_deref())
+            }
+            Op::Configure { text, xml, replace, objects } => {
+                let invalid = |detail| Err(Error::new(ErrorKind::Invalid, detail));
+                let (content, format, member) = match (text, xml) {
+                    (Some(text), None) => (text, Format::Text, "/text"),
+                    (None, Some(xml)) => (xml, Format::Xml, "/xml"),
+                    _ => return invalid("`configure` needs either `text` or `xml`."),
+                };
+                let scope = match (replace, objects.is_empty(), format) {
+                    (true, true, _) => Scope::All,
+                    (false, true, _) => Scope::Update,
+                    (false, false, Format::Text) => Scope::Objects(objects),
+                    _ => return invalid("`objects` cannot be used with `xml` or `replace`."),
+                };
+                storable(member, content)?;
+                let loaded = configure::load(&self.cib, content, format, scope, self.secrets);
+                self.take(loaded.map_err(|errors| configure::refused(member, errors))?);
+                Ok(())
+            }
+            Op::Undo { change } => {
+                self.take(configure::undo(self.state, &self.cib, *change, self.secrets)?);
+                Ok(())
+            }
+        }
+    }
+
+    fn take(&mut self, (cib, warnings): (Element, Vec<String>)) {
+        self.cib = cib;
+        self.warnings.extend(warnings);
+    }
+
+    /// The draft for an in-memory CIB manager. It is not validated there, because a CIB with hidden
+    /// parts is invalid. The complete result is validated later.
+    fn unvalidated(&self) -> Element {
+        self.cib.clone().with("validate-with", "none")
+    }
+
+    fn keep_configuration(&mut self, source: &mut Source) -> Result<()> {
+        let mut changed = source.document().map_err(refused)?;
+        std::mem::swap(
+            self.cib.child_or_new("configuration"),
+            changed.child_or_new("configuration"),
+        );
+        Ok(())
+    }
+
+    fn edit<T>(
+        &mut self,
+        change: impl FnOnce(&mut Cluster) -> std::result::Result<T, AdminError>,
+    ) -> Result<()> {
+        let mut cluster = Cluster::of_document(self.unvalidated().into(), TOOL).map_err(refused)?;
+        change(&mut cluster).map_err(refused)?;
+        self.keep_configuration(&mut cluster.source)
+    }
+
+    fn set_meta(&mut self, resource: &str, name: &str, value: &str) -> Result<()> {
+        let mut session = Session::new(self.cib.clone());
+        session.set_meta(resource, name, value).map_err(refused)?;
+        self.cib = session.cib().clone();
+        Ok(())
+    }
+
+    /// Whether the caller's ACLs allow stopping and starting the resource.
+    fn may_control(&self, resource: &str) -> bool {
+        ["Stopped", "Started"].into_iter().all(|role| {
+            let mut session = Session::new(self.real.clone());
+            self.caller.restricted(self.real).is_none()
+                || session.set_meta(resource, "target-role", role).is_ok()
+                    && access::may_change(self.caller, self.real, session.cib())
+        })
+    }
+
+    fn restart(&mut self, resource: &str) -> Result<()> {
+        if !self.may_control(resource) {
+            return Err(access::denied());
+        }
+        let cluster = Cluster::of_document(self.unvalidated().into(), TOOL).map_err(refused)?;
+        restart::affected(&cluster, resource).map_err(refused)?;
+        self.effects.push(Effect::Restart { resource: resource.to_owned() });
+        Ok(())
+    }
+
+    /// The controller does not apply the caller's ACLs. A cleanup needs control of the resource,
+    /// or write access to the status.
+    fn cleanup(&mut self, resource: Option<String>, node: Option<String>) -> Result<()> {
+        let may_write_status = || {
+            let mut probe = self.real.clone();
+            probe.child_or_new("status").set("changed", "1");
+            access::may_change(self.caller, self.real, &probe)
+        };
+        if !resource.as_deref().is_some_and(|id| self.may_control(id))
+            && !self.caller.may(crate::auth::Role::Administer)
+            && !may_write_status()
+        {
+            return Err(access::denied());
+        }
+        self.effects.push(Effect::Cleanup { resource, node });
+        Ok(())
+    }
+
+    fn enter(&mut self, node: &str, mode: NodeMode, reason: Option<&str>) -> Result<()> {
+        storable("/reason", reason.unwrap_or_default())?;
+        let name = mode.attribute();
+        self.set_pair(Some(node), name, Some("on"))?;
+        self.set_pair(Some(node), &format!("{name}-reason"), reason.filter(|it| !it.is_empty()))
+    }
+
+    fn leave(&mut self, node: &str, mode: NodeMode) -> Result<()> {
+        let name = mode.attribute();
+        if simulate::has_transient(&self.cib, node, name) {
+            // The attribute manager does not apply the caller's ACLs. Fencing needs the same
+            // permission: write access to the node.
+            self.caller.require_fencing(self.real, node).map_err(|_| access::denied())?;
+            self.effects.push(Effect::DeleteTransient { node: node.to_owned(), name });
+        }
+        if self.has_pair(Some(node), name)? {
+            self.set_pair(Some(node), name, Some("off"))?;
+        }
+        self.set_pair(Some(node), &format!("{name}-reason"), None)
+    }
+
+    fn set(
+        &mut self,
+        resource: Option<&str>,
+        node: Option<&str>,
+        section: Option<Section>,
+        name: &str,
+        value: Option<&str>,
+    ) -> Result<()> {
+        let is_allowed = |c: char| c.is_alphanumeric() || "_-.:#/@+".contains(c);
+        if !(1..=NAME_MAX).contains(&name.len()) || !name.chars().all(is_allowed) {
+            let detail = "`name` must have 1 to 256 letters, digits or characters of _-.:#/@+";
+            return Err(Error::invalid("/name", detail));
+        }
+        storable("/value", value.unwrap_or_default())?;
+        let masked =
+            || Error::invalid("/value", format!("{name} is not set: enter the real value."));
+        match (resource, node, section) {
+            (Some(_), Some(_), _) => {
+                Err(Error::invalid("/node", "Name a resource or a node, not both."))
+            }
+            (None, _, Some(_)) => Err(Error::invalid("/section", "Only a resource has sections.")),
+            (None, ..) if value == Some(HIDDEN) => {
+                self.has_pair(node, name)?.then_some(()).ok_or_else(masked)
+            }
+            (None, ..) => self.set_pair(node, name, value),
+            (Some(resource), ..) => {
+                let kind = if section == Some(Section::Meta) { Kind::Meta } else { Kind::Instance };
+                let target = match kind {
+                    Kind::Instance => self.primitive_of(resource),
+                    _ => resource.to_owned(),
+                };
+                let parameter = Parameter { resource: &target, kind, name, ..Parameter::default() };
+                let mut is_missing = false;
+                self.edit(|cluster| match value {
+                    Some(HIDDEN) => {
+                        params::get(cluster, &parameter).map(|it| is_missing = it.is_none())
+                    }
+                    Some(value) => params::set(cluster, &parameter, value, &mut |_| {}),
+                    None => params::delete(cluster, &parameter, &mut |_| {}),
+                })?;
+                if is_missing { Err(masked()) } else { Ok(()) }
+            }
+        }
+    }
+
+    /// The model shows the parameters of a clone's primitive as the clone's.
+    fn primitive_of(&self, id: &str) -> String {
+        let element = self.cib.at(&["configuration", "resources"]).and_then(|all| all.find_id(id));
+        let inner = element.filter(|it| it.name() != "group").and_then(|it| it.child("primitive"));
+        inner.and_then(Element::id).unwrap_or(id).to_owned()
+    }
+
+    /// The permanent attributes of a node, or the cluster options.
+    fn pairs(&self, node: Option<&str>, name: &str) -> (Source, nvpairs::Section, Selector) {
+        let node = node.and_then(|name| nodes::find(&nodes::all(&self.cib), name).cloned());
+        let section = node.map_or(nvpairs::Section::CrmConfig, |node| nvpairs::Section::Nodes {
+            node,
+            utilization: false,
+        });
+        let selector = Selector { name: Some(name.to_owned()), ..Selector::default() };
+        (Source::in_memory(self.unvalidated().into()), section, selector)
+    }
+
+    fn has_pair(&self, node: Option<&str>, name: &str) -> Result<bool> {
+        let (mut source, section, selector) = self.pairs(node, name);
+        Ok(!nvpairs::find(&mut source, &section, &selector).map_err(refused)?.is_empty())
+    }
+
+    fn set_pair(&mut self, node: Option<&str>, name: &str, value: Option<&str>) -> Result<()> {
+        let (mut source, section, selector) = self.pairs(node, name);
+        let done: std::result::Result<(), AttributeError> = match value {
+            Some(value) => nvpairs::set(&mut source, &section, &selector, value, 0),
+            None if !self.has_pair(node, name)? => return Ok(()),
+            None => nvpairs::delete(&mut source, &section, &selector).map(drop),
+        };
+        done.map_err(refused)?;
+        self.keep_configuration(&mut source)
+    }
+}
+
+fn storable(member: &str, text: &str) -> Result<()> {
+    match base::text::count_illegal_xml_chars(text) {
+        0 => Ok(()),
+        _ => Err(Error::invalid(member, "The text has control characters that XML cannot store.")),
+    }
+}

@@ -1,0 +1,76 @@
+//! Sends the requests of a plan that are not changes of the configuration.
+
+use std::time::{Duration, Instant};
+
+use admin::attributes::{self, Lifetime};
+use admin::cleanup::{self, Cleanup};
+use admin::cluster::Cluster;
+use admin::nvpairs::Selector;
+use admin::restart::{self, Restart};
+use pacemaker_client::fenced::{Fence, Fenced, options};
+
+use super::access;
+use crate::auth::Caller;
+use crate::services::changes::{TOOL, author, client_name};
+use crate::state::{AppState, Effect};
+
+const RESTART_TIMEOUT: Duration = Duration::from_secs(3600);
+const FENCING_TIMEOUT_S: u32 = 120;
+
+/// Blocks until the effect is complete. The error is a message for the user.
+pub(super) fn perform(state: &AppState, caller: &Caller, effect: &Effect) -> Result<(), String> {
+    let text = |error: &dyn std::fmt::Display| error.to_string();
+    let open = || access::open_as(state, caller).map_err(|error| text(&error));
+    let cluster = || Cluster::of_source(open()?, TOOL).map_err(|error| text(&error));
+    base::notice!("{} requests {effect:?}", author(caller));
+    match effect {
+        Effect::Cleanup { resource, node } => {
+            let (resource, node) = (resource.as_deref(), node.as_deref());
+            let selection = Cleanup { resource, node, failures_only: true, ..Cleanup::default() };
+            cleanup::clear_history(&mut cluster()?, &selection, &mut |_| {})
+                .map_err(|error| format!("The cleanup failed: {error}"))
+        }
+        Effect::Restart { resource } => {
+            let deadline = Instant::now() + RESTART_TIMEOUT;
+            let request = Restart { resource, node: None, deadline, is_interrupted: &|| false };
+            restart::restart(&mut cluster()?, &request, &mut |_| {})
+                .map_err(|error| format!("The restart of {resource} failed: {error}"))
+        }
+        Effect::DeleteTransient { node, name } => {
+            let mut source = open()?;
+            let selector = Selector { name: Some((*name).to_owned()), ..Selector::default() };
+            attributes::section_of(&mut source, Some(node), Lifetime::Reboot, false)
+                .and_then(|section| attributes::delete(&mut source, TOOL, &section, &selector))
+                .map(drop)
+                .map_err(|error| format!("Cannot end the {name} of {node}: {error}"))
+        }
+        Effect::Fence { node, action } => {
+            fence(state, caller, node, action.word(), options::ALLOW_SELF)
+        }
+        Effect::ConfirmOff { node } => fence(state, caller, node, "off", options::MANUAL_ACK),
+    }
+}
+
+fn fence(
+    state: &AppState,
+    caller: &Caller,
+    target: &str,
+    action: &str,
+    options: u32,
+) -> Result<(), String> {
+    let failed = |why: String| format!("Fencing {target} failed: {why}");
+    if !state.backend().cib.is_local() {
+        return Err(failed("the CIB is not that of a running cluster".into()));
+    }
+    let client = match caller.acting_user() {
+        Some(user) => format!("{}/{user}", client_name(caller)),
+        None => client_name(caller),
+    };
+    let request =
+        Fence { target, action, timeout: FENCING_TIMEOUT_S, tolerance: 0, delay: 0, options };
+    let outcome = Fenced::connect(&client).and_then(|mut fencer| fencer.fence(&request));
+    match outcome.map_err(|error| failed(error.to_string()))? {
+        outcome if outcome.is_ok() => Ok(()),
+        outcome => Err(failed(outcome.reason.unwrap_or_else(|| outcome.legacy.to_string()))),
+    }
+}

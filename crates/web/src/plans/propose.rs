@@ -1,0 +1,121 @@
+//! Makes a plan from operations.
+
+use cib::merge;
+use ring::rand::SystemRandom;
+use xml::Element;
+
+use super::draft::Draft;
+use super::{access, commands, configure, simulate};
+use crate::auth::Caller;
+use crate::error::{Error, ErrorKind, Result};
+use crate::model::secrets::{Secrets, without_status};
+use crate::model::{Op, Plan, Time, build};
+use crate::services::changes;
+use crate::state::{AppState, Cancelled, Proposal};
+
+const LIFETIME_MS: i64 = 600_000;
+const ID_DIGITS: usize = 16;
+
+pub(super) fn is_id(text: &str) -> bool {
+    text.len() == ID_DIGITS && text.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
+fn new_id() -> Result<String> {
+    let failed = |_| Error::new(ErrorKind::Internal, "The kernel gives no random numbers.");
+    let bytes = ring::rand::generate(&SystemRandom::new()).map_err(failed)?.expose();
+    Ok(format!("{:0ID_DIGITS$x}", u64::from_le_bytes(bytes)))
+}
+
+/// The secrets of two versions of the configuration.
+pub(super) fn secrets_of(state: &AppState, old: &Element, new: &Element) -> Secrets {
+    state.catalog().private_parameters(old);
+    Secrets::new(old, state.catalog().private_parameters(new)).and_those_of(new)
+}
+
+/// Merges the caller's change into the complete CIB, and checks the caller's ACLs.
+pub(super) fn merge_into(
+    real: &Element,
+    (read, wanted): (&Element, &Element),
+    caller: &Caller,
+    secrets: &Secrets,
+) -> Result<Element> {
+    let merged = merge::merge(read, wanted, real).map_err(|conflicts| {
+        let visible = caller.readable(real).unwrap_or_default();
+        // A conflict with a hidden element must not reveal that element.
+        match merge::merge(read, wanted, &visible) {
+            Err(_) if caller.restricted(real).is_none() => {
+                configure::conflict(ErrorKind::Conflict, &conflicts, secrets)
+            }
+            Err(visible) => configure::conflict(ErrorKind::Conflict, &visible, secrets),
+            Ok(_) => access::denied(),
+        }
+    })?;
+    if access::may_change(caller, real, &merged) { Ok(merged) } else { Err(access::denied()) }
+}
+
+/// Makes a plan and stores it.
+pub(super) fn propose(
+    state: &AppState,
+    caller: &Caller,
+    ops: Vec<Op>,
+    cancelled: &Cancelled,
+) -> Result<Plan> {
+    access::require_live(state)?;
+    let real = access::current(state)?;
+    let read = access::readable(caller, &real)?;
+    let secrets = secrets_of(state, &real, &real);
+    let (effects, warnings) = Default::default();
+    let mut draft = Draft {
+        state,
+        caller,
+        secrets: &secrets,
+        real: &real,
+        cib: read.clone(),
+        effects,
+        warnings,
+    };
+    for (index, op) in ops.iter().enumerate() {
+        if cancelled.is_set() {
+            return Err(Error::new(ErrorKind::Busy, "The client has disconnected."));
+        }
+        draft.apply(op, &format!("/do/{index}"))?;
+    }
+    let Draft { cib: mut wanted, effects, mut warnings, .. } = draft;
+    configure::keep_tokens(&read, &mut wanted);
+    let secrets = secrets_of(state, &real, &wanted);
+    let changes = secrets.describe(&read, &wanted);
+    if changes.is_empty() && merge::patch(&read, &wanted).is_none() {
+        wanted = read.clone();
+    } else {
+        let merged = merge_into(&real, (&read, &wanted), caller, &secrets)?;
+        let added = configure::verify(&real, &merged, &secrets)?;
+        // The checks cover the whole configuration, so their warnings may name hidden objects.
+        if read.child("configuration") == real.child("configuration") {
+            warnings.extend(added);
+        }
+    }
+    let objects = changes::changed_objects(&read, &wanted);
+    let (forecast, placement) = simulate::forecast(&read, &wanted, &effects, &objects, &secrets);
+    if !forecast.stable {
+        warnings.push("The cluster would not become idle after this change.".to_owned());
+    }
+    let plan = Plan {
+        id: new_id()?,
+        by: changes::author(caller),
+        on_version: build::version(&real),
+        ends_at: Time::from_ms(Time::now().ms() + LIFETIME_MS),
+        undoable: !changes.is_empty(),
+        changes,
+        objects,
+        steps: forecast.steps,
+        in_the_end: forecast.in_the_end,
+        not_running: forecast.not_running,
+        away_s: forecast.away_s,
+        warnings: warnings.iter().map(|text| secrets.redact(text)).collect(),
+        commands: ops.iter().map(|op| commands::command(op, &secrets)).collect(),
+    };
+    let (read, wanted) = (without_status(&read), without_status(&wanted));
+    let proposal = Proposal { plan: plan.clone(), ops, read, wanted, effects, placement };
+    state.plans().add(caller, proposal);
+    Ok(plan)
+}

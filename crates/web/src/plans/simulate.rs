@@ -1,0 +1,185 @@
+//! Predicts what the cluster does after a commit.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use admin::cluster::Cluster;
+use admin::insight::Report;
+use scheduler::ClusterState;
+use scheduler::text::base_id;
+use scheduler::whatif::{self, Events, Placement};
+use xml::Element;
+
+use crate::error::{Error, ErrorKind, Result};
+use crate::model::secrets::Secrets;
+use crate::model::{Forecast, Location, NodeState, NotRunning, Outcome, Time, build};
+use crate::services::changes::TOOL;
+use crate::state::{AppState, Effect};
+
+/// Rejects the claim that a node is off while it is a member.
+pub(super) fn require_absent(state: &AppState, node: &str) -> Result<()> {
+    let snapshot = state.snapshot();
+    let members = snapshot.readings.engine.iter().flat_map(|engine| &engine.members);
+    let is_absent = |state| matches!(state, NodeState::Lost | NodeState::Offline);
+    if snapshot.model.node(node).is_none_or(|it| is_absent(it.state))
+        && !{ members }.any(|member| member.name == node)
+    {
+        return Ok(());
+    }
+    Err(Error::new(
+        ErrorKind::Refused,
+        format!("{node} is a member of the cluster, so it is not off."),
+    )
+    .with_help("Fence the node instead."))
+}
+
+pub(super) fn has_transient(cib: &Element, node: &str, name: &str) -> bool {
+    let states = cib.child("status").into_iter().flat_map(Element::children);
+    let own = states.filter(|state| state.get("uname") == Some(node));
+    let mut pairs =
+        own.filter_map(|it| it.child("transient_attributes")).flat_map(Element::descendants);
+    pairs.any(|pair| pair.get("name") == Some(name))
+}
+
+/// Simulates the change from `before` to `after`, followed by the effects. `objects` are the ids
+/// that changed.
+pub(super) fn forecast(
+    before: &Element,
+    after: &Element,
+    effects: &[Effect],
+    objects: &[String],
+    secrets: &Secrets,
+) -> (Forecast, Placement) {
+    let input = build::input(before, Time::now().s());
+    let was = scheduler::status(&Arc::new(secrets.mask_for_scheduler(before)), input);
+    let mut cib = secrets.mask_for_scheduler(after);
+    let (mut first, mut events) = (Vec::new(), Events::default());
+    let mut named: BTreeSet<String> = objects.iter().cloned().collect();
+    for effect in effects {
+        match effect {
+            Effect::Cleanup { resource, node } => {
+                let ids = resource.as_deref().map(|id| cleaned_primitives(&was, id));
+                let cleared = clear_failures(&mut cib, &was, ids.as_ref(), node.as_deref());
+                first.extend(
+                    cleared
+                        .iter()
+                        .map(|(id, node)| format!("clear the failures of {id} on {node}")),
+                );
+                named.extend(cleared.into_iter().map(|(id, _)| id));
+            }
+            Effect::DeleteTransient { node, name } => {
+                remove_transient(&mut cib, Some(node), |found| found == *name);
+                first.push(format!("end the temporary {name} of {node}"));
+            }
+            Effect::Fence { node, .. } => {
+                first.push(format!("fence {node}"));
+                events.node_fail.push(node.clone());
+            }
+            Effect::ConfirmOff { node } => {
+                first.push(format!("record that {node} is off"));
+                events.node_down.push(node.clone());
+            }
+            Effect::Restart { .. } => {}
+        }
+    }
+    let mut cib = Arc::new(cib);
+    // Only a node that the plan itself adds or removes can be unknown. It runs nothing.
+    drop(whatif::apply(&mut cib, &events, &was, input.now));
+    let report = Report::new(Vec::new(), &was, &cib, input, &[]);
+    let mut forecast = Forecast::of(&report, before);
+    forecast.steps.retain(|step| !first.contains(step));
+    forecast.steps.splice(0..0, first);
+    add_not_started(&mut forecast, &report, &named);
+    for effect in effects {
+        if let Effect::Restart { resource } = effect {
+            add_restart(&mut forecast, &report, resource);
+        }
+    }
+    (forecast, report.placement)
+}
+
+/// Adds the resources that the plan names, and that do not start although they should.
+fn add_not_started(forecast: &mut Forecast, report: &Report, named: &BTreeSet<String>) {
+    let end = &report.end.state;
+    let inside = named.iter().filter_map(|id| end.find_resource(id)).flat_map(|it| end.leaves(it));
+    let mut ids: BTreeSet<&str> = inside.filter_map(|it| end.rscs[it].xml.id()).collect();
+    ids.extend(named.iter().map(String::as_str));
+    let is_listed = |id: &str| forecast.not_running.iter().any(|it| it.resource == id);
+    let stopped: Vec<_> = (report.placement.0.iter())
+        .filter(|(id, places)| places.is_empty() && ids.contains(id.as_str()))
+        .filter(|(id, _)| end.should_run(id) && !is_listed(id))
+        .map(|(id, _)| id.clone())
+        .collect();
+    if !stopped.is_empty() {
+        let reasons = report.end.reasons(&stopped).into_iter();
+        forecast
+            .not_running
+            .extend(reasons.map(|(id, why)| NotRunning { resource: id.into(), why }));
+    }
+}
+
+fn add_restart(forecast: &mut Forecast, report: &Report, resource: &str) {
+    let cluster = Cluster::of_document(report.end.cib.clone(), TOOL);
+    let affected = cluster.and_then(|cluster| admin::restart::affected(&cluster, resource));
+    for (id, node) in affected.unwrap_or_default() {
+        forecast.steps.push(format!("restart {id} on {node}"));
+        if !forecast.in_the_end.iter().any(|known| known.resource == id) {
+            let places = report.placement.of(&id).iter();
+            let at: Vec<Location> = places
+                .map(|(node, role)| Location {
+                    node: node.to_string(),
+                    role: build::role_of(*role),
+                })
+                .collect();
+            let what = "restarts".to_owned();
+            forecast.in_the_end.push(Outcome { resource: id, what, from: at.clone(), to: at });
+        }
+    }
+}
+
+/// A cleanup includes the whole group or clone that contains the resource.
+fn cleaned_primitives(state: &ClusterState, id: &str) -> BTreeSet<String> {
+    let named = state.rscs.ids().filter(|rsc| state.rscs[*rsc].xml.id() == Some(id)).take(1);
+    let parts = named.flat_map(|rsc| state.tree(state.top_below_bundle(rsc)));
+    parts.filter_map(|part| state.rscs[part].xml.id()).map(str::to_owned).collect()
+}
+
+/// Removes failed operations and fail counts. Returns the resources and nodes that had any.
+fn clear_failures(
+    cib: &mut Element,
+    state: &ClusterState,
+    ids: Option<&BTreeSet<String>>,
+    node: Option<&str>,
+) -> BTreeSet<(String, String)> {
+    let is_selected = |id: &str| ids.is_none_or(|ids| ids.contains(base_id(id)));
+    let mut cleared = BTreeSet::new();
+    for failed in &state.failed_ops {
+        if !is_selected(&failed.rsc) || node.is_some_and(|node| failed.node != node) {
+            continue;
+        }
+        let states = cib.child_or_new("status").children_mut();
+        let own = states.filter(|it| it.get("uname") == Some(&failed.node));
+        for resources in own.filter_map(|it| it.at_mut(&["lrm", "lrm_resources"])) {
+            let is_it = |it: &&mut Element| it.id().map(base_id) == Some(base_id(&failed.rsc));
+            for history in resources.children_mut().filter(is_it) {
+                history.retain_children(|entry| entry.get("call-id") != failed.xml.get("call-id"));
+            }
+        }
+        cleared.insert((base_id(&failed.rsc).to_owned(), failed.node.to_string()));
+    }
+    remove_transient(cib, node, |name| {
+        let rest = name.strip_prefix("fail-count-").or_else(|| name.strip_prefix("last-failure-"));
+        rest.is_some_and(|rest| is_selected(rest.rsplit_once('#').map_or(rest, |(id, _)| id)))
+    });
+    cleared
+}
+
+fn remove_transient(cib: &mut Element, node: Option<&str>, is_selected: impl Fn(&str) -> bool) {
+    let states = cib.child_or_new("status").children_mut();
+    let own = states.filter(|state| node.is_none() || state.get("uname") == node);
+    for set in
+        own.filter_map(|it| it.child_mut("transient_attributes")).flat_map(Element::children_mut)
+    {
+        set.retain_children(|pair| !pair.get("name").is_some_and(&is_selected));
+    }
+}

@@ -1,0 +1,171 @@
+//! The recorded changes of the configuration.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use cib::journal::{Journal, Step};
+use cib::store::Store;
+use xml::Element;
+
+use crate::auth::{Caller, CallerKind};
+use crate::error::{Error, ErrorKind, Result};
+use crate::model::secrets::Secrets;
+use crate::model::{Change, ChangeNumber, Time};
+use crate::state::AppState;
+
+/// The CIB manager writes the journal up to three seconds after a change.
+const JOURNAL_TIMEOUT: Duration = Duration::from_secs(6);
+const CHANGES_MAX: usize = 200;
+
+/// The client name that is recorded with changes.
+pub(crate) const TOOL: &str = "web";
+const TOKEN_PREFIX: &str = "token:";
+
+/// The name under which a caller's changes appear.
+pub fn author(caller: &Caller) -> String {
+    match caller.kind {
+        CallerKind::User => caller.name.clone(),
+        CallerKind::Token => format!("{TOKEN_PREFIX}{}", caller.name),
+    }
+}
+
+/// The client name for a caller's changes. The CIB manager applies ACLs to the user that it
+/// records, so a token's name goes here: `web/token:NAME`.
+pub(crate) fn client_name(caller: &Caller) -> String {
+    match caller.kind {
+        CallerKind::User => TOOL.to_owned(),
+        CallerKind::Token => format!("{TOOL}/{}", author(caller)),
+    }
+}
+
+/// Selects changes. Empty lists select all.
+#[derive(Clone, Debug, Default)]
+pub struct Selection {
+    pub by: Vec<String>,
+    pub objects: Vec<String>,
+    /// Only changes older than this one.
+    pub before: Option<ChangeNumber>,
+    pub number: Option<ChangeNumber>,
+    /// The default and the maximum are 200.
+    pub limit: Option<usize>,
+}
+
+/// The selected changes among the last 200, newest first.
+pub async fn list(state: &AppState, caller: &Caller, wanted: Selection) -> Result<Vec<Change>> {
+    let caller = caller.clone();
+    let work = move |state: &AppState, _: &_| {
+        let Some((journal, now)) = journal(state, || Ok(state.snapshot().readings.cib.clone()))?
+        else {
+            return Ok(Vec::new());
+        };
+        let any = |wanted: &[String], found: &[String]| {
+            wanted.is_empty() || found.iter().any(|it| wanted.contains(it))
+        };
+        let steps = journal.walk(&now).into_iter().flatten().take(CHANGES_MAX);
+        let changes = steps
+            .filter(|step| wanted.before.is_none_or(|before| step.change.version < before.0))
+            .filter(|step| wanted.number.is_none_or(|number| step.change.version == number.0))
+            .filter_map(|step| describe(state, &caller, &now, step))
+            .filter(|change| any(&wanted.by, std::slice::from_ref(&change.by)))
+            .filter(|change| any(&wanted.objects, &change.objects));
+        Ok(changes.take(wanted.limit.unwrap_or(CHANGES_MAX)).collect())
+    };
+    state.compute(work).await
+}
+
+pub async fn get(state: &AppState, caller: &Caller, number: ChangeNumber) -> Result<Change> {
+    let wanted = Selection { number: Some(number), limit: Some(1), ..Selection::default() };
+    let found = list(state, caller, wanted).await?.pop();
+    found.ok_or_else(|| Error::unknown("change", &number.to_string(), []))
+}
+
+/// Waits until the journal has reached the CIB that `current` returns. `None` without a journal.
+pub(crate) fn journal(
+    state: &AppState,
+    mut current: impl FnMut() -> Result<Option<Arc<Element>>>,
+) -> Result<Option<(Journal, Arc<Element>)>> {
+    let store = Store::new(&state.backend().store, None);
+    let deadline = Instant::now() + JOURNAL_TIMEOUT;
+    loop {
+        let (Some(journal), Some(now)) = (store.journal(), current()?) else { return Ok(None) };
+        let is_late = Instant::now() >= deadline;
+        // Not every update is journaled, so in the end a matching epoch is enough.
+        if journal.ends_with_change_of(&now) || is_late && journal.covers_epoch_of(&now) {
+            return Ok(Some((journal, now)));
+        }
+        if is_late {
+            let detail = "The change journal has not caught up with the configuration.";
+            return Err(Error::new(ErrorKind::Busy, detail));
+        }
+        std::thread::sleep(Duration::from_millis(100));
+    }
+}
+
+/// `None` if the caller may see no part of the change.
+fn describe(state: &AppState, caller: &Caller, now: &Element, step: Step<'_>) -> Option<Change> {
+    let Step { change, mut before, mut after } = step;
+    state.catalog().private_parameters(&before);
+    let secrets = Secrets::new(&after, state.catalog().private_parameters(&after));
+    let restricted = caller.restricted(now);
+    if let Some(account) = restricted {
+        // Today's ACLs decide, not those at the time of the change.
+        let acls = now.at(&["configuration", "acls"])?;
+        for cib in [&mut before, &mut after] {
+            cib.child_or_new("configuration").child_or_new("acls").clone_from(acls);
+            let readable = cib::acl::readable(cib, &account.name, &account.groups);
+            *cib = readable.unwrap_or_else(|| Element::new("cib"));
+        }
+    }
+    let changes = secrets.describe(&before, &after);
+    if restricted.is_some() && changes.is_empty() {
+        return None;
+    }
+    let (with, by) = match change.client.split_once('/') {
+        Some((TOOL, token)) if token.starts_with(TOKEN_PREFIX) => (TOOL, token),
+        _ => (change.client.as_str(), change.user.as_str()),
+    };
+    let number = ChangeNumber(change.version);
+    Some(Change {
+        number,
+        by: by.to_owned(),
+        on: change.origin.clone(),
+        with: with.to_owned(),
+        at: status::clock::from_ctime(&change.written).map(Time::from_s),
+        manual: admin::undo::is_manual(&change.client),
+        undoes: state.plans().undone_by(number),
+        objects: changed_objects(&before, &after),
+        changes,
+    })
+}
+
+/// The ids of the objects that differ. A container is not changed by a change inside a member.
+pub(crate) fn changed_objects(before: &Element, after: &Element) -> Vec<String> {
+    fn objects(cib: &Element) -> BTreeMap<&str, &Element> {
+        let sections = cib.child("configuration").into_iter().flat_map(Element::children);
+        let all = sections.flat_map(|section| {
+            let is_top = move |it: &&Element| !is_resource(it);
+            section
+                .children()
+                .filter(is_top)
+                .chain(section.descendants().filter(|it| is_resource(it)))
+        });
+        all.filter_map(|it| Some((it.get("uname").or(it.id())?, it))).collect()
+    }
+    fn is_resource(element: &Element) -> bool {
+        crm::show::is_resource(element.name())
+    }
+    let is_same_part = |(a, b): (&Element, &Element)| match is_resource(a) {
+        true => a.id() == b.id(),
+        false => cib::diff::same(a, b),
+    };
+    let is_same = |a: &Element, b: &Element| {
+        a.attrs().eq(b.attrs())
+            && a.children().count() == b.children().count()
+            && a.children().zip(b.children()).all(is_same_part)
+    };
+    let (old, new) = (objects(before), objects(after));
+    let changed = new.iter().filter(|(id, it)| !old.get(*id).is_some_and(|was| is_same(was, it)));
+    let deleted = old.iter().filter(|(id, _)| !new.contains_key(*id));
+    changed.chain(deleted).map(|(id, _)| (*id).to_owned()).collect()
+}

@@ -1,0 +1,160 @@
+//! `explain`, `whatif` and `survive`.
+
+use std::sync::Arc;
+
+use admin::insight::{self, Report};
+use base::Json;
+use scheduler::explain::{ActionReport, NodeReport, ResourceReport, Subject};
+use scheduler::survive::{Baseline, Quorum};
+use scheduler::whatif::{self, EventError};
+use scheduler::{Input, PlanOptions, explain};
+use xml::Element;
+
+use super::configuration::cib_of;
+use crate::auth::Caller;
+use crate::error::{Error, ErrorKind, Result};
+use crate::model::{Forecast, build};
+use crate::snapshot::Visible;
+use crate::state::{AppState, Cancelled};
+
+pub use scheduler::whatif::Events;
+
+pub enum Explained {
+    Resource(ResourceReport),
+    Node(NodeReport),
+    Action(ActionReport),
+}
+
+pub struct Explanation {
+    /// Conditions of the whole cluster, such as maintenance mode.
+    pub notes: Vec<String>,
+    pub report: Explained,
+}
+
+impl Explanation {
+    /// What `quorate explain --json` prints.
+    pub fn json(&self) -> Json {
+        let report = match &self.report {
+            Explained::Resource(report) => ("resource", Json::from(report)),
+            Explained::Node(report) => ("node", Json::from(report)),
+            Explained::Action(report) => ("action", Json::from(report)),
+        };
+        let reports = Json::List(vec![Json::Object(vec![report])]);
+        explain::json::document("explain", self.notes.clone(), vec![("reports", reports)])
+    }
+}
+
+fn analyzed(visible: &Visible) -> Result<(Arc<Element>, Input)> {
+    let mut cib = visible.secrets.mask_for_scheduler(&*cib_of(visible)?);
+    cib.child_or_new("status");
+    let input = build::input(&cib, visible.model.status.as_of.s());
+    Ok((Arc::new(cib), input))
+}
+
+/// Explains a resource, a node or an action. `what` may start with `resource:` or `node:`. `at`
+/// names a scheduler input that this node saved, such as `pe-input-12`.
+pub async fn explain(
+    state: &AppState,
+    caller: &Caller,
+    what: &str,
+    on: Option<String>,
+    at: Option<String>,
+) -> Result<Explanation> {
+    let (visible, what) = (state.visible(caller).await?, what.to_owned());
+    let work = move |state: &AppState, _: &_| {
+        let (cib, input) = match at {
+            Some(name) => saved_input(state, &visible, &name)?,
+            None => analyzed(&visible)?,
+        };
+        let input = Input { trace: true, ..input };
+        let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
+        let model = &visible.model;
+        let node = |name: String| {
+            let found = plan.state.node_by_name(&name);
+            found.ok_or_else(|| Error::unknown("node", &name, model.node_names()).at("on"))
+        };
+        let on = on.map(node).transpose()?;
+        let report = match plan.subject(&what, on) {
+            Some(Subject::Resource(rsc)) => {
+                Explained::Resource(explain::explain_resource(&plan, rsc, on))
+            }
+            Some(Subject::Node(node)) => Explained::Node(explain::explain_node(&plan, node)),
+            Some(Subject::Action(it)) => Explained::Action(explain::explain_action(&plan, it)),
+            None => {
+                let known = model.resource_ids().chain(model.node_names());
+                return Err(Error::unknown("resource, node or action", &what, known));
+            }
+        };
+        Ok(Explanation { notes: plan.state.cluster_notes(), report })
+    };
+    state.compute(work).await
+}
+
+fn saved_input(state: &AppState, visible: &Visible, name: &str) -> Result<(Arc<Element>, Input)> {
+    if !visible.is_complete {
+        let detail = "Explaining an earlier transition needs read access to the whole CIB.";
+        return Err(Error::new(ErrorKind::Role, detail));
+    }
+    let is_valid = name.rsplit_once('-').is_some_and(|(series, number)| {
+        matches!(series, "pe-input" | "pe-warn" | "pe-error") && number.parse::<u32>().is_ok()
+    });
+    if !is_valid {
+        return Err(Error::invalid("at", "expected a scheduler input, such as pe-input-12"));
+    }
+    let path = base::paths::SCHEDULER_INPUTS.path().join(format!("{name}.bz2"));
+    let text = std::fs::read(&path).and_then(|bytes| admin::source::decode_file(&path, bytes));
+    let cib = text.ok().and_then(|text| xml::parse(&text).ok()).ok_or_else(|| {
+        Error::new(ErrorKind::Unknown, format!("This node has no readable {name}."))
+            .with_help("Send the request to the node that recorded the decision.")
+    })?;
+    let now = cib.get("execution-date").and_then(scheduler::text::scan_int);
+    let input = build::input(&cib, now.unwrap_or_else(status::clock::now));
+    let secrets =
+        crate::model::secrets::Secrets::new(&cib, state.catalog().private_parameters(&cib));
+    Ok((Arc::new(secrets.mask_for_scheduler(&cib)), input))
+}
+
+pub struct WhatIf {
+    pub forecast: Forecast,
+    /// What `quorate whatif --json` prints.
+    pub json: Json,
+}
+
+/// Simulates events.
+pub async fn whatif(state: &AppState, caller: &Caller, events: Events) -> Result<WhatIf> {
+    let visible = state.visible(caller).await?;
+    let work = move |_: &AppState, _: &_| {
+        let (original, input) = analyzed(&visible)?;
+        let mut cib = original.clone();
+        let before = scheduler::status(&cib, input);
+        let model = &visible.model;
+        let happens =
+            whatif::apply(&mut cib, &events, &before, input.now).map_err(|it| match it {
+                EventError::NoNode(name) => Error::unknown("node", &name, model.node_names()),
+                EventError::NoResource(id) => Error::unknown("resource", &id, model.resource_ids()),
+                other => Error::invalid("resource_fail", other.to_string()),
+            })?;
+        let report = Report::new(happens, &before, &cib, input, &[]);
+        Ok(WhatIf { forecast: Forecast::of(&report, &original), json: report.json() })
+    };
+    state.compute(work).await
+}
+
+/// What `quorate survive --json` prints. `Readings::survival` has the result for one failure.
+pub async fn survive(state: &AppState, caller: &Caller, failures: usize) -> Result<Json> {
+    let visible = state.visible(caller).await?;
+    let work = move |_: &AppState, cancelled: &Cancelled| {
+        let (cib, input) = analyzed(&visible)?;
+        let baseline = Baseline::new(&cib, input, Quorum::Count);
+        let simulator = baseline.simulator();
+        let mut verdicts = Vec::new();
+        for set in baseline.sets(failures) {
+            if cancelled.is_set() {
+                return Err(Error::new(ErrorKind::Busy, "The client has disconnected."));
+            }
+            verdicts.push(simulator.try_set(&set));
+        }
+        Ok(insight::survival_json(&baseline, failures, &verdicts))
+    };
+    state.compute(work).await
+}

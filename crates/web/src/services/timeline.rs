@@ -1,0 +1,143 @@
+//! The events of the cluster: the recorded ones, and new ones as they happen.
+
+use std::collections::{HashSet, VecDeque};
+use std::time::Duration;
+
+use admin::history::timeline;
+pub use admin::history::timeline::Timeline;
+use events::{Collection, Event, EventId, Filter, What};
+use tokio::sync::broadcast::Receiver;
+
+use crate::auth::Caller;
+use crate::error::{Error, ErrorKind, Result};
+use crate::snapshot::Visible;
+use crate::state::{AppState, News, blocking};
+
+fn unreadable(why: impl std::fmt::Display) -> Error {
+    Error::new(ErrorKind::Busy, format!("Cannot read the journal of events: {why}."))
+}
+
+/// The matching events of all nodes, oldest first. Waits up to 5 s for a node that does not respond.
+pub async fn list(state: &AppState, caller: &Caller, filter: Filter) -> Result<Timeline> {
+    let visible = state.visible(caller).await?;
+    let work = move |state: &AppState, _: &_| {
+        let backend = state.backend();
+        let mut all = if backend.cib.is_local() {
+            timeline::read(&filter).map_err(unreadable)?
+        } else {
+            let mut collection = Collection::new(&filter);
+            collection.add_journal(&backend.journal).map_err(unreadable)?;
+            Timeline { events: collection.into_events(), unreachable: Vec::new() }
+        };
+        all.events = all.events.into_iter().filter_map(|event| shown(event, &visible)).collect();
+        all.unreachable.retain(|it| visible.is_complete || visible.model.node(&it.node).is_some());
+        Ok(all)
+    };
+    state.compute(work).await
+}
+
+/// An event without secrets; `None` if it names something that the caller may not see.
+pub fn shown(mut event: Event, visible: &Visible) -> Option<Event> {
+    if !visible.is_complete {
+        let model = &visible.model;
+        let is_known = |name: &&str| {
+            model.node(name).is_some() || model.resource(scheduler::text::base_id(name)).is_some()
+        };
+        // A problem's text and a decision's reasons may name any resource.
+        let is_free_text = matches!(event.what, What::Problem { .. } | What::ProblemOver { .. });
+        if is_free_text || !event.nodes().iter().chain(&event.resources()).all(is_known) {
+            return None;
+        }
+        if let What::Decision { steps, .. } = &mut event.what {
+            steps.iter_mut().for_each(|step| step.reason = None);
+            event.text = format!("{} planned a transition.", event.node);
+        }
+    }
+    let redact = |text: &mut String| *text = visible.secrets.redact(text);
+    redact(&mut event.text);
+    match &mut event.what {
+        What::Action { says, .. }
+        | What::Fencing { says, .. }
+        | What::Problem { says, .. }
+        | What::Alert { says, .. } => says.iter_mut().for_each(redact),
+        What::Resource { says, details, .. } => says.iter_mut().chain(details).for_each(redact),
+        What::Decision { steps, .. } => {
+            steps.iter_mut().filter_map(|step| step.reason.as_mut()).for_each(redact);
+        }
+        _ => {}
+    }
+    Some(event)
+}
+
+/// An item of a [`Subscription`].
+#[derive(Clone, Debug, PartialEq)]
+pub enum Item {
+    Event(Event),
+    /// Events were lost. The client must read the state again.
+    Reset,
+}
+
+/// A caller's position in the live events. It costs the daemons nothing.
+pub struct Subscription {
+    state: AppState,
+    caller: Caller,
+    filter: Filter,
+    backlog: VecDeque<News>,
+    /// The backlog's events, which may also arrive through `news`.
+    sent: HashSet<EventId>,
+    news: Receiver<News>,
+}
+
+/// Subscribes to the events after `filter.after`, or else to those from now on.
+pub async fn subscribe(state: &AppState, caller: &Caller, filter: Filter) -> Result<Subscription> {
+    let news = state.news().subscribe();
+    let journal = state.backend().journal.clone();
+    let start = filter.after.or(filter.since.map(|_| EventId::default()));
+    let is_resumed = filter.after.is_some();
+    let missed = blocking(move || {
+        let Some(after) = start else { return Ok(Vec::new()) };
+        if !is_resumed {
+            let all = Filter::default();
+            let mut collection = Collection::new(&all);
+            collection.add_journal(&journal).map_err(unreadable)?;
+            return Ok(collection
+                .into_events()
+                .into_iter()
+                .map(|it| News::Event(it.into()))
+                .collect());
+        }
+        let missed = journal.follow(Some(after)).and_then(|mut it| it.wait(Duration::ZERO));
+        Ok(match missed.map_err(unreadable)? {
+            events::News::Events(all) => all.into_iter().map(|it| News::Event(it.into())).collect(),
+            events::News::Reset => vec![News::Reset],
+        })
+    });
+    let backlog = VecDeque::from(missed.await?);
+    let id = |news: &News| if let News::Event(event) = news { Some(event.id) } else { None };
+    let sent = backlog.iter().filter_map(id).collect();
+    // Concurrent events of other nodes may arrive later with a smaller id.
+    let filter = Filter { after: None, ..filter };
+    Ok(Subscription { state: state.clone(), caller: caller.clone(), filter, backlog, sent, news })
+}
+
+impl Subscription {
+    /// The next item; `None` if the client has fallen too far behind and must subscribe again.
+    /// Cancelling the call loses no event.
+    pub async fn next(&mut self) -> Option<Item> {
+        loop {
+            if self.backlog.is_empty() {
+                match self.news.recv().await.ok()? {
+                    News::Event(event) if self.sent.remove(&event.id) => continue,
+                    news => self.backlog.push_back(news),
+                }
+            }
+            let visible = self.state.visible(&self.caller).await.ok()?;
+            let News::Event(event) = self.backlog.pop_front()? else { return Some(Item::Reset) };
+            if self.filter.matches(&event)
+                && let Some(event) = shown(Event::clone(&event), &visible)
+            {
+                return Some(Item::Event(event));
+            }
+        }
+    }
+}

@@ -1,0 +1,184 @@
+//! The threads that keep the snapshot current. The number of clients does not affect the daemons.
+
+mod corosync;
+mod daemons;
+mod problem_events;
+mod survival;
+
+use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use events::EventId;
+use status::problems::{FirstSeen, NotSurvived};
+use xml::Element;
+
+use crate::model::Time;
+use crate::snapshot::{Readings, Snapshot, Source};
+use crate::state::{AppState, Backend, News};
+use daemons::Daemons;
+use problem_events::ProblemEvents;
+use survival::Simulator;
+
+/// The shortest time between two snapshots.
+const PAUSE_MIN: Duration = Duration::from_millis(100);
+/// How often links are read and connections retried.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Rules and failure timeouts depend on the time.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(60);
+/// After a daemon has blocked the thread for this long, the snapshot is no longer live.
+const STALL_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// What the threads share.
+#[derive(Default)]
+struct Shared {
+    /// The last event of the journal.
+    cursor: EventId,
+    /// Since when the snapshot thread has been waiting for a daemon.
+    waiting_since: Option<Instant>,
+    /// The journal thread has published the snapshot as not live.
+    has_stalled: bool,
+}
+
+fn lock(shared: &Mutex<Shared>) -> MutexGuard<'_, Shared> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Starts following this node's cluster, which need not be running. Waits up to 10 s for the first
+/// snapshot.
+///
+/// # Errors
+/// A thread cannot be created.
+pub fn start() -> io::Result<AppState> {
+    let backend = Backend::local();
+    let state = AppState::new(backend, Snapshot::new(no_readings(None, Time::now())));
+    let first = state.snapshot().serial;
+    let shared = Arc::new(Mutex::new(Shared::default()));
+    let follower = state.backend().journal.follow(None).ok();
+    lock(&shared).cursor = follower.as_ref().and_then(events::Follower::cursor).unwrap_or_default();
+    let (own_state, own_shared) = (state.clone(), shared.clone());
+    let journal = thread::Builder::new().name("journal".into());
+    journal.spawn(move || follow_journal(&own_state, &own_shared, follower))?;
+    let (own_state, simulator) = (state.clone(), Simulator::start()?);
+    thread::Builder::new().name("snapshot".into()).spawn(move || {
+        loop {
+            drop(catch_unwind(AssertUnwindSafe(|| watch(&own_state, &shared, &simulator))));
+            base::error!("The snapshot thread panicked; it starts again in 5 s");
+            lock(&shared).waiting_since = Some(Instant::now());
+            thread::sleep(Duration::from_secs(5));
+        }
+    })?;
+    let deadline = Instant::now() + STALL_TIMEOUT;
+    while state.snapshot().serial == first && Instant::now() < deadline {
+        thread::sleep(Duration::from_millis(10));
+    }
+    Ok(state)
+}
+
+fn no_readings(cib: Option<Arc<Element>>, as_of: Time) -> Readings {
+    let mut readings =
+        Readings { node: base::paths::host_name(), cib, as_of, ..Readings::default() };
+    readings.observed.node = Some(readings.node.clone());
+    readings
+}
+
+/// The configuration on disk, and when it was written.
+fn stored(backend: &Backend) -> Option<(Arc<Element>, Time)> {
+    let path = backend.store.join("cib.xml");
+    let mut cib = xml::parse(&std::fs::read_to_string(&path).ok()?).ok()?;
+    cib.child_or_new("status");
+    let written = jiff::Timestamp::try_from(path.metadata().ok()?.modified().ok()?).ok()?;
+    Some((Arc::new(cib), Time::from_ms(written.as_millisecond())))
+}
+
+/// The snapshot thread.
+fn watch(state: &AppState, shared: &Mutex<Shared>, simulator: &Simulator) {
+    let mut daemons = Daemons::default();
+    let mut readings = state.snapshot().readings.clone();
+    let (mut first_seen, mut problem_events) = (FirstSeen::default(), ProblemEvents::default());
+    let mut next_poll = Instant::now();
+    let mut published: Option<Instant> = None;
+    loop {
+        let cursor = {
+            let mut shared = lock(shared);
+            shared.waiting_since = Some(Instant::now());
+            shared.cursor
+        };
+        let is_due = Instant::now() >= next_poll;
+        if is_due {
+            next_poll = Instant::now() + POLL_INTERVAL;
+        }
+        let mut is_changed = daemons.read(&mut readings, is_due, state);
+        is_changed |= {
+            let mut shared = lock(shared);
+            shared.waiting_since = None;
+            std::mem::take(&mut shared.has_stalled)
+        };
+        if readings.cib.is_none()
+            && let Some((cib, written)) = stored(state.backend())
+        {
+            (readings.cib, readings.as_of, is_changed) = (Some(cib), written, true);
+        }
+        let survival =
+            simulator.result().filter(|_| readings.is_running() && state.snapshot().live);
+        is_changed |= survival != readings.survival;
+        if is_changed || published.is_none_or(|at| at.elapsed() >= RECHECK_INTERVAL) {
+            let began = Instant::now();
+            let lost = survival.iter().flat_map(|it| &it.lost).filter(|(_, lost)| !lost.is_empty());
+            readings.observed.not_survived = lost
+                .map(|(node, lost)| NotSurvived { node: node.clone(), resources: lost.clone() })
+                .collect();
+            (readings.survival, readings.cursor) = (survival, cursor);
+            if let Some(cib) = &readings.cib {
+                readings.private_parameters = state.catalog().private_parameters(cib);
+            }
+            state.publish(Snapshot::stamped(readings.clone(), &mut first_seen));
+            let snapshot = state.snapshot();
+            problem_events.report(&snapshot);
+            simulator.consider(&snapshot);
+            drop(snapshot);
+            published = Some(Instant::now());
+            // A busy, large cluster gets fewer snapshots, which take at most half a processor.
+            let took = began.elapsed();
+            daemons.pause(PAUSE_MIN.saturating_sub(took).max(took));
+        } else {
+            daemons.wait(next_poll.saturating_duration_since(Instant::now()));
+        }
+    }
+}
+
+/// The journal thread. It also notices when a frozen daemon blocks the snapshot thread.
+fn follow_journal(
+    state: &AppState,
+    shared: &Mutex<Shared>,
+    mut follower: Option<events::Follower>,
+) {
+    loop {
+        // Sending fails only while no client is subscribed.
+        match follower.as_mut().map(|follower| follower.wait(POLL_INTERVAL)) {
+            Some(Ok(events::News::Events(all))) => {
+                all.into_iter().for_each(|it| drop(state.news().send(News::Event(it.into()))));
+            }
+            Some(Ok(events::News::Reset)) => drop(state.news().send(News::Reset)),
+            Some(Err(_)) | None => {
+                thread::sleep(POLL_INTERVAL);
+                let cursor = follower.as_ref().and_then(events::Follower::cursor);
+                follower = state.backend().journal.follow(cursor).ok().or(follower);
+            }
+        }
+        let mut shared = lock(shared);
+        shared.cursor =
+            follower.as_ref().and_then(events::Follower::cursor).unwrap_or(shared.cursor);
+        let is_stalled = shared.waiting_since.is_some_and(|since| since.elapsed() >= STALL_TIMEOUT);
+        if is_stalled && state.snapshot().readings.is_running() {
+            base::warning!("A daemon has not responded for 10 s; the state is no longer live");
+            shared.has_stalled = true;
+            let mut readings = state.snapshot().readings.clone();
+            (readings.source, readings.engine) = (Source::LastKnown, None);
+            (readings.observed.votes, readings.observed.links) = (None, Vec::new());
+            state.publish(Snapshot::new(readings));
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! Reads votes, members and links from Corosync.
+
+use std::collections::BTreeMap;
+use std::os::fd::BorrowedFd;
+
+use base::NodeId;
+use corosync_client::cfg::Cfg;
+use corosync_client::cmap::{Cmap, Map};
+use corosync_client::votequorum::{Event, FLAG_QUORATE, Votequorum};
+use corosync_client::{CsError, TRACK_CHANGES, TRACK_CURRENT};
+use status::problems::{Link, Votes};
+
+use crate::snapshot::{Engine, Member};
+
+/// `Info::state` of a member.
+const MEMBER: u32 = 1;
+
+pub(super) struct Corosync {
+    quorum: Votequorum,
+    cfg: Cfg,
+    cmap: Cmap,
+    /// Older engines have no statistics map.
+    stats: Option<Cmap>,
+    ring_id: Option<String>,
+    /// The configured nodes and their names. Read again after each notification.
+    nodes: Option<BTreeMap<u32, Option<String>>>,
+    members: Vec<(u32, u32)>,
+}
+
+pub(super) struct Report {
+    pub votes: Votes,
+    pub links: Vec<Link>,
+    pub engine: Engine,
+    /// The name of this node, if the node list or the CIB has it.
+    pub node: Option<String>,
+    pub token_silence_ms: Option<u64>,
+}
+
+impl Corosync {
+    pub fn connect() -> Result<Corosync, CsError> {
+        let mut quorum = Votequorum::connect()?;
+        quorum.track_start(0, TRACK_CURRENT | TRACK_CHANGES)?;
+        Ok(Corosync {
+            quorum,
+            cfg: Cfg::connect()?,
+            cmap: Cmap::connect()?,
+            stats: Cmap::connect_to(Map::Stats).ok(),
+            ring_id: None,
+            nodes: None,
+            members: Vec::new(),
+        })
+    }
+
+    pub fn fd(&self) -> BorrowedFd<'_> {
+        self.quorum.fd()
+    }
+
+    /// Reads the notifications, and returns whether there were any.
+    pub fn drain(&mut self) -> Result<bool, CsError> {
+        let mut any = false;
+        while let Some(event) = self.quorum.dispatch()? {
+            if let Event::NodeList { ring, .. } = event {
+                self.ring_id = Some(ring.to_string());
+            }
+            (any, self.nodes) = (true, None);
+        }
+        Ok(any)
+    }
+
+    /// `name_in_cib` names the nodes that have no name in `corosync.conf`.
+    pub fn report(
+        &mut self,
+        name_in_cib: impl Fn(u32) -> Option<String>,
+    ) -> Result<Report, CsError> {
+        let own = self.quorum.info(NodeId(0))?;
+        let nodes = match self.nodes.take() {
+            Some(nodes) => nodes,
+            None => self.read_nodes()?,
+        };
+        let known_name = |id: u32| name_in_cib(id).or_else(|| nodes.get(&id)?.clone());
+        let name = |id: u32| known_name(id).unwrap_or_else(|| id.to_string());
+        let members = self.members.iter();
+        let mut engine = Engine {
+            node_id: own.node.0,
+            ring_id: self.ring_id.clone(),
+            members: members.map(|&(id, votes)| Member { id, name: name(id), votes }).collect(),
+            token_timeout_ms: self.cmap.get_u32("runtime.config.totem.token").ok().flatten(),
+            ..Engine::default()
+        };
+        let mut links = Vec::new();
+        for id in nodes.keys().copied().filter(|id| *id != own.node.0) {
+            let Ok(status) = self.cfg.node_status(NodeId(id)) else { continue };
+            for (link, number) in status.links.into_iter().zip(0..).filter(|(it, _)| it.enabled) {
+                links.push(Link { peer: name(id), number, up: link.connected });
+                engine.addresses.insert((name(id), number), link.destination);
+                engine.own_addresses.insert(number, link.source);
+            }
+        }
+        let silence =
+            self.stats.as_mut().map(|it| it.get("stats.srp.time_since_token_last_received"));
+        let report = Report {
+            votes: Votes {
+                quorate: own.flags & FLAG_QUORATE != 0,
+                total: own.total_votes,
+                expected: own.expected_votes,
+                highest_expected: own.highest_expected,
+                needed: own.quorum,
+            },
+            links,
+            engine,
+            node: known_name(own.node.0),
+            token_silence_ms: silence.and_then(|it| it.ok()?.as_i128()?.try_into().ok()),
+        };
+        self.nodes = Some(nodes);
+        Ok(report)
+    }
+
+    fn read_nodes(&mut self) -> Result<BTreeMap<u32, Option<String>>, CsError> {
+        let entries: BTreeMap<_, _> = self.cmap.entries("nodelist.node.")?.into_iter().collect();
+        let mut nodes = BTreeMap::new();
+        for (key, value) in &entries {
+            let id = value.as_i128().and_then(|id| u32::try_from(id).ok());
+            if let (Some(prefix), Some(id)) = (key.strip_suffix("nodeid"), id) {
+                let name = entries.get(&format!("{prefix}name")).and_then(|name| name.as_str());
+                nodes.insert(id, name.map(str::to_owned));
+            }
+        }
+        // Without a node list, only the runtime keys name the members.
+        for (key, _) in self.cmap.keys("runtime.members.")? {
+            if let Some(id) = key.split('.').nth(2).and_then(|id| id.parse().ok()) {
+                nodes.entry(id).or_default();
+            }
+        }
+        let infos = nodes.keys().filter_map(|id| self.quorum.info(NodeId(*id)).ok());
+        self.members =
+            infos.filter(|it| it.state == MEMBER).map(|it| (it.node.0, it.votes)).collect();
+        Ok(nodes)
+    }
+}
