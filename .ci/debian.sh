@@ -46,3 +46,14 @@ unpack_remoted() {
     local folder=$PWD/target/remoted
     mkdir -p "$folder" && (cd "$folder" && apt-get download -qq pacemaker-remote && dpkg-deb -x pacemaker-remote_*.deb .)
 }
+
+# Chromium, and the npm packages that test and lint the page.
+install_browser_tools() {
+    if can_be_root && command -v apt-get >/dev/null; then
+        command -v chromium >/dev/null || install_all chromium fonts-dejavu-core
+        command -v npm >/dev/null || install_all nodejs npm
+    fi
+    command -v npm >/dev/null || { skip 'no npm'; return; }
+    mkdir -p target/browser && cp crates/web/browser/package*.json target/browser &&
+        npm ci --prefix target/browser --ignore-scripts --no-audit --no-fund
+}

@@ -21,6 +21,12 @@ python_scripts() {
     flake8 --max-line-length 120 .ci/wording && mypy --strict --cache-dir target/mypy .ci/wording
 }
 
+javascript() {
+    local tools=$PWD/target/browser/node_modules
+    [ -x "$tools/.bin/eslint" ] || { skip 'no eslint in target/browser'; return; }
+    NODE_PATH=$tools "$tools/.bin/eslint" --config crates/web/browser/eslint.config.js crates/web
+}
+
 wording() {
     command -v python3 >/dev/null || { skip 'no python3'; return; }
     .ci/wording

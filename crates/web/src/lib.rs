@@ -8,6 +8,7 @@ pub mod auth;
 pub mod command;
 pub mod error;
 pub mod model;
+mod page;
 pub mod plans;
 mod routes;
 pub mod server;

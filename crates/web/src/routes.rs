@@ -5,14 +5,14 @@ use axum::Router;
 use crate::auth::Auth;
 use crate::server::Routes;
 use crate::state::AppState;
-use crate::{api, watcher};
+use crate::{api, page, watcher};
 
 /// Runs inside the server's runtime. The server puts `tls` behind its guard; `metrics` needs no
 /// login.
 pub fn start(auth: &Auth) -> Result<Routes, String> {
     let state = watcher::start().map_err(|error| format!("cannot start a thread: {error}"))?;
     observe(auth, &state);
-    let tls = api::router(&state);
+    let tls = api::router(&state).merge(page::router(state.clone()));
     let metrics = Router::new();
     Ok(Routes { tls, metrics })
 }

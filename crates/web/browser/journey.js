@@ -1,0 +1,287 @@
+// Uses the page as an administrator does, with and without JavaScript. The lab's scenario
+// `web-page` starts this program, with the settings as arguments.
+//
+// Each line of the output has tab-separated words for the scenario: `ok STEP`, `fail STEP REASON…`,
+// or a request such as `power-off 2`. The scenario replies to a request with one line.
+'use strict';
+
+const assert = require('node:assert/strict');
+const readline = require('node:readline');
+const { chromium } = require('playwright-core');
+const { checkLayout } = require('./layout');
+
+const [url, executable, screenshots, user, password, secret, ...nodes] = process.argv.slice(2);
+const settings = { url, executable, screenshots, user, password, secret, nodes };
+const TIMEOUT = 90_000;
+const MISSING_FILE = '/etc/<b>shop</b> & "co".conf';
+const replies = readline.createInterface({ input: process.stdin })[Symbol.asyncIterator]();
+const send = (...words) => console.log(words.join('\t').replaceAll('\n', '\t'));
+
+async function request(...words) {
+  send(...words);
+  const { value } = await replies.next();
+  assert.ok(value?.startsWith('done '), `${words.join(' ')}: ${value}`);
+  return value.slice('done '.length);
+}
+
+// One tab. Without JavaScript it reloads while it waits; with JavaScript it never does.
+class Tab {
+  static async open(browser, isLive) {
+    // The lab's certificate authority is not in the browser's store.
+    const context = await browser.newContext({ baseURL: settings.url, ignoreHTTPSErrors: true, javaScriptEnabled: isLive });
+    context.setDefaultTimeout(TIMEOUT);
+    return new Tab(await context.newPage(), isLive);
+  }
+
+  constructor(page, isLive) {
+    this.page = page;
+    this.isLive = isLive;
+    this.errors = [];
+    page.on('pageerror', error => this.errors.push(error.message));
+    page.on('console', message => {
+      if (message.text().includes('Content Security Policy')) this.errors.push(message.text());
+    });
+  }
+
+  // Later steps depend on this one, so a failure ends the test.
+  async step(name, run) {
+    const label = `${this.isLive ? 'with' : 'without'} JavaScript: ${name}`;
+    try {
+      await run();
+      assert.deepEqual(this.errors, []);
+      send('ok', label);
+    } catch (error) {
+      const text = await this.page.locator('body').innerText({ timeout: 5000 }).catch(() => '');
+      send('fail', label, `${error.message}\n${this.page.url()}\n${text.slice(0, 3000)}`);
+      throw error;
+    }
+  }
+
+  async shows(selector, text) {
+    const found = this.page.locator(selector).filter({ hasText: text, visible: true }).first();
+    if (this.isLive) return found.waitFor();
+    for (const end = Date.now() + TIMEOUT; await found.count() === 0; await this.page.reload()) {
+      assert.ok(Date.now() < end, `no ${selector} contains ${text}`);
+      await new Promise(resolve => setTimeout(resolve, 500));
+    }
+  }
+
+  async click(role, name) {
+    const loaded = this.page.waitForEvent('load');
+    await Promise.all([loaded, this.page.getByRole(role, { name, exact: true }).first().click()]);
+  }
+
+  async logIn(password) {
+    await this.page.getByLabel('User').fill(settings.user);
+    await this.page.getByLabel('Password').fill(password);
+    await this.click('button', 'Log in');
+  }
+
+  // axe-core needs JavaScript. The server sends the same HTML to both tabs.
+  async checkLayout(name) {
+    if (!this.isLive) return;
+    const faults = await checkLayout(this.page, settings.screenshots, name);
+    const label = `  layout and axe-core: ${name}`;
+    if (faults.length === 0) send('ok', label);
+    else send('fail', label, faults.join('\n'));
+  }
+}
+
+async function logIn(tab) {
+  await tab.step('a wrong password is rejected', async () => {
+    await tab.page.goto('/');
+    await tab.logIn('wrong');
+    await tab.page.getByRole('alert').waitFor();
+    assert.equal(await tab.page.getByLabel('User').inputValue(), settings.user);
+  });
+  await tab.checkLayout('login');
+  await tab.step('login and overview', async () => {
+    await tab.logIn(settings.password);
+    await tab.shows('h1', 'Everything runs.');
+    await tab.shows('tr:has(a:text-is("web-server"))', 'runs');
+    await tab.shows('tr:has(a:text-is("db"))', /(?<!un)promoted/);
+  });
+  await tab.checkLayout('overview');
+}
+
+async function failAndUndo(tab) {
+  const { page } = tab;
+  await tab.step('the form has the parameters of the agent, and no secret', async () => {
+    await tab.click('link', 'web-server');
+    await tab.shows('h1', 'web-server runs on');
+    assert.ok(!(await page.content()).includes(settings.secret));
+    await tab.click('link', 'Change…');
+    await tab.shows('label', 'The path of the configuration file');
+    assert.ok(!(await page.content()).includes(settings.secret));
+  });
+  await tab.step('invalid text is rejected and kept', async () => {
+    await page.getByLabel('Configuration text').fill('primitiv </textarea>');
+    await tab.click('button', 'Plan the text…');
+    await page.getByRole('alert').waitFor();
+    assert.equal(await page.getByLabel('Configuration text').inputValue(), 'primitiv </textarea>');
+  });
+  await tab.checkLayout('edit');
+  await tab.step('a change shows its plan first', async () => {
+    await page.getByLabel('configfile').fill(MISSING_FILE);
+    await tab.click('button', 'Plan the parameters…');
+    await tab.shows('.diff', '<b>shop</b>');
+    await tab.shows('.plan', 'web-server');
+    assert.equal(await request('parameter', 'configfile'), '/etc/hosts');
+  });
+  await tab.checkLayout('plan');
+  await tab.step('the commit makes the start fail', async () => {
+    await tab.click('button', 'Commit');
+    await tab.shows('h1', 'web-server does not run');
+    assert.equal(await request('parameter', 'configfile'), MISSING_FILE);
+    assert.equal(await request('parameter', 'password'), settings.secret);
+  });
+  await tab.checkLayout('result');
+  await tab.step('the overview has the reason, as text', async () => {
+    await tab.click('link', 'Now');
+    await tab.shows('#headline', 'You need to act');
+    await tab.shows('h1', 'web-server');
+    await tab.shows('#headline .quote', `Configuration file ${MISSING_FILE} not found`);
+    assert.match(await page.title(), /^✕/);
+  });
+  await tab.checkLayout('failed');
+  await tab.step('the page of the resource has the reason', async () => {
+    await tab.click('link', 'web-server');
+    await tab.shows('main', `Configuration file ${MISSING_FILE} not found`);
+    await tab.shows('#placement', '-INFINITY');
+  });
+  await tab.checkLayout('resource');
+  await tab.step('the undo brings it back', async () => {
+    await tab.shows('button', 'Undo change');
+    await tab.click('button', /^Undo change \d+…$/);
+    await tab.shows('.diff', '/etc/hosts');
+    await tab.click('button', 'Commit');
+    await tab.shows('h1', 'Done.');
+    await tab.click('link', 'Now');
+    await tab.shows('h1', 'Everything runs.');
+    await tab.click('link', 'Changes');
+    await tab.shows('tbody tr', settings.user);
+  });
+  await tab.checkLayout('changes');
+}
+
+async function useKeys(tab) {
+  const { page } = tab;
+  const press = async (...keys) => { for (const key of keys) await page.keyboard.press(key); };
+  const pressAndLoad = (...keys) => Promise.all([page.waitForEvent('load'), press(...keys)]);
+  await tab.step('keys and find', async () => {
+    await pressAndLoad('g', 'n');
+    await press('?');
+    await page.getByRole('dialog').waitFor();
+    await press('Escape', '/');
+    await page.keyboard.type('web-servr');
+    await pressAndLoad('Enter');
+    await tab.shows('h1', 'web-servr');
+    await pressAndLoad('j', 'Enter');
+    await tab.shows('h1', 'web-server runs on');
+  });
+}
+
+async function cutPower(live, plain) {
+  const lost = settings.nodes[1];
+  await live.step('the page of a node shows what its failure would cause', async () => {
+    await live.click('link', 'Now');
+    await live.click('link', lost);
+    await live.shows('#failure', 'db');
+  });
+  await live.checkLayout('node');
+  await live.step('a power cut appears without a reload, and the focus stays', async () => {
+    await live.click('link', 'Now');
+    await live.page.locator('#board a:text-is("db")').focus();
+    await request('power-off', 2);
+    await live.shows('h1', `${lost} is lost`);
+    await live.shows('#announcement', `${lost} is lost`);
+    await live.shows('#headline .quote', 'no answer from the switch');
+    assert.equal(await live.page.evaluate(() => document.activeElement.textContent), 'db');
+  });
+  await live.checkLayout('lost');
+  await plain.step('confirming that the node is off requires its name', async () => {
+    await plain.click('link', 'Now');
+    await plain.shows('h1', `${lost} is lost`);
+    await plain.click('button', `Confirm that ${lost} is off…`);
+    await plain.page.getByLabel(`Type ${lost}`).fill(settings.nodes[2]);
+    await plain.click('button', 'Confirm');
+    await plain.page.getByRole('alert').waitFor();
+    await plain.page.getByLabel(`Type ${lost}`).fill(lost);
+    await plain.click('button', 'Confirm');
+    await plain.click('link', 'Now');
+  });
+  for (const tab of [live, plain]) {
+    await tab.step('the database is promoted on another node', async () => {
+      await tab.shows('#board thead', 'offline');
+      await tab.shows('tr:has(a:text-is("db")) .m-promoted', 'promoted');
+    });
+    await tab.step('the timeline has the loss and the recovery', async () => {
+      await tab.click('link', 'Timeline');
+      await tab.shows('.events li', new RegExp(`${lost}.*(lost|left)`));
+      await tab.shows('.events li', /promot/i);
+    });
+    await tab.checkLayout('timeline');
+  }
+}
+
+async function loseCluster(live, plain) {
+  await plain.step('logout', async () => {
+    await plain.click('button', 'Log out');
+    await plain.page.goto('/changes');
+    await plain.page.getByLabel('Password').waitFor();
+  });
+  const wall = await Tab.open(live.page.context().browser(), true);
+  await wall.step('the link for a wall screen can only read', async () => {
+    const link = new URL(await request('wall-link'));
+    await wall.page.goto(link.pathname + link.hash);
+    await wall.shows('#board', 'web-server');
+    assert.equal(new URL(wall.page.url()).hash, '');
+    await wall.click('link', 'web-server');
+    await wall.shows('.buttons', 'needs the role operate');
+    assert.equal(await wall.page.locator('main button:enabled').count(), 0);
+    await wall.page.close();
+  });
+  await live.step('the loss of quorum', async () => {
+    await live.click('link', 'Now');
+    await request('power-off', 3);
+    await live.shows('h1', 'quorum');
+    await live.shows('#live', 'not live');
+  });
+  await live.checkLayout('no-quorum');
+  await live.step('the cluster ends on this node', async () => {
+    await request('end-cluster', 1);
+    await live.shows('h1', `The cluster does not run on ${settings.nodes[0]}`);
+    await live.shows('#board', 'last known state');
+  });
+  await live.step('the node of the page is lost', async () => {
+    await request('power-off', 1);
+    await live.shows('h1', `${settings.nodes[0]} does not respond`);
+    await live.shows('#offline a', `Open ${settings.nodes[2]}`);
+  });
+  await live.checkLayout('offline');
+}
+
+async function main() {
+  const browser = await chromium.launch({
+    executablePath: settings.executable,
+    args: ['--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking',
+      '--disable-component-update', '--disable-sync', '--no-proxy-server'],
+  });
+  try {
+    const [live, plain] = [await Tab.open(browser, true), await Tab.open(browser, false)];
+    for (const tab of [live, plain]) {
+      await logIn(tab);
+      await failAndUndo(tab);
+    }
+    await useKeys(live);
+    await cutPower(live, plain);
+    await loseCluster(live, plain);
+  } finally {
+    await browser.close();
+  }
+}
+
+main().then(() => process.exit(0), error => {
+  console.error(error.stack);
+  process.exit(1);
+});

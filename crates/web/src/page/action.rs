@@ -1,0 +1,170 @@
+//! The buttons that lead to a plan, as form fields and as operations.
+
+use crate::auth::Role;
+use crate::error::{Error, Result};
+use crate::model::{ChangeNumber, Op, ResourceRole};
+
+/// The fields of a submitted form, in their order.
+#[derive(Clone, Debug, Default, serde::Deserialize)]
+#[serde(transparent)]
+pub struct Fields(pub Vec<(String, String)>);
+
+impl Fields {
+    /// An empty field counts as missing.
+    pub fn get(&self, name: &str) -> Option<&str> {
+        let (_, value) = self.0.iter().find(|(key, _)| key == name)?;
+        Some(value.as_str()).filter(|value| !value.is_empty())
+    }
+
+    pub fn require(&self, name: &str) -> Result<&str> {
+        self.get(name).ok_or_else(|| Error::invalid(name, format!("The request lacks `{name}`.")))
+    }
+
+    /// Parses a field, if it is present.
+    pub fn parse<T: std::str::FromStr>(&self, name: &str) -> Result<Option<T>> {
+        let invalid = |_| Error::invalid(name, format!("The value of `{name}` is invalid."));
+        self.get(name).map(|text| text.parse().map_err(invalid)).transpose()
+    }
+}
+
+macro_rules! verbs {
+    ($($verb:ident = $word:literal,)*) => {
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum Verb { $($verb,)* }
+
+        impl Verb {
+            fn word(self) -> &'static str {
+                match self { $(Verb::$verb => $word,)* }
+            }
+
+            fn parse(word: &str) -> Option<Verb> {
+                match word { $($word => Some(Verb::$verb),)* _ => None }
+            }
+        }
+    };
+}
+
+verbs! {
+    Start = "start",
+    Stop = "stop",
+    Restart = "restart",
+    Manage = "manage",
+    Unmanage = "unmanage",
+    Move = "move",
+    MovePromoted = "move_promoted",
+    Clear = "clear",
+    Cleanup = "cleanup",
+    Standby = "standby",
+    Online = "online",
+    Maintenance = "maintenance",
+    Ready = "ready",
+    Fence = "fence",
+    ConfirmOff = "confirm_off",
+    Undo = "undo",
+}
+
+/// What a button requests.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Action {
+    pub verb: Verb,
+    /// The resource, the node or the number of the change.
+    pub subject: String,
+    /// The destination of a move, or the resource to clean up after an undo.
+    pub extra: Option<String>,
+}
+
+impl Action {
+    pub fn new(verb: Verb, subject: &str) -> Action {
+        Action { verb, subject: subject.to_owned(), extra: None }
+    }
+
+    pub fn undo(change: ChangeNumber, cleanup: Option<&str>) -> Action {
+        Action { verb: Verb::Undo, subject: change.to_string(), extra: cleanup.map(str::to_owned) }
+    }
+
+    /// `None` if the form names no action.
+    pub fn parse(fields: &Fields) -> Result<Option<Action>> {
+        let Some(word) = fields.get("verb") else { return Ok(None) };
+        let verb = Verb::parse(word).ok_or_else(|| Error::invalid("verb", "Unknown action."))?;
+        let subject = fields.require("subject")?.to_owned();
+        Ok(Some(Action { verb, subject, extra: fields.get("extra").map(str::to_owned) }))
+    }
+
+    pub fn fields(&self) -> impl Iterator<Item = (&'static str, &str)> {
+        let extra = self.extra.as_deref().map(|extra| ("extra", extra));
+        [("verb", self.verb.word()), ("subject", &self.subject)].into_iter().chain(extra)
+    }
+
+    pub fn role(&self) -> Role {
+        if self.verb == Verb::Undo { Role::Administer } else { Role::Operate }
+    }
+
+    /// The risk of an action that cannot be undone. The user must type the node's name to commit it.
+    pub fn danger(&self) -> Option<String> {
+        let node = &self.subject;
+        match self.verb {
+            Verb::Fence => Some(format!(
+                "Fencing stops {node} without a shutdown. Data that it has not written is lost."
+            )),
+            Verb::ConfirmOff => Some(format!(
+                "If {node} still runs, two nodes may write to the same data and destroy it. \
+                 Check that it has no power."
+            )),
+            _ => None,
+        }
+    }
+
+    pub fn title(&self) -> String {
+        let subject = &self.subject;
+        match (self.verb, &self.extra) {
+            (Verb::Start, _) => format!("Start {subject}"),
+            (Verb::Stop, _) => format!("Stop {subject}"),
+            (Verb::Restart, _) => format!("Restart {subject}"),
+            (Verb::Manage, _) => format!("Manage {subject}"),
+            (Verb::Unmanage, _) => format!("Stop managing {subject}"),
+            (Verb::Move, Some(node)) => format!("Move {subject} to {node}"),
+            (Verb::MovePromoted, Some(node)) => format!("Promote {subject} on {node}"),
+            (Verb::Move | Verb::MovePromoted, None) => format!("Move {subject} to another node"),
+            (Verb::Clear, _) => format!("Clear the moves and bans of {subject}"),
+            (Verb::Cleanup, _) => format!("Clean up the failures of {subject}"),
+            (Verb::Standby, _) => format!("Put {subject} in standby"),
+            (Verb::Online, _) => format!("End the standby of {subject}"),
+            (Verb::Maintenance, _) => format!("Put {subject} in maintenance mode"),
+            (Verb::Ready, _) => format!("End the maintenance of {subject}"),
+            (Verb::Fence, _) => format!("Fence {subject}"),
+            (Verb::ConfirmOff, _) => format!("Confirm that {subject} is off"),
+            (Verb::Undo, _) => format!("Undo change {subject}"),
+        }
+    }
+
+    pub fn operations(&self) -> Result<Vec<Op>> {
+        let (resource, node) = (self.subject.clone(), self.subject.clone());
+        let extra = self.extra.clone();
+        Ok(vec![match self.verb {
+            Verb::Start => Op::Start { resource },
+            Verb::Stop => Op::Stop { resource },
+            Verb::Restart => Op::Restart { resource },
+            Verb::Manage => Op::Manage { resource },
+            Verb::Unmanage => Op::Unmanage { resource },
+            Verb::Move => Op::Move { resource, to: extra, role: None, until: None },
+            Verb::MovePromoted => {
+                Op::Move { resource, to: extra, role: Some(ResourceRole::Promoted), until: None }
+            }
+            Verb::Clear => Op::Clear { resource, node: None },
+            Verb::Cleanup => Op::Cleanup { resource: Some(resource), node: None },
+            Verb::Standby => Op::Standby { node, reason: None },
+            Verb::Online => Op::Online { node },
+            Verb::Maintenance => Op::Maintenance { node, reason: None },
+            Verb::Ready => Op::Ready { node },
+            // The page asks for the name at the commit, after the user has read the plan.
+            Verb::Fence => Op::Fence { sure: node.clone(), node, action: None },
+            Verb::ConfirmOff => Op::ConfirmOff { sure: node.clone(), node },
+            Verb::Undo => {
+                let invalid = |_| Error::invalid("subject", "Invalid change number.");
+                let undo = Op::Undo { change: self.subject.parse().map_err(invalid)? };
+                let cleanup = extra.map(|id| Op::Cleanup { resource: Some(id), node: None });
+                return Ok([undo].into_iter().chain(cleanup).collect());
+            }
+        }])
+    }
+}

@@ -1,0 +1,155 @@
+//! The requests of a change: edit, plan, commit.
+
+use std::time::Duration;
+
+use axum::Form;
+use axum::extract::{Query, State};
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Redirect, Response};
+
+use super::action::{Action, Fields};
+use super::edit::{self, Rejected, Subject};
+use super::respond::{self, Port};
+use super::views::Views;
+use super::widgets::Context;
+use super::{plan, url};
+use crate::auth::{Caller, Role};
+use crate::error::{Error, ErrorKind, Result};
+use crate::model::{Plan, ResourceKind, Time};
+use crate::plans;
+use crate::services::configuration::{self, Format};
+use crate::state::AppState;
+
+/// Without JavaScript, the result page does not update. Most commits are complete in this time.
+const COMMIT_WAIT: Duration = Duration::from_secs(2);
+
+struct Request {
+    state: AppState,
+    caller: Caller,
+    port: Port,
+    fields: Fields,
+}
+
+pub async fn edit(
+    State(views): State<Views>,
+    caller: Caller,
+    port: Port,
+    Query(fields): Query<Fields>,
+) -> Response {
+    let request = Request { state: views.state, caller, port, fields };
+    request.finish(request.form(None).await).await
+}
+
+pub async fn plan(
+    State(views): State<Views>,
+    caller: Caller,
+    port: Port,
+    Form(fields): Form<Fields>,
+) -> Response {
+    let request = Request { state: views.state, caller, port, fields };
+    request.finish(request.plan().await).await
+}
+
+pub async fn commit(
+    State(views): State<Views>,
+    caller: Caller,
+    port: Port,
+    Form(fields): Form<Fields>,
+) -> Response {
+    let request = Request { state: views.state, caller, port, fields };
+    request.finish(request.commit().await).await
+}
+
+impl Request {
+    async fn finish(&self, result: Result<Response>) -> Response {
+        match result {
+            Ok(response) => response,
+            Err(error) => respond::failure(&self.state, &self.caller, self.port, &error).await,
+        }
+    }
+
+    /// The edited objects, as `crm configure show` prints them.
+    async fn text(&self) -> Result<String> {
+        let objects = self.fields.get("resource").map(str::to_owned).into_iter().collect();
+        configuration::show(&self.state, &self.caller, objects, Format::Text).await
+    }
+
+    async fn form(&self, error: Option<&Error>) -> Result<Response> {
+        self.caller.require(Role::Administer)?;
+        let model = self.state.visible(&self.caller).await?.model;
+        let id = self.fields.get("resource");
+        let text = self.text().await?;
+        // A clone or bundle of one primitive has the agent of that primitive.
+        let outer = id.and_then(|id| model.resource(id)).filter(|it| it.agent.is_some());
+        let mut inner = std::iter::successors(outer, |it| model.resource(it.members.first()?));
+        let mut primitive = None;
+        if let Some(found) = inner.find(|it| it.kind == ResourceKind::Primitive) {
+            let agent = found.agent.as_deref().unwrap_or_default();
+            primitive = Some((found, configuration::agent(&self.state, agent).await));
+        }
+        let context = Context { model: &model, role: self.caller.role, now: Time::now() };
+        let rejected = error.map(|error| Rejected { fields: &self.fields, error });
+        let view = edit::view(context, &Subject { id, primitive, text: &text }, rejected.as_ref());
+        Ok(respond::fixed(status(error), &view, &self.caller, self.port))
+    }
+
+    async fn plan(&self) -> Result<Response> {
+        if let Some(action) = Action::parse(&self.fields)? {
+            let plan = plans::plan(&self.state, &self.caller, action.operations()?).await?;
+            return self.show(&plan, Some(&action), None).await;
+        }
+        match self.plan_edit().await {
+            Ok(plan) => self.show(&plan, None, None).await,
+            Err(error) => self.form(Some(&error)).await,
+        }
+    }
+
+    async fn plan_edit(&self) -> Result<Plan> {
+        let operations = match edit::is_text(&self.fields) {
+            true => vec![edit::text_operation(&self.fields, &self.text().await?)?],
+            false => edit::parameter_operations(&self.fields)?,
+        };
+        plans::plan(&self.state, &self.caller, operations).await
+    }
+
+    async fn show(
+        &self,
+        plan: &Plan,
+        action: Option<&Action>,
+        error: Option<&Error>,
+    ) -> Result<Response> {
+        let model = self.state.visible(&self.caller).await?.model;
+        let context = Context { model: &model, role: self.caller.role, now: Time::now() };
+        let view = plan::view(context, plan, action, error);
+        Ok(respond::fixed(status(error), &view, &self.caller, self.port))
+    }
+
+    async fn commit(&self) -> Result<Response> {
+        let (state, caller) = (&self.state, &self.caller);
+        let id = self.fields.require("plan")?;
+        let action = Action::parse(&self.fields)?;
+        let typed = self.fields.get("sure").unwrap_or_default().trim();
+        let error = match action.as_ref().filter(|it| it.danger().is_some() && it.subject != typed)
+        {
+            Some(Action { subject, .. }) => {
+                Error::new(ErrorKind::Invalid, "The name does not match. Nothing was done.")
+                    .with_help(format!("Type {subject} to continue."))
+            }
+            None => match plans::commit(state, caller, id, COMMIT_WAIT).await {
+                Ok(_) => return Ok(Redirect::to(&url::of("/result", "plan", id)).into_response()),
+                Err(error) => error,
+            },
+        };
+        let known = plans::get(state, caller, id).ok();
+        let plan = match (error.more.plan.clone().or(known), &action) {
+            (Some(plan), _) => plan,
+            (None, Some(action)) => plans::plan(state, caller, action.operations()?).await?,
+            (None, None) => return Err(error),
+        };
+        self.show(&plan, action.as_ref(), Some(&error)).await
+    }
+}
+
+fn status(error: Option<&Error>) -> StatusCode {
+    error.map_or(StatusCode::OK, |error| error.kind.status())
+}

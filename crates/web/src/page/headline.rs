@@ -1,0 +1,185 @@
+//! The worst problem, with what the cluster does about it and what the administrator can do.
+
+use maud::{Markup, html};
+use status::problems::{Kind, Subject};
+
+use super::action::{Action, Verb};
+use super::layout::{self, is_outage};
+use super::widgets::{Context, Icon, Weight, link_button, quote, resource_link, sentence, some_of};
+use super::{time, url};
+use crate::model::{Change, Level, Problem, Resource, Time};
+
+/// A change this recent may have caused a failure.
+const RECENT_MS: i64 = 600_000;
+const OTHERS_MAX: usize = 12;
+
+/// The last change before a resource's first failure, if it is recent and touched the resource.
+/// `changes` are newest first.
+pub fn suspect<'a>(resource: &Resource, changes: &'a [Change]) -> Option<(&'a Change, Time)> {
+    let failed = resource.failures.iter().filter_map(|failure| failure.at).min()?;
+    let is_related = |id: &String| {
+        *id == resource.id
+            || resource.parent.as_ref() == Some(id)
+            || resource.failures.iter().any(|failure| failure.resource == *id)
+    };
+    // Failures are recorded in whole seconds.
+    let is_before = |at: Time| at.s() <= failed.s() && failed.ms() - at.ms() <= RECENT_MS;
+    let is_suspect = |it: &&Change| it.manual && it.objects.iter().any(is_related);
+    // After a later change of the resource, an undo would not fit.
+    let change = changes.iter().find(is_suspect).filter(|it| it.at.is_some_and(is_before))?;
+    Some((change, failed))
+}
+
+pub fn suspect_text(change: &Change, failed: Time) -> Markup {
+    let earlier = change.at.map_or(0, |at| failed.s() - at.s());
+    html! {
+        (change.by) " made " a href=(url::change(change.number)) { "change " (change.number) }
+        @if earlier > 0 { ", " (time::duration(earlier)) } @else { " just" } " before the failure: "
+        (some_of(change.changes.iter().map(|line| html! { code { (line) } })))
+    }
+}
+
+/// The buttons for a resource with failures.
+pub fn repair_buttons(context: Context<'_>, resource: &Resource, changes: &[Change]) -> Markup {
+    let suspect = suspect(resource, changes);
+    let cleanup = Action::new(Verb::Cleanup, &resource.id);
+    html! {
+        @if let Some((change, _)) = suspect {
+            @let undo = Action::undo(change.number, Some(&resource.id));
+            (context.button(&undo, &undo.title(), Weight::Primary))
+        }
+        @if !resource.failures.is_empty() {
+            (context.button(&cleanup, "Clean up and retry", Weight::Normal))
+        }
+    }
+}
+
+/// Whether the administrator must act, and how.
+pub fn advice(problem: &Problem) -> Markup {
+    html! {
+        @if problem.level == Level::Act { "You need to act. " }
+        (sentence(&problem.help))
+    }
+}
+
+/// The block for the worst problem.
+pub fn block(context: Context<'_>, problem: &Problem, changes: &[Change], port: u16) -> Markup {
+    let resource = match &problem.typed.1 {
+        Subject::Resource(id) => context.model.resource(id),
+        _ => None,
+    };
+    let mut rows: Vec<(&str, Markup)> = Vec::new();
+    let away = some_of(problem.away.iter().map(|id| resource_link(id)));
+    match (problem.away.is_empty(), problem.since) {
+        (false, Some(since)) => {
+            rows.push(("Down", html! { (away) ", for " (context.elapsed(since)) }))
+        }
+        (false, None) => rows.push(("Down", away)),
+        (true, Some(since)) => rows.push((
+            "Since",
+            html! { (context.clock(Some(since))) ", " (context.elapsed(since)) " ago" },
+        )),
+        (true, None) => {}
+    }
+    rows.extend(problem.says.as_deref().map(|says| ("Reason", quote(says))));
+    rows.extend(problem.now.as_deref().map(|now| ("Now", sentence(now))));
+    rows.extend(next_steps(context, problem).map(|steps| ("Next", steps)));
+    let suspect = resource.and_then(|resource| suspect(resource, changes));
+    rows.extend(suspect.map(|(change, failed)| ("Before", suspect_text(change, failed))));
+    rows.extend(problem.command.as_ref().map(|command| ("Command", html! { code { (command) } })));
+    html! {
+        section.headline.(if is_outage(problem) { "bad" } else { "warn" }) {
+            h1 { span.unseen { "Problem: " } (sentence(&problem.text)) }
+            p.lead { (advice(problem)) }
+            @if !rows.is_empty() { dl { @for (name, value) in rows { dt { (name) } dd { (value) } } } }
+            div.buttons {
+                @if let Some(resource) = resource { (repair_buttons(context, resource, changes)) }
+                (buttons(context, problem, port))
+            }
+        }
+    }
+}
+
+/// Where the plan puts the resources that are down.
+fn next_steps(context: Context<'_>, problem: &Problem) -> Option<Markup> {
+    let resources = context.model.resources.iter().filter(|it| problem.away.contains(&it.id));
+    let steps = resources.filter_map(|resource| {
+        let next = resource.next.first().filter(|_| context.model.status.live)?;
+        Some(format!("{} is {} on {}", resource.id, next.role.word(), next.node))
+    });
+    let steps: Vec<String> = steps.collect();
+    (!steps.is_empty()).then(|| html! { (some_of(steps)) "." })
+}
+
+fn buttons(context: Context<'_>, problem: &Problem, port: u16) -> Markup {
+    let button = |verb, subject: &str| {
+        let action = Action::new(verb, subject);
+        context.button(&action, &action.title(), Weight::Normal)
+    };
+    let more = |href: String, name: &str| {
+        link_button(&href, &format!("More about {name}"), Weight::Normal)
+    };
+    match &problem.typed {
+        (Kind::ClusterDown | Kind::NoQuorum, _) => {
+            layout::open_buttons(layout::other_nodes(context), port)
+        }
+        (Kind::NodeLost, Subject::Node(node)) => html! {
+            (link_button("/timeline", "Follow the recovery", Weight::Primary))
+            (button(Verb::ConfirmOff, node))
+        },
+        (Kind::NodeStandby, Subject::Node(node)) => button(Verb::Online, node),
+        (Kind::NodeMaintenance, Subject::Node(node)) => button(Verb::Ready, node),
+        (Kind::ResourceUnmanaged, Subject::Resource(id)) => button(Verb::Manage, id),
+        (_, Subject::Resource(id)) => more(url::resource(id), id),
+        (_, Subject::Node(node) | Subject::Link { peer: node, .. }) => more(url::node(node), node),
+        (_, Subject::Cluster) if !context.is_down() => {
+            context.edit_button("/edit", "Change the configuration")
+        }
+        _ => html! {},
+    }
+}
+
+/// One row for each problem.
+pub fn list(context: Context<'_>, problems: &[Problem]) -> Markup {
+    let target = |problem: &Problem| match &problem.typed.1 {
+        Subject::Resource(id) => Some(url::resource(id)),
+        Subject::Node(node) | Subject::Link { peer: node, .. } => Some(url::node(node)),
+        Subject::Cluster | Subject::Daemon(_) => None,
+    };
+    let icon = |problem: &Problem| match problem {
+        _ if is_outage(problem) => html! { span.is-bad { (Icon::Failed) } },
+        _ if problem.typed.0.is_held() => html! { span.is-warn { (Icon::Hold) } },
+        _ => html! { span.is-warn { (Icon::Warn) } },
+    };
+    html! {
+        @if !problems.is_empty() {
+            ul.also aria-label="Problems" {
+                @for problem in problems {
+                    li {
+                        (icon(problem))
+                        span {
+                            b {
+                                @match target(problem) {
+                                    Some(href) => a.row href=(href) { (problem.text) },
+                                    None => (problem.text),
+                                }
+                            }
+                            @if let Some(says) = &problem.says { " " (quote(says)) }
+                            " " (sentence(&problem.help))
+                        }
+                        small.soft { @if let Some(since) = problem.since { "for " (context.elapsed(since)) } }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Like [`list`], but with a link instead of a long rest.
+pub fn short_list(context: Context<'_>, problems: &[Problem]) -> Markup {
+    let (shown, rest) = problems.split_at(problems.len().min(OTHERS_MAX));
+    html! {
+        (list(context, shown))
+        @if !rest.is_empty() { p.old { a href="/find?problems=1" { "and " (rest.len()) " more" } } }
+    }
+}

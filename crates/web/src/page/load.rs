@@ -1,0 +1,240 @@
+//! Gathers what a view shows from the services, and renders it.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use events::{At, Event, Filter, What};
+use tokio::sync::watch;
+
+use super::address::Address;
+use super::layout::{Tab, View};
+use super::widgets::Context;
+use super::{changes, find, node, now, resource, timeline};
+use crate::auth::{Account, Caller};
+use crate::error::{Error, ErrorKind, Result};
+use crate::model::{Change, ChangeNumber, NodeState, Time};
+use crate::plans;
+use crate::services::insight::{self, Explained};
+use crate::services::{self, configuration};
+use crate::snapshot::Visible;
+use crate::state::{AppState, blocking};
+
+/// How long a view waits for changes that it shows only as a hint.
+const HINT_TIMEOUT: Duration = Duration::from_millis(50);
+const LATEST_EVENTS: usize = 6;
+
+type Changes = Result<Arc<Vec<Change>>>;
+
+/// The latest changes, read once per configuration and ACL account. The journal is written seconds
+/// after a change, and the headline must not wait for it.
+#[derive(Default)]
+pub struct RecentChanges(Mutex<Vec<Reading>>);
+
+struct Reading {
+    version: Option<String>,
+    account: Option<Account>,
+    result: watch::Receiver<Option<Changes>>,
+}
+
+/// Renders views for one caller.
+pub struct Loader<'a> {
+    pub state: &'a AppState,
+    pub recent: &'a RecentChanges,
+    pub caller: &'a Caller,
+    pub visible: &'a Visible,
+    pub port: u16,
+}
+
+/// A view, and whether it may change without a new snapshot or event.
+pub struct Loaded {
+    pub view: View,
+    pub is_provisional: bool,
+}
+
+impl Loader<'_> {
+    fn context(&self) -> Context<'_> {
+        Context { model: &self.visible.model, role: self.caller.role, now: Time::now() }
+    }
+
+    pub async fn load(&self, address: &Address) -> Result<Loaded> {
+        let (state, caller, context) = (self.state, self.caller, self.context());
+        let view = match address {
+            Address::Now => return self.now().await,
+            Address::Resource(id) => return self.resource(id).await,
+            Address::Result(plan) => return self.result(plan).await,
+            Address::Node(name) => self.node(name).await?,
+            Address::Find(search) => {
+                let (changes, is_provisional) = self.hints(true).await;
+                return Ok(Loaded { view: find::view(context, search, &changes), is_provisional });
+            }
+            Address::Changes { before: None } => changes::list(context, &self.recent().await?),
+            Address::Changes { before } => {
+                changes::list(context, &list_changes(state, caller, *before).await?)
+            }
+            Address::Change(number) => {
+                let change = services::changes::get(state, caller, *number).await?;
+                let events = match change.at {
+                    Some(at) => self.events_between(at, Some(at.ms() + 60_000)).await?,
+                    None => Vec::new(),
+                };
+                changes::one(context, &change, &events)
+            }
+            Address::Timeline { incident } => {
+                let all = services::timeline::list(state, caller, Filter::default()).await?;
+                let id = incident.as_deref();
+                let unknown = || Error::unknown("incident", id.unwrap_or_default(), []);
+                timeline::incident(context, &all, id).ok_or_else(unknown)?
+            }
+            Address::Events(selection) => {
+                let nodes = selection.node.iter().cloned().collect();
+                let resources = self.with_members(selection.resource.as_deref());
+                let filter = Filter { nodes, resources, ..Filter::default() };
+                let found = services::timeline::list(state, caller, filter).await?;
+                timeline::list(context, &found, selection)
+            }
+            Address::Frame => View::frame(context, Tab::Changes),
+        };
+        Ok(Loaded { view, is_provisional: false })
+    }
+
+    /// A resource and everything that it contains.
+    fn with_members(&self, id: Option<&str>) -> Vec<String> {
+        let mut ids: Vec<String> = id.map(str::to_owned).into_iter().collect();
+        for resource in &self.visible.model.resources {
+            if resource.parent.as_ref().is_some_and(|parent| ids.contains(parent)) {
+                ids.push(resource.id.clone());
+            }
+        }
+        ids
+    }
+
+    async fn now(&self) -> Result<Loaded> {
+        let has_failure = self.visible.model.resources.iter().any(|it| !it.failures.is_empty());
+        let (changes, is_provisional) = self.hints(has_failure).await;
+        let journal = self.state.backend().journal.clone();
+        // The overview is needed most when something is broken, so it does not depend on the journal.
+        let tail =
+            blocking(move || Ok(journal.tail(10 * LATEST_EVENTS).unwrap_or_default())).await?;
+        let events = self.shown(tail.into_iter().rev().map(|record| record.event));
+        let events: Vec<Event> = events.take(LATEST_EVENTS).collect();
+        let survival = self.state.snapshot().readings.survival.clone();
+        let survives_any_node =
+            survival.is_some_and(|it| it.lost.len() > 1 && it.lost.values().all(Vec::is_empty));
+        let extras =
+            now::Extras { changes: &changes, events: &events, survives_any_node, port: self.port };
+        Ok(Loaded { view: now::view(self.context(), &extras), is_provisional })
+    }
+
+    async fn resource(&self, id: &str) -> Result<Loaded> {
+        let (state, caller, model) = (self.state, self.caller, &self.visible.model);
+        let unknown = || Error::unknown("resource", id, model.resource_ids());
+        let found = model.resource(id).ok_or_else(unknown)?;
+        let subject = format!("resource:{id}");
+        let explained = insight::explain(state, caller, &subject, None, None).await;
+        let report = explained.and_then(|it| match it.report {
+            Explained::Resource(report) => Ok(report),
+            _ => Err(unknown()),
+        });
+        let operations = configuration::operations(state, caller, id).await?;
+        let (changes, is_provisional) = self.hints(!found.failures.is_empty()).await;
+        let cib = self.visible.cib.as_deref();
+        let constraints = cib.and_then(|cib| cib.at(&["configuration", "constraints"]));
+        let extras =
+            resource::Extras { report, operations: &operations, constraints, changes: &changes };
+        Ok(Loaded { view: resource::view(self.context(), found, &extras), is_provisional })
+    }
+
+    async fn node(&self, name: &str) -> Result<View> {
+        let model = &self.visible.model;
+        let unknown = || Error::unknown("node", name, model.node_names());
+        let found = model.node(name).ok_or_else(unknown)?;
+        let node_fail = match found.state {
+            _ if !model.status.live => None,
+            NodeState::Online => Some(vec![name.to_owned()]),
+            NodeState::Lost => Some(Vec::new()),
+            _ => None,
+        };
+        let mut forecast = None;
+        if let Some(node_fail) = node_fail {
+            let events = insight::Events { node_fail, ..insight::Events::default() };
+            let simulated = insight::whatif(self.state, self.caller, events).await;
+            forecast = Some(simulated.map(|it| it.forecast));
+        }
+        Ok(node::view(self.context(), found, forecast.as_ref()))
+    }
+
+    async fn result(&self, id: &str) -> Result<Loaded> {
+        let (plan, commit) =
+            (plans::get(self.state, self.caller, id), plans::result(self.state, self.caller, id));
+        let (Ok(plan), Ok(Some(commit))) = (plan, commit) else {
+            let error = Error::new(ErrorKind::Unknown, "The result of this plan is not available.");
+            return Err(error.with_help("Results are kept for 10 minutes. See the page Changes."));
+        };
+        let end = commit.took_s.map(|took| commit.at.ms() + (took * 1000.0) as i64 + 1000);
+        let events = self.events_between(commit.at, end).await?;
+        let view = changes::result(self.context(), &plan, &commit, &events);
+        Ok(Loaded { view, is_provisional: !commit.at_rest })
+    }
+
+    /// The events in this node's journal. Reading them contacts no daemon.
+    async fn events_between(&self, since: Time, until_ms: Option<i64>) -> Result<Vec<Event>> {
+        let filter =
+            Filter { since: Some(At(since.ms())), until: until_ms.map(At), ..Filter::default() };
+        let journal = self.state.backend().journal.clone();
+        let events = blocking(move || Ok(journal.read(&filter).unwrap_or_default())).await?;
+        Ok(self.shown(events.into_iter()).collect())
+    }
+
+    /// The events that the caller may see, without those that repeat others as problems.
+    fn shown(&self, events: impl Iterator<Item = Event>) -> impl Iterator<Item = Event> {
+        events
+            .filter(|it| !matches!(it.what, What::Problem { .. } | What::ProblemOver { .. }))
+            .filter_map(|event| services::timeline::shown(event, self.visible))
+    }
+
+    /// The latest changes if they are needed and available now, and whether they are still pending.
+    async fn hints(&self, are_needed: bool) -> (Arc<Vec<Change>>, bool) {
+        if !are_needed {
+            return (Arc::default(), false);
+        }
+        match tokio::time::timeout(HINT_TIMEOUT, self.recent()).await {
+            Ok(changes) => (changes.unwrap_or_default(), false),
+            Err(_) => (Arc::default(), true),
+        }
+    }
+
+    async fn recent(&self) -> Changes {
+        let mut result = self.start_reading();
+        let done = result.wait_for(Option::is_some).await.ok().and_then(|done| done.clone());
+        done.unwrap_or_else(|| Err(Error::new(ErrorKind::Internal, "Cannot read the changes.")))
+    }
+
+    fn start_reading(&self) -> watch::Receiver<Option<Changes>> {
+        let snapshot = self.state.snapshot();
+        let version = snapshot.model.status.version.clone();
+        let cib = snapshot.readings.cib.as_deref();
+        let account = cib.and_then(|cib| self.caller.restricted(cib)).cloned();
+        let mut readings = self.recent.0.lock().unwrap_or_else(PoisonError::into_inner);
+        readings.retain(|it| it.version == version && !matches!(*it.result.borrow(), Some(Err(_))));
+        if let Some(known) = readings.iter().find(|it| it.account == account) {
+            return known.result.clone();
+        }
+        let (sender, result) = watch::channel(None);
+        let (state, caller) = (self.state.clone(), self.caller.clone());
+        tokio::spawn(async move {
+            sender.send_replace(Some(list_changes(&state, &caller, None).await.map(Arc::new)));
+        });
+        readings.push(Reading { version, account, result: result.clone() });
+        result
+    }
+}
+
+async fn list_changes(
+    state: &AppState,
+    caller: &Caller,
+    before: Option<ChangeNumber>,
+) -> Result<Vec<Change>> {
+    let limit = Some(changes::PAGE_SIZE);
+    let wanted = services::changes::Selection { before, limit, ..Default::default() };
+    services::changes::list(state, caller, wanted).await
+}

@@ -1,0 +1,186 @@
+//! The overview: the headline, the board, safety and the latest events.
+
+use events::Event;
+use maud::{Markup, html};
+use status::problems::Kind;
+
+use super::layout::{Tab, View};
+use super::widgets::{Context, Icon, count, resource_link, sentence, some_of};
+use super::{board, headline};
+use crate::model::{Change, FencingState, NodeFencing, NodeKind, NodeState, ResourceKind, Time};
+
+/// What the overview shows in addition to the model.
+#[derive(Default)]
+pub struct Extras<'a> {
+    /// Newest first.
+    pub changes: &'a [Change],
+    /// Newest first.
+    pub events: &'a [Event],
+    /// Whether the failure of each node was simulated, and all resources recovered.
+    pub survives_any_node: bool,
+    pub port: u16,
+}
+
+pub fn view(context: Context<'_>, extras: &Extras<'_>) -> View {
+    let model = context.model;
+    let (top, others) = match model.problems.split_first() {
+        Some((worst, others)) if worst.text == model.status.headline => {
+            (headline::block(context, worst, extras.changes, extras.port), others)
+        }
+        _ => (calm(context, extras), &model.problems[..]),
+    };
+    View::new(context, Tab::Now, &model.status.headline, |fragments| {
+        html! {
+            (fragments.add("headline", top))
+            (fragments.add("problems", headline::short_list(context, others)))
+            div.now.wide[model.nodes.len() > 3] {
+                section aria-label="Nodes and resources" { (fragments.add("board", board(context))) }
+                div.aside {
+                    section { h2 { "Safety" } (fragments.add("safety", safety(context))) }
+                    section { h2 { "Latest events" } (fragments.add("latest", latest(context, extras.events))) }
+                }
+            }
+        }
+    })
+}
+
+fn calm(context: Context<'_>, extras: &Extras<'_>) -> Markup {
+    let model = context.model;
+    let nodes = model.nodes.iter().filter(|node| node.state == NodeState::Online);
+    let members = nodes.filter(|node| node.kind == NodeKind::Member).count();
+    html! {
+        section.headline {
+            h1 { (sentence(&model.status.headline)) }
+            @if !model.status.at_rest {
+                p.lead { "The cluster is executing a transition." }
+            } @else if extras.survives_any_node && !model.resources.is_empty() {
+                p.lead { "If any one of the " (members) " nodes fails, all resources recover automatically." }
+            }
+        }
+    }
+}
+
+fn board(context: Context<'_>) -> Markup {
+    let model = context.model;
+    let has_service = model.resources.iter().any(|resource| !resource.fence_device);
+    html! {
+        @if model.nodes.is_empty() {
+            p.old {
+                @if context.is_down() { "The nodes and resources are not known until the cluster runs on this node." }
+                @else { "Your access-control roles allow reading no node." }
+            }
+        } @else {
+            @if context.is_down() && model.resources.iter().all(|it| it.instances.is_empty()) {
+                p.old { "This is the stored configuration. Where the resources run is not known here." }
+            } @else if context.is_down() {
+                p.old { "This is the last known state, from " (context.clock(Some(model.status.as_of))) "." }
+            } @else if !model.status.live {
+                p.old { "This is the view of a partition without quorum. The resources may run on the other nodes." }
+            }
+            (board::overview(context))
+            @if !has_service && model.status.live {
+                div.empty {
+                    h2 { "No resource yet" }
+                    p { "These commands add an address and a web server:" }
+                    pre {
+                        "crm configure primitive web-ip ocf:quorate:IPaddr params ip=10.0.0.100 op monitor interval=10s\n"
+                        "crm configure primitive web-server systemd:nginx op monitor interval=20s"
+                    }
+                    div.buttons { (context.edit_button("/edit", "Change the configuration")) }
+                }
+            }
+        }
+    }
+}
+
+fn safety(context: Context<'_>) -> Markup {
+    let known = |fact: fn(Context<'_>) -> Option<(Icon, Markup)>| {
+        let fact = fact(context).filter(|_| !context.is_down());
+        fact.unwrap_or_else(|| (Icon::Unknown, html! { "not known" }))
+    };
+    let facts = [
+        ("Quorum", known(quorum)),
+        ("Fencing", known(fencing)),
+        ("Links", known(links)),
+        ("Failures", known(failures)),
+    ];
+    html! {
+        dl.facts {
+            @for (name, (icon, text)) in facts {
+                div { dt { span class=[icon.colour()] { (icon) } (name) } dd { (text) } }
+            }
+        }
+    }
+}
+
+fn quorum(context: Context<'_>) -> Option<(Icon, Markup)> {
+    let quorum = &context.model.status.quorum;
+    let (votes, expected, needed) = (quorum.votes?, quorum.expected?, quorum.needed?);
+    let is_at_risk = context.model.problems.iter().any(|it| it.typed.0 == Kind::QuorumAtRisk);
+    let icon = match quorum.has? {
+        false => Icon::Failed,
+        true if is_at_risk => Icon::Warn,
+        true => Icon::Fine,
+    };
+    Some((icon, html! { (votes) " of " (expected) " votes, " (needed) " needed" }))
+}
+
+fn fencing(context: Context<'_>) -> Option<(Icon, Markup)> {
+    let model = context.model;
+    let fencing = &model.status.fencing;
+    let lost = model.nodes.iter().filter(|node| !node.clean);
+    let has_failed = |it: &NodeFencing| it.attempt > 1 || it.state == FencingState::Failed;
+    let failed: Vec<&str> = lost
+        .filter(|node| node.fencing.as_ref().is_some_and(has_failed))
+        .map(|node| node.name.as_str())
+        .collect();
+    let lacks_device = model.problems.iter().any(|it| it.typed.0 == Kind::NoFenceDevice);
+    Some(match (fencing.enabled?, fencing.devices, fencing.answering) {
+        (false, ..) => (Icon::Warn, html! { "disabled" }),
+        _ if !failed.is_empty() => (Icon::Failed, html! { "failed for " (some_of(failed)) }),
+        _ if lacks_device => (Icon::Failed, html! { "no device" }),
+        (_, 0, _) => (Icon::Fine, html! { "enabled" }),
+        (_, all, running) => (
+            if running < all { Icon::Warn } else { Icon::Fine },
+            html! { (running) " of " (count(all, "device")) " running" },
+        ),
+    })
+}
+
+fn links(context: Context<'_>) -> Option<(Icon, Markup)> {
+    let nodes = context.model.nodes.iter().filter(|node| !node.links.is_empty());
+    let most = nodes.clone().map(|node| node.links.len()).max()?;
+    let reduced = nodes.filter_map(|node| {
+        let up = node.links.iter().filter(|link| link.up).count();
+        (up < node.links.len()).then(|| format!("{up} of {} to {}", node.links.len(), node.name))
+    });
+    let reduced: Vec<String> = reduced.collect();
+    Some(match reduced.is_empty() {
+        true => (Icon::Fine, html! { (most) " of " (most) " to every node" }),
+        false => (Icon::Warn, some_of(reduced)),
+    })
+}
+
+fn failures(context: Context<'_>) -> Option<(Icon, Markup)> {
+    let primitives = context.model.resources.iter().filter(|it| it.kind == ResourceKind::Primitive);
+    let failed: Vec<Markup> = primitives
+        .filter(|resource| !resource.failures.is_empty())
+        .map(|it| html! { (resource_link(&it.id)) " (" (it.failures.len()) ")" })
+        .collect();
+    Some(match failed.is_empty() {
+        true => (Icon::Fine, html! { "none" }),
+        false => (Icon::Warn, some_of(failed)),
+    })
+}
+
+fn latest(context: Context<'_>, events: &[Event]) -> Markup {
+    html! {
+        @if events.is_empty() { p.old { "No event is recorded." } } @else {
+            ol.log {
+                @for event in events {
+                    li { (context.clock(Some(Time::from_ms(event.at.0)))) span { (event.text) } }
+                }
+            }
+        }
+    }
+}

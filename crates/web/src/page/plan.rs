@@ -1,0 +1,123 @@
+//! A plan: what changes, what the cluster then does, and how it ends.
+
+use maud::{Markup, html};
+
+use super::action::Action;
+use super::layout::{Tab, View};
+use super::time;
+use super::widgets::{
+    Context, Weight, count, error_box, hidden_fields, link_button, numbered, resource_link,
+    sentence, some_of, working,
+};
+use crate::error::Error;
+use crate::model::{Location, NotRunning, Outcome, Plan, ResourceRole};
+
+const LINES_MAX: usize = 200;
+
+/// `action` is `None` for an edit of the configuration. `error` is that of a failed commit.
+pub fn view(
+    context: Context<'_>,
+    plan: &Plan,
+    action: Option<&Action>,
+    error: Option<&Error>,
+) -> View {
+    let title = match (action, &plan.objects[..]) {
+        (Some(action), _) => action.title(),
+        (None, [object]) => format!("Change {object}"),
+        (None, _) => "Change the configuration".into(),
+    };
+    let danger = action.and_then(|action| Some((action.danger()?, &action.subject)));
+    let is_empty = plan.changes.is_empty() && plan.steps.is_empty() && danger.is_none();
+    View::new(context, Tab::Changes, &title, |_| {
+        html! {
+            div.head {
+                p.path { a href="/changes" { "Changes" } " / plan. Nothing has changed yet." }
+                h1 { (sentence(&title)) }
+            }
+            div.columns {
+                section.sheet {
+                    @if !plan.changes.is_empty() { h2 { "Configuration changes" } (diff(&plan.changes)) }
+                    h2.then[!plan.changes.is_empty()] { "Actions of the cluster" }
+                    (steps(&plan.steps))
+                }
+                section.sheet {
+                    h2 { "Result" }
+                    @if is_empty { p.outcome { "There is nothing to commit." } }
+                    @else { (outcome(&plan.in_the_end, &plan.not_running)) }
+                    @if !plan.away_s.is_empty() {
+                        p { "Expected downtime: " (some_of(plan.away_s.iter().map(downtime))) "." }
+                    }
+                    @for warning in &plan.warnings { p.warning { (sentence(warning)) } }
+                    @if let Some((text, _)) = &danger { p.warning { (text) } }
+                    form method="post" action="/commit" {
+                        input type="hidden" name="plan" value=(plan.id);
+                        @if let Some(action) = action { (hidden_fields(action)) }
+                        div.fields {
+                            @if let Some((_, node)) = &danger {
+                                label { "Type " (node) " to continue" input.mono name="sure" required autocomplete="off" autocapitalize="off" spellcheck="false"; }
+                            }
+                            @if let Some(error) = error { (error_box(error)) }
+                        }
+                        div.buttons.commit {
+                            @if !is_empty { button.first { @if danger.is_some() { "Confirm" } @else { "Commit" } } }
+                            (link_button("/", "Cancel", Weight::Normal)) (working())
+                        }
+                    }
+                    @if !is_empty {
+                        p.soft {
+                            @if plan.undoable { "It can be undone." } @else { "It cannot be undone." }
+                            @if !plan.commands.is_empty() { " The same in a shell:" }
+                        }
+                        pre.commands { (plan.commands.join("\n")) }
+                    }
+                }
+            }
+        }
+    })
+}
+
+fn downtime((id, seconds): (&String, &f64)) -> String {
+    format!("{id} about {}", time::precise((seconds * 1000.0) as i64))
+}
+
+pub fn diff(lines: &[String]) -> Markup {
+    html! {
+        ul.diff {
+            @for line in lines.iter().take(LINES_MAX) { li { span.new { (line) } } }
+            @if lines.len() > LINES_MAX { li { "and " (lines.len() - LINES_MAX) " more" } }
+        }
+    }
+}
+
+pub fn steps(steps: &[String]) -> Markup {
+    html! {
+        @if steps.is_empty() { p { "No action is needed." } }
+        @else { (numbered(steps.iter().take(LINES_MAX))) }
+        @if steps.len() > LINES_MAX { p { "and " (count(steps.len() - LINES_MAX, "more action")) } }
+    }
+}
+
+fn outcome(outcomes: &[Outcome], not_running: &[NotRunning]) -> Markup {
+    let place = |it: &Location| match it.role {
+        ResourceRole::Promoted => format!("{} (promoted)", it.node),
+        _ => it.node.clone(),
+    };
+    let has_start = outcomes.iter().any(|it| !it.to.is_empty());
+    html! {
+        @if outcomes.is_empty() && not_running.is_empty() {
+            p.outcome { "All resources stay where they are." }
+        }
+        @for it in outcomes.iter().take(LINES_MAX) {
+            p.outcome {
+                (resource_link(&it.resource))
+                @if it.to.is_empty() { " is stopped." }
+                @else { " runs on " (some_of(it.to.iter().map(place))) "." }
+            }
+        }
+        @if outcomes.len() > LINES_MAX { p { "and " (outcomes.len() - LINES_MAX) " more" } }
+        @for it in not_running.iter().take(LINES_MAX) {
+            p.warning { (resource_link(&it.resource)) " does not run: " (it.why) }
+        }
+        @if has_start { p.soft { "The plan assumes that every action succeeds." } }
+    }
+}

@@ -1,0 +1,344 @@
+//! A resource: its state, the reasons for its placement, its operations and its parameters.
+
+use maud::{Markup, html};
+use scheduler::explain::{NodeView, ResourceReport, Term};
+use scheduler::score;
+use status::problems::Subject;
+use xml::Element;
+
+use super::action::{Action, Verb};
+use super::layout::{Tab, View, is_outage};
+use super::widgets::{
+    Context, Icon, Weight, error_box, link_button, node_link, quote, resource_link, sentence,
+    some_of,
+};
+use super::{board, headline, time, url};
+use crate::error::Result;
+use crate::model::secrets::HIDDEN;
+use crate::model::{Change, Operation, Resource, ResourceKind, ResourceRole, ResourceState};
+
+const OPERATIONS_MAX: usize = 30;
+const REPORTS_MAX: usize = 20;
+
+/// What the view shows in addition to the model.
+pub struct Extras<'a> {
+    pub report: Result<ResourceReport>,
+    pub operations: &'a [Operation],
+    /// The section `constraints` of the CIB.
+    pub constraints: Option<&'a Element>,
+    /// Newest first.
+    pub changes: &'a [Change],
+}
+
+pub fn view(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> View {
+    let title = state(context, resource);
+    View::new(context, Tab::Now, &title, |fragments| {
+        let mut sheet = |id, name: &str, content| {
+            html! { section.sheet { h2 { (name) } (fragments.add(id, content)) } }
+        };
+        let sheets = [
+            sheet("placement", "Placement", placement(context, resource, &extras.report)),
+            sheet("related", "Dependencies", related(context, resource, extras.constraints)),
+            sheet("operations", "Operations", operations(context, resource, extras.operations)),
+            sheet("parameters", "Parameters", parameters(resource)),
+        ];
+        html! {
+            (fragments.add("head", head(context, resource, &title, extras.changes)))
+            (fragments.add("actions", buttons(context, resource, extras)))
+            div.columns { @for sheet in sheets { (sheet) } }
+        }
+    })
+}
+
+/// The state of a resource in one sentence.
+fn state(context: Context<'_>, resource: &Resource) -> String {
+    let id = &resource.id;
+    let nodes = |wanted: &dyn Fn(ResourceState, ResourceRole) -> bool| {
+        let instances = resource.instances.iter().filter(|it| wanted(it.state, it.role));
+        match instances.map(|it| it.node.as_str()).collect::<Vec<_>>()[..] {
+            [] => None,
+            ref few @ ([_] | [_, _] | [_, _, _]) => Some(few.join(", ")),
+            ref many => Some(format!("{} nodes", many.len())),
+        }
+    };
+    let promoted =
+        nodes(&|state, role| state == ResourceState::Running && role == ResourceRole::Promoted);
+    match (resource.state, nodes(&|_, _| true), promoted) {
+        (_, Some(nodes), _) if context.is_down() => format!("{id} last ran on {nodes}."),
+        _ if context.is_down() => format!("The state of {id} is not known."),
+        (ResourceState::Unknown, Some(nodes), _) => format!("{id} was on {nodes}, which is lost."),
+        (ResourceState::Starting, ..) => format!("{id} is starting."),
+        (ResourceState::Stopping, ..) => format!("{id} is stopping."),
+        (ResourceState::Failed, Some(nodes), _) => format!("{id} has failed on {nodes}."),
+        (.., Some(nodes)) => format!("{id} is promoted on {nodes}."),
+        (_, Some(_), None) if resource.promotable => format!("{id} has no promoted instance."),
+        (ResourceState::Degraded, ..) => format!("Only a part of {id} runs."),
+        (_, Some(nodes), _) => format!("{id} runs on {nodes}."),
+        _ if resource.wanted == ResourceRole::Stopped => format!("{id} is disabled."),
+        _ if !context.model.status.live => format!("{id} does not run in this partition."),
+        _ => format!("{id} does not run."),
+    }
+}
+
+fn head(context: Context<'_>, resource: &Resource, title: &str, changes: &[Change]) -> Markup {
+    let model = context.model;
+    let problem = model.problems.iter().find(|it| {
+        matches!(&it.typed.1, Subject::Resource(id) if *id == resource.id)
+            || it.away.contains(&resource.id)
+            || !model.status.live
+    });
+    let since = resource.instances.iter().filter_map(|it| it.since).max();
+    let last_failure = resource.failures.iter().max_by_key(|failure| failure.at);
+    html! {
+        div.head {
+            p.path {
+                a href="/" { "Now" } " / " (resource.id) " · "
+                @if resource.kind != ResourceKind::Primitive { (resource.kind.word()) " " }
+                (resource.agent.as_deref().unwrap_or(""))
+                @if let Some(parent) = &resource.parent { " · in " (resource_link(parent)) }
+            }
+            div {
+                h1 { (sentence(title)) }
+                @if let Some(problem) = problem {
+                    p.lead.(if is_outage(problem) { "is-bad" } else { "is-warn" }) {
+                        (problem.text) " " (headline::advice(problem))
+                    }
+                } @else if let Some(since) = since {
+                    p.lead.soft { "Since " (time::full(since)) "." }
+                }
+                @if let Some(description) = &resource.description { p.soft { (description) } }
+            }
+            @if let Some(last) = last_failure {
+                @let alike = resource.failures.iter().filter(|it| (&it.task, &it.says) == (&last.task, &last.says));
+                div.reason {
+                    @if let Some(says) = &last.says { pre { (says) } }
+                    p {
+                        (last.task) " of " (last.resource) " failed on " (some_of(alike.map(|it| &it.node)))
+                        ", last at " (context.clock(last.at)) ": " (last.name) " (" (last.code) ")"
+                    }
+                    @if let Some((change, failed)) = headline::suspect(resource, changes) {
+                        p { (headline::suspect_text(change, failed)) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn buttons(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> Markup {
+    let id = &resource.id;
+    let button = |verb, label| context.button(&Action::new(verb, id), label, Weight::Normal);
+    let is_active = !resource.instances.is_empty();
+    // The instances of a clone cannot move; only the promoted role can.
+    let is_clone = |it: &Resource| matches!(it.kind, ResourceKind::Clone | ResourceKind::Bundle);
+    let mut family =
+        std::iter::successors(Some(resource), |it| context.model.resource(it.parent.as_ref()?));
+    let movement = match (family.any(is_clone), resource.promotable && is_clone(resource)) {
+        (_, true) => Some((Verb::MovePromoted, "Promote elsewhere")),
+        (false, _) => Some((Verb::Move, "Move")),
+        (true, false) => None,
+    };
+    let is_there = |node: &&String| {
+        resource.instances.iter().any(|it| it.node == **node && it.role != ResourceRole::Unpromoted)
+    };
+    let destination = html! {
+        select name="extra" aria-label="Destination" {
+            option value="" { "to the best other node" }
+            @for node in resource.may_run.iter().filter(|node| !is_there(node)) {
+                option value=(node) { "to " (node) }
+            }
+        }
+    };
+    let is_manual = |it: &Element| {
+        it.get("rsc") == Some(id) && it.id().is_some_and(|id| id.starts_with("cli-"))
+    };
+    let is_moved = extras.constraints.is_some_and(|all| all.children().any(is_manual));
+    html! {
+        div.buttons {
+            (headline::repair_buttons(context, resource, extras.changes))
+            @if resource.wanted == ResourceRole::Stopped { (button(Verb::Start, "Start")) }
+            @else { (button(Verb::Stop, "Stop")) }
+            @if is_active { (button(Verb::Restart, "Restart")) }
+            @if let Some((verb, label)) = movement.filter(|_| is_active) {
+                (context.button_with(&Action::new(verb, id), label, Weight::Normal, &destination))
+            }
+            @if is_moved { (button(Verb::Clear, "Clear moves and bans")) }
+            @if resource.managed { (button(Verb::Unmanage, "Unmanage")) }
+            @else { (button(Verb::Manage, "Manage")) }
+            (context.edit_button(&url::of("/edit", "resource", id), "Change"))
+            (link_button(&url::of("/events", "resource", id), "Events", Weight::Normal))
+        }
+    }
+}
+
+fn placement(context: Context<'_>, resource: &Resource, report: &Result<ResourceReport>) -> Markup {
+    let members: Vec<&Resource> =
+        resource.members.iter().filter_map(|id| context.model.resource(id)).collect();
+    html! {
+        @if !members.is_empty() { (board::of(context, &members)) }
+        @match report {
+            _ if context.is_down() => p { "Not known while the cluster is down on this node." },
+            Err(error) => (error_box(error)),
+            Ok(report) => {
+                (explanation(report))
+                // The members of a group have their own pages. The instances of a clone do not.
+                @if resource.kind != ResourceKind::Group {
+                    @for instance in report.members.iter().take(REPORTS_MAX) {
+                        @for line in &instance.summary { p { (sentence(line)) } }
+                        (promotion(instance))
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn explanation(report: &ResourceReport) -> Markup {
+    let key = |view: &NodeView| {
+        let terms: Vec<_> = view.terms.iter().map(|it| (it.change, it.text.clone())).collect();
+        (view.score, view.text.clone(), terms)
+    };
+    let mut alike: Vec<(&NodeView, Vec<&str>)> = Vec::new();
+    for view in &report.nodes {
+        match alike.iter_mut().find(|(first, _)| key(first) == key(view)) {
+            Some((_, nodes)) => nodes.push(&view.node),
+            None => alike.push((view, vec![&view.node])),
+        }
+    }
+    html! {
+        @for line in &report.summary { p { (sentence(line)) } }
+        @if !alike.is_empty() {
+            table.rows {
+                thead { tr { th { "Node" } th.num { "Score" } th { "Reasons" } } }
+                tbody {
+                    @for (view, nodes) in alike {
+                        tr {
+                            th scope="row" {
+                                @for (index, node) in nodes.iter().enumerate() { @if index > 0 { ", " } (node_link(node)) }
+                            }
+                            td.num { (view.score.map_or_else(|| "none".into(), score::text)) }
+                            td { p { (view.text) } (terms(&view.terms)) }
+                        }
+                    }
+                }
+            }
+        }
+        (promotion(report))
+    }
+}
+
+fn promotion(report: &ResourceReport) -> Markup {
+    html! {
+        @if let Some(view) = &report.promotion {
+            p { "Promotion score " (score::text(view.score)) ": " (view.text) }
+            (terms(&view.terms))
+        }
+    }
+}
+
+fn terms(terms: &[Term]) -> Markup {
+    let amount = |term: &Term| match (term.change, term.score) {
+        (Some(change @ 0..), _) => format!("+{}", score::text(change)),
+        (Some(change), _) => score::text(change),
+        (None, Some(score)) => format!("= {}", score::text(score)),
+        (None, None) => String::new(),
+    };
+    html! {
+        @if !terms.is_empty() {
+            ul.soft { @for term in terms { li { span.name { (amount(term)) } " " (term.text) } } }
+        }
+    }
+}
+
+/// How a constraint relates other resources to the resource `id`.
+fn relation<'a>(constraint: &'a Element, id: &str) -> Option<(&'static str, Vec<&'a str>)> {
+    let is_apart = constraint.get("score").is_some_and(|score| score.starts_with('-'));
+    let (names, phrases) = match constraint.name() {
+        "rsc_order" => (["then", "first"], ["ordered after", "ordered before", "ordered with"]),
+        "rsc_colocation" if is_apart => (["rsc", "with-rsc"], ["apart from"; 3]),
+        "rsc_colocation" => (["rsc", "with-rsc"], ["placed with", "followed by", "in a set with"]),
+        _ => return None,
+    };
+    let refs = constraint.descendants().filter(|it| it.name() == "resource_ref");
+    let set: Vec<&str> = refs.filter_map(Element::id).collect();
+    match names.map(|name| constraint.get(name)) {
+        [Some(own), Some(other)] if own == id => Some((phrases[0], vec![other])),
+        [Some(other), Some(own)] if own == id => Some((phrases[1], vec![other])),
+        _ if set.contains(&id) => {
+            Some((phrases[2], set.into_iter().filter(|it| *it != id).collect()))
+        }
+        _ => None,
+    }
+}
+
+fn related(context: Context<'_>, resource: &Resource, constraints: Option<&Element>) -> Markup {
+    let mut rows: Vec<(&str, Vec<&str>, &str)> = Vec::new();
+    if let Some(group) = resource.group.as_ref().and_then(|id| context.model.resource(id)) {
+        let members = group.members.iter().map(String::as_str);
+        let before = members.clone().take_while(|id| *id != resource.id);
+        let after = members.skip_while(|id| *id != resource.id).skip(1);
+        rows.push(("starts after", before.collect(), &group.id));
+        rows.push(("starts before", after.collect(), &group.id));
+    }
+    let family =
+        std::iter::successors(Some(resource), |it| context.model.resource(it.parent.as_ref()?));
+    for own in family {
+        for constraint in constraints.into_iter().flat_map(Element::children) {
+            let found = relation(constraint, &own.id);
+            rows.extend(found.map(|(how, ids)| (how, ids, constraint.id().unwrap_or_default())));
+        }
+    }
+    rows.retain(|(_, others, _)| !others.is_empty());
+    html! {
+        @if rows.is_empty() { p { "No order or colocation applies." } } @else {
+            table.rows { tbody {
+                @for (how, others, source) in rows {
+                    tr {
+                        th.soft scope="row" { (how) }
+                        td { (some_of(others.into_iter().map(resource_link))) " " small.soft { "(" (source) ")" } }
+                    }
+                }
+            } }
+        }
+    }
+}
+
+fn operations(context: Context<'_>, resource: &Resource, operations: &[Operation]) -> Markup {
+    html! {
+        @if operations.is_empty() { p { "No operation is recorded." } } @else {
+            table.rows.ops {
+                thead { tr { th { "When" } th { "Operation" } th.num.took { "Took" } th { "Result" } } }
+                tbody {
+                    @for it in operations.iter().take(OPERATIONS_MAX) {
+                        tr {
+                            td.soft { (context.clock(it.at)) }
+                            td {
+                                (it.task) @if it.resource != resource.id { " " (it.resource) } " on " (it.node)
+                                @if it.interval_s > 0.0 { span.soft { ", every " (time::duration(it.interval_s.ceil() as i64)) } }
+                                @if let Some(says) = &it.says { br; (quote(says)) }
+                            }
+                            td.num.took { @if let Some(took) = it.took_s { (time::precise((took * 1000.0) as i64)) } }
+                            td.result.is-bad[it.failed] { @if it.failed { (Icon::Failed) " " } (it.name) }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn parameters(resource: &Resource) -> Markup {
+    html! {
+        @if resource.parameters.is_empty() { p { "No parameter is set." } } @else {
+            table.rows { tbody {
+                @for (name, value) in &resource.parameters {
+                    tr {
+                        th scope="row" { (name) }
+                        @if value == HIDDEN { td { span aria-hidden="true" { "•••••• " } small.soft { "secret" } } }
+                        @else { td.mono { (value) } }
+                    }
+                }
+            } }
+        }
+    }
+}

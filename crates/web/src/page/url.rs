@@ -1,0 +1,92 @@
+//! The addresses of the pages.
+//!
+//! Names are query parameters. As a path segment, a name such as `..` would change the address
+//! even when it is escaped.
+
+use std::fmt::Write;
+
+/// Percent-encodes everything except the unreserved characters of RFC 3986.
+fn encode(text: &str) -> String {
+    let mut encoded = String::with_capacity(text.len());
+    for byte in text.bytes() {
+        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
+            encoded.push(char::from(byte));
+        } else {
+            let _ = write!(encoded, "%{byte:02X}");
+        }
+    }
+    encoded
+}
+
+/// `path`, with those parameters that have a value.
+pub fn with(path: &str, parameters: &[(&str, Option<&str>)]) -> String {
+    let pair = |(name, value): &(&str, Option<&str>)| {
+        Some(format!("{}={}", encode(name), encode((*value)?)))
+    };
+    let pairs: Vec<String> = parameters.iter().filter_map(pair).collect();
+    if pairs.is_empty() { path.to_owned() } else { format!("{path}?{}", pairs.join("&")) }
+}
+
+pub fn of(path: &str, name: &str, value: &str) -> String {
+    with(path, &[(name, Some(value))])
+}
+
+pub fn resource(id: &str) -> String {
+    of("/resource", "id", id)
+}
+
+pub fn node(name: &str) -> String {
+    of("/node", "name", name)
+}
+
+pub fn change(number: impl ToString) -> String {
+    of("/change", "number", &number.to_string())
+}
+
+pub fn find(pattern: &str) -> String {
+    of("/find", "q", pattern)
+}
+
+/// The page on another node. `None` unless `host` is a plain host name or an IP address.
+pub fn other_node(host: &str, port: u16) -> Option<String> {
+    if host.parse::<std::net::Ipv6Addr>().is_ok() {
+        return Some(format!("https://[{host}]:{port}/"));
+    }
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
+    (!host.is_empty() && host.chars().all(is_plain)).then(|| format!("https://{host}:{port}/"))
+}
+
+/// `target` if it is a path on this server, otherwise the overview.
+pub fn local(target: &str) -> &str {
+    let is_plain = target.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'\\');
+    if is_plain && target.starts_with('/') && !target.starts_with("//") { target } else { "/" }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_stay_in_their_parameter() {
+        assert_eq!(node("../a b&c=#ä\""), "/node?name=..%2Fa%20b%26c%3D%23%C3%A4%22");
+        assert_eq!(with("/t", &[("a", None), ("b", Some("1")), ("c", Some(""))]), "/t?b=1&c=");
+    }
+
+    #[test]
+    fn only_host_names_become_links_to_other_nodes() {
+        assert_eq!(other_node("n2.example", 7630).unwrap(), "https://n2.example:7630/");
+        assert_eq!(other_node("fd00::2", 443).unwrap(), "https://[fd00::2]:443/");
+        for name in ["", "a/b", "a@b", "a:1", "a b"] {
+            assert_eq!(other_node(name, 7630), None, "{name}");
+        }
+    }
+
+    #[test]
+    fn a_login_returns_only_to_this_server() {
+        assert_eq!(local("/node?name=a"), "/node?name=a");
+        for target in ["", "//other.example", "/\\other.example", "https://other.example", "/\t/x"]
+        {
+            assert_eq!(local(target), "/", "{target}");
+        }
+    }
+}
