@@ -3,6 +3,7 @@
 
 pub(super) mod access;
 pub(super) mod http;
+pub(super) mod page;
 
 use std::io;
 use std::path::PathBuf;
@@ -55,8 +56,14 @@ pub(super) struct Web {
 /// Starts the cluster, without fencing and resources. Without ACLs, the users `alice`, `olga`,
 /// `rita` and `nina` all administer; `eve` may not log in.
 pub(super) fn start(runner: &mut Runner) -> io::Result<Web> {
+    start_with(runner, |_| Ok(()))
+}
+
+/// Like [`start`]. Calls `prepare` while the hosts are still off.
+fn start_with(runner: &mut Runner, prepare: fn(&Runner) -> io::Result<()>) -> io::Result<Web> {
+    (1..=3).try_for_each(|n| runner.lab.reset(n, MODERN_CONF))?;
+    prepare(runner)?;
     for n in 1..=3 {
-        runner.lab.reset(n, MODERN_CONF)?;
         runner.lab.power_on(n)?;
         std::fs::write(runner.lab.host(n).disk().join("etc/corosync/authkey"), knet::KEY)?;
         output(
