@@ -4,7 +4,7 @@
 //! locates and lists agents, and [`meta`] parses their metadata. [`call`] turns an action into a
 //! plan of processes, and [`exit_status`] maps their results to OCF exit codes. [`process`] runs
 //! one process without blocking, for daemons; [`run`] runs a whole plan synchronously, for tools.
-//! [`unit`] controls systemd units over D-Bus.
+//! [`unit`] controls systemd units over D-Bus. [`stall`] finds out why an agent has timed out.
 //!
 //! Source: `spec/agents.md`.
 
@@ -21,6 +21,7 @@ pub mod plugin;
 pub mod process;
 pub mod run;
 mod spawn;
+pub mod stall;
 pub mod start;
 pub mod systemd;
 pub mod unit;

@@ -18,6 +18,10 @@ use rustix::process::{
 use crate::call::Command;
 use crate::exit_status::Ended;
 use crate::spawn::{self, Started};
+use crate::stall::Stall;
+
+/// The number of bytes at the end of the output that are kept for [`Process::stall`].
+const RECENT_MAX: usize = 4096;
 
 /// A running agent.
 #[derive(Debug)]
@@ -30,6 +34,8 @@ pub struct Process {
     stderr: Option<File>,
     out: Vec<u8>,
     err: Vec<u8>,
+    /// The end of both outputs, also beyond the limit of `out` and `err`.
+    recent: Vec<u8>,
     killed: bool,
 }
 
@@ -65,6 +71,7 @@ impl Process {
             stderr: Some(started.stderr),
             out: Vec::new(),
             err: Vec::new(),
+            recent: Vec::new(),
             killed: false,
         })
     }
@@ -91,8 +98,8 @@ impl Process {
         self.feed();
         // Check for exit before reading, so that no final output is missed.
         let ended = waitid(WaitId::Pid(self.pid), WaitIdOptions::EXITED | WaitIdOptions::NOHANG);
-        drain(&mut self.stdout, &mut self.out);
-        drain(&mut self.stderr, &mut self.err);
+        drain(&mut self.stdout, &mut self.out, &mut self.recent);
+        drain(&mut self.stderr, &mut self.err, &mut self.recent);
         let ended = match ended {
             Ok(None) | Err(Errno::INTR) => return None,
             _ if self.killed => Ended::TimedOut,
@@ -109,6 +116,16 @@ impl Process {
                 .unwrap_or_else(|bad| base::text::from_bytes(bad.as_bytes()).into_owned())
         };
         Some(Finished { ended, stdout: text(&mut self.out), stderr: text(&mut self.err) })
+    }
+
+    /// What the process is doing now. Does not block. `secrets` are masked in its output.
+    pub fn stall(&self, secrets: &[String]) -> Stall {
+        let text = String::from_utf8_lossy(&self.recent);
+        // The first line may be cut within a secret, which would then not be recognized.
+        let is_cut = self.recent.len() == RECENT_MAX;
+        let output =
+            if is_cut { text.split_once('\n').map_or("", |(_, rest)| rest) } else { &text };
+        Stall::capture(self.pid(), output, secrets)
     }
 
     /// Sends SIGKILL to the process or its whole group. The result is reported as a timeout.
@@ -153,7 +170,7 @@ fn prepare(pid: Pid, started: &Started) -> std::io::Result<OwnedFd> {
 
 /// Reads what is there. At the end of the stream the pipe is closed; output beyond the limit is
 /// read and dropped, so that the agent does not block on it.
-fn drain<R: Read>(pipe: &mut Option<R>, kept: &mut Vec<u8>) {
+fn drain<R: Read>(pipe: &mut Option<R>, kept: &mut Vec<u8>, recent: &mut Vec<u8>) {
     let Some(reader) = pipe else { return };
     let mut chunk = [0u8; 8192];
     loop {
@@ -162,6 +179,8 @@ fn drain<R: Read>(pipe: &mut Option<R>, kept: &mut Vec<u8>) {
             Ok(n) => {
                 let room = AGENT_OUTPUT_MAX.saturating_sub(kept.len());
                 kept.extend_from_slice(&chunk[..n.min(room)]);
+                recent.extend_from_slice(&chunk[..n]);
+                recent.drain(..recent.len().saturating_sub(RECENT_MAX));
             }
             Err(error) if error.kind() == ErrorKind::Interrupted => {}
             Err(error) if error.kind() == ErrorKind::WouldBlock => return,
