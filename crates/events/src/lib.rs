@@ -23,6 +23,8 @@ mod record;
 pub mod recorder;
 mod store;
 mod submit;
+#[cfg(test)]
+mod tests;
 mod text;
 
 pub use event::{
@@ -35,3 +37,4 @@ pub use id::{Clock, EventId, InvalidId};
 pub use record::Record;
 pub use store::{Journal, Writer};
 pub use submit::{Inbox, append, submit};
+pub use text::NAMED_MAX;

@@ -26,6 +26,7 @@ const RECORD: u8 = b'R';
 const LATEST: u8 = b'L';
 
 #[derive(Clone, Debug)]
+#[allow(clippy::large_enum_variant, reason = "most inputs are drafts")]
 pub enum Input {
     /// From this node.
     Draft(Draft),
@@ -219,3 +220,6 @@ impl Recorder {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -171,7 +171,7 @@ impl Writer<'_> {
         options.custom_flags(rustix::fs::OFlags::NOFOLLOW.bits().cast_signed());
         let file = options.open(self.journal.path(segment))?;
         let (folder, own) = (self.folder.metadata()?, file.metadata()?);
-        if own.len() == 0 && own.uid() != folder.uid() {
+        if own.len() == 0 && rustix::process::geteuid().is_root() {
             fchown(&file, Some(folder.uid()), Some(folder.gid()))?;
         }
         Ok(file)

@@ -5,7 +5,7 @@ use std::fmt;
 use crate::event::{ActionResult, FencingResult, NodeState, ResourceState, Step, What};
 
 /// A sentence names at most this many steps or objects.
-const NAMED_MAX: usize = 3;
+pub const NAMED_MAX: usize = 3;
 
 impl fmt::Display for Step {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -9,6 +9,7 @@ pub mod daemon;
 pub mod execd;
 pub mod fenced;
 mod flight;
+mod journal;
 mod logging;
 pub mod pacemakerd;
 pub mod remoted;

@@ -305,6 +305,7 @@ impl Knet {
                     {
                         sctp.reconnect(now(), link, host);
                     }
+                    record_link(&event);
                     if let knet::Event::Reachable { .. } = event {
                         base::debug!(sub: "TOTEM", "{event}");
                     } else {
@@ -571,3 +572,15 @@ fn open(local: SocketAddr, dscp: Option<u8>) -> io::Result<Socket> {
 #[cfg(test)]
 #[path = "knet_tests.rs"]
 mod tests;
+
+/// Passes a link's change to the journal. The recorder replaces the peer's id with its name.
+fn record_link(event: &knet::Event) {
+    if let knet::Event::LinkUp { host, link } | knet::Event::LinkDown { host, link } = *event {
+        let up = matches!(event, knet::Event::LinkUp { .. });
+        events::submit(&events::Draft::new(events::What::Link {
+            peer: host.to_string(),
+            link,
+            up,
+        }));
+    }
+}

@@ -24,6 +24,7 @@ use crate::cluster::group::{Event as GroupEvent, Group};
 use crate::cluster::message::Kind;
 use crate::cluster::wire::{self, Wire, host_name};
 use crate::daemon;
+use crate::journal::drafts;
 use crate::service::{Event, Service};
 use cib::settings::Daemon;
 
@@ -385,6 +386,10 @@ impl Shell {
                     }
                 }
                 Output::Notify { clients, xml } => {
+                    // Before the DC is notified, so that the change precedes its effects.
+                    if let Some(change) = drafts::change(&xml, self.core.document()) {
+                        events::submit(&change);
+                    }
                     for client in clients.iter().filter(|client| **client % N_ENDPOINTS == REMOTE) {
                         self.listeners.send(client / N_ENDPOINTS, &xml);
                     }

@@ -21,6 +21,8 @@ use base::log::Priority;
 use base::{CrmExit, Now, Time};
 use corosync_client::quorum::{self, Quorum};
 use corosync_client::{CsError, TRACK_CHANGES, TRACK_CURRENT};
+use events::Draft;
+use events::recorder::Input as RecorderInput;
 use pacemaker_client::cib::{self, Live, Op};
 use pacemaker_client::client::{Client, ClientError};
 use pacemaker_client::fenced::Fenced;
@@ -32,8 +34,10 @@ use super::metadata_reader::MetadataReader;
 use super::output::{CibRequest, Output, Service};
 use super::transition::throttle::Sample;
 use crate::alerts;
-use crate::cluster::group::{self, Event as GroupEvent};
+use crate::cluster::group::{self, Event as GroupEvent, Group};
 use crate::cluster::wire::{NodeList, Wire, cpu_time, epoch};
+use crate::journal::thread::RecorderThread;
+use crate::journal::{drafts, observer::Observer};
 use crate::service::{self, Event, Service as Endpoint};
 use crate::{daemon, watchdog};
 
@@ -71,6 +75,9 @@ struct Shell {
     attrd_retry: Option<Time>,
     metadata: MetadataReader,
     remotes: remote::RemoteChannels,
+    observer: Observer,
+    /// `None` if it could not be started.
+    recorder: Option<RecorderThread>,
     exit: Option<i32>,
 }
 
@@ -123,6 +130,9 @@ fn run() -> io::Result<i32> {
     let lp = Loop::new()?;
     lp.add(&signals, SIGNALS, Interest::READ)?;
     lp.add(metadata.fd(), METADATA, Interest::READ)?;
+    let recorder = RecorderThread::start(group.own_id(), group.own_name())
+        .inspect_err(|error| base::warning!("Cannot record events in the journal: {error}"))
+        .ok();
     let mut shell = Shell {
         lp,
         wire,
@@ -141,6 +151,8 @@ fn run() -> io::Result<i32> {
         attrd_retry: None,
         metadata,
         remotes: remote::RemoteChannels::default(),
+        observer: Observer::default(),
+        recorder,
         exit: None,
     };
     shell.input(Input::Start);
@@ -148,7 +160,7 @@ fn run() -> io::Result<i32> {
     let mut events = Vec::new();
     loop {
         if let Some(code) = shell.exit {
-            return Ok(code);
+            return Ok(shell.finish(code));
         }
         let deadline = shell
             .core
@@ -183,7 +195,7 @@ fn run() -> io::Result<i32> {
         }
         if shell.wire.is_lost() && shell.exit.is_none() {
             base::crit!("Lost connection to cluster layer, shutting down");
-            return Ok(CrmExit::Disconnect.code());
+            return Ok(shell.finish(CrmExit::Disconnect.code()));
         }
         shell.expire_fencer_calls();
         shell.on_link_timeouts();
@@ -212,6 +224,26 @@ impl Shell {
         let now = now();
         self.core.handle_input(now, Input::CpuTime(cpu_time()));
         self.core.handle_input(now, input);
+    }
+
+    /// Passes events to the journal. Call before the core reacts, so that causes come first.
+    fn observe(&mut self, derive: impl FnOnce(&mut Observer, &Group) -> Vec<RecorderInput>) {
+        if let Some(recorder) = &self.recorder {
+            recorder.send(derive(&mut self.observer, &self.core.group));
+        }
+    }
+
+    /// Records the exit and returns `code`. A panic of the host must not wait for the disk.
+    fn finish(mut self, code: i32) -> i32 {
+        self.observe(Observer::on_exit);
+        if let Some(recorder) = self.recorder.filter(|_| code != CrmExit::Panic.code()) {
+            recorder.finish();
+        }
+        code
+    }
+
+    fn record(&mut self, draft: Option<Draft>) {
+        self.observe(|_, _| draft.map(RecorderInput::Draft).into_iter().collect());
     }
 
     fn drain(&mut self) {

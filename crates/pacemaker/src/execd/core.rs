@@ -85,6 +85,8 @@ pub enum Output {
         job: JobId,
         /// Kill the whole process group.
         group: bool,
+        /// The job has timed out, and was not cancelled.
+        is_late: bool,
     },
     /// Run an alert agent. The result is not reported back.
     Alert {

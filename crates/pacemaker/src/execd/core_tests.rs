@@ -78,7 +78,7 @@ impl Harness {
                 Output::Notify { client, event } => format!("event {client} {}", event.to_text()),
                 Output::Start { job, call } => format!("start {} {}", job.0, call.action),
                 Output::Fence { job, call } => format!("fence {} {}", job.0, call.action),
-                Output::Kill { job, group } => format!("kill {} {group}", job.0),
+                Output::Kill { job, group, .. } => format!("kill {} {group}", job.0),
                 Output::ProviderRegistered { client, .. } => format!("provides {client}"),
                 Output::Forward { client, message } => {
                     format!("forward {client} {}", message.to_text())

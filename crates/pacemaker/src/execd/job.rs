@@ -8,6 +8,7 @@ use agents::call::Step;
 use agents::exit_status::{Ended, ExecStatus, Outcome};
 use agents::process::{Finished, Process};
 use agents::run::file_step;
+use agents::stall::Stall;
 use agents::{AgentDirs, Call, Plan};
 
 /// How a job ended.
@@ -30,6 +31,8 @@ pub struct Job {
     main_result: Option<Finished>,
     failed: Option<Outcome>,
     killed: bool,
+    /// What the agent was waiting for when it timed out.
+    stall: Option<String>,
 }
 
 impl Job {
@@ -43,7 +46,16 @@ impl Job {
             Plan::Steps(steps, _) => (steps.iter().cloned().collect(), None),
             Plan::Done(outcome) => (VecDeque::new(), Some(outcome.clone())),
         };
-        Job { plan, timeout, steps, process: None, main_result: None, failed, killed: false }
+        Job {
+            plan,
+            timeout,
+            steps,
+            process: None,
+            main_result: None,
+            failed,
+            killed: false,
+            stall: None,
+        }
     }
 
     /// The id of the running process.
@@ -55,6 +67,14 @@ impl Job {
     /// another process.
     pub fn wakers(&self) -> Vec<BorrowedFd<'_>> {
         self.process.as_ref().map(|(process, _)| process.wakers()).unwrap_or_default()
+    }
+
+    /// Records what the agent is waiting for, as part of the exit reason. Call before
+    /// [`kill`](Self::kill).
+    pub fn examine(&mut self, secrets: &[String]) -> Option<Stall> {
+        let stall = self.process.as_ref()?.0.stall(secrets);
+        self.stall = stall.summary();
+        Some(stall)
     }
 
     pub fn kill(&mut self, group: bool) {
@@ -97,7 +117,13 @@ impl Job {
         let finished = self.main_result.take();
         let outcome = match (self.failed.take(), &finished) {
             (Some(outcome), _) => outcome,
-            (None, _) if self.killed => self.plan.outcome_of(&Ended::TimedOut, "", self.timeout),
+            (None, _) if self.killed => {
+                let mut outcome = self.plan.outcome_of(&Ended::TimedOut, "", self.timeout);
+                if let (Some(reason), Some(stall)) = (&mut outcome.reason, &self.stall) {
+                    *reason = format!("{reason}: {stall}");
+                }
+                outcome
+            }
             (None, Some(finished)) => {
                 self.plan.outcome_of(&finished.ended, &finished.stderr, self.timeout)
             }
@@ -151,6 +177,26 @@ mod tests {
         assert_eq!((end.outcome.rc, end.stdout.as_str()), (7, "written"));
         assert!(!file.exists());
         std::fs::remove_dir_all(file.parent().unwrap().parent().unwrap()).unwrap();
+    }
+
+    #[test]
+    fn a_timeout_names_the_process_that_the_agent_waits_for() {
+        let flood = "yes | head -c 1100000; echo login hunter2 >&2; sleep 600; exit 0";
+        let plan = Plan::Steps(vec![Step::Run(shell(flood))], Rules::Ocf);
+        let mut job = Job::of_plan(plan, Duration::from_secs(3));
+        let details = (0..12_000).find_map(|_| {
+            std::thread::sleep(Duration::from_millis(5));
+            assert!(job.advance().is_none());
+            let stall = job.examine(&["hunter2".to_owned()])?;
+            let has_output = stall.details().contains(&"output: login ******".to_owned());
+            (has_output && stall.summary()?.starts_with("in sleep, waiting"))
+                .then(|| stall.details())
+        });
+        job.kill(true);
+        let reason = finish(&mut job).outcome.reason.unwrap();
+        assert!(!details.unwrap().concat().contains("hunter2"));
+        let start = "Resource agent did not complete within 3s: in sleep, waiting";
+        assert!(reason.starts_with(start), "{reason}");
     }
 
     #[test]

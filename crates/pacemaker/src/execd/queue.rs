@@ -159,7 +159,7 @@ impl Core {
 
     pub(super) fn kill_cancelled(&mut self, cmd: &mut Cmd) {
         if let (Some(job), false) = (cmd.job, cmd.cancelled) {
-            self.outputs.push_back(Output::Kill { job, group: true });
+            self.outputs.push_back(Output::Kill { job, group: true, is_late: false });
         }
         cmd.cancelled = true;
         cmd.deadline = None;
@@ -194,7 +194,7 @@ pub(super) fn expire(now: Now, cmd: &mut Cmd, outputs: &mut VecDeque<Output>) {
         cmd.deadline = None;
         // With `on-fail=block`, leave the agent's children for the administrator to inspect.
         let group = cmd.params.get("CRM_meta_on_fail").is_none_or(|value| value != "block");
-        outputs.push_back(Output::Kill { job, group });
+        outputs.push_back(Output::Kill { job, group, is_late: true });
     }
 }
 

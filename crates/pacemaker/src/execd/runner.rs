@@ -22,6 +22,7 @@ use super::core::{Core, Input, Output as CoreOutput};
 use super::fencer::{self, Fencer};
 use super::job::Job;
 use super::secrets;
+use crate::journal::drafts;
 use crate::watchdog;
 
 const FENCER: Token = Token(1);
@@ -55,6 +56,14 @@ pub enum Output {
     },
 }
 
+/// A resource's running operation, as the report of a timeout needs it.
+struct Operation {
+    resource: String,
+    action: String,
+    /// The values to mask in the agent's output.
+    secrets: Vec<String>,
+}
+
 pub struct Runner {
     lp: Loop,
     core: Core,
@@ -62,6 +71,7 @@ pub struct Runner {
     jobs: BTreeMap<u64, Job>,
     /// Labels of jobs for the log: resource, action.
     labels: BTreeMap<u64, String>,
+    operations: BTreeMap<u64, Operation>,
     alert_deadlines: BTreeMap<u64, Time>,
     last_alert: u64,
     /// False on remote nodes, which have no fencer.
@@ -95,6 +105,7 @@ impl Runner {
             places: AgentDirs::system(),
             jobs: BTreeMap::new(),
             labels: BTreeMap::new(),
+            operations: BTreeMap::new(),
             alert_deadlines: BTreeMap::new(),
             last_alert: ALERTS,
             has_fencer,
@@ -156,7 +167,10 @@ impl Runner {
                 }
                 CoreOutput::Start { job, call } => self.start(job, call),
                 CoreOutput::Fence { job, call } => self.fence(job, call),
-                CoreOutput::Kill { job, group } => {
+                CoreOutput::Kill { job, group, is_late } => {
+                    if is_late {
+                        self.report_timeout(job);
+                    }
                     if let Some(running) = self.jobs.get_mut(&job.0) {
                         let label = self.labels.get(&job.0).map_or("?", String::as_str);
                         base::warning!("{label} is being killed");
@@ -176,6 +190,7 @@ impl Runner {
         let priority = priority_of(&call.action);
         base::log!(priority, "executing - rsc:{} action:{}", call.resource, call.action);
         let dir = secrets::SECRETS_DIR.path();
+        let secret_names = secrets::names(&call.params);
         if let Err(error) = secrets::substitute(dir, &call.resource, &mut call.params) {
             // A stop is attempted even without its secrets.
             if call.action != "stop" {
@@ -188,7 +203,25 @@ impl Runner {
         }
         self.labels.insert(job.0, label);
         self.jobs.insert(job.0, Job::new(&call, &self.places));
+        let secrets = secret_names.iter().filter_map(|name| call.params.remove(name)).collect();
+        let operation = Operation { resource: call.resource, action: call.action, secrets };
+        self.operations.insert(job.0, operation);
         self.on_job(job.0);
+    }
+
+    /// Logs and records what an agent is waiting for, before it is killed.
+    fn report_timeout(&mut self, job: JobId) {
+        let Some(Operation { resource, action, secrets }) = self.operations.get(&job.0) else {
+            return;
+        };
+        let Some(stall) = self.jobs.get_mut(&job.0).and_then(|job| job.examine(secrets)) else {
+            return;
+        };
+        let Some(summary) = stall.summary() else { return };
+        base::warning!("{resource} {action} timed out {summary}");
+        let details = stall.details();
+        details.iter().for_each(|line| base::notice!("{resource} {action} {line}"));
+        events::submit(&drafts::timeout(resource, action, &summary, details));
     }
 
     /// Advances a job that is new or has a readable descriptor.
@@ -211,6 +244,7 @@ impl Runner {
             }
             Some(end) => {
                 self.jobs.remove(&number);
+                self.operations.remove(&number);
                 let label = self.labels.remove(&number).unwrap_or_default();
                 let pid = before.map_or_else(|| "none".to_owned(), |pid| pid.to_string());
                 for line in end.stderr.lines().filter(|line| !line.trim().is_empty()) {

@@ -8,6 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use agents::exit_status::error_text;
+use cib::journal::is_secret;
 use md5::{Digest, Md5};
 
 /// Has one directory per resource, with a value file and an MD5 file for each parameter.
@@ -46,6 +47,12 @@ pub fn substitute(
         })?;
     }
     Ok(())
+}
+
+/// The names of the parameters whose values must not be recorded. Call before [`substitute`].
+pub fn names(params: &BTreeMap<String, String>) -> Vec<String> {
+    let secret = params.iter().filter(|(name, value)| *value == PLACEHOLDER || is_secret(name));
+    secret.map(|(name, _)| name.clone()).collect()
 }
 
 fn read(file: &Path, resource: &str, name: &str) -> Result<String, String> {

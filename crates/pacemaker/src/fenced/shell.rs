@@ -30,6 +30,7 @@ use crate::cluster::peers::Change;
 use crate::cluster::wire::{Wire, now};
 use crate::daemon;
 use crate::execd::secrets::{self, SECRETS_DIR};
+use crate::journal::drafts::DeviceAttempt;
 use crate::service::{Event, Request, Service, uuid};
 use crate::watchdog as sbd;
 
@@ -60,6 +61,8 @@ struct Shell {
     core: Core,
     places: AgentDirs,
     runs: BTreeMap<u64, Run>,
+    /// The runs that are recorded in the journal when they end.
+    attempts: BTreeMap<u64, DeviceAttempt>,
     last_metadata_run: u64,
     tickets: BTreeMap<u64, (u64, i32, u32)>,
     last_ticket: u64,
@@ -119,6 +122,7 @@ fn run() -> io::Result<CrmExit> {
         core: Core::new(&own, seed).with_pid(std::process::id()).with_incarnation(uuid()),
         places: AgentDirs::system(),
         runs: BTreeMap::new(),
+        attempts: BTreeMap::new(),
         last_metadata_run: METADATA_RUNS,
         tickets: BTreeMap::new(),
         last_ticket: 0,
@@ -320,6 +324,7 @@ impl Shell {
         mut call: FenceCall,
         timeout: Duration,
     ) {
+        self.attempts.extend(DeviceAttempt::of(device, &call).map(|attempt| (job, attempt)));
         let secrets = secrets::substitute(SECRETS_DIR.path(), device, &mut call.params);
         match (secrets, self.places.fence_program(agent)) {
             (Err(error), _) => {
@@ -393,6 +398,9 @@ impl Shell {
         stdout: String,
         stderr: String,
     ) {
+        if let Some(attempt) = self.attempts.remove(&number) {
+            events::submit(&attempt.ended(&ended, &stderr));
+        }
         let input = match metadata_of {
             Some(agent) => {
                 let good = ended == Ended::Exited(0);

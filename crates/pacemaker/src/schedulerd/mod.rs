@@ -15,6 +15,7 @@ use cib::schema::{self, Version};
 use cib::settings::Values;
 use scheduler::model::{Message, Severity};
 use scheduler::options::Options;
+use scheduler::summary::Item;
 use scheduler::{Input, PlanOptions};
 use xml::Element;
 
@@ -74,6 +75,8 @@ pub struct Answer {
     pub transition: u32,
     /// Items of the transition summary.
     pub summary: Vec<String>,
+    /// The same items as data, for the journal.
+    pub changes: Vec<Item>,
     /// Messages to log.
     pub messages: Vec<Message>,
 }
@@ -140,6 +143,7 @@ impl Core {
             saving,
             transition,
             summary: plan.summary.into_iter().map(|line| line.text).collect(),
+            changes: plan.changes,
             messages: plan.state.messages,
         }
     }
@@ -165,6 +169,7 @@ impl Core {
             },
             transition: self.next_transition.saturating_sub(1),
             summary: Vec::new(),
+            changes: Vec::new(),
             messages: vec![Message {
                 kind: scheduler::model::MessageKind::Other,
                 severity: Severity::ConfigError,

@@ -12,6 +12,7 @@ use xml::Element;
 
 use super::shell::local_offset;
 use super::{Answer, Core, SaveDecision, Series, store};
+use crate::journal::drafts;
 
 /// Ends the process if the worker panics. Otherwise the daemon would accept requests and never
 /// answer them.
@@ -117,7 +118,7 @@ impl Planner {
         for item in &answer.summary {
             base::notice!("Actions: {item}");
         }
-        let Answer { mut reply, saving, transition, .. } = answer;
+        let Answer { mut reply, saving, transition, changes, .. } = answer;
         let mut input = None;
         match saving {
             SaveDecision::Unchanged => {}
@@ -128,6 +129,7 @@ impl Planner {
                 input = Some(Input { series, wrap, now });
             }
         }
+        events::submit(&drafts::decision(transition, self.last_file.as_deref(), &changes));
         match &self.last_file {
             Some(file) => {
                 reply.set("crm-tgraph-in", file.as_str());

@@ -43,6 +43,7 @@ impl Shell {
 
     fn group_events(&mut self, events: &[GroupEvent]) {
         for (at, event) in events.iter().enumerate() {
+            self.observe(|observer, group| observer.on_group(group, event));
             if matches!(event, GroupEvent::Peer(_)) {
                 self.input(Input::GroupLeaving(&group::leaving(&events[at..])));
             }
@@ -55,6 +56,9 @@ impl Shell {
         while let Some(quorum) = self.quorum.as_mut() {
             match quorum.dispatch() {
                 Ok(Some(quorum::Event::Quorum { quorate, ring, members })) => {
+                    self.observe(|observer, group| {
+                        observer.on_quorum(group, quorate, ring.seq, &members)
+                    });
                     self.input(Input::Quorum { quorate, ring: ring.seq, members: &members });
                     self.drain();
                 }
@@ -79,7 +83,11 @@ impl Shell {
                         self.input(Input::CibReply { tag, rc: rc.wire(), output: output.as_ref() });
                     }
                 }
-                Ok(Some(cib::Event::Diff { rc, patch: Some(patch), .. })) if rc.is_ok() => {
+                Ok(Some(cib::Event::Diff { rc, op, patch: Some(patch), .. })) if rc.is_ok() => {
+                    let is_replacement = Op::parse(&op) == Some(Op::Replace);
+                    self.observe(|observer, group| {
+                        observer.on_patch(group, &patch, is_replacement)
+                    });
                     self.input(Input::CibChanged(&patch));
                 }
                 Ok(Some(cib::Event::Refresh { sections })) => {
@@ -116,6 +124,7 @@ impl Shell {
             let Some(fencer) = self.fencer.as_mut() else { return };
             match fencer.try_event() {
                 Ok(Some(event)) if event.get("t") == Some("st_notify") => {
+                    self.record(drafts::fencing_result(&event));
                     self.input(Input::FencerNotification(&event));
                 }
                 Ok(Some(event)) => {

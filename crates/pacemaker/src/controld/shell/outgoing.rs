@@ -70,6 +70,7 @@ impl Shell {
     }
 
     pub(super) fn send_to_fencer(&mut self, tag: u64, command: &Element) {
+        self.record(drafts::fencing_request(command));
         let number = |name: &str| command.get(name).and_then(|text| text.parse::<u32>().ok());
         let data = command.child("st_calldata").and_then(|data| data.children().next()).cloned();
         let delay = command.get("st_delay").and_then(|text| text.parse().ok());

@@ -1,0 +1,48 @@
+//! Writes records in a thread of its own, so that a slow disk does not delay the recorder.
+
+use std::fs::File;
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::time::Duration;
+
+use events::Journal;
+
+/// The journal is synced after this long without a record. Syncing during a recovery would compete
+/// with the CIB and the agents for the disk.
+const SYNC_DELAY: Duration = Duration::from_secs(2);
+/// The limit on the records of one write.
+const BATCH_MAX: usize = 256;
+
+/// Runs until the channel is closed. Records that cannot be written are dropped.
+pub(super) fn write(journal: &Journal, records: &Receiver<String>) {
+    let mut unsynced: Option<File> = None;
+    let mut is_failing = false;
+    loop {
+        let next = match unsynced {
+            Some(_) => records.recv_timeout(SYNC_DELAY),
+            None => records.recv().map_err(RecvTimeoutError::from),
+        };
+        let first = match next {
+            Ok(first) => first,
+            Err(RecvTimeoutError::Disconnected) => return,
+            Err(RecvTimeoutError::Timeout) => {
+                // The next write reports a failing disk.
+                let _ = unsynced.take().map(|file| file.sync_data());
+                continue;
+            }
+        };
+        let batch: Vec<String> =
+            std::iter::once(first).chain(records.try_iter().take(BATCH_MAX)).collect();
+        let written = journal.writer().and_then(|mut writer| writer.append(&batch));
+        match (&written, is_failing) {
+            (Err(error), false) => base::warning!(
+                "Cannot write the journal of events in {}: {error}. Check the disk; until then, \
+                 only the other nodes store events",
+                base::paths::EVENTS
+            ),
+            (Ok(_), true) => base::notice!("The journal of events is written again"),
+            _ => {}
+        }
+        is_failing = written.is_err();
+        unsynced = written.ok();
+    }
+}

@@ -1,0 +1,220 @@
+//! Converts the daemons' messages and results to events.
+
+use ::cib::patch;
+use agents::Ended;
+use agents::exit_status::{ExecStatus, ocf};
+use agents::fence::FenceCall;
+use events::{ActionResult, Draft, FencingResult, ResourceState, Step, What};
+use pacemaker_client::fenced::Outcome;
+use scheduler::summary::Item;
+use xml::Element;
+
+/// The limit on the text of a decision's steps or a change's objects, in bytes.
+const LIST_MAX: usize = 16 << 10;
+/// The approximate size of a step in JSON, without its texts.
+const STEP_SIZE: usize = 80;
+/// The limit on an agent's words, in characters.
+const SAYS_MAX: usize = 500;
+
+fn says(text: Option<&str>) -> Option<String> {
+    text.filter(|text| !text.is_empty()).map(|text| text.chars().take(SAYS_MAX).collect())
+}
+
+/// The ids in the path of a patch's change, outermost first.
+pub(super) fn ids_in(path: &str) -> impl Iterator<Item = &str> {
+    path.split("[@id='").skip(1).filter_map(|step| Some(step.split_once("']")?.0))
+}
+
+/// The result in a history entry. `None` for a pending operation, and for probes and monitors that
+/// found nothing wrong.
+pub(super) fn action(entry: &Element, node: &str) -> Option<Draft> {
+    let number = |name: &str| entry.get(name)?.parse::<i32>().ok();
+    let op_key = entry.get("operation_key")?;
+    let (resource, task, interval_ms) = scheduler::text::parse_op_key(op_key)?;
+    // `ACTION:TRANSITION:EXPECTED:UUID`
+    let transition_key = entry.get("transition-key")?;
+    let field = |at: usize| transition_key.split(':').nth(at)?.parse::<i32>().ok();
+    let (code, status) = (number("rc-code")?, ExecStatus::from_code(number("op-status")?)?);
+    let is_expected = match (task, interval_ms) {
+        ("monitor", 0) => {
+            [ocf::OK, ocf::NOT_INSTALLED, ocf::NOT_RUNNING, ocf::RUNNING_PROMOTED].contains(&code)
+        }
+        _ => Some(code) == field(2),
+    };
+    let result = match status {
+        ExecStatus::Pending | ExecStatus::Cancelled => return None,
+        ExecStatus::Timeout => ActionResult::Timeout,
+        // The scheduler treats a degraded result as a success.
+        ExecStatus::Done | ExecStatus::NotInstalled if is_expected || matches!(code, 190 | 191) => {
+            ActionResult::Ok
+        }
+        _ => ActionResult::Failed,
+    };
+    if task == "monitor" && result == ActionResult::Ok {
+        return None;
+    }
+    let what = What::Action {
+        resource: resource.to_owned(),
+        task: task.to_owned(),
+        interval_s: f64::from(interval_ms) / 1000.0,
+        result,
+        code,
+        says: says(entry.get("exit-reason")),
+        took_s: number("exec-time").map(|ms| f64::from(ms) / 1000.0),
+        transition: field(1).and_then(|number| number.try_into().ok()),
+    };
+    let [call, changed] = ["call-id", "last-rc-change"].map(|name| entry.get(name).unwrap_or(""));
+    let state = format!("{call} {changed} {code} {}", field(1).unwrap_or(-1));
+    Some(Draft::new(what).on(node).shared(format!("{op_key} {node}"), state))
+}
+
+fn step(item: &Item) -> Step {
+    match item {
+        Item::Node { task, node, reason } => {
+            // The summary appends the kind of fencing to the task, and the launcher to a guest.
+            let first = |text: &str| text.split(' ').next().unwrap_or_default().to_owned();
+            let (node, reason) = (Some(first(node)), Some(reason.clone()));
+            Step { action: first(task).to_lowercase(), resource: None, from: None, node, reason }
+        }
+        Item::Rsc(change) => Step {
+            action: change.verb.to_lowercase(),
+            resource: Some(change.rsc.clone()),
+            from: change
+                .from
+                .clone()
+                .filter(|from| change.to.as_ref().is_some_and(|to| to != from)),
+            node: change.to.clone().or_else(|| change.from.clone()),
+            reason: match (&change.reason, change.blocked) {
+                (Some(reason), true) => Some(format!("blocked: {reason}")),
+                (None, true) => Some("blocked".to_owned()),
+                (reason, false) => reason.clone(),
+            },
+        },
+    }
+}
+
+/// A transition. `file` is the path of its saved input.
+pub fn decision(transition: u32, file: Option<&str>, items: &[Item]) -> Draft {
+    let mut size = 0;
+    let fits = |step: &Step| {
+        let texts = [&step.resource, &step.from, &step.node, &step.reason];
+        size += STEP_SIZE + texts.into_iter().flatten().map(String::len).sum::<usize>();
+        size <= LIST_MAX
+    };
+    let steps: Vec<Step> = items.iter().map(step).take_while(fits).collect();
+    let omitted = u32::try_from(items.len() - steps.len()).unwrap_or(u32::MAX);
+    let input =
+        file.and_then(|file| Some(std::path::Path::new(file).file_stem()?.to_str()?.into()));
+    Draft::new(What::Decision { transition, input, steps, omitted })
+}
+
+/// The ids of the outermost changed objects, or the names of changed cluster options.
+fn objects<'a>(change: &patch::Change<'a>, cib: &'a Element) -> Vec<&'a str> {
+    let Some(path) = change.path.strip_prefix("/cib/configuration") else { return Vec::new() };
+    let named =
+        |element: &'a Element| element.get("uname").or(element.get("name")).or(element.id());
+    let mut ids = ids_in(path);
+    match (path.split('/').nth(1), ids.next(), change.element) {
+        (Some("crm_config"), _, Some(changed)) => {
+            let all = std::iter::once(changed).chain(changed.children());
+            all.filter(|one| one.name() == "nvpair").filter_map(named).collect()
+        }
+        (Some("crm_config"), set, None) => ids.last().or(set).into_iter().collect(),
+        (Some("nodes"), Some(id), _) => {
+            let mut nodes =
+                cib.at(&["configuration", "nodes"]).into_iter().flat_map(Element::children);
+            vec![nodes.find(|node| node.id() == Some(id)).and_then(named).unwrap_or(id)]
+        }
+        (_, Some(id), _) => {
+            // A member of a group or clone is named, too.
+            let member = path.rsplit_once("/primitive").and_then(|(_, rest)| ids_in(rest).next());
+            std::iter::once(id).chain(member).collect()
+        }
+        (_, None, Some(new)) => vec![named(new).unwrap_or(new.name())],
+        (section, None, None) => section.into_iter().collect(),
+    }
+}
+
+/// The configuration change that a notification of the CIB manager reports. `cib` is the document
+/// after it. The controllers' own updates and the copies that they request are not recorded.
+pub fn change(notification: &Element, cib: &Element) -> Option<Draft> {
+    let client = notification.get("cib_clientname").filter(|client| *client != "crmd")?;
+    let patch = notification.at(&["cib_update_result", "diff"])?;
+    if notification.get("cib_rc") != Some("0") {
+        return None;
+    }
+    let (mut names, mut size): (Vec<String>, usize) = (Vec::new(), 0);
+    for name in patch::changes(patch).flat_map(|change| objects(&change, cib)) {
+        if size + name.len() <= LIST_MAX && !names.iter().any(|known| known == name) {
+            size += name.len() + 3;
+            names.push(name.to_owned());
+        }
+    }
+    let (_, version) = patch::versions(patch).filter(|_| !names.is_empty())?;
+    let what = What::Change {
+        number: version.epoch.try_into().ok()?,
+        by: says(cib.get("update-user")),
+        with: says(Some(client)),
+        objects: names,
+    };
+    let node = notification.get("src").or(cib.get("update-origin"))?;
+    Some(Draft::new(what).on(node).shared(format!("change {node}"), version.to_string()))
+}
+
+fn fencing(data: &Element, result: FencingResult, reason: Option<&str>) -> Option<Draft> {
+    let (target, action) = (data.get("st_target")?.into(), data.get("st_device_action")?.into());
+    Some(Draft::new(What::Fencing { target, action, device: None, result, says: says(reason) }))
+}
+
+/// The controller's request, if `command` is one to fence a node.
+pub fn fencing_request(command: &Element) -> Option<Draft> {
+    fencing(command.at(&["st_calldata", "st_fence"])?, FencingResult::Requested, None)
+}
+
+/// The end of a fencing operation, if the fencer's notification reports one.
+pub fn fencing_result(notification: &Element) -> Option<Draft> {
+    let data = notification.child("st_calldata")?.children().next()?;
+    if notification.get("subt") != Some("st_notify_fence") {
+        return None;
+    }
+    let outcomes = [Outcome::of(data), Outcome::of(notification)];
+    let failure = outcomes.iter().find(|outcome| outcome.status != 0 || outcome.rc != 0);
+    let result = if failure.is_some() { FencingResult::Failed } else { FencingResult::Ok };
+    let draft = fencing(data, result, failure.and_then(|outcome| outcome.reason.as_deref()))?;
+    let node = data.get("st_delegate").or(data.get("st_origin")).map(str::to_owned);
+    Some(Draft { node, ..draft }.shared(format!("fencing {}", data.get("st_remote_op")?), ""))
+}
+
+/// A device's attempt to fence or unfence a node.
+#[derive(Debug)]
+pub struct DeviceAttempt {
+    device: String,
+    action: String,
+    target: String,
+}
+
+impl DeviceAttempt {
+    /// `None` for other calls, such as a monitor.
+    pub fn of(device: &str, call: &FenceCall) -> Option<DeviceAttempt> {
+        let (device, action, target) = (device.into(), call.action.clone(), call.target.clone()?);
+        matches!(&*action, "reboot" | "off" | "on").then_some(DeviceAttempt {
+            device,
+            action,
+            target,
+        })
+    }
+
+    pub fn ended(self, ended: &Ended, stderr: &str) -> Draft {
+        let DeviceAttempt { device, action, target } = self;
+        let is_ok = *ended == Ended::Exited(0);
+        let result = if is_ok { FencingResult::Ok } else { FencingResult::Failed };
+        let says = says(agents::fence::outcome_of(ended, stderr).reason.as_deref());
+        Draft::new(What::Fencing { target, action, device: Some(device), result, says })
+    }
+}
+
+/// An agent that is about to be killed.
+pub fn timeout(resource: &str, task: &str, summary: &str, details: Vec<String>) -> Draft {
+    let (resource, says) = (resource.to_owned(), Some(format!("{task} timed out {summary}")));
+    Draft::new(What::Resource { resource, state: ResourceState::TimedOut, says, details })
+}

@@ -1,0 +1,151 @@
+//! Derives events from what passes through the controller's shell. Does no I/O.
+//!
+//! Results and the DC are read from CIB patches, which every node receives. So they are recorded
+//! for nodes that run Pacemaker, too.
+
+use std::collections::BTreeSet;
+
+use ::cib::patch;
+use base::NodeId;
+use events::recorder::Input;
+use events::{Draft, NodeState, What};
+use xml::Element;
+
+use super::drafts;
+use crate::cluster::group::{Event as GroupEvent, Group};
+use crate::cluster::peers::{Change, PeerChange};
+
+#[derive(Debug, Default)]
+pub struct Observer {
+    ring: u64,
+    is_quorate: Option<bool>,
+    ring_members: Vec<NodeId>,
+    /// A change of quorum that waits until the lost nodes are recorded.
+    quorum: Option<Draft>,
+    /// The nodes that run a controller.
+    online: BTreeSet<NodeId>,
+    /// Whether this controller has joined the group. Peers that were there before are not news.
+    has_joined: bool,
+    dc: Option<NodeId>,
+}
+
+fn name(group: &Group, id: NodeId) -> String {
+    group.name_of(id).map_or_else(|| format!("node {id}"), str::to_owned)
+}
+
+/// The name of the node with this id in the CIB. The id of a remote node is its name.
+fn name_of_uuid(group: &Group, uuid: &str) -> String {
+    uuid.parse().ok().and_then(|id| group.name_of(NodeId(id))).unwrap_or(uuid).to_owned()
+}
+
+fn sets(change: &patch::Change<'_>, attribute: &str) -> bool {
+    let mut list = change.raw.child("change-list").into_iter().flat_map(Element::children);
+    list.any(|one| one.get("name") == Some(attribute) && one.get("operation") == Some("set"))
+}
+
+impl Observer {
+    fn node(&self, name: String, state: NodeState) -> Input {
+        let (subject, ring) = (format!("node {name}"), self.ring);
+        let draft = Draft::new(What::Node { state }).on(name);
+        Input::Draft(draft.shared(subject, format!("{state:?} {ring}")))
+    }
+
+    /// The pending change of quorum, once all online nodes are members of the ring.
+    fn settled_quorum(&mut self) -> Option<Input> {
+        let is_settled = self.online.iter().all(|node| self.ring_members.contains(node));
+        self.quorum.take_if(|_| is_settled).map(Input::Draft)
+    }
+
+    pub fn on_quorum(
+        &mut self,
+        group: &Group,
+        quorate: bool,
+        ring: u64,
+        members: &[NodeId],
+    ) -> Vec<Input> {
+        (self.ring, self.ring_members) = (ring, members.to_vec());
+        let earlier = self.quorum.take().map(Input::Draft);
+        if self.is_quorate.replace(quorate) != Some(quorate) {
+            // Two partitions may have the same ring number.
+            let subject = format!("quorum {}", members.iter().min().map_or(0, |first| first.0));
+            let members = members.iter().map(|id| name(group, *id)).collect();
+            let draft = Draft::new(What::Quorum { quorate, members });
+            self.quorum = Some(draft.shared(subject, format!("{quorate} {ring}")));
+        }
+        earlier.into_iter().chain(self.settled_quorum()).collect()
+    }
+
+    /// An event of the controllers' process group.
+    pub fn on_group(&mut self, group: &Group, event: &GroupEvent) -> Vec<Input> {
+        let input = match event {
+            GroupEvent::Peer(PeerChange { peer, what: Change::Online(_) }) => {
+                let state = match (peer.online, peer.went_down) {
+                    (true, _) => NodeState::Online,
+                    (false, true) => NodeState::Lost,
+                    (false, false) => NodeState::Offline,
+                };
+                let has_changed = if peer.online {
+                    self.online.insert(peer.id)
+                } else {
+                    self.online.remove(&peer.id)
+                };
+                let is_news = has_changed && (self.has_joined || peer.id == group.own_id());
+                is_news.then(|| self.node(name(group, peer.id), state))
+            }
+            GroupEvent::Membership { .. } => {
+                self.has_joined = true;
+                self.settled_quorum()
+            }
+            _ => None,
+        };
+        input.into_iter().collect()
+    }
+
+    /// This controller is about to exit.
+    pub fn on_exit(&mut self, group: &Group) -> Vec<Input> {
+        let was_online = self.online.remove(&group.own_id());
+        let left = was_online.then(|| self.node(group.own_name().to_owned(), NodeState::Offline));
+        left.into_iter().collect()
+    }
+
+    /// A patch of the CIB. If it replaces the document, its content is not news.
+    pub fn on_patch(&mut self, group: &Group, patch: &Element, is_replacement: bool) -> Vec<Input> {
+        let mut inputs = Vec::new();
+        let version = || patch::versions(patch).map(|(_, to)| to.to_string()).unwrap_or_default();
+        for change in patch::changes(patch) {
+            let Some(element) = change.element else { continue };
+            match element.name() {
+                "cib" => {
+                    let dc = element.get("dc-uuid").and_then(|id| id.parse().ok()).map(NodeId);
+                    if std::mem::replace(&mut self.dc, dc) != dc {
+                        inputs.push(Input::Dc(dc));
+                    }
+                    if let Some(dc) = dc.filter(|_| !is_replacement && sets(&change, "dc-uuid")) {
+                        let draft = Draft::new(What::Dc {}).on(name(group, dc));
+                        inputs.push(Input::Draft(draft.shared(format!("dc {dc}"), version())));
+                    }
+                }
+                _ if is_replacement => {}
+                "node_state" if element.has("remote_node") => {
+                    let is_up = !matches!(element.get("in_ccm"), None | Some("false" | "0"));
+                    if sets(&change, "in_ccm") || change.operation == "create" && is_up {
+                        let state = if is_up { NodeState::Online } else { NodeState::Offline };
+                        inputs.push(self.node(element.id().unwrap_or_default().to_owned(), state));
+                    }
+                }
+                // A node that joins sends its whole history, as an `lrm` element.
+                "lrm_resource" | "lrm_rsc_op" => {
+                    let is_new = change.operation == "create"
+                        || ["transition-magic", "call-id"].iter().any(|name| sets(&change, name));
+                    let node = drafts::ids_in(change.path).next().filter(|_| is_new);
+                    let Some(node) = node.map(|uuid| name_of_uuid(group, uuid)) else { continue };
+                    let entries = std::iter::once(element).chain(element.children());
+                    let results = entries.filter_map(|entry| drafts::action(entry, &node));
+                    inputs.extend(results.map(Input::Draft));
+                }
+                _ => {}
+            }
+        }
+        inputs
+    }
+}

@@ -1,0 +1,222 @@
+//! The recorder's shell: a thread of the controller with its own connection to corosync.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::io;
+use std::os::fd::OwnedFd;
+use std::sync::mpsc::{Receiver, SyncSender, channel, sync_channel};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use base::NodeId;
+use corosync_client::cpg::{self, Cpg};
+use corosync_client::{CsError, retry};
+use events::recorder::{Input, Output, Recorder};
+use events::{Inbox, Journal, What};
+use qb::mainloop::{Interest, Loop, Token, now};
+use rustix::event::EventfdFlags;
+
+use super::disk;
+use crate::cluster::wire::NodeList;
+
+const GROUP: &[u8] = b"quorate-events";
+/// The limit on each queue: to the recorder, to the disk and to corosync. The excess is dropped.
+const QUEUE_MAX: usize = 8192;
+/// The records that are read at the start, for their ids and the open problems.
+const TAIL: usize = 512;
+/// The delay before retrying when corosync is busy or a draft is incomplete.
+const RETRY: Duration = Duration::from_millis(10);
+/// Corosync is busy while a ring forms. This allows five minutes.
+const JOIN_TRIES: u32 = 30_000;
+/// How long the exiting controller waits for its last events to be written.
+const EXIT_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The inputs of this node. The inbox is emptied before each input from the controller, which keeps
+/// a decision or a change ahead of its effects.
+#[derive(Debug)]
+struct Queue {
+    inbox: Inbox,
+    inputs: Vec<Input>,
+}
+
+impl Queue {
+    fn collect(&mut self, inputs: impl IntoIterator<Item = Input>) {
+        let room = QUEUE_MAX.saturating_sub(self.inputs.len());
+        let drafts = self.inbox.receive().into_iter().map(Input::Draft);
+        self.inputs.extend(drafts.chain(inputs).take(room));
+    }
+}
+
+#[derive(Debug)]
+struct Shared {
+    /// Held only for calls that do not block.
+    queue: Mutex<Queue>,
+    wake: OwnedFd,
+}
+
+impl Shared {
+    fn queue(&self) -> MutexGuard<'_, Queue> {
+        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The controller's handle to the recorder.
+#[derive(Debug)]
+pub struct RecorderThread {
+    shared: Arc<Shared>,
+    /// Closed when the last record is written.
+    written: Receiver<()>,
+}
+
+impl RecorderThread {
+    /// # Errors
+    /// The socket or a thread cannot be created.
+    pub fn start(own: NodeId, name: &str) -> io::Result<RecorderThread> {
+        let inbox = Inbox::bind(base::paths::EVENTS_SOCKET.path())?;
+        let wake = rustix::event::eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
+        let lp = Loop::new()?;
+        lp.add(inbox.fd(), Token(0), Interest::READ)?;
+        lp.add(&wake, Token(0), Interest::READ)?;
+        let shared =
+            Arc::new(Shared { queue: Mutex::new(Queue { inbox, inputs: Vec::new() }), wake });
+        let (disk, records) = sync_channel(QUEUE_MAX);
+        let (writing, written) = channel();
+        std::thread::Builder::new().name("events-disk".into()).spawn(move || {
+            disk::write(&Journal::local(), &records);
+            drop(writing);
+        })?;
+        let (name, inputs) = (name.to_owned(), Arc::clone(&shared));
+        std::thread::Builder::new().name("events".into()).spawn(move || {
+            let cpg = join(&lp)
+                .inspect_err(|error| {
+                    base::warning!("Events are not shared with other nodes: {error}");
+                })
+                .ok();
+            let latest = Journal::local().tail(TAIL).unwrap_or_default();
+            let core = Recorder::new(now(), own, &name, &latest);
+            drop(latest);
+            let (names, unsent) = (BTreeMap::new(), VecDeque::new());
+            if let Err(error) = (Shell { lp, own, core, cpg, names, unsent, disk }).run(&inputs) {
+                base::error!("Events are no longer recorded: {error}. Restart the controller");
+            }
+        })?;
+        Ok(RecorderThread { shared, written })
+    }
+
+    /// Never blocks.
+    pub fn send(&self, inputs: Vec<Input>) {
+        if !inputs.is_empty() {
+            self.shared.queue().collect(inputs);
+            // The counter cannot overflow, because each read resets it.
+            let _ = rustix::io::write(&self.shared.wake, &1u64.to_ne_bytes());
+        }
+    }
+
+    /// Ends the recorder, and waits a limited time until its last events are written.
+    pub fn finish(self) {
+        // From now on, other processes write to the journal themselves.
+        let _ = std::fs::remove_file(base::paths::EVENTS_SOCKET.path());
+        self.send(vec![Input::Shutdown]);
+        let _ = self.written.recv_timeout(EXIT_TIMEOUT);
+    }
+}
+
+fn join(lp: &Loop) -> io::Result<Cpg> {
+    let mut cpg = retry(JOIN_TRIES, RETRY, Cpg::connect).map_err(io::Error::other)?;
+    retry(JOIN_TRIES, RETRY, || cpg.join(GROUP, 0)).map_err(io::Error::other)?;
+    lp.add(cpg.fd(), Token(0), Interest::READ)?;
+    Ok(cpg)
+}
+
+struct Shell {
+    lp: Loop,
+    own: NodeId,
+    core: Recorder,
+    cpg: Option<Cpg>,
+    names: BTreeMap<NodeId, String>,
+    unsent: VecDeque<Vec<u8>>,
+    disk: SyncSender<String>,
+}
+
+impl Shell {
+    fn run(mut self, shared: &Shared) -> io::Result<()> {
+        let mut ready = Vec::new();
+        loop {
+            let _ = rustix::io::read(&shared.wake, &mut [0; 8]);
+            let (inputs, expects_more) = {
+                let mut queue = shared.queue();
+                queue.collect([]);
+                (std::mem::take(&mut queue.inputs), queue.inbox.expects_more())
+            };
+            // The causes of these inputs on other nodes must advance the clock first.
+            self.receive();
+            let is_last = inputs.iter().any(|input| matches!(input, Input::Shutdown));
+            for mut input in inputs {
+                self.name_peer(&mut input);
+                self.core.handle_input(now(), input);
+            }
+            self.core.handle_timeout(now());
+            self.drain();
+            if is_last {
+                return Ok(());
+            }
+            let retry = (expects_more || !self.unsent.is_empty()).then(|| now() + RETRY);
+            self.lp.wait(self.core.next_deadline().into_iter().chain(retry).min(), &mut ready)?;
+        }
+    }
+
+    /// The engine identifies a link's peer by its node id.
+    fn name_peer(&mut self, input: &mut Input) {
+        if let Input::Draft(draft) = input
+            && let What::Link { peer, .. } = &mut draft.what
+            && let Ok(id) = peer.parse().map(NodeId)
+        {
+            if !self.names.contains_key(&id) {
+                self.names = NodeList::read().unwrap_or_default().names;
+            }
+            peer.clone_from(self.names.entry(id).or_insert_with(|| format!("node {id}")));
+        }
+    }
+
+    fn receive(&mut self) {
+        for _ in 0..QUEUE_MAX {
+            let Some(cpg) = &mut self.cpg else { return };
+            let input = match cpg.dispatch() {
+                Ok(Some(cpg::Event::Deliver { node, message, .. })) if node != self.own => {
+                    Input::Message(message)
+                }
+                Ok(Some(cpg::Event::Confchg { members, .. })) => {
+                    Input::Members(members.iter().map(|member| member.node).collect())
+                }
+                Ok(Some(_)) => continue,
+                Ok(None) => return,
+                Err(error) if error == CsError::TRY_AGAIN => return,
+                // The controller exits too when corosync is gone.
+                Err(error) => {
+                    base::info!("Events are no longer shared with other nodes: {error}");
+                    let _ = self.lp.remove(cpg.fd());
+                    self.cpg = None;
+                    Input::Members(vec![self.own])
+                }
+            };
+            self.core.handle_input(now(), input);
+        }
+    }
+
+    fn drain(&mut self) {
+        while let Some(output) = self.core.poll_output() {
+            match output {
+                Output::Store(record) => drop(self.disk.try_send(record)),
+                Output::Send(message) => {
+                    self.unsent.extend((self.unsent.len() < QUEUE_MAX).then_some(message));
+                }
+            }
+        }
+        while let Some(message) = self.unsent.front() {
+            if self.cpg.as_mut().is_some_and(|cpg| cpg.mcast(&[message]) == Err(CsError::TRY_AGAIN))
+            {
+                return;
+            }
+            self.unsent.pop_front();
+        }
+    }
+}
