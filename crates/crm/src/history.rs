@@ -12,11 +12,12 @@ use std::path::{Path, PathBuf};
 use admin::history::incident::{self, ConfigChange, Evidence};
 use admin::history::records::{self, Clock, Line, Node, Span};
 use admin::history::transitions::{self, Transition};
-use admin::history::{archive, times};
+use admin::history::{archive, timeline, times};
 use admin::source::CibLocation;
 use admin::undo;
 use cib::CibVersion;
 use cib::store::{DIRECTORY, Store};
+use events::{At, Event, Filter, Journal};
 use jiff::tz::TimeZone;
 use status::clock;
 use xml::Element;
@@ -157,6 +158,19 @@ impl Evidence for HistoryData {
 
     fn lines(&self, from: i64, to: i64) -> Vec<Line> {
         HistoryData::lines(self, Span { from: from.div_euclid(1000), to: to.div_euclid(1000) + 1 })
+    }
+
+    fn events(&self, from: i64, to: i64) -> Vec<Event> {
+        if !self.is_live || !self.location.is_local() {
+            return Vec::new();
+        }
+        let filter = Filter { since: Some(At(from)), until: Some(At(to)), ..Filter::default() };
+        // Do not wait a second time for nodes that have just failed to answer.
+        if self.unresponsive.is_empty() {
+            timeline::read(&filter).unwrap_or_default().events
+        } else {
+            Journal::local().read(&filter).unwrap_or_default()
+        }
     }
 
     fn current_cib(&self) -> Option<Element> {

@@ -22,6 +22,7 @@ pub const OWN: &[Group] = &[
             ("explain", "explain the cluster's decisions about a resource, action or node"),
             ("whatif", "predict how the cluster would react to an event"),
             ("survive", "check which node failures the cluster can survive"),
+            ("timeline", "list the events of all nodes in causal order"),
             ("changes", "list configuration changes with their time and author"),
             ("undo", "revert a configuration change"),
         ],

@@ -36,6 +36,7 @@ pub mod patch_text;
 pub mod plan;
 pub mod schemas;
 pub mod stonith_admin;
+mod timeline;
 pub mod wrappers;
 pub mod xml_input;
 
@@ -99,6 +100,7 @@ pub fn applets() -> Vec<Applet> {
         Applet { name: "survive", dir: "", run: |args| run(insight::survive::main, args) },
         Applet { name: "whatif", dir: "", run: |args| run(insight::whatif::main, args) },
         Applet { name: "changes", dir: "", run: |args| run(changes::changes, args) },
+        Applet { name: "timeline", dir: "", run: |args| run(timeline::main, args) },
         Applet { name: "undo", dir: "", run: |args| run(changes::undo_one, args) },
         sbin("fence_legacy", fence_agents::legacy),
         sbin("fence_watchdog", fence_agents::watchdog),

@@ -2,8 +2,8 @@
 //! downtime.
 //!
 //! Each scheduler input holds the whole cluster state, so a problem is new if the previous input
-//! does not have it. Logs provide times to the millisecond. Without logs, times come from the
-//! operation history in the next CIB.
+//! does not have it. The journal of events or the logs provide times to the millisecond. Without
+//! them, times come from the operation history in the next CIB.
 
 mod downtime;
 mod text;
@@ -108,6 +108,10 @@ pub trait Evidence {
     fn input(&self, transition: &Transition) -> Option<Element>;
     /// The log lines of all nodes between two times, in milliseconds since 1970.
     fn lines(&self, from: i64, to: i64) -> Vec<Line>;
+    /// The journal's events between two times, in milliseconds since 1970. Empty without a journal.
+    fn events(&self, _from: i64, _to: i64) -> Vec<events::Event> {
+        Vec::new()
+    }
     /// The current CIB, or the one saved in the report.
     fn current_cib(&self) -> Option<Element>;
 }
@@ -287,9 +291,11 @@ fn build_incident(
             }
         }
     }
-    let lines = evidence.lines(incident.begun - DETECTION_DELAY_MAX_MS, ended + INCIDENT_GAP_MS);
+    let (from, to) = (incident.begun - DETECTION_DELAY_MAX_MS, ended + INCIDENT_GAP_MS);
+    let (lines, journal) = (evidence.lines(from, to), evidence.events(from, to));
+    let timed = downtime::timed_events(&lines, &journal, incident.begun);
     let (mut changes, failure_time_unknown) =
-        downtime::of_lines(&lines, saved[first].begun, &incident.problems);
+        downtime::of_events(timed, saved[first].begun, &incident.problems);
     if let Some(after) = after {
         changes.extend(downtime::of_document(&after.view.cib, saved[first].begun, &changes));
     }

@@ -1,7 +1,8 @@
-//! Calculates the downtime of services from logs and operation history.
+//! Calculates the downtime of services from the journal, logs and operation history.
 
 use std::collections::BTreeSet;
 
+use events::{ActionResult, NodeState, What};
 use scheduler::text::{base_id, scan_int};
 use xml::Element;
 
@@ -36,26 +37,60 @@ pub struct Downtime {
     pub is_over: bool,
 }
 
-/// Returns the state changes found in the logs or implied by the problems, and the lost nodes for
+fn of_journal(event: &events::Event) -> Option<(i64, Event<'_>)> {
+    let node = &event.node;
+    let found = match &event.what {
+        What::Node { state: NodeState::Lost } => Event::Node { name: node, state: "lost" },
+        What::Action { resource, task, result, .. } => {
+            let expected = *result == ActionResult::Ok;
+            Event::Operation { resource, task, node, outcome: "", expected }
+        }
+        _ => return None,
+    };
+    Some((event.at.0, found))
+}
+
+/// The events around an incident, with their times. If the journal was kept when the incident
+/// began, it replaces the logs except for token losses, which only the logs have.
+pub fn timed_events<'a>(
+    lines: &'a [Line],
+    journal: &'a [events::Event],
+    begun: i64,
+) -> Vec<(i64, Event<'a>)> {
+    let logged =
+        lines.iter().filter_map(|line| Some((line.at, lines::event(lines::split(&line.text).1)?)));
+    // Without logs, the incident's start is known only to the second.
+    if !journal.iter().any(|event| event.at.0 < begun + 1000) {
+        return logged.collect();
+    }
+    let token_losses = logged.filter(|(_, event)| matches!(event, Event::TokenLost { .. }));
+    let mut all: Vec<_> = token_losses.chain(journal.iter().filter_map(of_journal)).collect();
+    all.sort_by_key(|(at, _)| *at);
+    all
+}
+
+/// Returns the state changes found in the events or implied by the problems, and the lost nodes for
 /// which only the time of detection is known.
-pub fn of_lines(lines: &[Line], begun: i64, problems: &[Problem]) -> (Vec<Change>, Vec<String>) {
+pub fn of_events(
+    timed: Vec<(i64, Event<'_>)>,
+    begun: i64,
+    problems: &[Problem],
+) -> (Vec<Change>, Vec<String>) {
     let mut changes: Vec<Change> = Vec::new();
     let mut failure_time_unknown: Vec<String> = Vec::new();
     let mut token_losses: Vec<i64> = Vec::new();
-    for Line { at, text, .. } in lines {
-        match lines::event(lines::split(text).1) {
-            Some(Event::TokenLost { after_ms }) => token_losses.push(at - after_ms),
-            Some(Event::Node { name, state: "lost" }) => {
+    for (at, event) in timed {
+        match event {
+            Event::TokenLost { after_ms } => token_losses.push(at - after_ms),
+            Event::Node { name, state: "lost" } => {
                 let is_known = changes.iter().any(|c| c.resource.is_none() && c.node == name);
                 if !is_known && problems.contains(&Problem::Lost(name.to_owned())) {
-                    let since = failure_time(&token_losses, *at);
+                    let since = failure_time(&token_losses, at);
                     failure_time_unknown.extend(since.is_none().then(|| name.to_owned()));
-                    changes.push(lost(name, since.unwrap_or(*at)));
+                    changes.push(lost(name, since.unwrap_or(at)));
                 }
             }
-            Some(Event::Operation { resource, task, node, expected, .. })
-                if *at >= begun - 1000 =>
-            {
+            Event::Operation { resource, task, node, expected, .. } if at >= begun - 1000 => {
                 let (is_up, promotion) = match task {
                     "start" | "migrate_from" => (true, Some(false)),
                     "stop" => (false, Some(false)),
@@ -66,7 +101,7 @@ pub fn of_lines(lines: &[Line], begun: i64, problems: &[Problem]) -> (Vec<Change
                 };
                 if expected || task == "monitor" {
                     let (node, resource) = (node.to_owned(), Some(resource.to_owned()));
-                    changes.push(Change { at: *at, node, resource, is_up, promotion });
+                    changes.push(Change { at, node, resource, is_up, promotion });
                 }
             }
             _ => {}
@@ -178,6 +213,26 @@ mod tests {
     }
 
     #[test]
+    fn the_journal_replaces_logged_results_if_it_covers_the_incident() {
+        let line =
+            |at: i64, text: &str| Line { at, node: "n1".into(), text: format!("notice: {text}") };
+        let lines = [
+            line(5000, "A processor failed, forming new configuration: token timed out (2250ms)"),
+            line(9000, "Transition 5 action 16 (web_start_0 on n1): expected 'ok' and got 'ok'"),
+        ];
+        let lost = events::Draft::new(What::Node { state: NodeState::Lost }).on("n2");
+        let lost = events::Draft { at: events::At(8000), ..lost };
+        let journal = [lost.into_event(events::EventId::default(), "n1")];
+        let times = |begun: i64| -> Vec<i64> {
+            timed_events(&lines, &journal, begun).into_iter().map(|(at, _)| at).collect()
+        };
+        assert_eq!((times(8000), times(6000)), (vec![5000, 8000], vec![5000, 9000]));
+        let timed = timed_events(&lines, &journal, 8000);
+        let (changes, unknown) = of_events(timed, 8000, &[Problem::Lost("n2".into())]);
+        assert_eq!((changes, unknown), (vec![super::lost("n2", 2750)], Vec::new()));
+    }
+
+    #[test]
     fn downtime_counts_while_no_instance_runs() {
         let actual = |from: &[&str], changes: &[Change]| {
             let from: Vec<String> = from.iter().map(|node| (*node).to_owned()).collect();
@@ -209,14 +264,15 @@ mod tests {
             ),
         ];
         let problems = [Problem::Lost("n1".into())];
-        let (changes, failure_time_unknown) = of_lines(&lines, 90_000, &problems);
+        let (changes, failure_time_unknown) =
+            of_events(timed_events(&lines, &[], 0), 90_000, &problems);
         let actual: Vec<(i64, &str, bool)> =
             changes.iter().map(|change| (change.at, change.node.as_str(), change.is_up)).collect();
         assert_eq!(actual, [(97_000, "n1", false), (104_000, "n2", true)]);
         assert!(failure_time_unknown.is_empty());
         // A clean shutdown does not count as a loss.
-        assert_eq!(of_lines(&lines, 90_000, &[]).0.len(), 1);
+        assert_eq!(of_events(timed_events(&lines, &[], 0), 90_000, &[]).0.len(), 1);
         // Without Corosync's log, only the time of detection is known.
-        assert_eq!(of_lines(&lines[1..], 90_000, &problems).1, ["n1"]);
+        assert_eq!(of_events(timed_events(&lines[1..], &[], 0), 90_000, &problems).1, ["n1"]);
     }
 }
