@@ -34,6 +34,7 @@ mod score;
 mod shell;
 mod start;
 mod text;
+mod timeline;
 mod versions;
 mod web;
 
@@ -66,6 +67,7 @@ const SCENARIOS: &[Scenario] = &[
     ("report", "cibsecret distributes secrets; crm_report omits them", report::run),
     ("shell", "crm cluster and crm corosync: services and files of all nodes", shell::run),
     ("history", "crm history, from live nodes and from a report", history::run),
+    ("timeline", "the journal of events: failures, a timeout, a power cut, a full disk", timeline::run),
     ("import", "migration from Heartbeat, cman, keepalived and Corosync 1", import::run),
     ("outside", "remote administration over TLS and in clear text", outside::run),
     ("doors", "access control of the daemons", doors::run),
@@ -99,6 +101,7 @@ const NEEDS: &[(&str, &str)] = &[
     ("notes", "a network interface"),
     ("merges", FAILING_NETWORK),
     ("doctor", "network interfaces with their own addresses and MTUs"),
+    ("timeline", FAILING_NETWORK),
     ("import", "network interfaces"),
     ("outside", "other users"),
     ("doors", "other users"),

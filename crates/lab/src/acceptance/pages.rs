@@ -60,6 +60,7 @@ const TESTED: &[(&str, &str, Tested)] = &[
     ("changes.md", "quorate undo", Tested::Here(last_but_one)),
     ("troubleshooting.md", "quorate doctor", Tested::Here(without_devices)),
     ("history.md", "crm history", Tested::By("crates/lab/src/acceptance/history.rs")),
+    ("history.md", "quorate timeline", Tested::By("crates/lab/src/acceptance/timeline.rs")),
     ("import.md", "quorate import", Tested::By("crates/lab/src/acceptance/import.rs")),
     ("reference.md", "cibadmin --replace", Tested::Here(oversized)),
     ("remote-nodes.md", "crm configure primitive", Tested::Here(unchanged)),

@@ -1,0 +1,228 @@
+//! Tests the journal of events and `quorate timeline`: a change, a failed start, a timeout, a lost
+//! link, the power cut of the DC, its return, and a full disk.
+
+use std::io;
+use std::time::Duration;
+
+use super::{KNET_CONF, Runner, fencing, matches};
+use crate::lab::{name, wait_until};
+
+/// An agent whose start fails or hangs.
+const AGENT: &str = r#"#!/bin/sh
+case $1 in
+meta-data)
+    echo '<resource-agent name="Broken"><version>1.0</version><parameters>
+        <parameter name="hang"><content type="string"/></parameter>
+        <parameter name="password"><content type="string"/></parameter>
+        </parameters><actions/></resource-agent>' ;;
+start)
+    if [ -n "$OCF_RESKEY_hang" ]; then
+        echo "logging in with $OCF_RESKEY_password"
+        sleep 600
+    fi
+    echo "ocf-exit-reason:shop.conf not found" >&2
+    exit 1 ;;
+monitor) exit 7 ;;
+esac
+"#;
+
+const FOLDER: &str = "/var/lib/pacemaker/events";
+/// How long a step may wait for the cluster, in seconds.
+const LIMIT: u64 = 120;
+
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
+    runner.uses_knet = true;
+    for n in 1..=3 {
+        runner.lab.reset(n, KNET_CONF)?;
+        runner.lab.add_to_usr(n, "lib/ocf/resource.d/lab/Broken", AGENT)?;
+    }
+    fencing::agents_everywhere(runner)?;
+    runner.start_all()?;
+    let dc = runner.dc(1).ok_or_else(|| io::Error::other("there is no DC"))?;
+    let (other, third) = (dc % 3 + 1, (dc + 1) % 3 + 1);
+    configure(runner, dc, other);
+    failures(runner, other, third);
+    runner.lab.plug_link(third, 1, false)?;
+    runner
+        .step("a lost link", dc, "quorate timeline --kind link")
+        .has(&[&format!("Link 1 from {} to {} is down.", name(other), name(third))])
+        .within(LIMIT)
+        .check();
+    power_cut(runner, dc, other, third)?;
+    comeback(runner, dc, other)?;
+    full_disk(runner, other, third);
+    Ok(())
+}
+
+/// Waits until the timeline on host `n` has lines with these patterns, and checks their order.
+fn in_order(runner: &mut Runner, step: &str, n: usize, patterns: &[&str]) {
+    let text = runner.step(step, n, "quorate timeline").has(patterns).within(LIMIT).check();
+    let mut lines = text.lines();
+    let misplaced = patterns.iter().find(|pattern| !lines.any(|line| matches(line, pattern)));
+    let result = misplaced.map_or(Ok(()), |pattern| Err(format!("too early: {pattern}\n{text}")));
+    runner.verdict("  in causal order", result);
+}
+
+fn configure(runner: &mut Runner, dc: usize, other: usize) {
+    let hosts = "pcmk_host_list=\"pacemaker01 pacemaker02 pacemaker03\"";
+    let line = format!(
+        "printf '%s\\n' 'primitive power stonith:fence_lab_switch params tag=power {hosts}' \
+         'primitive web ocf:pacemaker:Dummy' 'location home web 100: {}' | crm configure",
+        name(dc)
+    );
+    runner.step("a fence device and a service", other, &line).check();
+    let patterns = [
+        &format!("{} is the DC.", name(dc)),
+        "change *Change *: root changed *web* with crm.",
+        &format!("decision *start web on {}", name(dc)),
+        &format!("action *The start of web on {} succeeded.", name(dc)),
+    ];
+    in_order(runner, "a change and its effects", other, &patterns);
+    let joined: Vec<String> = (1..=3).map(|n| format!("{} joined the cluster.", name(n))).collect();
+    runner
+        .step("  after the nodes joined", dc, "quorate timeline --kind node,quorum")
+        .has(&[&joined[0], &joined[1], &joined[2], "has quorum."])
+        .lacks(&["is lost", "left the cluster", "Change"])
+        .within(LIMIT)
+        .check();
+}
+
+fn failures(runner: &mut Runner, n: usize, asked: usize) {
+    let node = name(n);
+    let broken = |id: &str, rest: &str| {
+        format!(
+            "printf '%s\\n' 'primitive {id} ocf:lab:Broken {rest}' \
+             'location only-{id} {id} rule -inf: #uname ne {node}' | crm -F configure"
+        )
+    };
+    runner.step("a resource that cannot start", n, &broken("shop", "")).check();
+    let patterns = [
+        &format!("decision *start shop on {node}"),
+        &format!("The start of shop on {node} failed."),
+        "says: shop.conf not found",
+        &format!("because: The start of shop on {node} failed."),
+        &format!("The stop of shop on {node} succeeded."),
+    ];
+    in_order(runner, "  the failure has the agent's words", asked, &patterns);
+    let line = broken("db", "params hang=1 password=hunter2 op start timeout=8s");
+    runner.step("a resource whose start hangs", n, &line).check();
+    let reason = "Resource agent did not complete within 8s: in sleep, waiting";
+    runner
+        .step("  the failure has a reason", asked, "crm_mon -1")
+        .has(&[reason])
+        .within(LIMIT)
+        .check();
+    let details =
+        ["process: Broken[", "process:   sleep[*] waiting", "output: logging in with ******"];
+    runner
+        .step("  the journal has the details", asked, "quorate timeline --resource db")
+        .has(&[&format!("The start of db on {node} timed out."), reason])
+        .has(&[&format!("The stop of db on {node} succeeded.")])
+        .has(&details)
+        .lacks(&["start of shop"])
+        .within(LIMIT)
+        .check();
+    runner
+        .step("  and so has the log", n, "grep 'db start' /var/log/pacemaker/pacemaker.log")
+        .has(&["db start timed out in sleep, waiting"])
+        .has(&details)
+        .check();
+    runner
+        .step("  the password is not recorded", asked, &format!("cat {FOLDER}/*"))
+        .lacks(&["hunter2"])
+        .check();
+}
+
+fn power_cut(runner: &mut Runner, dc: usize, other: usize, third: usize) -> io::Result<()> {
+    let lost = name(dc);
+    runner.lab.power_off(dc)?;
+    let order = runner.lab.shared().join("orders").join(&lost);
+    if wait_until(Duration::from_secs(LIMIT), || order.exists()).is_none() {
+        return Err(io::Error::other(format!("no device was asked to fence {lost}")));
+    }
+    std::fs::remove_file(&order)?;
+    let patterns = [
+        // The lost node recorded this.
+        &format!("The start of web on {lost} succeeded."),
+        &format!("node *{lost} is lost."),
+        "dc *is the DC.",
+        &format!("decision *fence {lost} ("),
+        &format!("requested fencing (reboot) of {lost}."),
+        &format!("{lost} was fenced (reboot)."),
+        "The start of web on * succeeded.",
+    ];
+    let line = "quorate timeline --kind action | grep -c 'start of web'";
+    for n in [other, third] {
+        runner.step("the DC is lost, and web moves", n, line).has(&["2"]).within(LIMIT).check();
+        in_order(runner, &format!("  {} lists the recovery", name(n)), n, &patterns);
+    }
+    runner
+        .step("  with the device and the missing node", third, "quorate timeline --since -1H")
+        .has(&[&format!("power completed 'reboot' for {lost}.")])
+        .has(&[&format!("The journal of {lost} was not read: it is offline")])
+        .within(LIMIT)
+        .check();
+    runner
+        .step("  as JSON", other, "quorate timeline --json --kind fencing")
+        .has(&[&format!(r#""unreachable":[{{"node":"{lost}","why":"it is offline"}}]"#)])
+        .has(&[&format!(
+            r#""kind":"fencing","target":"{lost}","action":"reboot","device":"power""#
+        )])
+        .check();
+    Ok(())
+}
+
+fn comeback(runner: &mut Runner, lost: usize, other: usize) -> io::Result<()> {
+    runner.power_on(lost)?;
+    let tear = format!(r#"for last in {FOLDER}/*; do :; done; printf '{{"id":"0' >>"$last""#);
+    runner
+        .step(
+            "without a cluster, a torn journal is read",
+            lost,
+            &format!("{tear}; quorate timeline"),
+        )
+        .has(&["The start of shop on * failed.", "was not read: the cluster is not running"])
+        .lacks(&["was fenced"])
+        .check();
+    runner.lab.start_cluster(lost)?;
+    let (fenced, joined) = (format!("{} was fenced", name(lost)), format!("{} joined", name(lost)));
+    let home = format!("move web from * to {}", name(lost));
+    in_order(runner, "the node gets what it missed", lost, &[&fenced, &joined, &home]);
+    let list =
+        "crm_resource --wait && quorate timeline --kind node,dc,decision,action,fencing,change";
+    let theirs = runner
+        .step("  the cluster settles", other, list)
+        .lacks(&["not read"])
+        .within(LIMIT)
+        .check();
+    let theirs: Vec<&str> = theirs.lines().collect();
+    runner.step("  and all nodes list the same", lost, list).has(&theirs).within(LIMIT).check();
+    Ok(())
+}
+
+fn full_disk(runner: &mut Runner, n: usize, other: usize) {
+    let line = format!(
+        "mount -t tmpfs -o size=4k,mode=0777 full {FOLDER} && head -c 4096 /dev/zero >{FOLDER}/ballast"
+    );
+    runner.step("the journal's disk is full", n, &line).check();
+    let stop = "crm resource stop web && crm_resource --wait";
+    runner.step("  the cluster works", other, stop).within(LIMIT).check();
+    let log = "grep 'journal of events' /var/log/pacemaker/pacemaker.log";
+    runner
+        .step("  the log says so", n, log)
+        .has(&["No space left on device"])
+        .within(LIMIT)
+        .check();
+    runner
+        .step("  the events come from the other nodes", n, "quorate timeline")
+        .has(&["changed web", "The start of shop on * failed."])
+        .within(LIMIT)
+        .check();
+    let line = format!("rm {FOLDER}/ballast && crm resource start web");
+    runner.step("  there is space again", n, &line).check();
+    runner
+        .step("  and the journal continues", n, log)
+        .has(&["written again"])
+        .within(LIMIT)
+        .check();
+}
