@@ -62,7 +62,7 @@ impl Causes {
         }
         match &event.what {
             What::Node { .. } => self.trigger = trigger(true),
-            // A new DC numbers its transitions anew.
+            // A new DC has its own transition numbers.
             What::Dc {} => self.decision = None,
             What::Decision { transition, steps, .. } => {
                 self.decision = Some((*transition, id));

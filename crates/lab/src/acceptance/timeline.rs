@@ -1,10 +1,11 @@
 //! Tests the journal of events and `quorate timeline`: a change, a failed start, a timeout, a lost
-//! link, the power cut of the DC, its return, and a full disk.
+//! link, the power cut of the DC, its return, a full disk, and a node that runs Debian's Pacemaker.
 
 use std::io;
+use std::path::Path;
 use std::time::Duration;
 
-use super::{KNET_CONF, Runner, fencing, matches};
+use super::{KNET_CONF, MODERN_CONF, Runner, fencing, matches};
 use crate::lab::{name, wait_until};
 
 /// An agent whose start fails or hangs.
@@ -51,7 +52,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     power_cut(runner, dc, other, third)?;
     comeback(runner, dc, other)?;
     full_disk(runner, other, third);
-    Ok(())
+    mixed(runner)
 }
 
 /// Waits until the timeline on host `n` has lines with these patterns, and checks their order.
@@ -224,5 +225,36 @@ fn full_disk(runner: &mut Runner, n: usize, other: usize) {
         .step("  and the journal continues", n, log)
         .has(&["written again"])
         .within(LIMIT)
+        .check();
+}
+
+fn mixed(runner: &mut Runner) -> io::Result<()> {
+    if !Path::new("/usr/sbin/pacemakerd").exists() {
+        runner.score.skipped.push("timeline: a mixed cluster needs Debian's pacemaker".into());
+        return Ok(());
+    }
+    let Some(debian) = super::mixed::debian_tree(runner)? else { return Ok(()) };
+    let ours = runner.lab.tree(1).to_owned();
+    runner.uses_knet = false;
+    (1..=3).try_for_each(|n| runner.lab.reset(n, MODERN_CONF))?;
+    runner.lab.set_tree(1, &debian, false);
+    let result = runner.start_all().map(|()| beside_debian(runner));
+    runner.lab.reset(1, MODERN_CONF)?;
+    runner.lab.set_tree(1, &ours, true);
+    result
+}
+
+/// Debian's node starts first, so it is usually the DC.
+fn beside_debian(runner: &mut Runner) {
+    let line = "crm_attribute -n stonith-enabled -v false && cibadmin -C -o resources -X \
+                '<clone id=\"all\"><primitive id=\"web\" class=\"ocf\" provider=\"pacemaker\" \
+                type=\"Dummy\"/></clone>'";
+    runner.step("Debian's node changes the configuration", 1, line).check();
+    let patterns =
+        ["root changed all with cibadmin.", "The start of web on pacemaker01 succeeded."];
+    in_order(runner, "  our nodes record that, and its results", 2, &patterns);
+    runner
+        .step("  it is named as a node without a journal", 3, "quorate timeline")
+        .has(&["is the DC.", "The journal of pacemaker01 was not read"])
         .check();
 }
