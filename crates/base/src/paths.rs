@@ -129,6 +129,10 @@ host_paths! {
     CIB = "/var/lib/pacemaker/cib";
     /// The scheduler's inputs.
     SCHEDULER_INPUTS = "/var/lib/pacemaker/pengine";
+    /// The journal of events.
+    EVENTS = "/var/lib/pacemaker/events";
+    /// The socket at which the controller receives events for the journal.
+    EVENTS_SOCKET = "/run/crm/events";
     /// Parameters that are kept out of the CIB.
     SECRETS = "/var/lib/pacemaker/lrm/secrets";
     /// Logs of all programs.
@@ -159,6 +163,17 @@ host_paths! {
     BOOTH_CONF = "/etc/booth/booth.conf";
     /// Booth's key.
     BOOTH_KEY = "/etc/booth/authkey";
+
+    /// The administrator's own certificate chain for `quorate web`.
+    WEB_CERTIFICATE = "/etc/quorate/web/cert.pem";
+    /// The private key of that certificate.
+    WEB_KEY = "/etc/quorate/web/key.pem";
+    /// Further names and addresses for the certificate that the cluster issues.
+    WEB_NAMES = "/etc/quorate/web/names";
+    /// The PAM service of `quorate web`, if the administrator has created one.
+    WEB_PAM_SERVICE = "/etc/pam.d/quorate-web";
+    /// The socket of the privileged part of `quorate web`.
+    WEB_AUTH_SOCKET = "/run/quorate-web/auth";
 
     /// The code that admits a machine to the cluster.
     JOIN_CODE = "/run/quorate/join-code";

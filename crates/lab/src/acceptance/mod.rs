@@ -34,7 +34,9 @@ mod score;
 mod shell;
 mod start;
 mod text;
+mod timeline;
 mod versions;
+mod web;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -66,9 +68,12 @@ const SCENARIOS: &[Scenario] = &[
     ("report", "cibsecret distributes secrets; crm_report omits them", report::run),
     ("shell", "crm cluster and crm corosync: services and files of all nodes", shell::run),
     ("history", "crm history, from live nodes and from a report", history::run),
+    ("timeline", "the journal of events: failures, a timeout, a power cut, a full disk", timeline::run),
     ("import", "migration from Heartbeat, cman, keepalived and Corosync 1", import::run),
     ("outside", "remote administration over TLS and in clear text", outside::run),
     ("doors", "access control of the daemons", doors::run),
+    ("web-access", "quorate web: TLS, logins, sessions, tokens and roles", web::access::run),
+    ("web-page", "the page in Chromium: a failed start, a change and its undo, a power cut", web::page::run),
     ("text", "control characters, invalid files, full disks", text::run),
     ("changes", "several administrators change the configuration; nothing acknowledged is lost", changes::run),
     ("files", "tools and pcs that change a CIB_file", files::run),
@@ -99,9 +104,12 @@ const NEEDS: &[(&str, &str)] = &[
     ("notes", "a network interface"),
     ("merges", FAILING_NETWORK),
     ("doctor", "network interfaces with their own addresses and MTUs"),
+    ("timeline", FAILING_NETWORK),
     ("import", "network interfaces"),
     ("outside", "other users"),
     ("doors", "other users"),
+    ("web-access", "other users"),
+    ("web-page", "other users"),
     ("remote", FAILING_NETWORK),
     ("bundles", "containers"),
     ("fence-devices", "Debian's fencer, whose paths are fixed"),

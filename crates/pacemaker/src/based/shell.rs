@@ -24,6 +24,7 @@ use crate::cluster::group::{Event as GroupEvent, Group};
 use crate::cluster::message::Kind;
 use crate::cluster::wire::{self, Wire, host_name};
 use crate::daemon;
+use crate::journal::drafts;
 use crate::service::{Event, Service};
 use cib::settings::Daemon;
 
@@ -36,12 +37,21 @@ const REMOTE_BATCH: usize = 64;
 const CLUSTER: Token = Token(10);
 const SIGNALS: Token = Token(11);
 
-/// Reads the requested logs or scheduler inputs of this node.
+/// Reads the requested logs, scheduler inputs or events of this node.
 fn read_history(request: &xml::Element) -> Result<xml::Element, ResultCode> {
-    let question = messages::field(request, "cib_calldata").and_then(|data| Question::read(data));
-    let log = std::env::var("PCMK_logfile").ok().map(|log| base::paths::resolve(&log));
-    let answer = question.ok_or(ResultCode::EINVAL)?.answer(base::paths::root(), log.as_deref());
+    let data = messages::field(request, "cib_calldata").ok_or(ResultCode::EINVAL)?;
+    let answer = if data.name() == "events" {
+        events::Journal::local().answer(&data.text()).map(|answer| {
+            let mut reply = xml::Element::new("events");
+            reply.push_text(answer);
+            reply
+        })
+    } else {
+        let log = std::env::var("PCMK_logfile").ok().map(|log| base::paths::resolve(&log));
+        Question::read(data).ok_or(ResultCode::EINVAL)?.answer(base::paths::root(), log.as_deref())
+    };
     answer.map_err(|error| match error.kind() {
+        io::ErrorKind::InvalidInput => ResultCode::EINVAL,
         io::ErrorKind::NotFound => ResultCode::ENXIO,
         _ => ResultCode::EACCES,
     })
@@ -376,6 +386,10 @@ impl Shell {
                     }
                 }
                 Output::Notify { clients, xml } => {
+                    // Before the DC is notified, so that the change precedes its effects.
+                    if let Some(change) = drafts::change(&xml, self.core.document()) {
+                        events::submit(&change);
+                    }
                     for client in clients.iter().filter(|client| **client % N_ENDPOINTS == REMOTE) {
                         self.listeners.send(client / N_ENDPOINTS, &xml);
                     }

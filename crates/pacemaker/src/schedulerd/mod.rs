@@ -15,6 +15,7 @@ use cib::schema::{self, Version};
 use cib::settings::Values;
 use scheduler::model::{Message, Severity};
 use scheduler::options::Options;
+use scheduler::summary::Item;
 use scheduler::{Input, PlanOptions};
 use xml::Element;
 
@@ -70,6 +71,8 @@ pub struct Answer {
     pub saving: SaveDecision,
     pub transition: u32,
     pub summary: Vec<String>,
+    /// The summary as data, for the journal.
+    pub changes: Vec<Item>,
     pub messages: Vec<Message>,
 }
 
@@ -135,6 +138,7 @@ impl Core {
             saving,
             transition,
             summary: plan.summary.into_iter().map(|line| line.text).collect(),
+            changes: plan.changes,
             messages: plan.state.messages,
         }
     }
@@ -160,6 +164,7 @@ impl Core {
             },
             transition: self.next_transition.saturating_sub(1),
             summary: Vec::new(),
+            changes: Vec::new(),
             messages: vec![Message {
                 kind: scheduler::model::MessageKind::Other,
                 severity: Severity::ConfigError,

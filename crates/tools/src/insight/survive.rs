@@ -5,15 +5,16 @@ use std::num::NonZero;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use admin::insight::survival_json;
 use admin::source::CibLocation;
+use base::CrmExit;
 use base::options::{Parsed, Table, flag, value};
-use base::{CrmExit, Json};
 use ecow::EcoString;
-use scheduler::explain::{json, list};
+use scheduler::explain::list;
 use scheduler::ids::NodeIx;
 use scheduler::survive::{Baseline, Quorum, Verdict};
 
-use super::{FILE, JSON, State, placement_json};
+use super::{FILE, JSON, State};
 use crate::output::{self, Fail, Out};
 
 #[rustfmt::skip]
@@ -70,7 +71,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let sets = baseline.sets(failures);
     let verdicts = try_all(&baseline, &sets, threads, out.quiet);
     if parsed.has("json") {
-        out.line(&as_json(&baseline, failures, &verdicts).to_string());
+        out.line(&survival_json(&baseline, failures, &verdicts).to_string());
     } else {
         out.text(&as_text(&baseline, &verdicts, parsed.has("verbose")));
     }
@@ -252,49 +253,4 @@ fn verdict_lines(baseline: &Baseline, verdict: &Verdict, detail: bool, lines: &m
             }
         }
     }
-}
-
-fn as_json(baseline: &Baseline, failures: usize, verdicts: &[Verdict]) -> Json {
-    let texts = |names: &[EcoString]| Json::from(words(names));
-    let exempt = baseline.exempt.iter().map(|(rsc, why)| {
-        Json::Object(vec![
-            ("resource", rsc.as_str().into()),
-            ("reason", why.word().into()),
-            ("text", baseline.idle.get(rsc).map_or(why.text(), String::as_str).into()),
-        ])
-    });
-    let verdict = |v: &Verdict| {
-        let lost = v.lost.iter().map(|loss| {
-            Json::Object(vec![
-                ("resource", loss.resource.as_str().into()),
-                ("was_on", texts(&loss.was)),
-                ("demoted", loss.demoted.into()),
-                ("why", loss.why.as_str().into()),
-            ])
-        });
-        Json::Object(vec![
-            ("failed", texts(&v.failed)),
-            ("survived", (v.lost.is_empty() && v.stable).into()),
-            ("quorum", v.quorate.into()),
-            ("fenced", texts(&v.fenced)),
-            ("operations", v.operations.into()),
-            ("stable", v.stable.into()),
-            ("moved", v.moved.into()),
-            ("degraded", texts(&v.degraded)),
-            ("lost", Json::List(lost.collect())),
-            ("placement", placement_json(&v.placement)),
-        ])
-    };
-    json::document(
-        "survive",
-        baseline.notes.clone(),
-        vec![
-            ("failures", failures.into()),
-            ("survived", verdicts.iter().all(|v| v.lost.is_empty() && v.stable).into()),
-            ("exempt", Json::List(exempt.collect())),
-            ("cloned", texts(&baseline.cloned)),
-            ("placement", placement_json(&baseline.placement)),
-            ("sets", Json::List(verdicts.iter().map(verdict).collect())),
-        ],
-    )
 }

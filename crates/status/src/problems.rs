@@ -1,0 +1,154 @@
+//! One list of what is wrong, worst first.
+//!
+//! The page, the API, the metrics, alerts, `crm status` and `quorate doctor` all read this list,
+//! so they cannot disagree.
+
+use std::cell::LazyCell;
+use std::collections::{HashMap, HashSet};
+
+use base::text::escape_line;
+use scheduler::{Plan, PlanOptions};
+
+use crate::View;
+
+mod cluster;
+mod kind;
+mod nodes;
+mod observed;
+mod resources;
+mod services;
+mod table;
+#[cfg(test)]
+mod tests;
+
+pub use kind::{Kind, Level, Subject};
+pub use observed::{Link, NotSurvived, Observed, Votes};
+pub use services::{Service, is_serving, services};
+use table::Finding;
+
+/// Something that is wrong. All texts are plain text; sentences end with a full stop.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Problem {
+    /// `KIND:SUBJECT`. It is unique in the list, and stays the same while the level or text changes.
+    pub id: String,
+    pub level: Level,
+    pub kind: Kind,
+    pub subject: Subject,
+    /// When the problem began, in seconds since 1970, if that is recorded. See [`FirstSeen`].
+    pub since: Option<i64>,
+    /// The headline: "web-server starts on no node."
+    pub text: String,
+    /// The exit reason of the resource agent or fence agent.
+    pub says: Option<String>,
+    /// What the cluster is doing about it.
+    pub now: Option<String>,
+    /// What the administrator can do, or that there is nothing to do yet.
+    pub help: String,
+    /// The shell command that `help` refers to.
+    pub command: Option<String>,
+    /// The resources that are unavailable because of this problem.
+    pub away: Vec<String>,
+}
+
+/// Lists the problems, worst first. `view` is `None` while the cluster is down on this node.
+///
+/// This runs the scheduler if a resource is not in its configured state.
+pub fn problems(view: Option<&View>, observed: &Observed) -> Vec<Problem> {
+    let Some(view) = view else {
+        return vec![Finding::ClusterDown { node: observed.node.as_deref() }.problem()];
+    };
+    let plan = LazyCell::new(|| {
+        let input = View::input(&view.cib, view.now, view.live.is_some());
+        scheduler::schedule(&view.cib, PlanOptions { input, ..PlanOptions::default() })
+    });
+    list(view, &|| &plan, observed)
+}
+
+/// Like [`problems`], for a caller that already has the plan for `view`.
+pub fn problems_with_plan(view: &View, plan: &Plan, observed: &Observed) -> Vec<Problem> {
+    list(view, &|| plan, observed)
+}
+
+fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) -> Vec<Problem> {
+    let services = services(view);
+    let mut found = match cluster::blocker(view, observed, &services) {
+        Some(blocker) => vec![blocker],
+        None => {
+            let lost = nodes::lost(view, observed, &services);
+            [lost, resources::unavailable(view, plan, &services)].concat()
+        }
+    };
+    found.extend(resources::others(view, &services));
+    found.extend(cluster::others(view, observed, &services));
+    found.extend(nodes::others(view, observed));
+    // A failure explains more than the resources that wait for it.
+    found.sort_by_key(|problem| (problem.level, problem.kind, problem.says.is_none()));
+    let mut ids = HashSet::new();
+    found.retain(|problem| ids.insert(problem.id.clone()));
+    found
+}
+
+/// One line for the whole cluster: the worst problem, or that everything runs.
+pub fn headline(problems: &[Problem]) -> String {
+    let Some((worst, rest)) = problems.split_first() else { return "Everything runs.".into() };
+    let named: HashSet<&String> = worst.away.iter().collect();
+    let others = rest.iter().flat_map(|problem| &problem.away).filter(|id| !named.contains(id));
+    match others.collect::<HashSet<_>>().len() {
+        0 => worst.text.clone(),
+        1 => format!("{} 1 other resource is unavailable.", worst.text),
+        count => format!("{} {count} other resources are unavailable.", worst.text),
+    }
+}
+
+impl Problem {
+    /// The labelled lines that follow the headline on a terminal and in a mail.
+    pub fn details(&self) -> Vec<(&'static str, String)> {
+        let lines = [
+            ("Since", self.since.map(crate::clock::iso_local)),
+            ("Unavailable", (!self.away.is_empty()).then(|| table::names(&self.away))),
+            ("Reason", self.says.as_ref().map(|words| format!("\"{words}\""))),
+            ("Now", self.now.clone()),
+            ("Advice", Some(self.help.clone())),
+            ("Command", self.command.clone()),
+        ];
+        lines.into_iter().filter_map(|(label, text)| Some((label, text?))).collect()
+    }
+}
+
+/// Formats the list for a terminal.
+pub fn text(problems: &[Problem]) -> String {
+    if problems.is_empty() {
+        return "No problems.\n".into();
+    }
+    let mut out = String::new();
+    for problem in problems {
+        out += &format!("{:<6}{}\n", problem.level.word(), escape_line(&problem.text));
+        for (label, text) in problem.details() {
+            out += &format!("      {label}: {}\n", escape_line(&text));
+        }
+    }
+    out
+}
+
+/// Supplies [`Problem::since`] in a long-running process, where the cluster records no time.
+#[derive(Debug, Default)]
+pub struct FirstSeen {
+    /// `None` until the first list. Its problems began at an unknown time.
+    known: Option<HashMap<String, Option<i64>>>,
+}
+
+impl FirstSeen {
+    /// Keeps `since` constant while a problem lasts, and sets it to `now` for a new problem that
+    /// has none. Call it with each new list.
+    pub fn stamp(&mut self, problems: &mut [Problem], now: i64) {
+        let before = self.known.take();
+        for problem in problems.iter_mut() {
+            problem.since = match before.as_ref().map(|known| known.get(&problem.id)) {
+                Some(Some(since)) => since.or(problem.since),
+                Some(None) => problem.since.or(Some(now)),
+                None => problem.since,
+            };
+        }
+        self.known = Some(problems.iter().map(|p| (p.id.clone(), p.since)).collect());
+    }
+}
