@@ -185,7 +185,7 @@ fn generation(document: &Element) -> Element {
 }
 
 /// The request that raises the CIB's `admin_epoch` and `epoch` to those of `version` on all nodes.
-pub fn epoch_update(version: cib::CibVersion) -> Element {
+pub fn epoch_update(version: CibVersion) -> Element {
     let epochs = Element::new("cib")
         .with("admin_epoch", version.admin_epoch.to_string())
         .with("epoch", version.epoch.to_string());
