@@ -28,19 +28,19 @@ fn join(cluster: &mut Cluster<'_>) -> io::Result<()> {
     let first = cluster.runner.dc(3).unwrap_or(1);
     let ours = if first == 3 { 2 } else { 3 };
     let second = 6 - first - ours;
-    replace(cluster, "ours takes the place of one", ours, Role::Ours)?;
+    replace(cluster, "one node is replaced with ours", ours, Role::Ours)?;
     check_compatible(cluster, ours);
-    attributes(cluster, first, "on theirs");
-    attributes(cluster, ours, "on ours");
+    attributes(cluster, first, "on the other release");
+    attributes(cluster, ours, "on our node");
     replace(cluster, "the DC is restarted", first, Role::Theirs)?;
-    replace(cluster, "so is the other one", second, Role::Theirs)?;
+    replace(cluster, "the remaining node is restarted", second, Role::Theirs)?;
     make_dc(cluster, ours)?;
     check_compatible(cluster, ours);
-    attributes(cluster, first, "on theirs, with our DC");
-    attributes(cluster, ours, "on ours, with our DC");
+    attributes(cluster, first, "on the other release, with our DC");
+    attributes(cluster, ours, "on our node, with our DC");
     if cluster.system.kind == Kind::Distribution {
         cluster.stop(ours)?;
-        cluster.online("ours is stopped: one of theirs is the DC again", &[first, second])?;
+        cluster.online("our node is stopped; the other release is DC again", &[first, second])?;
         old_document(cluster, ours)?;
         cluster.online("it is back, with an old CIB on its disk", &[first, second, ours])?;
         check_compatible(cluster, ours);
@@ -70,7 +70,7 @@ fn three_of_theirs(cluster: &mut Cluster<'_>) -> io::Result<()> {
         cluster.set(n, Role::Theirs, true)?;
         cluster.start(n)?;
     }
-    cluster.online("three of theirs are a cluster", &[1, 2, 3])?;
+    cluster.online("three nodes of the other release form a cluster", &[1, 2, 3])?;
     cluster.configure(1)
 }
 
@@ -79,7 +79,7 @@ fn check_compatible(cluster: &mut Cluster<'_>, ours: usize) {
     let other = if ours == 1 { 2 } else { 1 };
     cluster
         .runner
-        .step("versions are not called mixed", other, "crm_mon -1")
+        .step("crm_mon reports no mixed versions", other, "crm_mon -1")
         .lacks(&["*ixed"])
         .check();
     let line = "cibadmin --query --xpath \"//nvpair[@name='#feature-set']\" | \
@@ -173,11 +173,11 @@ fn found(cluster: &mut Cluster<'_>) -> io::Result<()> {
         cluster.set(n, if n == 1 { Role::Ours } else { Role::Theirs }, true)?;
     }
     cluster.start(1)?;
-    cluster.online("ours is a cluster of one", &[1])?;
+    cluster.online("our node forms a cluster alone", &[1])?;
     cluster.start(2)?;
-    cluster.online("one of theirs joins", &[1, 2])?;
+    cluster.online("a node of the other release joins", &[1, 2])?;
     cluster.start(3)?;
-    cluster.online("the other one as well", &[1, 2, 3])?;
+    cluster.online("a second one joins", &[1, 2, 3])?;
     cluster.configure(2)?;
     cluster.same_document(&[1, 2, 3]);
     let line =
@@ -186,7 +186,7 @@ fn found(cluster: &mut Cluster<'_>) -> io::Result<()> {
     let newest = newer_of(set.trim(), &cluster.system.set);
     let is_good = newest == cluster.system.set;
     let result = if is_good { Ok(()) } else { Err(format!("it is {}", set.trim())) };
-    cluster.runner.verdict("  which theirs can read", result);
+    cluster.runner.verdict("  the other release supports that set", result);
     cluster.nothing_fenced();
     Ok(())
 }
@@ -199,12 +199,12 @@ fn newer_of<'a>(one: &'a str, two: &'a str) -> &'a str {
 /// Tests fencing after node failures, and on request from either implementation.
 fn fencing(cluster: &mut Cluster<'_>) -> io::Result<()> {
     three_of_theirs(cluster)?;
-    replace(cluster, "ours takes the place of one", 3, Role::Ours)?;
+    replace(cluster, "one node is replaced with ours", 3, Role::Ours)?;
     for (what, target, requester) in [
-        ("the engine of one of theirs dies", 2, None),
-        ("the engine of ours dies", 3, None),
-        ("theirs has ours fenced", 3, Some(1)),
-        ("ours has one of theirs fenced", 2, Some(3)),
+        ("corosync dies on a node of the other release", 2, None),
+        ("corosync dies on our node", 3, None),
+        ("the other release requests fencing of our node", 3, Some(1)),
+        ("our node requests fencing of another", 2, Some(3)),
     ] {
         let result = fence(cluster, target, requester);
         let failed = result.is_err();
@@ -234,7 +234,7 @@ fn fencing(cluster: &mut Cluster<'_>) -> io::Result<()> {
     for n in 1..=3 {
         cluster
             .runner
-            .step(&format!("{} remembers all four", name(n)), n, line)
+            .step(&format!("the fencing history of {} has all four", name(n)), n, line)
             .has(&["4"])
             .within(60)
             .check();

@@ -36,9 +36,10 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     }
     cluster.online("a cluster of the old release", &[1, 2, 3])?;
     cluster.configure(1)?;
-    for (what, role) in
-        [("ours takes its place", Role::Ours), ("the newest release takes its place", Role::Newest)]
-    {
+    for (what, role) in [
+        ("a node is replaced with ours", Role::Ours),
+        ("a node is replaced with the newest release", Role::Newest),
+    ] {
         for n in 1..=3 {
             let other = if n == 1 { 2 } else { 1 };
             cluster.runner.lab.start(other, &["/bin/sh", "-c", LOAD], "/var/log/load.out")?;
