@@ -334,7 +334,7 @@ fn a_missing_node_is_waited_for() {
     cluster.nodes[2].up = false;
     cluster.start();
     cluster.wait(Duration::from_secs(15));
-    assert_eq!(cluster.dcs(), [], "dc-deadtime is not over");
+    assert_eq!(cluster.dcs(), [0_usize; 0], "dc-deadtime is not over");
     cluster.wait(Duration::from_secs(6));
     assert_eq!(cluster.dcs(), [0]);
 }

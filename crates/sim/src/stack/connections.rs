@@ -134,13 +134,13 @@ fn a_remote_node_that_is_lost_comes_back() {
         let mut cluster = with_remote(seed);
         cluster.remotes.cut(cluster.now, "rem");
         cluster.run_for(SETTLED * 2);
-        assert_eq!(cluster.holders("rem"), []);
+        assert_eq!(cluster.holders("rem"), [0_usize; 0]);
         cluster.remotes.restore("rem");
         // Each node has failed to connect, and may try again after `reconnect_interval`.
         cluster.run_for(SETTLED * 2);
         cluster.assert_stable("it is back");
         assert_eq!(cluster.runs_in("rem"), ["far"]);
-        assert_eq!(cluster.place_of("far"), []);
+        assert_eq!(cluster.place_of("far"), [0_usize; 0]);
     }
 }
 
@@ -189,7 +189,7 @@ fn a_virtual_machine_has_a_guest_node_inside() {
         cluster.assert_stable("a node joined");
         cluster.configure(&resources("", &meta("")));
         cluster.assert_stable("no guest node");
-        assert_eq!(cluster.holders("guest1"), []);
+        assert_eq!(cluster.holders("guest1"), [0_usize; 0]);
     }
 }
 
@@ -209,7 +209,7 @@ fn the_containers_of_a_bundle_run_what_is_inside() {
         }
         cluster.configure(&resources("", &meta("")));
         cluster.assert_stable("no bundle");
-        assert_eq!(cluster.place_of("web-podman-0"), []);
+        assert_eq!(cluster.place_of("web-podman-0"), [0_usize; 0]);
         assert_eq!((cluster.stops("a"), cluster.stops("vm")), (0, 0));
     }
 }

@@ -78,7 +78,7 @@ fn a_batch_limit_holds_back() {
     let mut graph = graph();
     assert_eq!(graph.fire(1, |_| 100), [1]);
     assert_eq!(graph.outcome(), Pass::Active);
-    assert_eq!(graph.fire(1, |_| 100), []);
+    assert_eq!(graph.fire(1, |_| 100), [0; 0]);
     graph.finish(1);
     assert_eq!(graph.fire(1, |_| 100), [2]);
 }
@@ -114,7 +114,7 @@ fn an_unexpected_probe_result_aborts_all_but_probes() {
     assert_eq!(graph.fire(0, |_| 1), [3]);
     graph.finish(3);
     graph.abort(1, Completion::Restart, "Event failed");
-    assert_eq!(graph.fire(0, |_| 1), []);
+    assert_eq!(graph.fire(0, |_| 1), [0; 0]);
     assert_eq!((graph.outcome(), graph.counts().skipped), (Pass::Complete, 2));
 }
 
