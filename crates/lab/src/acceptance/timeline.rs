@@ -196,6 +196,9 @@ fn comeback(runner: &mut Runner, lost: usize, other: usize) -> io::Result<()> {
         .lacks(&["not read"])
         .within(LIMIT)
         .check();
+    let later = theirs.split_once(&fenced).map_or("", |(_, later)| later);
+    let is_wrong = later.contains(&format!("{} joined", name(other)));
+    runner.verdict("  only that node joined", if is_wrong { Err(theirs.clone()) } else { Ok(()) });
     let theirs: Vec<&str> = theirs.lines().collect();
     runner.step("  and all nodes list the same", lost, list).has(&theirs).within(LIMIT).check();
     Ok(())
@@ -238,14 +241,21 @@ fn mixed(runner: &mut Runner) -> io::Result<()> {
     runner.uses_knet = false;
     (1..=3).try_for_each(|n| runner.lab.reset(n, MODERN_CONF))?;
     runner.lab.set_tree(1, &debian, false);
-    let result = runner.start_all().map(|()| beside_debian(runner));
+    let result = with_debian_as_dc(runner);
     runner.lab.reset(1, MODERN_CONF)?;
     runner.lab.set_tree(1, &ours, true);
     result
 }
 
-/// Debian's node starts first, so it is usually the DC.
-fn beside_debian(runner: &mut Runner) {
+fn with_debian_as_dc(runner: &mut Runner) -> io::Result<()> {
+    runner.power_on(1)?;
+    runner.lab.start_cluster(1)?;
+    runner
+        .step("Debian's node is the DC", 1, "crmadmin -D")
+        .has(&["pacemaker01"])
+        .within(LIMIT)
+        .check();
+    runner.start_all()?;
     let line = "crm_attribute -n stonith-enabled -v false && cibadmin -C -o resources -X \
                 '<clone id=\"all\"><primitive id=\"web\" class=\"ocf\" provider=\"pacemaker\" \
                 type=\"Dummy\"/></clone>'";
@@ -255,6 +265,8 @@ fn beside_debian(runner: &mut Runner) {
     in_order(runner, "  our nodes record that, and its results", 2, &patterns);
     runner
         .step("  it is named as a node without a journal", 3, "quorate timeline")
-        .has(&["is the DC.", "The journal of pacemaker01 was not read"])
+        .has(&["pacemaker03 joined the cluster.", "The journal of pacemaker01 was not read"])
+        .within(LIMIT)
         .check();
+    Ok(())
 }

@@ -15,6 +15,16 @@ use super::drafts;
 use crate::cluster::group::{Event as GroupEvent, Group};
 use crate::cluster::peers::{Change, PeerChange};
 
+/// How far this controller has joined the cluster.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Phase {
+    #[default]
+    Starting,
+    /// It is in the process group, and has not had quorum yet.
+    InGroup,
+    Joined,
+}
+
 #[derive(Debug, Default)]
 pub struct Observer {
     ring: u64,
@@ -24,8 +34,7 @@ pub struct Observer {
     quorum: Option<Draft>,
     /// The nodes that run a controller.
     online: BTreeSet<NodeId>,
-    /// Whether this controller has joined the group. Peers that were there before are not news.
-    has_joined: bool,
+    phase: Phase,
     dc: Option<NodeId>,
 }
 
@@ -50,10 +59,16 @@ impl Observer {
         Input::Draft(draft.shared(subject, format!("{state:?} {ring}")))
     }
 
-    /// The pending change of quorum, once all online nodes are members of the ring.
-    fn settled_quorum(&mut self) -> Option<Input> {
+    /// The pending change of quorum and this node's join, once they are due.
+    fn settled(&mut self, group: &Group) -> Vec<Input> {
         let is_settled = self.online.iter().all(|node| self.ring_members.contains(node));
-        self.quorum.take_if(|_| is_settled).map(Input::Draft)
+        let mut inputs = Vec::from_iter(self.quorum.take_if(|_| is_settled).map(Input::Draft));
+        // A starting node is briefly in a ring of its own, which is not the cluster.
+        if self.is_quorate == Some(true) && self.phase == Phase::InGroup {
+            self.phase = Phase::Joined;
+            inputs.push(self.node(group.own_name().to_owned(), NodeState::Online));
+        }
+        inputs
     }
 
     pub fn on_quorum(
@@ -72,33 +87,32 @@ impl Observer {
             let draft = Draft::new(What::Quorum { quorate, members });
             self.quorum = Some(draft.shared(subject, format!("{quorate} {ring}")));
         }
-        earlier.into_iter().chain(self.settled_quorum()).collect()
+        earlier.into_iter().chain(self.settled(group)).collect()
     }
 
     /// An event of the controllers' process group.
     pub fn on_group(&mut self, group: &Group, event: &GroupEvent) -> Vec<Input> {
-        let input = match event {
+        match event {
             GroupEvent::Peer(PeerChange { peer, what: Change::Online(_) }) => {
-                let state = match (peer.online, peer.went_down) {
-                    (true, _) => NodeState::Online,
-                    (false, true) => NodeState::Lost,
-                    (false, false) => NodeState::Offline,
-                };
-                let has_changed = if peer.online {
-                    self.online.insert(peer.id)
+                let (state, is_news) = if peer.online {
+                    // To a node that is still joining, all peers seem new.
+                    let is_established = self.phase != Phase::Starting && self.dc.is_some();
+                    (NodeState::Online, self.online.insert(peer.id) && is_established)
+                } else if peer.went_down {
+                    (NodeState::Lost, self.online.remove(&peer.id))
                 } else {
-                    self.online.remove(&peer.id)
+                    (NodeState::Offline, self.online.remove(&peer.id))
                 };
-                let is_news = has_changed && (self.has_joined || peer.id == group.own_id());
-                is_news.then(|| self.node(name(group, peer.id), state))
+                Vec::from_iter(is_news.then(|| self.node(name(group, peer.id), state)))
             }
             GroupEvent::Membership { .. } => {
-                self.has_joined = true;
-                self.settled_quorum()
+                if self.phase == Phase::Starting {
+                    self.phase = Phase::InGroup;
+                }
+                self.settled(group)
             }
-            _ => None,
-        };
-        input.into_iter().collect()
+            _ => Vec::new(),
+        }
     }
 
     /// This controller is about to exit.

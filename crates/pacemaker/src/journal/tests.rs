@@ -49,6 +49,9 @@ fn a_lost_node_is_recorded_before_the_loss_of_quorum() {
     let quorum = sentences(observer.on_quorum(&group, true, 4, &ids));
     assert_eq!(quorum, ["The partition of n1, n2, n3 has quorum."]);
     assert_eq!(confchg(&mut observer, &mut group, &[1, 2], &[]), ["n1 joined the cluster."]);
+    let dc = "<diff><change operation='modify'><change-result><cib dc-uuid='2'/></change-result>\
+              </change></diff>";
+    observer.on_patch(&group, &xml::parse(dc).unwrap(), true);
     assert_eq!(confchg(&mut observer, &mut group, &[1, 2, 3], &[]), ["n3 joined the cluster."]);
     assert_eq!(confchg(&mut observer, &mut group, &[1, 2], &[3]), ["n3 left the cluster."]);
     assert!(observer.on_quorum(&group, true, 8, &ids[..2]).is_empty());
@@ -57,6 +60,16 @@ fn a_lost_node_is_recorded_before_the_loss_of_quorum() {
     let lost = confchg(&mut observer, &mut group, &[1], &[2]);
     assert_eq!(lost, ["n2 is lost.", "The partition of n1 has no quorum."]);
     assert_eq!(sentences(observer.on_exit(&group)), ["n1 left the cluster."]);
+}
+
+#[test]
+fn a_node_that_starts_alone_reports_only_its_own_join() {
+    let (mut observer, mut group) = (Observer::default(), group());
+    observer.on_quorum(&group, false, 4, &[NodeId(1)]);
+    assert!(confchg(&mut observer, &mut group, &[1], &[]).is_empty());
+    let merged = sentences(observer.on_quorum(&group, true, 8, &[1, 2, 3].map(NodeId)));
+    assert_eq!(merged, ["The partition of n1, n2, n3 has quorum.", "n1 joined the cluster."]);
+    assert!(confchg(&mut observer, &mut group, &[1, 2, 3], &[]).is_empty());
 }
 
 fn entry(op: &str, expected: i32, rc: i32, status: i32) -> String {
