@@ -97,6 +97,7 @@ pub(super) fn accepts(cib: &Element, claims: &Claims, now: Timestamp) -> bool {
 fn failed(rc: ResultCode) -> AuthError {
     match rc {
         ResultCode::EACCES => AuthError::Needs(Role::Administer),
+        ResultCode::ENOTCONN => AuthError::Cluster("the CIB manager does not run".into()),
         rc => AuthError::Cluster(rc.to_string()),
     }
 }

@@ -27,7 +27,7 @@ use crate::auth::sessions::network_of;
 /// A connection is closed if no handler runs for it and nothing was sent for this time. That covers
 /// slow handshakes, slow headers, idle connections and clients that do not read.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
-const HEADERS_MAX: u32 = 32 << 10;
+pub const HEADERS_MAX: u32 = 32 << 10;
 /// Each tab of a browser holds one stream.
 const STREAMS_MAX: u32 = 128;
 /// The first byte that a TLS client sends.

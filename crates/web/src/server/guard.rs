@@ -15,6 +15,7 @@ use http_body_util::{BodyExt, LengthLimitError, Limited};
 use hyper::body::Body as _;
 use tokio::time::timeout;
 
+use super::connections::HEADERS_MAX;
 use super::responses::{authority, problem};
 use crate::auth::{Auth, AuthError, Caller, CallerKind, Credential, PUBLIC, Peer, Role};
 
@@ -24,6 +25,18 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 pub async fn guard(State(auth): State<Auth>, request: Request, next: Next) -> Response {
     let (mut parts, body) = request.into_parts();
+    // For HTTP/1, the library's limit is only approximate.
+    let lengths = parts.headers.iter().map(|(name, value)| name.as_str().len() + value.len());
+    if lengths.sum::<usize>() > HEADERS_MAX as usize {
+        let (status, detail) =
+            (StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE, "The headers exceed 32 KiB.");
+        return problem(
+            status,
+            "size",
+            detail,
+            "Send fewer headers, or delete this host's cookies.",
+        );
+    }
     let credential = Credential::of(&parts.headers);
     let caller = match &credential {
         Some(credential) => auth.caller(credential).await,

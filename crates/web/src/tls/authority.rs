@@ -182,7 +182,13 @@ mod tests {
         let secret = ClusterSecret::of_key(&[7; 256]);
         let authority = secret.authority().unwrap();
         let found = [secret.token_key(), mac(b"", authority.as_bytes())].map(encode);
-        assert_eq!(found, ["GOLD1", "GOLD2"]);
+        assert_eq!(
+            found,
+            [
+                "PP0HxKcv/crVxPwJTOaxCY6fsgwYoWRaxOUl7+5GaKw=",
+                "hFRxxA2u3W7Inp1TDtbVclkMfImJr7+nI5GBWmBz2kc="
+            ]
+        );
         assert_ne!(ClusterSecret::of_key(&[8; 256]).authority().unwrap(), authority);
     }
 }

@@ -1,6 +1,11 @@
 //! Who may use `quorate web`: TLS, logins, sessions, tokens and roles.
 
-use std::io;
+mod logins;
+mod roles;
+
+use std::io::{self, Read, Write};
+use std::net::TcpStream;
+use std::time::Duration;
 
 use super::http::Request;
 use super::{LOG, Web, output};
@@ -9,10 +14,19 @@ use crate::lab::{address, name};
 
 pub(crate) fn run(runner: &mut Runner) -> io::Result<()> {
     let web = super::start(runner)?;
+    // The first byte of a TLS handshake.
+    let mut stalled = TcpStream::connect((address(1), 7630))?;
+    stalled.write_all(&[0x16])?;
     tls(runner, &web);
     privileges(runner);
     own_certificate(runner, &web)?;
-    super::enable_acls(runner);
+    logins::sessions(runner, &web)?;
+    roles::run(runner, &web)?;
+    logins::tokens(runner, &web)?;
+    logins::rate_limit(runner, &web);
+    stalled.set_read_timeout(Some(Duration::from_secs(120)))?;
+    let end = stalled.read_to_end(&mut Vec::new()).map(drop).map_err(|error| error.to_string());
+    runner.verdict("a stalled connection is closed", end);
     Ok(())
 }
 
@@ -38,6 +52,8 @@ fn tls(runner: &mut Runner, web: &Web) {
     let target = super::url(1, "/timeline");
     plain.send().check(runner, "plain HTTP is redirected", 307, &[&target]);
     plain.token("x").send().check(runner, "but not with a token", 400, &["unencrypted"]);
+    let request = web.get(1, "/api/v1/openapi.json").flag("--compressed");
+    request.send().check(runner, "responses are compressed", 200, &["encoding: gzip", "/plans"]);
     let long = format!("X-Long: {}", "x".repeat(40_000));
     let request = web.get(1, "/login").flag("--http1.1").header(&long);
     request.send().check(runner, "headers are limited", 431, &[]);
