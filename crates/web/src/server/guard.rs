@@ -20,50 +20,35 @@ use super::responses::{authority, problem};
 use crate::auth::{Auth, AuthError, Caller, CallerKind, Credential, PUBLIC, Peer, Role};
 
 const BODY_TIMEOUT: Duration = Duration::from_secs(60);
+const DISCARD_MAX: usize = 32 << 20;
+const DISCARD_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often an idle event stream checks its session or token.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 pub async fn guard(State(auth): State<Auth>, request: Request, next: Next) -> Response {
-    let (mut parts, body) = request.into_parts();
-    // For HTTP/1, the library's limit is only approximate.
-    let lengths = parts.headers.iter().map(|(name, value)| name.as_str().len() + value.len());
-    if lengths.sum::<usize>() > HEADERS_MAX as usize {
-        let (status, detail) =
-            (StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE, "The headers exceed 32 KiB.");
-        return problem(
-            status,
-            "size",
-            detail,
-            "Send fewer headers, or delete this host's cookies.",
-        );
-    }
+    let (mut parts, mut body) = request.into_parts();
     let credential = Credential::of(&parts.headers);
     let caller = match &credential {
         Some(credential) => auth.caller(credential).await,
         None => Err(AuthError::NoCredential),
     };
-    let is_change = !matches!(parts.method, Method::GET | Method::HEAD);
-    if is_change && !is_same_origin(&parts, credential.as_ref()) {
-        return AuthError::CrossSite.into_response();
-    }
-    if !is_public(&parts.method, parts.uri.path()) {
-        match &caller {
-            Err(error) => return unauthenticated(&parts, error),
-            Ok(caller) if is_change && !caller.may(Role::Operate) => {
-                return AuthError::Needs(Role::Operate).into_response();
-            }
-            Ok(_) => {}
-        }
-    }
+    let is_change = is_change(&parts);
     let body_max = match caller.as_ref().map(|caller| caller.role) {
         // A whole configuration, with room for its encoding.
         Ok(Role::Administer) if is_change => 17 << 20,
         Ok(Role::Operate) if is_change => 1 << 20,
         _ => 8 << 10,
     };
-    let body = match read_body(body, body_max).await {
-        Ok(body) => Body::from(body),
-        Err(response) => return *response,
+    let accepted = match rejection(&parts, credential.as_ref(), &caller) {
+        Some(response) => Err(Box::new(response)),
+        None => read_body(&mut body, body_max).await,
+    };
+    let body = match accepted {
+        Ok(bytes) => Body::from(bytes),
+        Err(response) => {
+            discard(body).await;
+            return *response;
+        }
     };
     parts.extensions.insert(auth.clone());
     let (Some(credential), Ok(caller)) = (credential, caller) else {
@@ -81,6 +66,45 @@ pub async fn guard(State(auth): State<Auth>, request: Request, next: Next) -> Re
         return response.map(|body| while_authorized(body, auth, credential, caller));
     }
     response
+}
+
+fn is_change(parts: &Parts) -> bool {
+    !matches!(parts.method, Method::GET | Method::HEAD)
+}
+
+/// The response to a request that must not reach a handler.
+fn rejection(
+    parts: &Parts,
+    credential: Option<&Credential>,
+    caller: &Result<Caller, AuthError>,
+) -> Option<Response> {
+    // For HTTP/1, the library's limit is only approximate.
+    let lengths = parts.headers.iter().map(|(name, value)| name.as_str().len() + value.len());
+    if lengths.sum::<usize>() > HEADERS_MAX as usize {
+        let status = StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE;
+        let help = "Send fewer headers, or delete this host's cookies.";
+        return Some(problem(status, "size", "The headers exceed 32 KiB.", help));
+    }
+    if is_change(parts) && !is_same_origin(parts, credential) {
+        return Some(AuthError::CrossSite.into_response());
+    }
+    match caller {
+        _ if is_public(&parts.method, parts.uri.path()) => None,
+        Err(error) => Some(unauthenticated(parts, error)),
+        Ok(caller) if is_change(parts) => {
+            caller.require(Role::Operate).err().map(IntoResponse::into_response)
+        }
+        Ok(_) => None,
+    }
+}
+
+/// Receives the rest of a rejected request. Otherwise HTTP/2 resets the stream, and curl reports
+/// that instead of the response.
+async fn discard(body: Body) {
+    let mut body = Limited::new(body, DISCARD_MAX);
+    let all = async { while let Some(Ok(_)) = body.frame().await {} };
+    // After the timeout, the client still gets the response, followed by the reset.
+    let _ = timeout(DISCARD_TIMEOUT, all).await;
 }
 
 fn is_public(method: &Method, path: &str) -> bool {
@@ -125,7 +149,7 @@ fn unauthenticated(parts: &Parts, error: &AuthError) -> Response {
     Redirect::to(&format!("/login?next={target}")).into_response()
 }
 
-async fn read_body(body: Body, max: usize) -> Result<Bytes, Box<Response>> {
+async fn read_body(body: &mut Body, max: usize) -> Result<Bytes, Box<Response>> {
     let too_large = || {
         let detail = format!("The request exceeds {} KiB.", max >> 10);
         problem(StatusCode::PAYLOAD_TOO_LARGE, "size", &detail, "Send a smaller request.")

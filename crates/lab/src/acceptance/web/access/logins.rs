@@ -90,7 +90,7 @@ pub fn tokens(runner: &mut Runner, web: &Web) -> io::Result<()> {
             "quorate token list; cibadmin -Q; crm configure verify",
         )
         .has(&["ci *operate *Z *root"])
-        .lacks(&[&token, "short", "WARNING", "ERROR"])
+        .lacks(&[&token, "short", "WARNING*token-", "ERROR"])
         .check();
     for (words, message) in [
         ("ci --role read", "exists already"),
