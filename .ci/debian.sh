@@ -23,6 +23,17 @@ install_packages() {
     return 0
 }
 
+# The generator of random requests for the scenario `web-api`.
+install_schemathesis() {
+    cmp -s .ci/schemathesis.txt target/schemathesis/installed && return
+    python3 -c 'import ensurepip' 2>/dev/null || { can_be_root && install_all python3-venv; } ||
+        { skip 'no python3-venv'; return; }
+    python3 -m venv --clear target/schemathesis || return
+    target/schemathesis/bin/pip install --quiet --requirement .ci/schemathesis.txt ||
+        { skip 'schemathesis cannot be installed'; return; }
+    cp .ci/schemathesis.txt target/schemathesis/installed
+}
+
 install_all() { # package...
     local package missing=()
     for package in "$@"; do

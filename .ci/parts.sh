@@ -103,6 +103,7 @@ service_test() { # SCRIPT EVENT…
 acceptance() { # ARGUMENT…
     local settings=(
         QUORATE_CLIENTS_DEBIAN=0
+        QUORATE_SCHEMATHESIS="$PWD/target/schemathesis/bin/schemathesis"
         QUORATE_REMOTED="$PWD/target/remoted/usr/sbin/pacemaker-remoted"
         QUORATE_PODMAN="$(realpath -m "${QUORATE_SHARED:-../shared}")/lab/podman-stand-in"
     )

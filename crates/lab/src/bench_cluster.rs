@@ -10,6 +10,7 @@ mod daemons;
 mod document;
 mod remote;
 mod table;
+mod web;
 
 use std::fmt;
 use std::fs;
@@ -42,6 +43,13 @@ enum Load {
     Document(usize),
     /// Number of remote nodes.
     Remote(usize),
+}
+
+/// A measurement that replaces the usual steps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Only {
+    Commands,
+    Web,
 }
 
 /// `RESOURCESxNODES`, `MEGABYTESMBxNODES` or `REMOTEremotexNODES`.
@@ -102,7 +110,9 @@ impl fmt::Display for Size {
 
 /// Whether this is a valid argument of `quorate bench` or `quorate bench cluster`.
 pub(crate) fn is_known(word: &str) -> bool {
-    matches!(word, "cluster" | "commands") || Size::parse(word).is_some() || rounds(word).is_some()
+    matches!(word, "cluster" | "commands" | "web")
+        || Size::parse(word).is_some()
+        || rounds(word).is_some()
 }
 
 fn rounds(word: &str) -> Option<usize> {
@@ -110,17 +120,30 @@ fn rounds(word: &str) -> Option<usize> {
 }
 
 /// Measures each size in `args` (default: 200 resources on 3 nodes). A number sets the rounds;
-/// `commands` measures only crm shell commands. Must run inside a sandbox.
+/// `commands` measures only crm shell commands, and `web` only the web server. Must run inside a sandbox.
 pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
-    let only_commands = args.iter().any(|word| word == "commands");
+    let only = args.iter().find_map(|word| match word.as_str() {
+        "commands" => Some(Only::Commands),
+        "web" => Some(Only::Web),
+        _ => None,
+    });
     let mut sizes: Vec<Size> = args.iter().filter_map(|word| Size::parse(word)).collect();
     if sizes.is_empty() {
-        let resources = if only_commands { 1 } else { 200 };
-        sizes.push(Size { load: Load::Resources(resources), nodes: 3 });
+        let (resources, nodes) = match only {
+            Some(Only::Commands) => (1, 3),
+            Some(Only::Web) => (1000, 16),
+            None => (200, 3),
+        };
+        sizes.push(Size { load: Load::Resources(resources), nodes });
     }
     let rounds = args.iter().find_map(|word| rounds(word)).unwrap_or(1);
     let mut sides = vec![Side::Ours];
-    if ["/usr/sbin/corosync", "/usr/sbin/pacemakerd"].iter().all(|path| Path::new(path).exists()) {
+    if only == Some(Only::Web) {
+        println!("Debian's stack has no web server: only ours is measured.");
+    } else if ["/usr/sbin/corosync", "/usr/sbin/pacemakerd"]
+        .iter()
+        .all(|path| Path::new(path).exists())
+    {
         sides.push(Side::Debian);
     } else {
         println!("Debian's corosync and pacemaker are not installed: only ours is measured.");
@@ -136,7 +159,7 @@ pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
                 eprintln!("{size}, round {round} of {rounds}: {side:?}");
                 let tree = if *side == Side::Ours { tree } else { &bare };
                 let (lab, table) = (&mut lab, &mut table);
-                let mut cluster = Cluster { lab, size, side: *side, only_commands, table };
+                let mut cluster = Cluster { lab, size, side: *side, only, table };
                 if let Err(error) = cluster.run_steps(tree) {
                     is_complete = false;
                     println!("{side:?}: given up: {error}");
@@ -155,7 +178,7 @@ struct Cluster<'a> {
     lab: &'a mut Lab,
     size: Size,
     side: Side,
-    only_commands: bool,
+    only: Option<Only>,
     table: &'a mut Table,
 }
 
@@ -179,8 +202,11 @@ impl Cluster<'_> {
             self.run_checked(1, &format!("crm_attribute -t crm_config -n {option} -v {value}"))?;
         }
         self.idle_with(1, nodes)?;
-        if self.only_commands {
-            return self.commands();
+        match (self.only, self.size.load) {
+            (Some(Only::Commands), _) => return self.commands(),
+            (Some(Only::Web), Load::Resources(resources)) => return web::measure(self, resources),
+            (Some(Only::Web), _) => return Err(io::Error::other("`web` needs RESOURCESxNODES")),
+            (None, _) => {}
         }
         match self.size.load {
             Load::Resources(0) => self.without_resources(),

@@ -147,6 +147,8 @@ Usage: quorate bench [cluster] [RESOURCESxNODES...] [ROUNDS]
                                            100remotex3: 100 remote nodes
        quorate bench commands [ROUNDS]     how long `crm status`, `crm configure property` and
                                            `crm resource move` take on an idle cluster
+       quorate bench web [RESOURCESxNODES] response time and memory of `quorate web`, and what 100
+                                           open pages cost the daemons; the default size is 1000x16
        quorate bench engine [full | WIRE:NODES...] [ROUNDS] [ordinary] [latency]
                                            the engine alone, in depth: all transports, sizes and
                                            numbers of nodes, or only the rings named, such as

@@ -2,6 +2,7 @@
 
 mod corosync;
 mod daemons;
+mod heap;
 mod problem_events;
 mod survival;
 
@@ -28,6 +29,7 @@ const PAUSE_MIN: Duration = Duration::from_millis(100);
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Rules and failure timeouts depend on the time.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(60);
+const TRIM_INTERVAL: Duration = Duration::from_secs(5);
 /// After a daemon has blocked the thread for this long, the snapshot is no longer live.
 const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -98,7 +100,7 @@ fn watch(state: &AppState, shared: &Mutex<Shared>, simulator: &Simulator) {
     let mut daemons = Daemons::default();
     let mut readings = state.snapshot().readings.clone();
     let (mut first_seen, mut problem_events) = (FirstSeen::default(), ProblemEvents::default());
-    let mut next_poll = Instant::now();
+    let (mut next_poll, mut trimmed) = (Instant::now(), Instant::now());
     let mut published: Option<Instant> = None;
     loop {
         let cursor = {
@@ -144,6 +146,10 @@ fn watch(state: &AppState, shared: &Mutex<Shared>, simulator: &Simulator) {
             let took = began.elapsed();
             daemons.pause(PAUSE_MIN.saturating_sub(took).max(took));
         } else {
+            if trimmed.elapsed() >= TRIM_INTERVAL {
+                heap::trim();
+                trimmed = Instant::now();
+            }
             daemons.wait(next_poll.saturating_duration_since(Instant::now()));
         }
     }

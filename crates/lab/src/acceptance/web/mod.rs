@@ -2,6 +2,7 @@
 //! API. Requests come from the lab's client.
 
 pub(super) mod access;
+pub(super) mod api;
 pub(super) mod http;
 pub(super) mod page;
 
