@@ -108,7 +108,7 @@ acceptance() { # ARGUMENT…
         QUORATE_PODMAN="$(realpath -m "${QUORATE_SHARED:-../shared}")/lab/podman-stand-in"
     )
     [ -n "${FULL:-}" ] &&
-        settings+=(QUORATE_NOISE_SECONDS=600 QUORATE_MIXED_MESSAGES=100000 QUORATE_MIXED_SECONDS=300)
+        settings+=(QUORATE_NOISE_SECONDS=600 QUORATE_MIXED_MESSAGES=100000 QUORATE_MIXED_SECONDS=300 QUORATE_SCHEMATHESIS_SECONDS=600)
     local log=target/acceptance.log status reason
     # Without root, the hosts have only one user; the affected scenarios report that.
     if can_be_root; then as_root env "${settings[@]}" $quorate acceptance "$@"; else env "${settings[@]}" $quorate acceptance "$@"; fi |

@@ -147,6 +147,8 @@ fn watch(state: &AppState, shared: &Mutex<Shared>, simulator: &Simulator) {
             daemons.pause(PAUSE_MIN.saturating_sub(took).max(took));
         } else {
             if trimmed.elapsed() >= TRIM_INTERVAL {
+                // A slow start becomes an event without any change of the state.
+                problem_events.report(&state.snapshot());
                 heap::trim();
                 trimmed = Instant::now();
             }

@@ -6,6 +6,8 @@ use std::sync::Arc;
 use admin::change::CommitError;
 use admin::source::Source;
 use admin::undo::{self, UndoError};
+use agents::class::{AgentName, Class};
+use agents::find::AgentDirs;
 use cib::merge::{self, Conflict};
 use crm::embedded::{self, Format, Scope};
 use scheduler::model::Severity;
@@ -15,8 +17,8 @@ use xml::Element;
 use super::access;
 use crate::auth::TOKEN_SET;
 use crate::error::{self, Error, ErrorKind, Place, Result};
-use crate::model::ChangeNumber;
 use crate::model::secrets::{HIDDEN, Secrets, without_status};
+use crate::model::{ChangeNumber, Op};
 use crate::services::changes;
 use crate::state::AppState;
 
@@ -199,8 +201,33 @@ pub(super) fn conflict(kind: ErrorKind, conflicts: &[Conflict], secrets: &Secret
     error
 }
 
+/// As with `crm`, only new definitions require that their agent is installed on this node. A
+/// parameter is checked if it is.
+fn is_checked_with_agents(op: &Op, cib: &Element) -> bool {
+    let is_installed = |primitive: &Element| {
+        let class = primitive.get("class").and_then(Class::parse);
+        class.zip(primitive.get("type")).is_some_and(|(class, kind)| {
+            AgentDirs::system().exists(&AgentName::new(class, primitive.get("provider"), kind))
+        })
+    };
+    match op {
+        Op::Configure { .. } => true,
+        Op::Set { resource: Some(id), .. } => {
+            let resource = cib.at(&["configuration", "resources"]).and_then(|all| all.find_id(id));
+            resource.is_some_and(|it| it.descendants().any(is_installed))
+        }
+        _ => false,
+    }
+}
+
 /// Rejects the errors that a change adds to a complete CIB. Returns the warnings that it adds.
-pub(super) fn verify(before: &Element, after: &Element, secrets: &Secrets) -> Result<Vec<String>> {
+pub(super) fn verify(
+    before: &Element,
+    after: &Element,
+    ops: &[Op],
+    secrets: &Secrets,
+) -> Result<Vec<String>> {
+    let needs_agents = ops.iter().any(|op| is_checked_with_agents(op, after));
     let redacted = |all: Vec<String>| all.iter().map(|text| secrets.redact(text)).collect();
     let findings = |cib: &Element| {
         admin::verify::verify(without_status(cib), Wording::of(cib), cib::FeatureSet::of(cib))
@@ -212,8 +239,10 @@ pub(super) fn verify(before: &Element, after: &Element, secrets: &Secrets) -> Re
             redacted(found.problems.iter().map(ToString::to_string).collect()),
         ));
     }
-    let mut warnings =
-        embedded::check(before, after).map_err(|all| refused("/do", redacted(all)))?;
+    let mut warnings = match needs_agents {
+        true => embedded::check(before, after).map_err(|all| refused("/do", redacted(all)))?,
+        false => Vec::new(),
+    };
     if !found.is_clean() {
         let known: BTreeSet<String> =
             findings(before).messages.into_iter().map(|message| message.text).collect();

@@ -88,7 +88,7 @@ pub(super) fn propose(
         wanted = read.clone();
     } else {
         let merged = merge_into(&real, (&read, &wanted), caller, &secrets)?;
-        let added = configure::verify(&real, &merged, &secrets)?;
+        let added = configure::verify(&real, &merged, &ops, &secrets)?;
         // The checks cover the whole configuration, so their warnings may name hidden objects.
         if read.child("configuration") == real.child("configuration") {
             warnings.extend(added);

@@ -6,8 +6,11 @@ use std::collections::BTreeMap;
 use events::{Draft, What};
 use status::problems::Kind;
 
-use crate::model::{Problem, Time};
+use crate::model::{Level, Problem, Time};
 use crate::snapshot::Snapshot;
+
+/// A start or promotion without a failure becomes an event if it takes longer than this.
+const ROUTINE_S: i64 = 10;
 
 #[derive(Default)]
 pub(super) struct ProblemEvents {
@@ -44,6 +47,9 @@ impl ProblemEvents {
             }));
         }
         for (id, problem) in current {
+            if !open.contains_key(&id) && is_routine(&problem, now) {
+                continue;
+            }
             if open.insert(id.clone(), problem.clone()).is_none() {
                 let what = What::Problem {
                     problem: id,
@@ -56,5 +62,47 @@ impl ProblemEvents {
             }
         }
         drafts
+    }
+}
+
+fn is_routine(problem: &Problem, now: Time) -> bool {
+    matches!(problem.typed.0, Kind::ResourceStopped | Kind::NotPromoted)
+        && (problem.level, &problem.says) == (Level::Wait, &None)
+        && problem.since.is_some_and(|since| now.s() - since.s() < ROUTINE_S)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::snapshot::{Readings, Source};
+
+    #[test]
+    fn problems_begin_and_end_only_when_this_node_can_tell() {
+        let snapshot = |source, standby: bool| {
+            let cib = format!(
+                "<cib have-quorum='1' dc-uuid='1'><configuration><nodes><node id='1' uname='n1'>\
+                 <instance_attributes id='a'><nvpair id='b' name='standby' value='{standby}'/>\
+                 </instance_attributes></node></nodes></configuration><status><node_state id='1' \
+                 uname='n1' in_ccm='true' crmd='online' join='member' expected='member'/></status>\
+                 </cib>"
+            );
+            Snapshot::new(Readings { source, ..Readings::of_cib(xml::parse(&cib).unwrap(), "n1") })
+        };
+        let mut events = ProblemEvents::default();
+        for (source, standby, expected) in [
+            (Source::Cluster, false, &[][..]),
+            (Source::Cluster, true, &["+node_standby:n1"]),
+            (Source::Cluster, true, &[]),
+            (Source::LastKnown, true, &["+cluster_down:n1"]),
+            (Source::Cluster, false, &["-cluster_down:n1", "-node_standby:n1"]),
+        ] {
+            let drafts = events.drafts(&snapshot(source, standby), Time::now());
+            let found = drafts.into_iter().map(|draft| match draft.what {
+                What::Problem { problem, .. } => format!("+{problem}"),
+                What::ProblemOver { problem, .. } => format!("-{problem}"),
+                other => panic!("{other:?}"),
+            });
+            assert_eq!(found.collect::<Vec<_>>(), expected);
+        }
     }
 }

@@ -165,8 +165,9 @@ fn random_requests(runner: &mut Runner, web: &Web) -> io::Result<()> {
     };
     let checks = "not_a_server_error,status_code_conformance,content_type_conformance,\
                   response_schema_conformance";
+    let seconds = std::env::var("QUORATE_SCHEMATHESIS_SECONDS").unwrap_or_else(|_| "35".into());
     let result = Command::new(program)
-        .args(["run", &url(1, "/api/v1/openapi.json"), "--checks", checks, "--max-time", "35"])
+        .args(["run", &url(1, "/api/v1/openapi.json"), "--checks", checks, "--max-time", &seconds])
         .args(["--header", &format!("Authorization: Bearer {}", web.administer)])
         .arg("--tls-verify")
         .arg(&web.ca)

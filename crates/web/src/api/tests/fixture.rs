@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tower::ServiceExt;
 use xml::Element;
 
-use crate::auth::{Account, Auth, Caller, CallerKind, Role, TokenKey};
+use crate::auth::{Account, Auth, Caller, CallerKind, Role};
 use crate::snapshot::Snapshot;
 use crate::state::{AppState, Backend};
 
@@ -143,7 +143,7 @@ impl Cluster {
         let path =
             if path.starts_with("/api") { path.to_owned() } else { format!("/api/v1{path}") };
         let request = Request::builder().method(method).uri(path).extension(caller.clone());
-        let request = request.extension(Auth::new(TokenKey::new(&[7; 32])));
+        let request = request.extension(Auth::default());
         let request = headers.iter().fold(request, |all, (name, value)| all.header(*name, *value));
         self.router
             .clone()
