@@ -87,6 +87,8 @@ pub(crate) fn run(runner: &mut Runner) -> io::Result<()> {
     stream.check(runner, "a stream opens", &["subscribed"]);
     changes(runner, &api);
     failure(runner, &api)?;
+    access_control(runner, &web)?;
+    lost_daemons(runner, &api)?;
     let kinds = ["event: change", "event: action", "event: problem\n", "event: problem_over"];
     stream.check(runner, "the stream has changes, actions and problems", &kinds);
     let resumed = api.get("/events").header(&format!("Last-Event-ID: {cursor}"));
@@ -95,9 +97,8 @@ pub(crate) fn run(runner: &mut Runner) -> io::Result<()> {
         "a stream resumes",
         &kinds,
     );
-    random_requests(runner, &web)?;
-    access_control(runner, &web)?;
-    lost_daemons(runner, &api)
+    api.shows(runner, "the fencing is an incident", "/incidents", &[&name(3)]);
+    random_requests(runner, &web)
 }
 
 fn changes(runner: &mut Runner, api: &Api<'_>) {
@@ -228,7 +229,6 @@ fn lost_daemons(runner: &mut Runner, api: &Api<'_>) -> io::Result<()> {
     fenced.check(runner, "fence", 200, &["\"errors\":[]"]);
     let path = format!("/nodes/{}", name(3));
     api.shows(runner, "the node is off", &path, &["\"state\":\"offline\"", "\"state\":\"done\""]);
-    api.shows(runner, "it is an incident", "/incidents?limit=1", &[&name(3)]);
     runner.lab.power_off(2)?;
     api.shows(
         runner,
