@@ -208,7 +208,8 @@ pub struct Document {
     status: u16,
     detail: String,
     help: String,
-    /// Identifies the request in the log.
+    /// Identifies the request in the log. It is missing if the request did not reach a route.
+    #[schema(required = false)]
     request: String,
     #[serde(flatten)]
     more: Details,

@@ -63,7 +63,7 @@ struct Shared {
     token_silence_ms: AtomicU64,
 }
 
-/// Tells a long computation that its client has disconnected.
+/// Set when the client of a long computation has disconnected.
 #[derive(Clone, Default)]
 pub struct Cancelled(Arc<AtomicBool>);
 

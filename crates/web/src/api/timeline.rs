@@ -101,7 +101,7 @@ fn live(subscription: Subscription) -> Response {
         };
         Some((message, subscription))
     });
-    // The first bytes tell the client that it is subscribed.
+    // The first bytes confirm the subscription.
     let all = stream::iter([Ok(sse::Event::default().comment("subscribed"))]).chain(items);
     Sse::new(all).keep_alive(KeepAlive::new().interval(KEEP_ALIVE)).into_response()
 }

@@ -72,7 +72,7 @@ fn restore_addresses(
                 continue;
             }
             // Several recipients on one host have the same mask. Their ids, or else their order,
-            // tell them apart.
+            // distinguish them.
             let fits = |it: &&Element| secrets.masked_value(it) == masked;
             let same_id = known.iter().position(|it| fits(it) && it.id() == recipient.id());
             let Some(at) = same_id.or_else(|| known.iter().position(fits)) else {

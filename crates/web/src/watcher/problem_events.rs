@@ -28,7 +28,7 @@ impl ProblemEvents {
     }
 
     fn drafts(&mut self, snapshot: &Snapshot, now: Time) -> Vec<Draft> {
-        // Without quorum, this node cannot tell what is wrong in the rest of the cluster.
+        // Without quorum, this node cannot determine what is wrong in the rest of the cluster.
         let is_certain = |it: &&Problem| {
             snapshot.live || matches!(it.typed.0, Kind::ClusterDown | Kind::NoQuorum)
         };
