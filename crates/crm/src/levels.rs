@@ -125,7 +125,7 @@ pub const ROOT: Level = Level {
         command(
             "status",
             Action::Root(RootCmd::Status),
-            "[full|bynode|inactive|ops|timing|failcounts|verbose|quiet|html|xml|simple|tickets|noheaders|detail|brief]...",
+            "[full|bynode|inactive|ops|timing|failcounts|verbose|quiet|html|xml|simple|tickets|noheaders|detail|brief|problems]...",
             "Cluster status",
             &[Words(&[
                 "brief",
@@ -137,6 +137,7 @@ pub const ROOT: Level = Level {
                 "inactive",
                 "noheaders",
                 "ops",
+                "problems",
                 "quiet",
                 "simple",
                 "tickets",

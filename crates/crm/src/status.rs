@@ -1,8 +1,12 @@
 //! The root level's own commands: `status` and `verify`.
 
+use std::io::IsTerminal;
+
 use admin::source::CibLocation;
 use admin::{log, query};
+use cib::ResultCode;
 use status::html::{self, Page};
+use status::problems::{self, Level, Observed};
 use status::{OneLine, Sections, Show, document, text};
 
 use crate::console;
@@ -16,6 +20,9 @@ enum Format {
     Html,
     Xml,
     OneLine,
+    /// Text, followed by the problem list if there are problems.
+    TextAndProblems,
+    Problems,
 }
 
 /// The effect of an argument of `status`.
@@ -44,6 +51,7 @@ const STATUS: &[(&str, Word)] = &[
     ("detail", Word::Show(|show| show.detail = true)),
     ("brief", Word::Show(|show| show.brief = true)),
     ("full", Word::Show(full)),
+    ("problems", Word::Format(Format::Problems)),
 ];
 
 fn add(show: &mut Show, sections: Sections) {
@@ -92,6 +100,9 @@ pub(crate) fn run(location: &CibLocation, args: &[String]) -> Outcome {
         }
     }
     log::start(words.iter().filter(|word| matches!(word, Word::Verbose)).count());
+    // Scripts that parse the text get exactly crm_mon's.
+    let is_for_people = words.is_empty() && std::io::stdout().is_terminal();
+    let output_format = if is_for_people { Format::TextAndProblems } else { output_format };
     Outcome::of(print(location, output_format, &show))
 }
 
@@ -114,6 +125,13 @@ fn print(location: &CibLocation, output_format: Format, show: &Show) -> bool {
             if output_format == Format::Xml {
                 let request = "crm_mon -1 -r --as-xml --output-as=xml";
                 console::out(&document::result(request, &[], rc.exit(), &[why]));
+            } else if output_format == Format::Problems
+                && location.is_local()
+                && rc == ResultCode::ENOTCONN
+            {
+                let node = Some(base::paths::host_name());
+                let down = problems::problems(None, &Observed { node, ..Observed::default() });
+                console::out(&problems::text(&down));
             } else {
                 log::print_error(&why);
             }
@@ -125,6 +143,18 @@ fn print(location: &CibLocation, output_format: Format, show: &Show) -> bool {
         Format::Html => console::out(&html::page(&mut view, show, &Page::default())),
         Format::Xml => console::out(&document::legacy_status(view.elements(show))),
         Format::Text | Format::OneLine => console::out_escaped(&text::render(&view.blocks(show))),
+        Format::TextAndProblems => {
+            console::out_escaped(&text::render(&view.blocks(show)));
+            let found = doctor::problems::of(&view);
+            if !found.is_empty() {
+                console::out(&format!("\nProblems:\n{}", problems::text(&found)));
+            }
+        }
+        Format::Problems => {
+            let found = doctor::problems::of(&view);
+            console::out(&problems::text(&found));
+            return found.iter().all(|problem| problem.level != Level::Act);
+        }
     }
     true
 }

@@ -9,6 +9,7 @@ mod key;
 mod names;
 mod network;
 mod peers;
+mod problems;
 mod remote;
 mod running;
 pub(crate) mod version;
@@ -35,6 +36,7 @@ pub fn all(facts: &Facts) -> Vec<Finding> {
         peers::check,
         fencing::check,
         remote::check,
+        problems::check,
     ]
     .iter()
     .flat_map(|check| check(facts))

@@ -2,7 +2,8 @@
 
 use crate::finding::{self, Level};
 use crate::probe::Probe;
-use crate::{checks, gather};
+use crate::{checks, gather, problems};
+use admin::source::CibLocation;
 use base::options::{self, Opt, flag, value};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -12,7 +13,8 @@ const USAGE: &str = "\
 Usage: quorate doctor [OPTIONS]
 
 Finds common causes of cluster failures and suggests fixes. Checks corosync.conf, name resolution,
-interfaces, the key, votes, the clock, the ring and fencing. Changes nothing.
+interfaces, the key, votes, the clock, the ring and fencing, and lists the problems of a running
+cluster. Changes nothing.
 
 To test the network between nodes, run `quorate doctor --answer` on the other nodes, then
 `quorate doctor --peers` here. This detects blocked or one-way traffic, MTU and multicast problems,
@@ -99,6 +101,10 @@ pub(crate) fn run(argv: &[String]) -> i32 {
     }
     let default = || base::paths::COROSYNC_CONF.path().to_owned();
     let mut facts = gather::facts(&args.config.clone().unwrap_or_else(default));
+    if facts.cluster.as_ref().is_some_and(|cluster| cluster.is_live) {
+        let read = problems::read(&CibLocation::local(), "doctor");
+        facts.problems = read.map(|(_, found)| found).unwrap_or_default();
+    }
     if args.answer || args.peers {
         let mut probe = match Probe::open(&facts, args.answer) {
             Ok(probe) => probe,

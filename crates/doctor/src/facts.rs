@@ -42,6 +42,8 @@ pub struct Facts {
     pub engine_access_denied: bool,
     /// `None` if no CIB can be read.
     pub cluster: Option<Cluster>,
+    /// Empty unless the cluster runs on this node.
+    pub problems: Vec<status::problems::Problem>,
     /// Empty unless `peers_probed` is set.
     pub peers: Vec<PeerResult>,
     pub peers_probed: bool,

@@ -114,7 +114,7 @@ fn lacks_ticket(planned: &ClusterState, rsc: RscIx, runs: bool) -> bool {
     })
 }
 
-/// Adds the time and the reason of a failure. Most agents give no reason, so the status stands in.
+/// Adds the time and the reason of a failure. Without an exit reason, the status is used.
 fn with_failure(view: &View, finding: &Finding<'_>, failure: Option<&Failure>) -> Problem {
     let says = failure.map(|failure| match (failure.reason.as_str(), failure.status) {
         ("", 0) => base::exit::agent_status_text(failure.rc).to_owned(),

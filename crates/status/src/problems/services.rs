@@ -104,7 +104,7 @@ impl Service {
         sched.options.stop_all || self.has_target(sched, Role::Stopped)
     }
 
-    /// Whether the configuration tells the cluster to run it.
+    /// Whether it is enabled and managed.
     pub fn should_run(&self, sched: &ClusterState) -> bool {
         let is_managed = self.instances.iter().any(|rsc| sched.rscs[*rsc].managed);
         !self.is_disabled(sched) && (is_managed || self.is_blocked(sched))
