@@ -1,1 +1,28 @@
 //! Sends problems to webhooks and by mail.
+//!
+//! `quorate alert add` writes an entry into the CIB's `alerts` section ([`config`]). A cluster
+//! event runs the entry's program, which only wakes a background [`sender`]. The sender reads the
+//! problem list, and the [`ledger`] decides what is new or resolved. The resulting [`message`] goes
+//! to a [`webhook`] or by [`mail`].
+
+mod command;
+mod config;
+mod ledger;
+mod mail;
+mod message;
+#[cfg(test)]
+mod mocks;
+mod sender;
+mod wake;
+mod webhook;
+
+use base::Applet;
+
+/// The commands this crate contributes to the `quorate` executable.
+pub fn applets() -> Vec<Applet> {
+    vec![
+        Applet { name: "alert", dir: "", run: command::run },
+        Applet { name: config::WEBHOOK_PROGRAM, dir: "bin", run: wake::run },
+        Applet { name: config::MAIL_PROGRAM, dir: "bin", run: wake::run },
+    ]
+}

@@ -55,6 +55,9 @@ pub static PACKAGES: &[Package] = &[
         summary: "the executable behind all commands and daemons of the cluster",
         files: &[
             "/usr/bin/quorate",
+            "/usr/bin/quorate-alert-*",
+            "/usr/share/quorate/dashboard.json",
+            "/usr/share/quorate/quorate.rules.yml",
             "/usr/lib/ocf/resource.d/quorate/*",
             "/usr/lib/sysusers.d/*",
             "/usr/lib/tmpfiles.d/*",

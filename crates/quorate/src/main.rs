@@ -24,6 +24,7 @@ fn applets() -> Vec<Applet> {
         setup::applets(),
         import::applets(),
         web::applets(),
+        alerts::applets(),
     ]
     .concat()
 }

@@ -25,6 +25,7 @@ pub const OWN: &[Group] = &[
             ("timeline", "list the events of all nodes in causal order"),
             ("changes", "list configuration changes with their time and author"),
             ("undo", "revert a configuration change"),
+            ("alert", "send problems to a webhook or by mail"),
         ],
     ),
     (

@@ -1,0 +1,371 @@
+//! Decides what to send. This is a pure core: the caller passes the problems and the time.
+//!
+//! A resource event runs alert programs only on the node of that resource, so any node may have to
+//! send. The nodes therefore share a [`Ledger`] of what was sent. A node first publishes its claim
+//! to a message, and then sends the parts that no other node has claimed later.
+
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+
+use serde::{Deserialize, Serialize};
+use status::problems::{Kind, Level, Problem};
+
+const HOUR_MS: i64 = 3_600_000;
+const MESSAGES_PER_HOUR: usize = 20;
+/// Only the worst problems are reported one by one. This bounds the ledger and the messages.
+const PROBLEMS_MAX: usize = 50;
+/// Resolved problems are remembered so that an outdated copy of the ledger cannot reopen them.
+const RESOLVED_MAX: usize = 50;
+
+/// When and by which node something was written. The greater stamp wins.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct Stamp(i64, String);
+
+/// A problem that was reported.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Reported {
+    level: String,
+    pub subject: String,
+    pub text: String,
+    /// In seconds since 1970.
+    pub since: i64,
+    /// The node that sees the problem, if other nodes cannot.
+    local_to: Option<String>,
+    /// False while the node of the stamp is still sending it.
+    is_delivered: bool,
+}
+
+/// What was sent for one alert.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Ledger {
+    /// By problem id. `None` means resolved.
+    problems: BTreeMap<String, (Stamp, Option<Reported>)>,
+    /// The times of the last hour's messages, in milliseconds.
+    sent: BTreeSet<i64>,
+    /// The number of messages that exceeded the limit.
+    held: (Stamp, u32),
+}
+
+/// The content of a message.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct News {
+    /// The problems that are new or worse, each with its start time.
+    pub begun: Vec<Problem>,
+    /// The resolved problems, with their ids.
+    pub over: Vec<(String, Reported)>,
+    /// The number of messages that were held back. If it is not 0, `begun` lists all problems.
+    pub held: u32,
+}
+
+impl News {
+    pub fn is_empty(&self) -> bool {
+        self.begun.is_empty() && self.over.is_empty() && self.held == 0
+    }
+}
+
+/// A message that this node intends to send.
+#[derive(Debug)]
+pub struct Claim {
+    stamp: Stamp,
+    news: News,
+    before: Ledger,
+}
+
+#[derive(Debug)]
+pub enum Decision {
+    Nothing,
+    /// Publish the ledger, wait for competing claims, then call [`Ledger::confirm`].
+    Send(Claim),
+    /// The hourly limit is reached. Publish the ledger, and decide again at this time.
+    Hold {
+        until_ms: i64,
+    },
+}
+
+impl Ledger {
+    /// Combines two copies. The result does not depend on the order.
+    pub fn merge(mut self, other: Ledger) -> Ledger {
+        for (id, entry) in other.problems {
+            if self.problems.get(&id).is_none_or(|own| own.0 < entry.0) {
+                self.problems.insert(id, entry);
+            }
+        }
+        self.sent.extend(other.sent);
+        self.held = self.held.max(other.held);
+        self
+    }
+
+    /// A stamp that wins against all known ones, even if this node's clock is behind.
+    fn stamp(&self, node: &str, now_ms: i64) -> Stamp {
+        let known = self.problems.values().map(|(stamp, _)| stamp).chain([&self.held.0]);
+        let after = known.map(|stamp| stamp.0.saturating_add(1));
+        Stamp(after.fold(now_ms, i64::max), node.into())
+    }
+
+    fn reported(&self, id: &str) -> Option<&Reported> {
+        self.problems.get(id)?.1.as_ref()
+    }
+
+    /// Compares the current problems with those reported, and records the difference.
+    pub fn decide(
+        &mut self,
+        problems: &[Problem],
+        levels: &[Level],
+        node: &str,
+        now_ms: i64,
+    ) -> Decision {
+        self.sent.retain(|at| at.abs_diff(now_ms) < HOUR_MS.unsigned_abs());
+        let (before, stamp) = (self.clone(), self.stamp(node, now_ms));
+        let selected = problems.iter().filter(|problem| levels.contains(&problem.level));
+        let selected: Vec<Problem> = selected
+            .take(PROBLEMS_MAX)
+            .map(|problem| {
+                let reported = self.reported(&problem.id).map(|reported| reported.since);
+                let since = reported.or(problem.since).or(Some(now_ms / 1000));
+                Problem { since, ..problem.clone() }
+            })
+            .collect();
+        let is_news = |problem: &&Problem| {
+            let level = self.reported(&problem.id).and_then(|old| Level::parse(&old.level));
+            level.is_none_or(|level| problem.level < level)
+        };
+        let begun = selected.iter().filter(is_news).cloned().collect();
+        let mut news = News { begun, over: self.resolved(problems, node), held: 0 };
+        self.record(&news, &stamp);
+        if let Some(oldest) = self.sent.iter().rev().nth(MESSAGES_PER_HOUR - 1) {
+            if !news.is_empty() {
+                self.held = (stamp, self.held.1.saturating_add(1));
+            }
+            let until_ms = oldest + HOUR_MS;
+            return if self.held.1 > 0 { Decision::Hold { until_ms } } else { Decision::Nothing };
+        }
+        if self.held.1 > 0 {
+            news = News { begun: selected, held: self.held.1, ..news };
+            self.record(&news, &stamp);
+            self.held = (stamp.clone(), 0);
+        }
+        if news.is_empty() {
+            return Decision::Nothing;
+        }
+        let after_last = self.sent.last().map_or(now_ms, |last| last.saturating_add(1));
+        self.sent.insert(now_ms.max(after_last));
+        Decision::Send(Claim { stamp, news, before })
+    }
+
+    fn resolved(&self, problems: &[Problem], node: &str) -> Vec<(String, Reported)> {
+        // These replace the problems of nodes and resources in the list, without solving them.
+        let hides_others = problems.iter().any(|problem| {
+            problem.level != Level::Watch
+                && matches!(problem.kind, Kind::NoQuorum | Kind::NoDc | Kind::NoFenceDevice)
+        });
+        let ids: HashSet<&String> = problems.iter().map(|problem| &problem.id).collect();
+        let away: HashSet<&String> = problems.iter().flat_map(|problem| &problem.away).collect();
+        let open = self.problems.iter().filter_map(|(id, (_, old))| Some((id, old.as_ref()?)));
+        open.filter(|(id, old)| !hides_others && !ids.contains(id) && !away.contains(&old.subject))
+            .filter(|(_, old)| old.local_to.as_ref().is_none_or(|only| only == node))
+            .map(|(id, old)| (id.clone(), old.clone()))
+            .collect()
+    }
+
+    fn record(&mut self, news: &News, stamp: &Stamp) {
+        for problem in &news.begun {
+            let is_local =
+                matches!(problem.kind, Kind::LinkDown | Kind::DaemonDown | Kind::NoQuorum);
+            let reported = Reported {
+                level: problem.level.word().into(),
+                subject: problem.subject.to_string(),
+                text: problem.text.clone(),
+                since: problem.since.unwrap_or_default(),
+                local_to: is_local.then(|| stamp.1.clone()),
+                is_delivered: false,
+            };
+            self.problems.insert(problem.id.clone(), (stamp.clone(), Some(reported)));
+        }
+        for (id, _) in &news.over {
+            self.problems.insert(id.clone(), (stamp.clone(), None));
+        }
+        let resolved = self.problems.values().filter(|(_, reported)| reported.is_none());
+        let times: BTreeSet<i64> = resolved.map(|(stamp, _)| stamp.0).collect();
+        let mut kept = 0;
+        let too_old = times.into_iter().rev().find(|time| {
+            kept +=
+                self.problems.values().filter(|(at, old)| at.0 == *time && old.is_none()).count();
+            kept > RESOLVED_MAX && *time != stamp.0
+        });
+        self.problems.retain(|_, (at, reported)| reported.is_some() || Some(at.0) > too_old);
+    }
+
+    /// The parts of a claim that this node has won. Call it on the merged copies of all nodes.
+    pub fn confirm(&self, claim: &Claim) -> News {
+        let is_won = |id: &String| self.problems.get(id).is_some_and(|(at, _)| *at == claim.stamp);
+        let mut news = claim.news.clone();
+        news.begun.retain(|problem| is_won(&problem.id));
+        news.over.retain(|(id, _)| is_won(id));
+        if self.held.0 != claim.stamp {
+            news.held = 0;
+        }
+        news
+    }
+
+    /// Records that a claim was delivered.
+    pub fn complete(&mut self, claim: &Claim, now_ms: i64) {
+        let stamp = self.stamp(&claim.stamp.1, now_ms);
+        for (at, reported) in self.problems.values_mut().filter(|(at, _)| *at == claim.stamp) {
+            if let Some(reported) = reported {
+                (*at, reported.is_delivered) = (stamp.clone(), true);
+            }
+        }
+    }
+
+    /// Drops the undelivered claims of nodes that have left. A node that cannot reach the receiver
+    /// is often about to be fenced.
+    pub fn take_over(&mut self, is_online: impl Fn(&str) -> bool) {
+        for (at, reported) in self.problems.values_mut() {
+            reported.take_if(|reported| !reported.is_delivered && !is_online(&at.1));
+        }
+    }
+
+    /// Reverts a claim that could not be delivered, so that the next decision sends it again.
+    pub fn release(&mut self, claim: &Claim, now_ms: i64) {
+        let stamp = self.stamp(&claim.stamp.1, now_ms);
+        for (id, entry) in self.problems.iter_mut().filter(|(_, entry)| entry.0 == claim.stamp) {
+            *entry = (stamp.clone(), claim.before.reported(id).cloned());
+        }
+        if self.held.0 == claim.stamp {
+            self.held = (stamp, claim.news.held);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::mocks::problem;
+
+    const ACT: &[Level] = &[Level::Act];
+
+    fn stopped(level: Level, resource: &str) -> Problem {
+        problem(level, Kind::ResourceStopped, resource)
+    }
+
+    fn describe(news: &News) -> String {
+        let begun = news.begun.iter().map(|problem| format!("+{}", problem.subject));
+        let over = news.over.iter().map(|(_, old)| format!("-{}", old.subject));
+        let held = (news.held > 0).then(|| format!("{} held", news.held));
+        begun.chain(over).chain(held).collect::<Vec<_>>().join(" ")
+    }
+
+    fn step(ledger: &mut Ledger, problems: &[Problem], levels: &[Level], node: &str) -> String {
+        match ledger.decide(problems, levels, node, 1000) {
+            Decision::Send(claim) => describe(&ledger.confirm(&claim)),
+            Decision::Nothing => String::new(),
+            Decision::Hold { .. } => "hold".into(),
+        }
+    }
+
+    #[test]
+    fn a_problem_is_sent_when_it_begins_and_when_it_is_over() {
+        let mut ledger = Ledger::default();
+        let mut step = |problems: &[Problem]| step(&mut ledger, problems, ACT, "n1");
+        assert_eq!(step(&[stopped(Level::Wait, "web")]), "");
+        assert_eq!(step(&[stopped(Level::Act, "web")]), "+web");
+        assert_eq!(step(&[stopped(Level::Act, "web")]), "");
+        assert_eq!(step(&[stopped(Level::Wait, "web")]), "", "a retry does not resolve it");
+        assert_eq!(step(&[problem(Level::Wait, Kind::NoDc, "cluster")]), "");
+        let lost =
+            Problem { away: vec!["web".into()], ..problem(Level::Wait, Kind::NodeLost, "n2") };
+        assert_eq!(step(&[lost]), "");
+        assert_eq!(step(&[stopped(Level::Act, "db")]), "+db -web");
+        assert_eq!(step(&[]), "-db");
+        assert_eq!(step(&[]), "");
+    }
+
+    #[test]
+    fn a_problem_is_sent_again_only_when_it_gets_worse() {
+        let mut ledger = Ledger::default();
+        let sent = [Level::Wait, Level::Act, Level::Wait, Level::Act]
+            .map(|level| step(&mut ledger, &[stopped(level, "web")], &Level::ALL, "n1"));
+        assert_eq!(sent, ["+web", "+web", "", ""]);
+    }
+
+    #[test]
+    fn only_the_node_that_sees_a_link_resolves_it() {
+        let mut ledger = Ledger::default();
+        let link = [problem(Level::Watch, Kind::LinkDown, "n2/1")];
+        assert_eq!(step(&mut ledger, &link, &Level::ALL, "n1"), "+n2/1");
+        assert_eq!(step(&mut ledger, &[], &Level::ALL, "n3"), "");
+        assert_eq!(step(&mut ledger, &[], &Level::ALL, "n1"), "-n2/1");
+    }
+
+    #[test]
+    fn of_two_concurrent_claims_each_problem_is_sent_once() {
+        let (mut one, mut two) = (Ledger::default(), Ledger::default());
+        let both = [stopped(Level::Act, "web"), stopped(Level::Act, "db")];
+        let Decision::Send(first) = one.decide(&both, ACT, "n1", 1000) else { panic!() };
+        let Decision::Send(second) = two.decide(&both[..1], ACT, "n2", 1000) else { panic!() };
+        let merged = one.clone().merge(two.clone());
+        assert_eq!(merged, two.merge(one));
+        assert_eq!(describe(&merged.confirm(&first)), "+db");
+        assert_eq!(describe(&merged.confirm(&second)), "+web");
+    }
+
+    #[test]
+    fn an_outdated_copy_does_not_reopen_a_problem_even_if_a_clock_is_behind() {
+        let mut ledger = Ledger::default();
+        ledger.decide(&[stopped(Level::Act, "web")], ACT, "n1", 900_000);
+        let outdated = ledger.clone();
+        assert_eq!(step(&mut ledger, &[], ACT, "n2"), "-web");
+        assert_eq!(step(&mut outdated.merge(ledger), &[], ACT, "n1"), "");
+    }
+
+    #[test]
+    fn an_undelivered_message_is_sent_with_the_next_one() {
+        let mut ledger = Ledger::default();
+        step(&mut ledger, &[stopped(Level::Act, "db")], ACT, "n1");
+        let web = [stopped(Level::Act, "web")];
+        let Decision::Send(claim) = ledger.decide(&web, ACT, "n1", 2000) else { panic!() };
+        let published = ledger.clone();
+        ledger.release(&claim, 3000);
+        assert_eq!(step(&mut published.merge(ledger), &web, ACT, "n2"), "+web -db");
+    }
+
+    #[test]
+    fn another_node_sends_what_a_lost_node_did_not_deliver() {
+        let web = [stopped(Level::Act, "web")];
+        for (is_delivered, is_online, expected) in
+            [(false, false, "+web"), (false, true, ""), (true, false, "")]
+        {
+            let mut ledger = Ledger::default();
+            let Decision::Send(claim) = ledger.decide(&web, ACT, "n1", 1000) else { panic!() };
+            let published = ledger.clone();
+            if is_delivered {
+                ledger.complete(&claim, 2000);
+            }
+            let mut merged = published.merge(ledger);
+            merged.take_over(|_| is_online);
+            assert_eq!(step(&mut merged, &web, ACT, "n2"), expected);
+        }
+    }
+
+    #[test]
+    fn messages_beyond_twenty_an_hour_are_counted_and_summarized() {
+        let mut ledger = Ledger::default();
+        let web = [stopped(Level::Act, "web")];
+        let steps = (0..25).map(|n| step(&mut ledger, &web[..1 - n % 2], ACT, "n1"));
+        assert_eq!(steps.filter(|sent| sent != "hold").count(), 20);
+        let Decision::Hold { until_ms } = ledger.decide(&web, ACT, "n1", 5000) else { panic!() };
+        assert_eq!(until_ms, 1000 + HOUR_MS);
+        let Decision::Send(claim) = ledger.decide(&web, ACT, "n1", until_ms) else { panic!() };
+        assert_eq!(describe(&ledger.confirm(&claim)), "+web 5 held");
+        assert!(matches!(ledger.decide(&web, ACT, "n1", until_ms + 99), Decision::Nothing));
+    }
+
+    #[test]
+    fn the_ledger_stays_small() {
+        let mut ledger = Ledger::default();
+        for round in 0..30 {
+            let many = (0..1000).map(|n| stopped(Level::Act, &format!("vm-{round}-{n}")));
+            ledger.decide(&many.collect::<Vec<_>>(), ACT, "n1", round * HOUR_MS);
+            assert!(serde_json::to_string(&ledger).unwrap().len() < 20_000);
+        }
+    }
+}

@@ -1,0 +1,221 @@
+//! Sends a message by mail, through an SMTP server or the host's `sendmail`.
+
+use std::fmt;
+use std::io::Write;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use lettre::message::header::ContentType;
+use lettre::transport::smtp::authentication::Credentials;
+use lettre::transport::smtp::client::{Tls, TlsParameters};
+use lettre::{Address, SmtpTransport, Transport};
+
+use crate::config::{Settings, key};
+use crate::message::Message;
+
+const SENDMAIL: &str = "/usr/sbin/sendmail";
+const TIMEOUT: Duration = Duration::from_secs(30);
+/// The port on which TLS starts before SMTP.
+const SUBMISSIONS_PORT: u16 = 465;
+
+pub struct Mail {
+    to: Vec<Address>,
+    from: Option<Address>,
+    /// `None` selects `sendmail`.
+    via: Option<Server>,
+}
+
+struct Server {
+    host: String,
+    port: u16,
+    security: Security,
+    login: Option<Credentials>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Security {
+    Implicit,
+    StartTls,
+    None,
+}
+
+impl fmt::Display for Mail {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let to: Vec<&str> = self.to.iter().map(AsRef::as_ref).collect();
+        match &self.via {
+            Some(Server { host, port, .. }) => write!(f, "{} via {host}:{port}", to.join(",")),
+            None => write!(f, "{} via sendmail", to.join(",")),
+        }
+    }
+}
+
+fn address(text: &str) -> Result<Address, String> {
+    text.trim().parse().map_err(|_| format!("invalid mail address {text:?}: expected USER@DOMAIN"))
+}
+
+impl Server {
+    fn parse(via: &str, settings: &Settings) -> Result<Server, String> {
+        let (host, port) = via
+            .rsplit_once(':')
+            .and_then(|(host, port)| Some((host.trim_matches(['[', ']']), port.parse().ok()?)))
+            .filter(|(host, port)| !host.is_empty() && !host.contains([' ', '/', '@']) && *port > 0)
+            .ok_or_else(|| format!("invalid mail server {via:?}: expected HOST:PORT"))?;
+        let security = match settings.get(key::TLS).map(String::as_str) {
+            None if port == SUBMISSIONS_PORT => Security::Implicit,
+            None | Some("starttls") => Security::StartTls,
+            Some("implicit") => Security::Implicit,
+            Some("none") => Security::None,
+            Some(other) => {
+                return Err(format!(
+                    "invalid --tls {other:?}: expected starttls, implicit or none"
+                ));
+            }
+        };
+        let login = match (settings.get(key::USER), settings.get(key::PASSWORD)) {
+            (None, None) => None,
+            (Some(_), Some(_)) if security == Security::None => {
+                return Err("a password cannot be sent without TLS; omit --tls none".into());
+            }
+            (Some(user), Some(password)) => Some(Credentials::new(user.into(), password.into())),
+            _ => return Err("--user and --password-file must be given together".into()),
+        };
+        Ok(Server { host: host.into(), port, security, login })
+    }
+
+    fn send(&self, mail: &lettre::Message) -> Result<(), lettre::transport::smtp::Error> {
+        let tls = match self.security {
+            Security::Implicit => Tls::Wrapper(TlsParameters::new(self.host.clone())?),
+            Security::StartTls => Tls::Required(TlsParameters::new(self.host.clone())?),
+            Security::None => Tls::None,
+        };
+        let mut builder = SmtpTransport::builder_dangerous(&self.host)
+            .port(self.port)
+            .tls(tls)
+            .timeout(Some(TIMEOUT));
+        if let Some(login) = &self.login {
+            builder = builder.credentials(login.clone());
+        }
+        builder.build().send(mail).map(|_| ())
+    }
+}
+
+impl Mail {
+    pub fn parse(settings: &Settings) -> Result<Mail, String> {
+        let via = settings.get(key::VIA).map(|via| Server::parse(via, settings)).transpose()?;
+        let needs_server = [key::TLS, key::USER, key::PASSWORD];
+        if via.is_none() && needs_server.iter().any(|key| settings.contains_key(*key)) {
+            return Err("--tls, --user and --password-file require --via".into());
+        }
+        let to = settings.get(key::TO).map_or("", String::as_str);
+        Ok(Mail {
+            to: to.split(',').map(address).collect::<Result<_, _>>()?,
+            from: settings.get(key::FROM).map(|from| address(from)).transpose()?,
+            via,
+        })
+    }
+
+    pub fn deliver(&self, message: &Message) -> Result<(), String> {
+        let mail = self.compose(message)?;
+        let result = match &self.via {
+            Some(server) => server.send(&mail).map_err(|error| error.to_string()),
+            None => sendmail(Command::new(SENDMAIL), &mail),
+        };
+        result.map_err(|why| format!("cannot send mail to {self}: {why}"))
+    }
+
+    fn compose(&self, message: &Message) -> Result<lettre::Message, String> {
+        let from = match &self.from {
+            Some(from) => from.clone(),
+            None => address(&format!("quorate@{}", message.node))
+                .map_err(|error| format!("{error}; set a sender with --from"))?,
+        };
+        let builder = lettre::Message::builder()
+            .from(from.into())
+            .subject(message.headline())
+            .message_id(Some(format!("<{}@quorate>", message.id())))
+            .header(ContentType::TEXT_PLAIN);
+        let builder = self.to.iter().fold(builder, |builder, to| builder.to(to.clone().into()));
+        builder.body(message.text() + "\n").map_err(|error| error.to_string())
+    }
+}
+
+/// Unlike lettre's transport, this has a timeout. A `sendmail` that hangs would block all later
+/// messages of the alert.
+fn sendmail(mut command: Command, mail: &lettre::Message) -> Result<(), String> {
+    let envelope = mail.envelope();
+    let from = envelope.from().into_iter().flat_map(|from| ["-f".to_owned(), from.to_string()]);
+    command.arg("-i").args(from).arg("--").args(envelope.to().iter().map(ToString::to_string));
+    let child = command.stdin(Stdio::piped()).stdout(Stdio::null()).spawn();
+    let mut child = child.map_err(|error| {
+        format!("cannot run {SENDMAIL}: {error}; install a mail server or use --via")
+    })?;
+    let text = String::from_utf8_lossy(&mail.formatted()).replace("\r\n", "\n");
+    let input = child.stdin.take();
+    std::thread::spawn(move || input.map(|mut input| input.write_all(text.as_bytes())));
+    let deadline = Instant::now() + TIMEOUT;
+    while Instant::now() < deadline {
+        match child.try_wait().map_err(|error| error.to_string())? {
+            Some(status) if status.success() => return Ok(()),
+            Some(status) => return Err(format!("{SENDMAIL} ended with {status}")),
+            None => std::thread::sleep(Duration::from_millis(20)),
+        }
+    }
+    let _ = child.kill().and_then(|()| child.wait());
+    Err(format!("{SENDMAIL} did not end within {} s", TIMEOUT.as_secs()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::mocks::{answer_smtp, message, serve, settings};
+
+    fn deliver(rcpt_reply: &'static str, more: &[(&str, &str)]) -> (Result<(), String>, String) {
+        let (port, server) = serve(move |stream| answer_smtp(stream, rcpt_reply));
+        let via = format!("127.0.0.1:{port}");
+        let pairs = [(key::TO, "ops@example.com, dba@example.com"), (key::VIA, &via)];
+        let result = Mail::parse(&settings(&[&pairs, more].concat())).unwrap().deliver(&message());
+        (result, server.join().unwrap())
+    }
+
+    #[test]
+    fn the_headline_is_the_subject() {
+        let (result, received) = deliver("250 OK", &[(key::TLS, "none")]);
+        assert_eq!(result, Ok(()));
+        for expected in [
+            "MAIL FROM:<quorate@n1>",
+            "RCPT TO:<dba@example.com>",
+            "Subject: shop: web has a problem.\n",
+            &format!("Message-ID: <{}@quorate>", message().id()),
+            "Command: crm resource cleanup web",
+        ] {
+            assert!(received.contains(expected), "{expected} in {received}");
+        }
+    }
+
+    #[test]
+    fn a_rejection_is_an_error() {
+        let (result, _) = deliver("550 no such user", &[(key::TLS, "none")]);
+        assert!(result.unwrap_err().contains("no such user"));
+    }
+
+    #[test]
+    fn nothing_is_sent_to_a_server_without_starttls() {
+        let (result, received) = deliver("250 OK", &[(key::USER, "u"), (key::PASSWORD, "p")]);
+        assert!(result.unwrap_err().contains("STARTTLS"));
+        assert!(!received.contains("AUTH") && !received.contains("MAIL FROM"), "{received}");
+    }
+
+    #[test]
+    fn sendmail_gets_the_addresses_as_operands_and_the_mail_as_input() {
+        let mail = Mail::parse(&settings(&[(key::TO, "-ops@example.com")])).unwrap();
+        let run = |script: &str| {
+            let mut command = Command::new("sh");
+            command.args(["-c", script, "sendmail"]);
+            sendmail(command, &mail.compose(&message()).unwrap())
+        };
+        let check =
+            r#"[ "$*" = '-i -f quorate@n1 -- -ops@example.com' ] && grep -q '^Subject: shop.*\.$'"#;
+        assert_eq!(run(check), Ok(()));
+        assert!(run("exit 75").unwrap_err().contains("75"));
+    }
+}

@@ -1,0 +1,168 @@
+//! The texts and the JSON of a message.
+
+use base::text::escape_line;
+use events::At;
+use serde_json::{Value, json};
+use status::problems::{self, Problem};
+
+use crate::ledger::{News, Reported};
+
+pub struct Message {
+    pub cluster: String,
+    /// The sending node.
+    pub node: String,
+    /// Whether its partition has quorum.
+    pub quorate: bool,
+    pub at: At,
+    pub link: Option<String>,
+    pub content: Content,
+}
+
+pub enum Content {
+    Test,
+    News(News),
+}
+
+impl Message {
+    /// One line that begins with the cluster's name.
+    pub fn headline(&self) -> String {
+        let text = match &self.content {
+            Content::Test => "This is a test of an alert.".to_owned(),
+            Content::News(news) if news.held > 0 => {
+                format!("{} {}", held_text(news), problems::headline(&news.begun))
+            }
+            Content::News(News { begun, over, .. }) => match (&begun[..], &over[..]) {
+                ([], [(_, one)]) => self.over_text(one),
+                ([], several) => format!("{} problems are resolved.", several.len()),
+                (begun, _) => problems::headline(begun),
+            },
+        };
+        escape_line(&format!("{}: {text}", self.cluster)).into_owned()
+    }
+
+    fn lasted_s(&self, old: &Reported) -> i64 {
+        (self.at.0 / 1000).saturating_sub(old.since).clamp(0, i64::MAX / 1000)
+    }
+
+    fn over_text(&self, old: &Reported) -> String {
+        let lasted = status::text::format_duration(self.lasted_s(old).max(1) * 1000);
+        format!("Resolved after {lasted}: {}", old.text)
+    }
+
+    /// The whole message as plain text.
+    pub fn text(&self) -> String {
+        let mut parts = vec![self.headline()];
+        if let Content::News(news) = &self.content {
+            if !news.begun.is_empty() {
+                parts.push(problems::text(&news.begun).trim_end().to_owned());
+            }
+            if !news.begun.is_empty() || news.held > 0 || news.over.len() > 1 {
+                let lines = news.over.iter().map(|(_, old)| self.over_text(old));
+                parts.extend(lines.map(|line| escape_line(&line).into_owned()));
+            }
+        }
+        parts.push(match self.quorate {
+            true => format!("Sent by {}.", self.node),
+            false => {
+                format!("Sent by {}, which has no quorum and sees only its partition.", self.node)
+            }
+        });
+        parts.extend(self.link.clone());
+        parts.join("\n\n")
+    }
+
+    /// Equal for two messages about the same changes, so that a receiver can drop one of them.
+    pub fn id(&self) -> String {
+        let identity = match &self.content {
+            Content::News(news) if news.held == 0 => {
+                let begun = news.begun.iter().map(|p| json!([p.id, p.level.word(), p.since]));
+                let over = news.over.iter().map(|(id, old)| json!([id, old.since]));
+                json!([self.cluster, begun.chain(over).collect::<Value>()])
+            }
+            _ => json!([self.cluster, self.node, self.at]),
+        };
+        let digest = ring::digest::digest(&ring::digest::SHA256, identity.to_string().as_bytes());
+        hex(&digest.as_ref()[..16])
+    }
+
+    /// The body for a webhook: the first event with the text of the whole message, and all events.
+    pub fn json(&self) -> Value {
+        let events: Vec<Value> = match &self.content {
+            Content::Test => vec![json!({ "kind": "test", "text": self.headline() })],
+            Content::News(news) => {
+                let held = (news.held > 0).then(
+                    || json!({ "kind": "held_back", "count": news.held, "text": held_text(news) }),
+                );
+                let over = news.over.iter().map(|(id, old)| {
+                    json!({
+                        "kind": "problem_over",
+                        "problem": id,
+                        "subject": old.subject,
+                        "lasted_s": self.lasted_s(old),
+                        "text": self.over_text(old),
+                    })
+                });
+                held.into_iter().chain(news.begun.iter().map(begun_json)).chain(over).collect()
+            }
+        };
+        let mut body = events.first().cloned().unwrap_or_default();
+        body["id"] = json!(self.id());
+        body["at"] = json!(self.at);
+        body["cluster"] = json!(self.cluster);
+        body["node"] = json!(self.node);
+        body["quorate"] = json!(self.quorate);
+        // Chat programs read `<…>` as a link or a mention, and an agent's words must stay text.
+        body["text"] = json!(self.text().replace('<', "‹").replace('>', "›"));
+        body["events"] = json!(events);
+        body
+    }
+}
+
+fn held_text(news: &News) -> String {
+    match news.held {
+        1 => "1 message was held back.".into(),
+        count => format!("{count} messages were held back."),
+    }
+}
+
+fn begun_json(problem: &Problem) -> Value {
+    json!({
+        "kind": "problem",
+        "problem": problem.id,
+        "problem_kind": problem.kind.word(),
+        "level": problem.level.word(),
+        "subject": problem.subject.to_string(),
+        "since": problem.since.map(|since| At(since.saturating_mul(1000))),
+        "text": problem.text,
+        "says": problem.says,
+        "help": problem.help,
+        "command": problem.command,
+        "away": problem.away,
+    })
+}
+
+pub fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::mocks::message;
+
+    #[test]
+    fn the_id_depends_on_the_problem_and_not_on_the_sender() {
+        let other = Message { node: "n2".into(), at: At(5), ..message() };
+        assert_eq!(message().id(), other.id());
+        let Content::News(mut news) = message().content else { panic!() };
+        news.begun[0].since = Some(7);
+        assert_ne!(message().id(), Message { content: Content::News(news), ..message() }.id());
+    }
+
+    #[test]
+    fn a_partition_without_quorum_is_named() {
+        let text = Message { quorate: false, ..message() }.text();
+        assert!(text.starts_with("shop: web has a problem.\n\nact "), "{text}");
+        assert!(text.ends_with("Sent by n1, which has no quorum and sees only its partition."));
+    }
+}

@@ -1,0 +1,77 @@
+# Alert rules for Prometheus. Scrape port 9664 of all nodes of a cluster in one job.
+#
+# Every node reports the whole cluster, so the rules combine the nodes: a failed node neither hides
+# nor repeats an alert. A partition without quorum has an outdated view and is left out.
+groups:
+- name: quorate
+  rules:
+  # These need an administrator now.
+  - alert: ClusterDown
+    expr: max by (job) (ha_cluster_scrape_success{collector="pacemaker"} or up{instance=~".*:9664"} * 0) == 0
+    for: 1m
+    labels: {severity: page}
+    annotations: {summary: "{{ $labels.job }}: the cluster runs on no node"}
+  - alert: NoQuorum
+    expr: max by (job) (ha_cluster_corosync_quorate) == 0
+    for: 30s
+    labels: {severity: page}
+    annotations: {summary: "{{ $labels.job }}: no partition has quorum"}
+  - alert: ServiceDown
+    expr: >-
+      max by (job, subject, kind) (
+        quorate_problem{level="act", kind!~"cluster_down|no_quorum|node_lost"}
+        unless on (job, instance) ha_cluster_corosync_quorate == 0
+      ) == 1
+    for: 1m
+    labels: {severity: page}
+    annotations: {summary: "{{ $labels.job }}: {{ $labels.subject }}: {{ $labels.kind }}"}
+  - alert: NodeNotFenced
+    expr: >-
+      max by (job, node) (
+        ha_cluster_pacemaker_nodes{status="unclean"}
+        unless on (job, instance) ha_cluster_corosync_quorate == 0
+      ) == 1
+    for: 2m
+    labels: {severity: page}
+    annotations: {summary: "{{ $labels.job }}: {{ $labels.node }} is lost and not fenced; its resources cannot move"}
+
+  # These can wait for working hours.
+  - alert: NodeOffline
+    expr: max by (job, node) (ha_cluster_pacemaker_nodes{status="online", type="member"} unless on (job, instance) ha_cluster_corosync_quorate == 0) == 0
+    for: 30m
+    labels: {severity: ticket}
+    annotations: {summary: "{{ $labels.job }}: {{ $labels.node }} is offline"}
+  - alert: NodeLossNotSurvived
+    expr: min by (job, node) (quorate_node_loss_survived) == 0
+    for: 30m
+    labels: {severity: ticket}
+    annotations: {summary: "{{ $labels.job }}: if {{ $labels.node }} fails, a resource stays down"}
+  - alert: FencingOff
+    expr: min by (job) (ha_cluster_pacemaker_stonith_enabled) == 0
+    for: 1h
+    labels: {severity: ticket}
+    annotations: {summary: "{{ $labels.job }}: fencing is disabled; two nodes may write to the same disk"}
+  - alert: FenceDeviceDown
+    expr: max by (job, resource) (ha_cluster_pacemaker_resources{agent=~"stonith:.*", status="active"}) == 0
+    for: 10m
+    labels: {severity: ticket}
+    annotations: {summary: "{{ $labels.job }}: the fence device {{ $labels.resource }} does not run"}
+  - alert: LinkDown
+    expr: max by (job, instance) (ha_cluster_corosync_ring_errors) > 0
+    for: 5m
+    labels: {severity: ticket}
+    annotations: {summary: "{{ $labels.instance }} has lost a link"}
+  - alert: KeepsFailing
+    expr: sum by (job, resource) (max by (job, resource, node) (increase(quorate_resource_recoveries_total[1h]))) >= 3
+    labels: {severity: ticket}
+    annotations: {summary: "{{ $labels.job }}: {{ $labels.resource }} failed {{ $value | printf \"%.0f\" }} times in an hour"}
+  - alert: ActionNearTimeout
+    expr: max by (job, resource, task) (quorate_action_duration_seconds / quorate_action_timeout_seconds) > 0.8
+    for: 15m
+    labels: {severity: ticket}
+    annotations: {summary: "{{ $labels.job }}: {{ $labels.task }} of {{ $labels.resource }} took {{ $value | humanizePercentage }} of its timeout"}
+  - alert: MaintenanceForgotten
+    expr: max by (job) (ha_cluster_pacemaker_maintenance_mode_enabled) == 1
+    for: 8h
+    labels: {severity: ticket}
+    annotations: {summary: "{{ $labels.job }}: the cluster is in maintenance mode and recovers nothing"}
