@@ -18,6 +18,7 @@ install_packages() {
     install_all corosync || skip 'no Debian corosync for mixed rings'
     install_all pacemaker pacemaker-cli-utils cluster-glue pcs || skip 'no Debian pacemaker for mixed clusters'
     install_all postgresql python3-psycopg2 || skip 'no PostgreSQL for the database failover'
+    install_all prometheus || skip 'no Prometheus for the metrics'
     install_all debootstrap systemd-container || skip 'no debootstrap and systemd-container for machines'
     unpack_remoted || skip 'no Debian pacemaker-remote for mixed remote nodes'
     return 0

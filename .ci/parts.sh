@@ -18,6 +18,8 @@ shell_scripts() {
 
 python_scripts() {
     hash flake8 mypy 2>/dev/null || { skip 'no flake8 and mypy'; return; }
+    flake8 --max-line-length 120 crates/lab/agents/receivers.py &&
+        mypy --strict --cache-dir target/mypy crates/lab/agents/receivers.py || return
     flake8 --max-line-length 120 .ci/wording && mypy --strict --cache-dir target/mypy .ci/wording
 }
 

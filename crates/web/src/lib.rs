@@ -7,6 +7,8 @@ pub mod api;
 pub mod auth;
 pub mod command;
 pub mod error;
+mod health;
+pub mod metrics;
 pub mod model;
 mod page;
 pub mod plans;

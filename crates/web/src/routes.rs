@@ -1,11 +1,9 @@
 //! Connects the parts: starts the threads that follow the cluster, and mounts the routers.
 
-use axum::Router;
-
 use crate::auth::Auth;
 use crate::server::Routes;
 use crate::state::AppState;
-use crate::{api, page, watcher};
+use crate::{api, metrics, page, watcher};
 
 /// Runs inside the server's runtime. The server puts `tls` behind its guard; `metrics` needs no
 /// login.
@@ -13,7 +11,7 @@ pub fn start(auth: &Auth) -> Result<Routes, String> {
     let state = watcher::start().map_err(|error| format!("cannot start a thread: {error}"))?;
     observe(auth, &state);
     let tls = api::router(&state).merge(page::router(state.clone()));
-    let metrics = Router::new();
+    let metrics = metrics::router(state.subscribe());
     Ok(Routes { tls, metrics })
 }
 

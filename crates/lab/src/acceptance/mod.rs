@@ -22,6 +22,7 @@ pub(crate) mod jobs;
 mod knet;
 mod merges;
 mod mixed;
+mod monitoring;
 mod notes;
 mod nozzle;
 mod outside;
@@ -62,6 +63,7 @@ const SCENARIOS: &[Scenario] = &[
     ("notes", "groups, rules, standby, clones, promotable clones, services", notes::run),
     ("faults", "failing resources, partitions, killed daemons", faults::run),
     ("events", "alerts, systemd units, suicide, questions without a DC", events::run),
+    ("monitoring", "problems, metrics, health checks and alerts, with Prometheus", monitoring::run),
     ("merges", "healing of partitions", merges::run),
     ("doctor", "quorate doctor finds network and configuration faults", doctor::run),
     ("report", "cibsecret distributes secrets; crm_report omits them", report::run),
@@ -100,6 +102,7 @@ const NEEDS: &[(&str, &str)] = &[
     ("handbook", "a network interface"),
     ("handbook-knet", "a network interface"),
     ("notes", "a network interface"),
+    ("monitoring", "hosts with their own ports"),
     ("merges", FAILING_NETWORK),
     ("doctor", "network interfaces with their own addresses and MTUs"),
     ("timeline", FAILING_NETWORK),

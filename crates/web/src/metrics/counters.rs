@@ -1,0 +1,158 @@
+//! The counters. They start at 0 with the process, and follow the snapshots.
+//!
+//! Each series exists before its first increase, because Prometheus cannot see an increase from a
+//! missing series.
+
+use std::collections::{BTreeMap, HashSet};
+use std::time::{Duration, Instant};
+
+use base::Score;
+use scheduler::text::base_id;
+use status::FenceState;
+use xml::Element;
+
+use super::exposition::Exposition;
+use crate::model::ResourceKind;
+use crate::snapshot::Snapshot;
+
+/// A resource and a node.
+type Place = (String, String);
+
+#[derive(Default)]
+pub struct Counters {
+    away: BTreeMap<String, Duration>,
+    /// The resources that are unavailable now, and until when that is counted in `away`.
+    unavailable: Option<(HashSet<String>, Instant)>,
+    recoveries: BTreeMap<Place, u32>,
+    /// `None` if the last snapshot was not live.
+    fail_counts: Option<BTreeMap<Place, i32>>,
+    /// By target and result.
+    fencings: BTreeMap<(String, &'static str), u32>,
+    /// The completed fencings in the last history: target, seconds and nanoseconds.
+    history: HashSet<(String, i64, i64)>,
+    /// Fencings that ended before the first snapshot are not counted.
+    begun_s: Option<i64>,
+}
+
+impl Counters {
+    pub fn observe(&mut self, snapshot: &Snapshot, now: Instant) {
+        self.count_time(now);
+        self.count_fencings(snapshot);
+        // Without quorum, this node does not know what runs elsewhere.
+        let Some(cib) = snapshot.readings.cib.as_deref().filter(|_| snapshot.live) else {
+            (self.unavailable, self.fail_counts) = (None, None);
+            return;
+        };
+        let unavailable = snapshot.problems.iter().flat_map(|problem| problem.away.iter().cloned());
+        self.unavailable = Some((unavailable.collect(), now));
+        let services = snapshot.model.resources.iter().filter(|resource| {
+            matches!(resource.kind, ResourceKind::Primitive | ResourceKind::Bundle)
+        });
+        let mut ids = HashSet::new();
+        for resource in services {
+            ids.insert(&resource.id);
+            if !resource.fence_device {
+                self.away.entry(resource.id.clone()).or_default();
+            }
+            for instance in &resource.instances {
+                self.recoveries.entry((resource.id.clone(), instance.node.clone())).or_default();
+            }
+        }
+        self.count_recoveries(cib);
+        self.away.retain(|id, _| ids.contains(id));
+        self.recoveries.retain(|(id, _), _| ids.contains(id));
+    }
+
+    fn count_time(&mut self, now: Instant) {
+        let Some((ids, counted_until)) = &mut self.unavailable else { return };
+        for id in ids.iter() {
+            if let Some(total) = self.away.get_mut(id) {
+                *total += now.saturating_duration_since(*counted_until);
+            }
+        }
+        *counted_until = now;
+    }
+
+    fn count_recoveries(&mut self, cib: &Element) {
+        let counts = fail_counts(cib);
+        for (place, count) in &counts {
+            let Some(before) = &self.fail_counts else { break };
+            let failures = match count.saturating_sub(before.get(place).copied().unwrap_or(0)) {
+                ..=0 => continue,
+                // A failed start sets the count to infinity.
+                _ if *count >= Score::INFINITY.value() => 1,
+                more => more.unsigned_abs(),
+            };
+            let total = self.recoveries.entry(place.clone()).or_default();
+            *total = total.saturating_add(failures);
+        }
+        self.fail_counts = Some(counts);
+    }
+
+    fn count_fencings(&mut self, snapshot: &Snapshot) {
+        let begun_s = *self.begun_s.get_or_insert_with(status::clock::now);
+        for node in &snapshot.model.nodes {
+            for result in ["ok", "failed"] {
+                self.fencings.entry((node.name.clone(), result)).or_default();
+            }
+        }
+        let events = &snapshot.readings.observed.fencing;
+        // The history is empty while the fencer restarts, and then returns from the other nodes.
+        if events.is_empty() {
+            return;
+        }
+        let before = std::mem::take(&mut self.history);
+        for event in events.iter().filter(|it| it.action != "on" && it.completed >= begun_s) {
+            let result = match event.state {
+                FenceState::Success => "ok",
+                FenceState::Failed => "failed",
+                FenceState::Pending => continue,
+            };
+            let key = (event.target.clone(), event.completed, event.nanoseconds);
+            if !before.contains(&key) {
+                *self.fencings.entry((event.target.clone(), result)).or_default() += 1;
+            }
+            self.history.insert(key);
+        }
+    }
+
+    pub fn write(&mut self, out: &mut Exposition, now: Instant) {
+        self.count_time(now);
+        let help = "How long a resource that should run ran nowhere, or had no promoted instance.";
+        let mut family = out.counter("quorate_resource_away_seconds_total", help);
+        for (resource, total) in &self.away {
+            family.add(&[("resource", resource)], total.as_millis() as f64 / 1000.0);
+        }
+        let help = "The failures of a resource on a node, each of which starts a recovery.";
+        let mut family = out.counter("quorate_resource_recoveries_total", help);
+        for ((resource, node), count) in &self.recoveries {
+            family.add(&[("node", node), ("resource", resource)], *count);
+        }
+        let mut family = out.counter("quorate_fencing_total", "The attempts to fence a node.");
+        for ((target, result), count) in &self.fencings {
+            family.add(&[("result", result), ("target", target)], *count);
+        }
+    }
+}
+
+/// Reads the attributes `fail-count-RESOURCE#OPERATION`. Unpacking each snapshot would cost more.
+fn fail_counts(cib: &Element) -> BTreeMap<Place, i32> {
+    let mut counts = BTreeMap::<Place, i32>::new();
+    for state in cib.child("status").into_iter().flat_map(Element::children) {
+        let (Some(node), Some(sets)) = (state.get("uname"), state.child("transient_attributes"))
+        else {
+            continue;
+        };
+        for pair in sets.descendants() {
+            let name = pair.get("name").and_then(|name| name.strip_prefix("fail-count-"));
+            let count = pair.get("value").and_then(Score::parse);
+            if let (Some((resource, _)), Some(count)) =
+                (name.and_then(|n| n.split_once('#')), count)
+            {
+                let sum = counts.entry((base_id(resource).into(), node.into())).or_default();
+                *sum = sum.saturating_add(count.value());
+            }
+        }
+    }
+    counts
+}

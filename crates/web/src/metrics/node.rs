@@ -1,0 +1,84 @@
+//! The series about this node's daemons, and the problem list.
+
+use status::problems::Observed;
+
+use super::exposition::Exposition;
+use crate::snapshot::{Engine, Snapshot};
+
+/// These series exist also while the cluster is down.
+pub fn write_own(out: &mut Exposition, snapshot: &Snapshot) {
+    out.gauge("quorate_build_info", "The version of Quorate; always 1.")
+        .add(&[("version", env!("CARGO_PKG_VERSION"))], 1);
+    let mut family = out.gauge("quorate_daemon_up", "Whether a daemon of this node responds.");
+    for (daemon, is_up) in &snapshot.readings.daemons {
+        family.flag(&[("daemon", daemon)], *is_up);
+    }
+    let help = "A current problem; the series disappears when it is resolved.";
+    let mut family = out.gauge("quorate_problem", help);
+    for problem in &snapshot.problems {
+        let (kind, level) = (problem.kind.word(), problem.level.word());
+        family
+            .add(&[("kind", kind), ("level", level), ("subject", &problem.subject.to_string())], 1);
+    }
+    let help = "Whether all resources are recovered if a node fails now.";
+    let mut family = out.gauge("quorate_node_loss_survived", help);
+    let survival = snapshot.readings.survival.iter().filter(|_| snapshot.live);
+    for (node, lost) in survival.flat_map(|survival| &survival.lost) {
+        family.flag(&[("node", node)], lost.is_empty());
+    }
+}
+
+pub fn write_corosync(out: &mut Exposition, engine: &Engine, observed: &Observed) {
+    if let Some(votes) = observed.votes {
+        out.gauge("ha_cluster_corosync_quorate", "Whether this node's partition has quorum.")
+            .flag(&[], votes.quorate);
+        let help = "The votes: expected, highest expected, present, and needed for quorum.";
+        let mut family = out.gauge("ha_cluster_corosync_quorum_votes", help);
+        family.add(&[("type", "expected_votes")], votes.expected);
+        family.add(&[("type", "highest_expected")], votes.highest_expected);
+        family.add(&[("type", "total_votes")], votes.total);
+        family.add(&[("type", "quorum")], votes.needed);
+        let mut family = out.gauge("ha_cluster_corosync_member_votes", "The votes of a member.");
+        let mut of_device = votes.total;
+        for member in &engine.members {
+            let local = if member.id == engine.node_id { "true" } else { "false" };
+            let id = member.id.to_string();
+            family.add(&[("local", local), ("node", &member.name), ("node_id", &id)], member.votes);
+            of_device = of_device.saturating_sub(member.votes);
+        }
+        if of_device > 0 {
+            family.add(&[("local", "false"), ("node", "Qdevice"), ("node_id", "0")], of_device);
+        }
+    }
+    links(out, engine, observed);
+    if let Some(ms) = engine.token_timeout_ms {
+        let help = "The time without the token after which a node is considered lost.";
+        out.gauge("quorate_token_timeout_seconds", help).add(&[], f64::from(ms) / 1000.0);
+    }
+}
+
+fn links(out: &mut Exposition, engine: &Engine, observed: &Observed) {
+    // A node that is off is not a fault of the links to it.
+    let is_member = |name: &String| engine.members.iter().any(|member| member.name == *name);
+    let works = |number: u8| {
+        observed.links.iter().all(|link| link.number != number || link.up || !is_member(&link.peer))
+    };
+    let help = "Whether a link of this node reaches all members.";
+    let mut family = out.gauge("ha_cluster_corosync_rings", help);
+    for (number, address) in &engine.own_addresses {
+        let labels = [
+            ("address", address.as_str()),
+            ("node_id", &engine.node_id.to_string()),
+            ("number", &number.to_string()),
+            ("ring_id", engine.ring_id.as_deref().unwrap_or("")),
+        ];
+        family.flag(&labels, works(*number));
+    }
+    let faulty = engine.own_addresses.keys().filter(|number| !works(**number)).count();
+    out.gauge("ha_cluster_corosync_ring_errors", "The number of faulty links of this node.")
+        .add(&[], faulty as f64);
+    let mut family = out.gauge("quorate_link_up", "Whether a link to another node works.");
+    for link in &observed.links {
+        family.flag(&[("link", &link.number.to_string()), ("peer", &link.peer)], link.up);
+    }
+}
