@@ -127,7 +127,7 @@ fn print(location: &CibLocation, output_format: Format, show: &Show) -> bool {
                 console::out(&document::result(request, &[], rc.exit(), &[why]));
             } else if output_format == Format::Problems
                 && location.is_local()
-                && rc == ResultCode::ENOTCONN
+                && [ResultCode::ENOTCONN, ResultCode::ECONNREFUSED].contains(&rc)
             {
                 let node = Some(base::paths::host_name());
                 let down = problems::problems(None, &Observed { node, ..Observed::default() });

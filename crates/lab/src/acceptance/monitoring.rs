@@ -187,8 +187,8 @@ fn recovery(runner: &mut Runner) {
     runner.step("web is repaired", 1, line).check();
     let over = "/s3cret *\"kind\":\"problem_over\"*Resolved after *web starts on no node.";
     wait(runner, "the webhook gets the end", 1, "cat /run/lab/posts", &[over]);
-    let line = "echo posts $(grep -c '^/s3cret' /run/lab/posts) in all";
-    runner.step("  and got nothing twice", 1, line).has(&["posts 3 in all"]).check();
+    let line = "echo $(grep -c '^/s3cret.*is configured to fail' /run/lab/posts) in all";
+    runner.step("  and got the failure once", 1, line).has(&["1 in all"]).check();
     let line = "quorate alert remove webhook-2 && quorate alert list";
     runner.step("an alert is removed", 1, line).has(&["mail "]).lacks(&["webhook-2"]).check();
 }
