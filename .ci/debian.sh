@@ -18,9 +18,21 @@ install_packages() {
     install_all corosync || skip 'no Debian corosync for mixed rings'
     install_all pacemaker pacemaker-cli-utils cluster-glue pcs || skip 'no Debian pacemaker for mixed clusters'
     install_all postgresql python3-psycopg2 || skip 'no PostgreSQL for the database failover'
+    install_all prometheus || skip 'no Prometheus for the metrics'
     install_all debootstrap systemd-container || skip 'no debootstrap and systemd-container for machines'
     unpack_remoted || skip 'no Debian pacemaker-remote for mixed remote nodes'
     return 0
+}
+
+# The generator of random requests for the scenario `web-api`.
+install_schemathesis() {
+    cmp -s .ci/schemathesis.txt target/schemathesis/installed && return
+    python3 -c 'import ensurepip' 2>/dev/null || { can_be_root && install_all python3-venv; } ||
+        { skip 'no python3-venv'; return; }
+    python3 -m venv --clear target/schemathesis || return
+    target/schemathesis/bin/pip install --quiet --requirement .ci/schemathesis.txt ||
+        { skip 'schemathesis cannot be installed'; return; }
+    cp .ci/schemathesis.txt target/schemathesis/installed
 }
 
 install_all() { # package...

@@ -18,6 +18,8 @@ shell_scripts() {
 
 python_scripts() {
     hash flake8 mypy 2>/dev/null || { skip 'no flake8 and mypy'; return; }
+    flake8 --max-line-length 120 crates/lab/agents/receivers.py &&
+        mypy --strict --cache-dir target/mypy crates/lab/agents/receivers.py || return
     flake8 --max-line-length 120 .ci/wording && mypy --strict --cache-dir target/mypy .ci/wording
 }
 
@@ -103,11 +105,12 @@ service_test() { # SCRIPT EVENT…
 acceptance() { # ARGUMENT…
     local settings=(
         QUORATE_CLIENTS_DEBIAN=0
+        QUORATE_SCHEMATHESIS="$PWD/target/schemathesis/bin/schemathesis"
         QUORATE_REMOTED="$PWD/target/remoted/usr/sbin/pacemaker-remoted"
         QUORATE_PODMAN="$(realpath -m "${QUORATE_SHARED:-../shared}")/lab/podman-stand-in"
     )
     [ -n "${FULL:-}" ] &&
-        settings+=(QUORATE_NOISE_SECONDS=600 QUORATE_MIXED_MESSAGES=100000 QUORATE_MIXED_SECONDS=300)
+        settings+=(QUORATE_NOISE_SECONDS=600 QUORATE_MIXED_MESSAGES=100000 QUORATE_MIXED_SECONDS=300 QUORATE_SCHEMATHESIS_SECONDS=600)
     local log=target/acceptance.log status reason
     # Without root, the hosts have only one user; the affected scenarios report that.
     if can_be_root; then as_root env "${settings[@]}" $quorate acceptance "$@"; else env "${settings[@]}" $quorate acceptance "$@"; fi |

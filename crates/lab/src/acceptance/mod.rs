@@ -22,6 +22,7 @@ pub(crate) mod jobs;
 mod knet;
 mod merges;
 mod mixed;
+mod monitoring;
 mod notes;
 mod nozzle;
 mod outside;
@@ -61,8 +62,8 @@ const SCENARIOS: &[Scenario] = &[
     ("handbook-knet", "the same tutorial on encrypted links", handbook::run_on_knet),
     ("notes", "groups, rules, standby, clones, promotable clones, services", notes::run),
     ("faults", "failing resources, partitions, killed daemons", faults::run),
-    ("events", "alerts, systemd units, no-quorum-policy=suicide, queries without a \
-                DC", events::run),
+    ("events", "alerts, systemd units, no-quorum-policy=suicide, queries without a DC", events::run),
+    ("monitoring", "problems, metrics, health checks and alerts, with Prometheus", monitoring::run),
     ("merges", "healing of partitions", merges::run),
     ("doctor", "quorate doctor finds network and configuration faults", doctor::run),
     ("report", "cibsecret distributes secrets; crm_report omits them", report::run),
@@ -74,16 +75,15 @@ const SCENARIOS: &[Scenario] = &[
     ("doors", "access control of the daemons", doors::run),
     ("web-access", "quorate web: TLS, logins, sessions, tokens and roles", web::access::run),
     ("web-page", "the page in Chromium: a failed start, a change and its undo, a power cut", web::page::run),
+    ("web-api", "the HTTP API: plans, events, fencing, lost daemons, random requests", web::api::run),
     ("text", "control characters, invalid files, full disks", text::run),
     ("changes", "several administrators change the configuration; nothing acknowledged is lost", changes::run),
     ("files", "tools and pcs that change a CIB_file", files::run),
     ("remote", "remote nodes and guests: tools, moves, failures; mixed with Debian's", remote::run),
     ("bundles", "a service in containers, compared with Debian's", remote::bundles::run),
-    ("progress", "repeated failures, slow agents and delayed monitors block \
-                  nothing", progress::run),
+    ("progress", "repeated failures, slow agents and delayed monitors block nothing", progress::run),
     ("fencing", "levels, fencing of the originator, unfencing, slow devices", fencing::run),
-    ("fence-devices", "all kinds of fence devices, secrets; fencing mixed with \
-                       Debian's", fence_devices::run),
+    ("fence-devices", "all kinds of fence devices, secrets; fencing mixed with Debian's", fence_devices::run),
     ("versions", "mixed clusters with Pacemaker's releases and our earlier ones", versions::run),
     ("pages", "the documentation's examples match the real output", pages::run),
     ("input", "bad configuration, bad updates, random bytes", input::run),
@@ -102,6 +102,7 @@ const NEEDS: &[(&str, &str)] = &[
     ("handbook", "a network interface"),
     ("handbook-knet", "a network interface"),
     ("notes", "a network interface"),
+    ("monitoring", "hosts with their own ports"),
     ("merges", FAILING_NETWORK),
     ("doctor", "network interfaces with their own addresses and MTUs"),
     ("timeline", FAILING_NETWORK),
@@ -110,6 +111,7 @@ const NEEDS: &[(&str, &str)] = &[
     ("doors", "other users"),
     ("web-access", "other users"),
     ("web-page", "other users"),
+    ("web-api", "other users"),
     ("remote", FAILING_NETWORK),
     ("bundles", "containers"),
     ("fence-devices", "Debian's fencer, whose paths are fixed"),
