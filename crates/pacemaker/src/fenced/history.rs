@@ -112,7 +112,7 @@ impl Core {
                     self.operations.insert(theirs.id.clone(), theirs);
                 }
                 // A peer presumes that an operation failed when it loses the originator. Only the
-                // originator can tell, and its agent may still succeed.
+                // originator has the real state, and its agent may still succeed.
                 Some(ours)
                     if matches!(ours.role, Role::Originator(_))
                         && theirs.state == State::Failed => {}

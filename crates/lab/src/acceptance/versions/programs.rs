@@ -83,7 +83,7 @@ pub(super) fn run(cluster: &mut Cluster<'_>) -> io::Result<()> {
     cluster.runner.step("a resource is stopped through our daemons", 3, line).check();
     cluster
         .runner
-        .step("  and is", 1, "crm_mon -1r")
+        .step("  crm_mon shows it as stopped", 1, "crm_mon -1r")
         .has(&["quote*Stopped"])
         .within(TIMEOUT)
         .check();
