@@ -99,7 +99,8 @@ async function logIn(tab) {
     await tab.logIn(settings.password);
     await tab.shows('h1', 'Everything runs.');
     await tab.shows('tr:has(a:text-is("web-server"))', 'runs');
-    await tab.shows('tr:has(a:text-is("db"))', /(?<!un)promoted/);
+    await tab.shows('tr:has(a:text-is("db")) .m-promoted', 'promoted');
+    await tab.shows('tr:has(a:text-is("db")) .m-unpromoted', 'unpromoted');
   });
   await tab.checkLayout('overview');
 }
@@ -215,12 +216,18 @@ async function cutPower(live, plain) {
       await tab.shows('#board thead', 'offline');
       await tab.shows('tr:has(a:text-is("db")) .m-promoted', 'promoted');
     });
-    await tab.step('the timeline has the loss and the recovery', async () => {
+    await tab.step('the timeline has the incident', async () => {
       await tab.click('link', 'Timeline');
-      await tab.shows('.events li', new RegExp(`${lost}.*(lost|left)`));
+      await tab.shows('.path', 'Timeline');
       await tab.shows('.events li', /promot/i);
     });
     await tab.checkLayout('timeline');
+    // On a slow machine, the loss and the recovery are separate incidents.
+    await tab.step('the list of all events has the loss', async () => {
+      await tab.click('link', 'All events');
+      const loss = tab.page.locator('.events .key', { hasText: `${lost} is lost.` });
+      while (await loss.count() === 0) await tab.click('link', 'Earlier events');
+    });
   }
 }
 

@@ -6,7 +6,11 @@ const path = require('node:path');
 const axe = require('axe-core');
 
 const SIZES = [{ width: 390, height: 844 }, { width: 820, height: 1180 }, { width: 1920, height: 1080 }];
-const RULES = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'];
+// The dark theme changes only colours.
+const RULES = {
+  light: { type: 'tag', values: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'] },
+  dark: { type: 'rule', values: ['color-contrast', 'link-in-text-block'] },
+};
 
 // Runs in the browser. Compares the rectangles of all visible lines of text and form fields.
 function findLayoutFaults() {
@@ -50,10 +54,10 @@ function findLayoutFaults() {
 
 // Runs in the browser. A fragment that is replaced during the check gives no valid result, so the
 // check is repeated.
-async function findAxeFaults(tags) {
+async function findAxeFaults(runOnly) {
   for (let attempt = 1; ; attempt++) {
     const fragments = [...document.querySelectorAll('[id]')];
-    const { violations } = await window.axe.run({ runOnly: tags, resultTypes: ['violations'] });
+    const { violations } = await window.axe.run({ runOnly, resultTypes: ['violations'] });
     if (attempt === 5 || fragments.every(fragment => fragment.isConnected)) {
       return violations.flatMap(rule => rule.nodes.map(node => `${rule.id}: ${node.html}: ${node.failureSummary}`));
     }
@@ -68,7 +72,7 @@ async function checkLayout(page, folder, name) {
     await page.setViewportSize(size);
     for (const colorScheme of ['light', 'dark']) {
       await page.emulateMedia({ colorScheme });
-      const found = [...await page.evaluate(findLayoutFaults), ...await page.evaluate(findAxeFaults, RULES)];
+      const found = [...await page.evaluate(findLayoutFaults), ...await page.evaluate(findAxeFaults, RULES[colorScheme])];
       faults.push(...found.slice(0, 5).map(fault => `${size.width} px, ${colorScheme}: ${fault}`));
       // Hiding the caret needs an inline style, which the content policy forbids.
       await page.screenshot({ path: path.join(folder, `${name}-${size.width}-${colorScheme}.png`), caret: 'initial', fullPage: true });

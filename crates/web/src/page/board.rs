@@ -26,10 +26,10 @@ impl Mark {
         let next = resource.next.iter().find(|next| next.node == node).filter(|_| !is_past);
         let instance = resource.instances.iter().find(|instance| instance.node == node);
         let (icon, word) = match (instance, next.map(|next| next.role)) {
-            (Some(it), Some(ResourceRole::Promoted)) if it.role == ResourceRole::Unpromoted => {
+            (Some(it), Some(ResourceRole::Promoted)) if it.role != ResourceRole::Promoted => {
                 (Icon::Next, "promoted next")
             }
-            (Some(instance), _) => active(instance, resource.managed, is_past),
+            (Some(instance), _) => active(resource, instance, is_past),
             (None, Some(ResourceRole::Promoted)) => (Icon::Next, "promoted next"),
             (None, Some(_)) => (Icon::Next, "starts next"),
             _ if resource.failures.iter().any(|it| it.node == node) => (Icon::Failed, "failed"),
@@ -58,7 +58,7 @@ impl Mark {
     }
 }
 
-fn active(instance: &Instance, is_managed: bool, is_past: bool) -> (Icon, &'static str) {
+fn active(resource: &Resource, instance: &Instance, is_past: bool) -> (Icon, &'static str) {
     let tense = |present, past| if is_past { past } else { present };
     match (instance.state, instance.role) {
         (ResourceState::Unknown, ResourceRole::Promoted) => (Icon::Unknown, "was promoted"),
@@ -66,9 +66,9 @@ fn active(instance: &Instance, is_managed: bool, is_past: bool) -> (Icon, &'stat
         (ResourceState::Failed | ResourceState::Degraded, _) => (Icon::Failed, "failed"),
         (ResourceState::Starting, _) => (Icon::Next, tense("starting", "was starting")),
         (ResourceState::Stopping, _) => (Icon::Off, tense("stopping", "was stopping")),
-        _ if !is_managed => (Icon::Hold, "unmanaged"),
+        _ if !resource.managed => (Icon::Hold, "unmanaged"),
         (_, ResourceRole::Promoted) => (Icon::Promoted, tense("promoted", "was promoted")),
-        (_, ResourceRole::Unpromoted) => (Icon::Unpromoted, tense("unpromoted", "ran")),
+        _ if resource.promotable => (Icon::Unpromoted, tense("unpromoted", "ran")),
         _ => (Icon::Run, tense("runs", "ran")),
     }
 }
@@ -138,7 +138,10 @@ pub fn is_healthy(resource: &Resource) -> bool {
         ResourceRole::Stopped => ResourceState::Stopped,
         _ => ResourceState::Running,
     };
-    resource.state == wanted && resource.failures.is_empty() && resource.next.is_empty()
+    // `next` also lists the nodes on which a resource stays.
+    let stays =
+        resource.next.iter().all(|to| resource.instances.iter().any(|it| it.node == to.node));
+    resource.state == wanted && resource.failures.is_empty() && stays
 }
 
 /// `vm-` for `vm-0417`, `web` for `web12`.

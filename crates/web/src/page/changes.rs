@@ -5,12 +5,13 @@ use maud::{Markup, html};
 
 use super::action::Action;
 use super::layout::{Tab, View};
-use super::widgets::{Context, Weight, link_button, quote, resource_link, sentence, some_of};
+use super::widgets::{Context, Weight, link_button, quote, sentence};
 use super::{plan, time, timeline, url};
 use crate::auth::Role;
 use crate::model::{Change, ChangeNumber, Commit, Plan};
 
 pub const PAGE_SIZE: usize = 25;
+const LINES_SHOWN: usize = 4;
 
 pub fn list(context: Context<'_>, changes: &[Change]) -> View {
     let older = changes.last().filter(|_| changes.len() == PAGE_SIZE);
@@ -37,7 +38,7 @@ pub fn list(context: Context<'_>, changes: &[Change]) -> View {
 pub fn table(context: Context<'_>, changes: &[&Change]) -> Markup {
     let may_undo = context.refusal(Role::Administer).is_none();
     html! {
-        table.rows.ops {
+        table.rows.ops.changes {
             thead { tr { th { "When" } th { "Change" } @if may_undo { th { span.unseen { "Undo" } } } } }
             tbody {
                 @for change in changes {
@@ -46,10 +47,14 @@ pub fn table(context: Context<'_>, changes: &[&Change]) -> Markup {
                         td {
                             a.row href=(url::change(change.number)) { b { "Change " (change.number) } }
                             " " span.soft { (author(change)) }
-                            br; span.mono { (some_of(&change.changes)) }
+                            @for line in change.changes.iter().take(LINES_SHOWN) { br; code { (line) } }
+                            @if change.changes.len() > LINES_SHOWN {
+                                br; "and " (change.changes.len() - LINES_SHOWN) " more"
+                            }
                         }
                         @if may_undo {
-                            td { (context.button(&Action::undo(change.number, None), "Undo", Weight::Normal)) }
+                            @let undo = Action::undo(change.number, None);
+                            td { @if change.manual { (context.button(&undo, "Undo", Weight::Normal)) } }
                         }
                     }
                 }
@@ -117,7 +122,7 @@ pub fn result(context: Context<'_>, plan: &Plan, commit: &Commit, events: &[Even
             @for error in &commit.errors { p.error { (sentence(error)) } }
             @for it in &commit.not_running {
                 div.reason {
-                    (resource_link(&it.resource)) ": " (it.why)
+                    (it.why) " " a href=(url::resource(&it.resource)) { "More about " (it.resource) }
                     @if let Some(says) = reason(&it.resource).filter(|says| !it.why.contains(says)) { br; (quote(says)) }
                 }
             }

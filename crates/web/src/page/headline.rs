@@ -7,7 +7,7 @@ use super::action::{Action, Verb};
 use super::layout::{self, is_outage};
 use super::widgets::{Context, Icon, Weight, link_button, quote, resource_link, sentence, some_of};
 use super::{time, url};
-use crate::model::{Change, Level, Problem, Resource, Time};
+use crate::model::{Change, Level, NodeState, Problem, Resource, Time};
 
 /// A change this recent may have caused a failure.
 const RECENT_MS: i64 = 600_000;
@@ -89,7 +89,7 @@ pub fn block(context: Context<'_>, problem: &Problem, changes: &[Change], port: 
     rows.extend(problem.command.as_ref().map(|command| ("Command", html! { code { (command) } })));
     html! {
         section.headline.(if is_outage(problem) { "bad" } else { "warn" }) {
-            h1 { span.unseen { "Problem: " } (sentence(&problem.text)) }
+            h1 { span.unseen { "Problem: " } (sentence(&context.model.status.headline)) }
             p.lead { (advice(problem)) }
             @if !rows.is_empty() { dl { @for (name, value) in rows { dt { (name) } dd { (value) } } } }
             div.buttons {
@@ -125,7 +125,10 @@ fn buttons(context: Context<'_>, problem: &Problem, port: u16) -> Markup {
         }
         (Kind::NodeLost, Subject::Node(node)) => html! {
             (link_button("/timeline", "Follow the recovery", Weight::Primary))
-            (button(Verb::ConfirmOff, node))
+            // A node that is still online must be fenced instead.
+            @if context.model.node(node).is_some_and(|it| it.state == NodeState::Lost) {
+                (button(Verb::ConfirmOff, node))
+            }
         },
         (Kind::NodeStandby, Subject::Node(node)) => button(Verb::Online, node),
         (Kind::NodeMaintenance, Subject::Node(node)) => button(Verb::Ready, node),

@@ -24,10 +24,10 @@ pub struct Extras<'a> {
 pub fn view(context: Context<'_>, extras: &Extras<'_>) -> View {
     let model = context.model;
     let (top, others) = match model.problems.split_first() {
-        Some((worst, others)) if worst.text == model.status.headline => {
+        Some((worst, others)) => {
             (headline::block(context, worst, extras.changes, extras.port), others)
         }
-        _ => (calm(context, extras), &model.problems[..]),
+        None => (calm(context, extras), &[][..]),
     };
     View::new(context, Tab::Now, &model.status.headline, |fragments| {
         html! {

@@ -139,7 +139,9 @@ fn buttons(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> Ma
         (true, false) => None,
     };
     let is_there = |node: &&String| {
-        resource.instances.iter().any(|it| it.node == **node && it.role != ResourceRole::Unpromoted)
+        resource.instances.iter().any(|it| {
+            it.node == **node && (it.role == ResourceRole::Promoted || !resource.promotable)
+        })
     };
     let destination = html! {
         select name="extra" aria-label="Destination" {
@@ -205,20 +207,20 @@ fn explanation(report: &ResourceReport) -> Markup {
             None => alike.push((view, vec![&view.node])),
         }
     }
+    // The summary would only repeat the reason of each node.
+    let is_banned = !alike.is_empty() && report.nodes.iter().all(|view| view.verdict == "banned");
     html! {
-        @for line in &report.summary { p { (sentence(line)) } }
+        @if !is_banned { @for line in &report.summary { p { (sentence(line)) } } }
         @if !alike.is_empty() {
-            table.rows {
-                thead { tr { th { "Node" } th.num { "Score" } th { "Reasons" } } }
-                tbody {
-                    @for (view, nodes) in alike {
-                        tr {
-                            th scope="row" {
-                                @for (index, node) in nodes.iter().enumerate() { @if index > 0 { ", " } (node_link(node)) }
-                            }
-                            td.num { (view.score.map_or_else(|| "none".into(), score::text)) }
-                            td { p { (view.text) } (terms(&view.terms)) }
+            ul.scores {
+                @for (view, nodes) in alike {
+                    li {
+                        @for (index, node) in nodes.iter().enumerate() {
+                            @if index > 0 { ", " } b { (node_link(node)) }
                         }
+                        ": " (view.text)
+                        @if let Some(score) = view.score { ", score " span.name { (score::text(score)) } }
+                        (terms(&view.terms))
                     }
                 }
             }

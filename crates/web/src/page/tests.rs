@@ -11,10 +11,12 @@ use events::{ActionResult, At, Clock, Draft, NodeState, Record, Step, What};
 use http_body_util::BodyExt;
 use status::problems::Votes;
 
+use super::action::Fields;
 use super::address::Address;
-use super::url;
 use super::views::Views;
+use super::{edit, url};
 use crate::auth::Role;
+use crate::model::Op;
 use crate::snapshot::{Readings, Snapshot, Source};
 use site::{AWKWARD, Cluster, Site, assert_shows, escaped, field, parameter, user};
 
@@ -74,8 +76,22 @@ async fn a_resource_has_its_reasons_and_dependencies() {
 }
 
 #[tokio::test]
+async fn the_worst_problem_gets_the_block_when_there_are_several() {
+    let mut cluster = shop();
+    for id in ["mail", "print"] {
+        cluster.add(id, "");
+        (0..3).for_each(|node| cluster.fail(id, node, "No disk"));
+    }
+    let html = Site::new(cluster.readings()).get("/").await;
+    assert!(html.contains("class=\"headline bad\""));
+    assert_shows(&html, &["1 other resource is unavailable.", "print starts on no node."]);
+}
+
+#[tokio::test]
 async fn a_lost_node_is_confirmed_only_with_its_name() {
-    let site = Site::new(Cluster { lost: Some(1), ..shop() }.readings());
+    let mut cluster = shop();
+    cluster.lost = Some(1);
+    let site = Site::new(cluster.readings());
     assert_shows(&site.get("/").await, &["n2 is lost", "was here", "Confirm that n2 is off"]);
     let action = [("verb", "confirm_off"), ("subject", "n2")];
     let (_, html) = site.post("/plan", &action).await;
@@ -122,7 +138,7 @@ async fn empty_states_and_errors_say_what_to_do() {
     site.get(&format!("/find?skip={}", usize::MAX)).await;
 
     let site = Site::new(Readings { node: "n1".into(), ..Readings::default() });
-    assert_shows(&site.get("/").await, &["does not run on n1", "are not known"]);
+    assert_shows(&site.get("/").await, &["The cluster does not run", "are not known"]);
 }
 
 #[tokio::test]
@@ -194,10 +210,13 @@ async fn an_edit_plans_only_the_edited_fields_and_keeps_rejected_input() {
         ("value.password", "******"),
         ("shown.password", "******"),
     ];
+    let typed = Fields(fields.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec());
+    let operations = edit::parameter_operations(&typed).unwrap();
+    assert!(matches!(&operations[..], [Op::Set { name, .. }] if name == "file"), "{operations:?}");
+    // The plan is refused because the agent is not installed.
     let (status, html) = site.post("/plan", &fields).await;
-    assert_eq!(status, StatusCode::OK, "{html}");
-    assert_shows(&html, &["Change web", "/etc/b", "It can be undone."]);
-    assert!(!html.contains("password") && !html.contains(SECRET));
+    assert_eq!(status, StatusCode::UNPROCESSABLE_ENTITY);
+    assert!(html.contains("name=\"value.file\" value=\"/etc/b\"") && !html.contains(SECRET));
 
     let form = site.get("/edit?resource=web").await;
     let text = |digest| [("resource", "web"), ("digest", digest), ("text", AWKWARD)];

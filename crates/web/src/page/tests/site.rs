@@ -50,12 +50,11 @@ impl Cluster {
     }
 
     fn record(&mut self, node: usize, id: &str, agent: &str, code: u8, reason: &str) {
-        let key = format!("1:1:0:{:036}", 0);
         let reason = escaped(reason);
         let entry = format!(
             "<lrm_resource id='{id}' {agent}><lrm_rsc_op id='{id}_last_0' operation='start' \
              operation_key='{id}_start_0' interval='0' call-id='2' rc-code='{code}' op-status='0' \
-             transition-key='{key}' transition-magic='0:{code};{key}' last-rc-change='1790000000' \
+             transition-key='{KEY}' transition-magic='0:{code};{KEY}' last-rc-change='1790000000' \
              exec-time='1600' exit-reason=\"{reason}\"/></lrm_resource>"
         );
         self.history.push((node, entry));
@@ -75,6 +74,7 @@ impl Cluster {
         self.record(node, id, AGENT, 1, reason);
         let stop = format!(
             "<lrm_rsc_op id='{id}_last_0' operation='stop' interval='0' call-id='3' rc-code='0' \
+             operation_key='{id}_stop_0' transition-key='{KEY}' transition-magic='0:0;{KEY}' \
              op-status='0' last-rc-change='1790000001'/></lrm_resource>"
         );
         let (_, entry) = self.history.last_mut().unwrap();
@@ -119,6 +119,8 @@ impl Cluster {
     }
 }
 
+/// The key of an action that is expected to succeed.
+const KEY: &str = "1:1:0:00000000-0000-0000-0000-000000000000";
 const AGENT: &str = "class='ocf' provider='test' type='Site'";
 
 pub fn parameter(id: &str, name: &str, value: &str) -> String {
