@@ -21,6 +21,7 @@ const SECRET: &str = "never-on-the-page";
 /// The fence device always fails, so a lost node stays lost until the page confirms that it is off.
 const CONFIGURATION: &str = r#"
 rsc_defaults resource-stickiness=100
+op_defaults timeout=120s
 primitive power stonith:fence_lab_switch params tag=power fail=1 pcmk_host_list="pacemaker01 pacemaker02 pacemaker03"
 primitive web-files ocf:pacemaker:Dummy
 primitive web-server ocf:lab:Site params configfile=/etc/hosts password=SECRET op monitor interval=10s
