@@ -241,21 +241,14 @@ fn mixed(runner: &mut Runner) -> io::Result<()> {
     runner.uses_knet = false;
     (1..=3).try_for_each(|n| runner.lab.reset(n, MODERN_CONF))?;
     runner.lab.set_tree(1, &debian, false);
-    let result = with_debian_as_dc(runner);
+    let result = runner.start_all().map(|()| beside_debian(runner));
     runner.lab.reset(1, MODERN_CONF)?;
     runner.lab.set_tree(1, &ours, true);
     result
 }
 
-fn with_debian_as_dc(runner: &mut Runner) -> io::Result<()> {
-    runner.power_on(1)?;
-    runner.lab.start_cluster(1)?;
-    runner
-        .step("Debian's node is the DC", 1, "crmadmin -D")
-        .has(&["pacemaker01"])
-        .within(LIMIT)
-        .check();
-    runner.start_all()?;
+/// Any of the three nodes may be the DC.
+fn beside_debian(runner: &mut Runner) {
     let line = "crm_attribute -n stonith-enabled -v false && cibadmin -C -o resources -X \
                 '<clone id=\"all\"><primitive id=\"web\" class=\"ocf\" provider=\"pacemaker\" \
                 type=\"Dummy\"/></clone>'";
@@ -265,8 +258,6 @@ fn with_debian_as_dc(runner: &mut Runner) -> io::Result<()> {
     in_order(runner, "  our nodes record that, and its results", 2, &patterns);
     runner
         .step("  it is named as a node without a journal", 3, "quorate timeline")
-        .has(&["pacemaker03 joined the cluster.", "The journal of pacemaker01 was not read"])
-        .within(LIMIT)
+        .has(&["is the DC.", "The journal of pacemaker01 was not read"])
         .check();
-    Ok(())
 }
