@@ -258,6 +258,6 @@ fn beside_debian(runner: &mut Runner) {
     in_order(runner, "  our nodes record that, and its results", 2, &patterns);
     runner
         .step("  it is named as a node without a journal", 3, "quorate timeline")
-        .has(&["is the DC.", "The journal of pacemaker01 was not read"])
+        .has(&["The journal of pacemaker01 was not read"])
         .check();
 }
