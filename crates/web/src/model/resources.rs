@@ -155,6 +155,14 @@ impl Builder<'_> {
             resource.instances.extend(nodes.map(|node| self.instance(*copy, *node)));
         }
         resource.instances.sort_by(|a, b| a.node.cmp(&b.node));
+        if resource.promotable {
+            // The scheduler's role is `Started` until a monitor has reported another.
+            let current = resource.instances.iter_mut().map(|it| &mut it.role);
+            let roles = current.chain(resource.next.iter_mut().map(|it| &mut it.role));
+            for role in roles.filter(|role| **role == ResourceRole::Started) {
+                *role = ResourceRole::Unpromoted;
+            }
+        }
         resource.may_run = self.may_run(copies, &resource.instances);
         let has_failed = resource.wanted != ResourceRole::Stopped && !resource.failures.is_empty();
         resource.state = match combined(resource.instances.iter().map(|it| it.state)) {

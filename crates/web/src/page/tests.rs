@@ -39,6 +39,19 @@ async fn a_healthy_cluster_has_no_colour() {
     }
 }
 
+#[test]
+fn a_started_instance_of_a_promotable_clone_is_unpromoted() {
+    let mut cluster = Cluster::of(&["n1", "n2"]);
+    cluster.resources += "<clone id='dbs'><meta_attributes id='m'>\
+        <nvpair id='p' name='promotable' value='true'/></meta_attributes>";
+    cluster.add("db", "");
+    cluster.resources += "</clone>";
+    cluster.run("db", 0);
+    let snapshot = Snapshot::new(cluster.readings());
+    let db = snapshot.model.resources.iter().find(|it| it.id == "db").unwrap();
+    assert_eq!(db.instances[0].role, crate::model::ResourceRole::Unpromoted);
+}
+
 #[tokio::test]
 async fn text_from_the_cluster_stays_text_and_secrets_stay_hidden() {
     let mut cluster = Cluster::of(&["n1", AWKWARD]);

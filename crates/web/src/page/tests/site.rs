@@ -35,8 +35,8 @@ pub struct Cluster {
     pub constraints: String,
     pub acls: String,
     /// By node index.
-    history: Vec<(usize, String)>,
-    attributes: Vec<(usize, String)>,
+    pub history: Vec<(usize, String)>,
+    pub attributes: Vec<(usize, String)>,
 }
 
 impl Cluster {
