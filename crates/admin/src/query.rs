@@ -35,7 +35,9 @@ pub fn query_daemons(tool: &'static str, node: Option<String>) -> Result<Live, R
         Err(rc) => return Err(rc),
     };
     let node = node.or_else(|| nodes::local_name().ok());
-    Ok(Live { pacemakerd, node, fencing: fence_history(tool), repeated: repeated(tool) })
+    let repeated = repeated(tool);
+    let repeated_reason = repeated.as_ref().and_then(|notice| repeated_reason(tool, notice));
+    Ok(Live { pacemakerd, node, fencing: fence_history(tool), repeated, repeated_reason })
 }
 
 /// The DC's notice that it is delaying retries of an action. Upstream's controller publishes none.
@@ -44,6 +46,11 @@ fn repeated(tool: &'static str) -> Option<Notice> {
     let notices = values.into_iter().filter_map(|(_, value)| Notice::parse(&value?));
     let now = now();
     notices.into_iter().find(|notice| notice.is_current(now))
+}
+
+fn repeated_reason(tool: &'static str, notice: &Notice) -> Option<String> {
+    let values = Attrd::connect(tool).ok()?.query(brake::REASON_ATTRIBUTE, None).ok()??;
+    values.into_iter().find_map(|(_, value)| notice.decode_reason(&value?).map(str::to_owned))
 }
 
 fn fence_history(tool: &'static str) -> Result<Vec<FenceEvent>, String> {

@@ -6,6 +6,9 @@ use std::fmt;
 /// The attribute's name.
 pub const ATTRIBUTE: &str = "#transition-brake";
 
+/// The attribute with the exit reason of a repeated notification, which the CIB does not record.
+pub const REASON_ATTRIBUTE: &str = "#transition-brake-reason";
+
 /// How long a notice stays valid after its delay ends. This allows for slow actions; an older
 /// notice was left behind by a controller that exited.
 const STALE_AFTER_S: i64 = 600;
@@ -60,6 +63,16 @@ impl Notice {
         now.saturating_sub(self.until) < STALE_AFTER_S
     }
 
+    /// The value of [`REASON_ATTRIBUTE`]. It names the action, so that a stale value is ignored.
+    pub fn encode_reason(&self, reason: &str) -> String {
+        format!("{} {} {reason}", self.node, self.key)
+    }
+
+    /// The exit reason in a value of [`REASON_ATTRIBUTE`], if that value is about this action.
+    pub fn decode_reason<'a>(&self, value: &'a str) -> Option<&'a str> {
+        value.strip_prefix(&self.encode_reason(""))
+    }
+
     /// Describes the repetition, as a sentence fragment for logs and status output.
     pub fn story(&self) -> String {
         let Notice { times, node, key, .. } = self;
@@ -86,6 +99,8 @@ mod tests {
         assert_eq!(notice.story(), "my db_start_0 fails again and again on n1 (17 times)");
         assert!(notice.is_current(notice.until - 60) && notice.is_current(notice.until + 60));
         assert!(!notice.is_current(notice.until + 3600));
+        assert_eq!(notice.decode_reason(&notice.encode_reason("no pgdata")), Some("no pgdata"));
+        assert_eq!(notice.decode_reason("n2 my db_start_0 no pgdata"), None);
     }
 
     #[test]

@@ -105,20 +105,24 @@ pub struct Live {
     pub fencing: Result<Vec<FenceEvent>, String>,
     /// Set while the DC is delaying retries of an action.
     pub repeated: Option<Notice>,
+    /// The exit reason of that action, if it is a notification.
+    pub repeated_reason: Option<String>,
 }
 
 impl View {
     /// Describes the action whose retries the DC is delaying, with the reason if it keeps failing.
     pub fn retry_delay_text(&self) -> Option<String> {
-        let notice = self.live.as_ref()?.repeated.as_ref()?;
+        let live = self.live.as_ref()?;
+        let notice = live.repeated.as_ref()?;
         let next = match notice.until.saturating_sub(self.now) {
             left if left > 0 => format!("next try in {left}s"),
             _ => "being tried again".to_owned(),
         };
-        let reason = match notice.fails.then(|| self.exit_reason(&notice.key, &notice.node)) {
+        let exit_reason =
+            || live.repeated_reason.clone().or_else(|| self.exit_reason(&notice.key, &notice.node));
+        let reason = match notice.fails.then(exit_reason) {
             None => String::new(),
             Some(Some(reason)) => format!("; last exit reason: {reason}"),
-            // Some failures, such as those of notifications, are not recorded in the CIB.
             Some(None) => format!("; for the reason, run `crm history log {}`", notice.node),
         };
         Some(format!("{}; {next}{reason}", notice.story()))
@@ -357,14 +361,25 @@ mod tests {
              </lrm_resources></lrm></node_state></status></cib>",
         )
         .unwrap();
-        for (notice, end) in [
-            ("108 8 5 1 n1 db_start_0", "; last exit reason: no pgdata"),
-            ("108 8 5 1 n1 db:0_pre_notify_demote_0", "; last exit reason: no pgdata"),
-            ("108 8 5 1 n2 db_start_0", "`crm history log n2`"),
-            ("108 8 5 0 n1 db_start_0", "; next try in 8s"),
+        for (notice, reason, end) in [
+            ("108 8 5 1 n1 db_start_0", None, "; last exit reason: no pgdata"),
+            ("108 8 5 1 n1 db:0_pre_notify_demote_0", None, "; last exit reason: no pgdata"),
+            (
+                "108 8 5 1 n2 db:0_pre_notify_demote_0",
+                Some("no file"),
+                "; last exit reason: no file",
+            ),
+            ("108 8 5 1 n2 db_start_0", None, "`crm history log n2`"),
+            ("108 8 5 0 n1 db_start_0", None, "; next try in 8s"),
         ] {
             let repeated = Notice::parse(notice);
-            let live = Live { pacemakerd: None, node: None, fencing: Ok(Vec::new()), repeated };
+            let live = Live {
+                pacemakerd: None,
+                node: None,
+                fencing: Ok(Vec::new()),
+                repeated,
+                repeated_reason: reason.map(str::to_owned),
+            };
             let text = View::new(cib.clone(), 100, Some(live)).retry_delay_text().unwrap();
             assert!(text.ends_with(end), "{text}");
         }

@@ -6,12 +6,34 @@ use std::time::Duration;
 use super::Runner;
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
+    for n in 1..=3 {
+        let agent = include_str!("../../agents/Site");
+        runner.lab.add_to_usr(n, "lib/ocf/resource.d/lab/Site", agent)?;
+    }
     runner.start_all()?;
     let line =
         "crm_attribute -n stonith-enabled -v false && crm_attribute -n shutdown-lock -v true";
     runner.step(line, 1, line).check();
     nothing_to_wait_for(runner);
-    repeated_failure(runner)
+    repeated_failure(runner)?;
+    failed_notification(runner);
+    Ok(())
+}
+
+/// The CIB does not record notifications, so the DC publishes their exit reason.
+fn failed_notification(runner: &mut Runner) {
+    let line = "crm configure primitive site ocf:lab:Site params configfile=/etc/hosts && \
+                crm configure clone sites site meta notify=true && crm_resource --wait --timeout=60";
+    runner.step("a clone with notifications starts", 1, line).check();
+    let line = "crm_resource -r site -p configfile -v /missing";
+    runner.step("  an invalid parameter makes its notifications fail", 1, line).check();
+    runner
+        .step("  crm_mon reports the agent's reason", 2, "crm_mon -1")
+        .has(&[
+            "Slowed down: site*_notify_*last exit reason: Configuration file /missing not found",
+        ])
+        .within(120)
+        .check();
 }
 
 /// The DC must not wait for a result that it already has, or for a monitor with a long start delay.

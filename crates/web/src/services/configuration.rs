@@ -51,7 +51,13 @@ pub async fn status_xml(state: &AppState, caller: &Caller) -> Result<String> {
             event.reason = event.reason.as_deref().map(|text| visible.secrets.redact(text));
         }
         let node = Some(readings.node.clone());
-        let live = status::Live { pacemakerd: None, node, fencing: Ok(fencing), repeated: None };
+        let live = status::Live {
+            pacemakerd: None,
+            node,
+            fencing: Ok(fencing),
+            repeated: None,
+            repeated_reason: None,
+        };
         let mut view = View::new(visible.secrets.mask(&cib), readings.as_of.s(), Some(live));
         let elements = view.elements(&Show::everything());
         Ok(status::document::result("crm_mon --output-as=xml", &elements, base::CrmExit::Ok, &[]))

@@ -151,7 +151,7 @@ impl EngineHandler<'_> {
             }
             ResultKind::CompletesAction { ignores_failure } => {
                 ignores = ignores_failure;
-                self.action_ended(&record, ignores);
+                self.action_ended(&record, op.get("exit-reason"), ignores);
             }
         }
         if record.status != status::INVALID && record.is_failure() {
@@ -159,10 +159,11 @@ impl EngineHandler<'_> {
         }
     }
 
-    fn action_ended(&mut self, record: &Record, ignores_failure: bool) {
+    fn action_ended(&mut self, record: &Record, exit_reason: Option<&str>, ignores_failure: bool) {
         let id = record.key.action;
         let Some(action) = self.engine.graph.action_mut(id) else { return };
         action.failed |= record.is_failure() && !ignores_failure;
+        action.exit_reason = exit_reason.filter(|reason| !reason.is_empty()).map(str::to_owned);
         let (failed, node) = (action.failed, action.on_node().to_owned());
         let finds_it_active = action.is_probe() && matches!(record.rc, 0 | 8);
         self.engine.confirm_action(id);

@@ -1,6 +1,6 @@
 //! Connects the transition engine to the retry backoff and reports delays.
 
-use pacemaker_client::brake::{ATTRIBUTE, Notice};
+use pacemaker_client::brake::{ATTRIBUTE, Notice, REASON_ATTRIBUTE};
 
 use super::*;
 use crate::controld::backoff::{ClusterConditions, Occurrence, RepeatedAction, Verdict};
@@ -75,9 +75,22 @@ impl EngineHandler<'_> {
             None => self.cx.log(Priority::Notice, "Repeated failures ended; retry delay reset"),
         }
         let own = self.cx.own_name().to_owned();
-        let value = notice.map(|notice| notice.to_string());
         let flags = AttributeFlags { is_remote: false, is_private: true };
+        if let Some(reason) = notice.as_ref().and_then(|notice| self.notification_reason(notice)) {
+            self.cx.update_attribute(&own, REASON_ATTRIBUTE, Some(&reason), flags);
+        }
+        let value = notice.map(|notice| notice.to_string());
         self.cx.update_attribute(&own, ATTRIBUTE, value.as_deref(), flags);
+    }
+
+    /// The encoded exit reason, if the repeated action is a notification that failed in this graph.
+    fn notification_reason(&self, notice: &Notice) -> Option<String> {
+        let action = self.engine.graph.actions().find(|action| {
+            action.task() == "notify"
+                && action.full_key() == notice.key
+                && action.on_node() == notice.node
+        })?;
+        Some(notice.encode_reason(action.exit_reason.as_deref()?))
     }
 
     fn notice_of(&self, repeated: &RepeatedAction) -> Notice {
