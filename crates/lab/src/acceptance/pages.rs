@@ -240,7 +240,8 @@ mod tests {
         let top = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
         let docs = std::fs::read_dir(format!("{top}/docs")).expect("the pages");
         let mut count = 0;
-        for path in docs.map(|entry| entry.expect("a page").path()) {
+        let paths = docs.map(|entry| entry.expect("a page").path());
+        for path in paths.filter(|path| path.extension().is_some_and(|kind| kind == "md")) {
             let name = path.file_name().expect("a name").to_string_lossy().into_owned();
             for example in examples(&std::fs::read_to_string(&path).expect("a page")) {
                 let command = &example.command;

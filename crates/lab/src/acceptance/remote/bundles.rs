@@ -13,9 +13,18 @@ use super::{debian, install_key, two_nodes};
 const AGENT: &str = "/usr/lib/ocf/resource.d/heartbeat/podman";
 /// Path of Debian's remote daemon, on the hosts and in containers.
 const THEIRS: &str = "/var/opt/pacemaker-remoted";
-/// Sleeps after `run`, because a published port opens before its daemon listens. An early
-/// connection is dropped, which Debian's controller treats as a wrong key.
-const PODMAN: &str = "#!/bin/sh\n/run/lab/bin/stand-in \"$@\"\nstatus=$?\n[ \"$1\" = run ] && sleep 3\nexit $status\n";
+/// After `run`, waits until the daemon listens on port 3121 (0C31), because a published port opens
+/// earlier. An early connection is dropped, which Debian's controller treats as a wrong key.
+const PODMAN: &str = r#"#!/bin/sh
+/run/lab/bin/stand-in "$@" || exit
+[ "$1" = run ] || exit 0
+name=$(echo "$*" | grep -o 'b-podman-[0-9]' | head -n 1)
+sleep 3
+for _ in 1 2 3 4 5 6 7 8 9 10; do
+    /run/lab/bin/stand-in exec "$name" grep -qs ':0C31 .* 0A ' /proc/net/tcp /proc/net/tcp6 && break
+    sleep 1
+done
+"#;
 const KEY: &str = "a key for tests, which is not a secret";
 
 /// The status and history of a cluster.

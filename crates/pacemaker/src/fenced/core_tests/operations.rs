@@ -166,7 +166,7 @@ fn a_missed_result_is_taken_from_the_history() {
 #[test]
 fn an_originator_ignores_a_failure_that_a_peer_presumed() {
     let mut net = Net::new(4);
-    net.device(&["n1"], "d", "fence_x", &format!("{ANY} slow='50'"));
+    net.device(&["n1"], "d", "fence_x", "pcmk_host_list='n4' slow='50'");
     net.fence(("n1", 1), 5, "off", "n4");
     net.isolate("n1");
     net.fence(("n2", 1), 5, "off", "n4");
