@@ -9,9 +9,10 @@ use base::text::escape_line;
 use ring::rand::{SecureRandom, SystemRandom};
 use xml::Element;
 
-use crate::config::{Entry, Medium, Name, Settings, key};
+use crate::config::{Entry, Medium, Name};
 use crate::message::{Content, hex};
 use crate::sender;
+use crate::settings::{Settings, key};
 
 const USAGE: &str = "\
 Usage: quorate alert add webhook URL [OPTIONS]

@@ -1,6 +1,5 @@
-//! An alert's settings, and their form in the CIB's `alerts` section.
+//! An alert, and its form in the CIB's `alerts` section.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::path::Path;
 
@@ -9,30 +8,13 @@ use xml::Element;
 
 use crate::mail::Mail;
 use crate::message::Message;
+use crate::settings::{Settings, key};
 use crate::webhook::Webhook;
 
 pub const WEBHOOK_PROGRAM: &str = "quorate-alert-webhook";
 pub const MAIL_PROGRAM: &str = "quorate-alert-mail";
 
-/// The names of the instance attributes. Those of secrets begin with `passw`, because the tools of
-/// all releases hide such values.
-pub mod key {
-    pub const NAME: &str = "name";
-    pub const LEVEL: &str = "level";
-    pub const LINK: &str = "link";
-    pub const URL: &str = "password_url";
-    pub const PASSWORD: &str = "password";
-    pub const TO: &str = "to";
-    pub const FROM: &str = "from";
-    pub const VIA: &str = "via";
-    pub const TLS: &str = "tls";
-    pub const USER: &str = "user";
-}
-
 const VALUE_MAX: usize = 2000;
-
-/// The instance attributes of an alert, by name.
-pub type Settings = BTreeMap<String, String>;
 
 /// Identifies an alert. It is safe in file names, attribute names and XML ids.
 #[derive(Clone, Debug, PartialEq, Eq)]

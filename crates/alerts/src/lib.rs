@@ -13,6 +13,8 @@ mod message;
 #[cfg(test)]
 mod mocks;
 mod sender;
+mod settings;
+mod trigger;
 mod wake;
 mod webhook;
 

@@ -10,8 +10,8 @@ use lettre::transport::smtp::authentication::Credentials;
 use lettre::transport::smtp::client::{Tls, TlsParameters};
 use lettre::{Address, SmtpTransport, Transport};
 
-use crate::config::{Settings, key};
 use crate::message::Message;
+use crate::settings::{Settings, key};
 
 const SENDMAIL: &str = "/usr/sbin/sendmail";
 const TIMEOUT: Duration = Duration::from_secs(30);

@@ -6,9 +6,9 @@ use std::thread::JoinHandle;
 
 use status::problems::{Kind, Level, Problem, Subject};
 
-use crate::config::Settings;
 use crate::ledger::News;
 use crate::message::{Content, Message};
+use crate::settings::Settings;
 
 pub fn settings(pairs: &[(&str, &str)]) -> Settings {
     pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()

@@ -13,7 +13,7 @@ use status::problems::Level;
 use crate::config::{Alert, Entry, Name};
 use crate::ledger::{Decision, Ledger};
 use crate::message::{Content, Message};
-use crate::wake::Trigger;
+use crate::trigger::Trigger;
 
 const TOOL: &str = "quorate-alert";
 /// The cluster solves most problems within this time, and those cause no message.

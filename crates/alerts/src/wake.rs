@@ -1,59 +1,17 @@
 //! The alert programs. They start a background sender and exit at once, because the executor ends
 //! a program after its timeout and waits for it at shutdown.
 
-use std::fs::{File, TryLockError};
-use std::io;
 use std::os::unix::process::CommandExt;
-use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use base::{CrmExit, paths};
 
-use crate::config::{Name, key};
+use crate::config::Name;
 use crate::sender;
+use crate::settings::key;
+use crate::trigger::Trigger;
 
 const SEND: &str = "--send";
-
-/// Passes events to the one sender of an alert on this node.
-pub struct Trigger {
-    /// Locked while a sender runs.
-    lock: File,
-    /// Exists from an event until the sender reads the problems.
-    flag: PathBuf,
-}
-
-impl Trigger {
-    fn open(folder: &Path, name: &Name) -> io::Result<Trigger> {
-        let lock = File::create(folder.join(format!("alert-{name}.lock")))?;
-        Ok(Trigger { lock, flag: folder.join(format!("alert-{name}.event")) })
-    }
-
-    fn set(&self) -> io::Result<()> {
-        File::create(&self.flag).map(drop)
-    }
-
-    pub fn is_set(&self) -> bool {
-        self.flag.exists()
-    }
-
-    pub fn clear(&self) {
-        let _ = std::fs::remove_file(&self.flag);
-    }
-
-    /// Runs `work` unless another process does. `work` must clear the trigger. An event that
-    /// arrives just before the lock is released is found by the check after it.
-    fn serve(&self, mut work: impl FnMut()) -> io::Result<()> {
-        while self.is_set() {
-            match self.lock.try_lock() {
-                Ok(()) => work(),
-                Err(TryLockError::WouldBlock) => break,
-                Err(TryLockError::Error(error)) => return Err(error),
-            }
-            self.lock.unlock()?;
-        }
-        Ok(())
-    }
-}
 
 pub fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("", String::as_str);
@@ -82,31 +40,5 @@ pub fn run(args: &[String]) -> i32 {
             sender::record(&name, &Err(why));
             CrmExit::Error.code()
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn one_sender_runs_and_misses_no_event() {
-        let folder = std::env::temp_dir().join(format!("quorate-alerts-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).unwrap();
-        let open = || Trigger::open(&folder, &Name::parse("chat").unwrap()).unwrap();
-        let (first, mut rounds) = (open(), 0);
-        first.set().unwrap();
-        let work = || {
-            first.clear();
-            rounds += 1;
-            if rounds == 1 {
-                let second = open();
-                second.set().unwrap();
-                second.serve(|| panic!("a second sender runs")).unwrap();
-            }
-        };
-        first.serve(work).unwrap();
-        assert_eq!(rounds, 2);
-        std::fs::remove_dir_all(&folder).unwrap();
     }
 }

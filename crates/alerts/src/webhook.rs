@@ -15,8 +15,8 @@ use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
-use crate::config::{Settings, key};
 use crate::message::{Message, hex};
+use crate::settings::{Settings, key};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 

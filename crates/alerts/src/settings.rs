@@ -1,0 +1,21 @@
+//! The instance attributes that configure an alert.
+
+use std::collections::BTreeMap;
+
+/// The instance attributes of an alert, by name.
+pub type Settings = BTreeMap<String, String>;
+
+/// The names of the instance attributes. Those of secrets begin with `passw`, because the tools of
+/// all releases hide such values.
+pub mod key {
+    pub const NAME: &str = "name";
+    pub const LEVEL: &str = "level";
+    pub const LINK: &str = "link";
+    pub const URL: &str = "password_url";
+    pub const PASSWORD: &str = "password";
+    pub const TO: &str = "to";
+    pub const FROM: &str = "from";
+    pub const VIA: &str = "via";
+    pub const TLS: &str = "tls";
+    pub const USER: &str = "user";
+}

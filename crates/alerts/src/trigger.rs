@@ -1,0 +1,74 @@
+//! Passes events from the alert programs to the sender, through two files.
+
+use std::fs::{File, TryLockError};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use crate::config::Name;
+
+/// Passes events to the one sender of an alert on this node.
+pub struct Trigger {
+    /// Locked while a sender runs.
+    lock: File,
+    /// Exists from an event until the sender reads the problems.
+    flag: PathBuf,
+}
+
+impl Trigger {
+    pub fn open(folder: &Path, name: &Name) -> io::Result<Trigger> {
+        let lock = File::create(folder.join(format!("alert-{name}.lock")))?;
+        Ok(Trigger { lock, flag: folder.join(format!("alert-{name}.event")) })
+    }
+
+    pub fn set(&self) -> io::Result<()> {
+        File::create(&self.flag).map(drop)
+    }
+
+    pub fn is_set(&self) -> bool {
+        self.flag.exists()
+    }
+
+    pub fn clear(&self) {
+        let _ = std::fs::remove_file(&self.flag);
+    }
+
+    /// Runs `work` unless another process does. `work` must clear the trigger. An event that
+    /// arrives just before the lock is released is found by the check after it.
+    pub fn serve(&self, mut work: impl FnMut()) -> io::Result<()> {
+        while self.is_set() {
+            match self.lock.try_lock() {
+                Ok(()) => work(),
+                Err(TryLockError::WouldBlock) => break,
+                Err(TryLockError::Error(error)) => return Err(error),
+            }
+            self.lock.unlock()?;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_sender_runs_and_misses_no_event() {
+        let folder = std::env::temp_dir().join(format!("quorate-alerts-{}", std::process::id()));
+        std::fs::create_dir_all(&folder).unwrap();
+        let open = || Trigger::open(&folder, &Name::parse("chat").unwrap()).unwrap();
+        let (first, mut rounds) = (open(), 0);
+        first.set().unwrap();
+        let work = || {
+            first.clear();
+            rounds += 1;
+            if rounds == 1 {
+                let second = open();
+                second.set().unwrap();
+                second.serve(|| panic!("a second sender runs")).unwrap();
+            }
+        };
+        first.serve(work).unwrap();
+        assert_eq!(rounds, 2);
+        std::fs::remove_dir_all(&folder).unwrap();
+    }
+}
