@@ -226,9 +226,13 @@ async fn an_edit_plans_only_the_edited_fields_and_keeps_rejected_input() {
     let typed = Fields(fields.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec());
     let operations = edit::parameter_operations(&typed).unwrap();
     assert!(matches!(&operations[..], [Op::Set { name, .. }] if name == "file"), "{operations:?}");
-    // The plan is refused because the agent is not installed.
     let (status, html) = site.post("/plan", &fields).await;
-    assert_eq!(status, StatusCode::UNPROCESSABLE_ENTITY);
+    assert!(status == StatusCode::OK && html.contains("/etc/b") && !html.contains(SECRET));
+    // The plan is rejected if the primitive does not exist.
+    let mut fields = fields;
+    fields[1].1 = "deleted";
+    let (status, html) = site.post("/plan", &fields).await;
+    assert_eq!(status, StatusCode::NOT_FOUND);
     assert!(html.contains("name=\"value.file\" value=\"/etc/b\"") && !html.contains(SECRET));
 
     let form = site.get("/edit?resource=web").await;
