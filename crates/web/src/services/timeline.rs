@@ -72,7 +72,7 @@ pub fn shown(mut event: Event, visible: &Visible) -> Option<Event> {
 /// An item of a [`Subscription`].
 #[derive(Clone, Debug, PartialEq)]
 pub enum Item {
-    Event(Event),
+    Event(Box<Event>),
     /// Events were lost. The client must read the state again.
     Reset,
 }
@@ -136,7 +136,7 @@ impl Subscription {
             if self.filter.matches(&event)
                 && let Some(event) = shown(Event::clone(&event), &visible)
             {
-                return Some(Item::Event(event));
+                return Some(Item::Event(Box::new(event)));
             }
         }
     }
