@@ -232,7 +232,7 @@ async fn an_edit_plans_only_the_edited_fields_and_keeps_rejected_input() {
     let mut fields = fields;
     fields[1].1 = "deleted";
     let (status, html) = site.post("/plan", &fields).await;
-    assert_eq!(status, StatusCode::NOT_FOUND);
+    assert_eq!(status, StatusCode::BAD_REQUEST);
     assert!(html.contains("name=\"value.file\" value=\"/etc/b\"") && !html.contains(SECRET));
 
     let form = site.get("/edit?resource=web").await;
