@@ -369,17 +369,17 @@ fn reason(line: &[String], theirs: &Outcome, ours: &Outcome) -> Option<Reason> {
     let xpath = line.iter().rfind(|word| matches!(word.as_str(), "-A" | "-o"));
     let by_xpath = xpath.is_some_and(|word| word == "-A");
     let cases: [(bool, Reason); 17] = [
-        (theirs.code < 0, "ends with a signal"),
+        (theirs.code < 0, "that crash 2.1.5"),
         (
             both("Could not connect to the CIB: Update does not conform", ""),
             "on a `CIB_file` that is invalid",
         ),
         (theirs.err.contains("Expecting element cib"), "whose root is not `cib`"),
-        (has("-C") && by_xpath, "an XPath to create at"),
-        (has("-M") && has("-c") && by_xpath, "an XPath to modify or create at"),
+        (has("-C") && by_xpath, "creating at an XPath"),
+        (has("-M") && has("-c") && by_xpath, "modifying or creating at an XPath"),
         (
             (has("-M") || has("-C")) && (has("-c") || line.join(" ").contains("<!--")),
-            "objects appended whole",
+            "appends a whole object",
         ),
         (has("id('a')"), "`id()` in an XPath"),
         (line.join(" ").contains("&#10;"), "line ends in attribute values"),

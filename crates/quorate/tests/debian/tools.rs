@@ -325,7 +325,7 @@ fn reason(line: &[String], theirs: &Outcome, ours: &Outcome) -> Option<Reason> {
     let printed = |end: &Outcome, text: &str| end.err.contains(text) || end.out.contains(text);
     let codes = (theirs.code, ours.code);
     let cases: [(bool, Reason); 22] = [
-        (theirs.code < 0 || theirs.code == 134, "ends with a signal"),
+        (theirs.code < 0 || theirs.code == 134, "that crash 2.1.5"),
         (theirs.err.contains("fatal assertion"), "failed assertions"),
         (
             tool == "crm_attribute" && !has("-N") && printed(theirs, "Could not map name="),
