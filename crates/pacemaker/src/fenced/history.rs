@@ -116,6 +116,15 @@ impl Core {
                 Some(ours)
                     if matches!(ours.role, Role::Originator(_))
                         && theirs.state == State::Failed => {}
+                // This node presumed the failure, and the originator has succeeded since.
+                Some(ours) if ours.state == State::Failed && theirs.state == State::Done => {
+                    changed = true;
+                    ours.end(theirs.outcome, theirs.completed);
+                    ours.delegate = theirs.delegate;
+                }
+                Some(ours) if ours.state == State::Done && theirs.state == State::Failed => {
+                    better_here.push(theirs.id);
+                }
                 Some(ours) if !ours.state.is_final() && theirs.state.is_final() => {
                     ended.push(theirs);
                 }

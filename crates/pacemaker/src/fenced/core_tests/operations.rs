@@ -177,6 +177,8 @@ fn an_originator_ignores_a_failure_that_a_peer_presumed() {
     assert_eq!(net.answer(("n1", 1), 5), None);
     net.wait(60);
     assert_eq!(net.answer(("n1", 1), 5).map(|(_, result)| result).as_deref(), Some("0/0"));
+    let history = net.history("n2");
+    assert!(history.iter().any(|entry| entry.starts_with("off n4 2 n1 ")), "{history:?}");
 }
 
 /// A result counts even if it arrives after the originator was lost.

@@ -141,6 +141,12 @@ impl Core {
 
     fn finish_one(&mut self, now: Now, id: &str, outcome: &Outcome, delegate: Option<&str>) {
         let Some(op) = self.operations.get_mut(id) else { return };
+        if op.state == State::Failed && is_good(outcome) {
+            // This node presumed the failure. Its clients have reacted, so only the record changes.
+            op.end(outcome.clone(), now.epoch);
+            op.delegate = delegate.map(str::to_owned);
+            return self.notify("st_notify_history", &wire::done(), None);
+        }
         if op.state.is_final() {
             return;
         }
