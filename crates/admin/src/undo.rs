@@ -210,15 +210,31 @@ fn last_id(path: &str) -> Option<&str> {
     ids(path).last()
 }
 
-/// The id of the outermost object in a patch path: a resource, node, constraint or option set.
+/// The id of the object that a patch path leads into: the primitive, or else the outermost resource,
+/// node, constraint or option set.
 fn owner(path: &str) -> Option<&str> {
-    ids(path).next()
+    let primitive =
+        path.split_once("/primitive[@id='").and_then(|(_, rest)| rest.split_once("']/"));
+    primitive.map(|(id, _)| id).or_else(|| ids(path).next())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::change::PatchError;
+
+    #[test]
+    fn a_parameter_of_a_group_member_is_described_under_the_member() {
+        let cib = |port: u16| {
+            let text = format!(
+                "<cib><configuration><resources><group id='web'><primitive id='server'>\
+                 <instance_attributes id='s'><nvpair id='p' name='port' value='{port}'/>\
+                 </instance_attributes></primitive></group></resources></configuration></cib>"
+            );
+            xml::parse(&text).unwrap()
+        };
+        assert_eq!(describe(&cib(80), &cib(81)), ["  server: port=81 (was 80)"]);
+    }
 
     struct Memory {
         cib: Element,
