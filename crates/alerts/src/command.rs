@@ -27,7 +27,7 @@ problems. `test` sends a message from this node now.
 Options of `add`:
       --level LEVELS        act (the default), wait or watch; separate several with commas
       --name NAME           default: webhook or mail, with a number if that is taken
-      --link URL            an address to append to each message
+      --link URL            a URL to add to each message, such as the web page's
       --password-file FILE  webhook: the key for signatures (default: a new one, printed once)
                             mail: the password of --user
       --via HOST:PORT       mail: the SMTP server (default: this host's sendmail)
@@ -177,7 +177,7 @@ fn add(
     })?;
     println!("Added the alert {0}: {1}\nTest it: quorate alert test {0}", entry.id, alert.target);
     if let Some(key) = new_key {
-        println!("Key of its signatures: {key}");
+        println!("Signing key, for the receiver: {key}");
     }
     Ok(())
 }

@@ -88,7 +88,7 @@ impl fmt::Display for Target {
     }
 }
 
-/// Valid settings.
+/// An alert whose settings were parsed and validated.
 pub struct Alert {
     pub levels: Vec<Level>,
     /// An address to append to each message, such as that of the page.

@@ -2,7 +2,7 @@
 //!
 //! A resource event runs alert programs only on the node of that resource, so any node may have to
 //! send. The nodes therefore share a [`Ledger`] of what was sent. A node first publishes its claim
-//! to a message, and then sends the parts that no other node has claimed later.
+//! to a message, and then sends the parts for which no other node has a newer claim.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
@@ -47,7 +47,7 @@ pub struct Ledger {
 
 /// The content of a message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct News {
+pub struct ProblemChanges {
     /// The problems that are new or worse, each with its start time.
     pub begun: Vec<Problem>,
     /// The resolved problems, with their ids.
@@ -56,7 +56,7 @@ pub struct News {
     pub held: u32,
 }
 
-impl News {
+impl ProblemChanges {
     pub fn is_empty(&self) -> bool {
         self.begun.is_empty() && self.over.is_empty() && self.held == 0
     }
@@ -66,7 +66,7 @@ impl News {
 #[derive(Debug)]
 pub struct Claim {
     stamp: Stamp,
-    news: News,
+    news: ProblemChanges,
     before: Ledger,
 }
 
@@ -129,7 +129,7 @@ impl Ledger {
             level.is_none_or(|level| problem.level < level)
         };
         let begun = selected.iter().filter(is_news).cloned().collect();
-        let mut news = News { begun, over: self.resolved(problems, node), held: 0 };
+        let mut news = ProblemChanges { begun, over: self.resolved(problems, node), held: 0 };
         self.record(&news, &stamp);
         if let Some(oldest) = self.sent.iter().rev().nth(MESSAGES_PER_HOUR - 1) {
             if !news.is_empty() {
@@ -139,7 +139,7 @@ impl Ledger {
             return if self.held.1 > 0 { Decision::Hold { until_ms } } else { Decision::Nothing };
         }
         if self.held.1 > 0 {
-            news = News { begun: selected, held: self.held.1, ..news };
+            news = ProblemChanges { begun: selected, held: self.held.1, ..news };
             self.record(&news, &stamp);
             self.held = (stamp.clone(), 0);
         }
@@ -152,7 +152,7 @@ impl Ledger {
     }
 
     fn resolved(&self, problems: &[Problem], node: &str) -> Vec<(String, Reported)> {
-        // These replace the problems of nodes and resources in the list, without solving them.
+        // A problem of the whole cluster hides the others, which are not resolved by that.
         let hides_others = problems.iter().any(|problem| {
             problem.level != Level::Watch
                 && matches!(problem.kind, Kind::NoQuorum | Kind::NoDc | Kind::NoFenceDevice)
@@ -166,7 +166,7 @@ impl Ledger {
             .collect()
     }
 
-    fn record(&mut self, news: &News, stamp: &Stamp) {
+    fn record(&mut self, news: &ProblemChanges, stamp: &Stamp) {
         for problem in &news.begun {
             let is_local =
                 matches!(problem.kind, Kind::LinkDown | Kind::DaemonDown | Kind::NoQuorum);
@@ -195,7 +195,7 @@ impl Ledger {
     }
 
     /// The parts of a claim that this node has won. Call it on the merged copies of all nodes.
-    pub fn confirm(&self, claim: &Claim) -> News {
+    pub fn confirm(&self, claim: &Claim) -> ProblemChanges {
         let is_won = |id: &String| self.problems.get(id).is_some_and(|(at, _)| *at == claim.stamp);
         let mut news = claim.news.clone();
         news.begun.retain(|problem| is_won(&problem.id));
@@ -247,7 +247,7 @@ mod tests {
         problem(level, Kind::ResourceStopped, resource)
     }
 
-    fn describe(news: &News) -> String {
+    fn describe(news: &ProblemChanges) -> String {
         let begun = news.begun.iter().map(|problem| format!("+{}", problem.subject));
         let over = news.over.iter().map(|(_, old)| format!("-{}", old.subject));
         let held = (news.held > 0).then(|| format!("{} held", news.held));

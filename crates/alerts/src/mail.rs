@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use lettre::message::header::ContentType;
 use lettre::transport::smtp::authentication::Credentials;
-use lettre::transport::smtp::client::{Tls, TlsParameters};
+use lettre::transport::smtp::client::{Tls, TlsParameters, TlsParametersBuilder};
 use lettre::{Address, SmtpTransport, Transport};
 
 use crate::message::Message;
@@ -82,10 +82,14 @@ impl Server {
         Ok(Server { host: host.into(), port, security, login })
     }
 
-    fn send(&self, mail: &lettre::Message) -> Result<(), lettre::transport::smtp::Error> {
+    fn send(
+        &self,
+        mail: &lettre::Message,
+        tls: TlsParametersBuilder,
+    ) -> Result<(), lettre::transport::smtp::Error> {
         let tls = match self.security {
-            Security::Implicit => Tls::Wrapper(TlsParameters::new(self.host.clone())?),
-            Security::StartTls => Tls::Required(TlsParameters::new(self.host.clone())?),
+            Security::Implicit => Tls::Wrapper(tls.build()?),
+            Security::StartTls => Tls::Required(tls.build()?),
             Security::None => Tls::None,
         };
         let mut builder = SmtpTransport::builder_dangerous(&self.host)
@@ -117,7 +121,10 @@ impl Mail {
     pub fn deliver(&self, message: &Message) -> Result<(), String> {
         let mail = self.compose(message)?;
         let result = match &self.via {
-            Some(server) => server.send(&mail).map_err(|error| error.to_string()),
+            Some(server) => {
+                let tls = TlsParameters::builder(server.host.clone());
+                server.send(&mail, tls).map_err(|error| error.to_string())
+            }
             None => sendmail(Command::new(SENDMAIL), &mail),
         };
         result.map_err(|why| format!("cannot send mail to {self}: {why}"))
@@ -156,21 +163,23 @@ fn sendmail(mut command: Command, mail: &lettre::Message) -> Result<(), String> 
     while Instant::now() < deadline {
         match child.try_wait().map_err(|error| error.to_string())? {
             Some(status) if status.success() => return Ok(()),
-            Some(status) => return Err(format!("{SENDMAIL} ended with {status}")),
+            Some(status) => return Err(format!("{SENDMAIL} failed ({status}); see the mail log")),
             None => std::thread::sleep(Duration::from_millis(20)),
         }
     }
     let _ = child.kill().and_then(|()| child.wait());
-    Err(format!("{SENDMAIL} did not end within {} s", TIMEOUT.as_secs()))
+    Err(format!("{SENDMAIL} did not exit within {} s; see the mail log", TIMEOUT.as_secs()))
 }
 
 #[cfg(test)]
 mod tests {
+    use lettre::transport::smtp::client::Certificate;
+
     use super::*;
-    use crate::mocks::{answer_smtp, message, serve, settings};
+    use crate::mocks::{TlsServer, answer_smtp, message, offer_starttls, serve, settings};
 
     fn deliver(rcpt_reply: &'static str, more: &[(&str, &str)]) -> (Result<(), String>, String) {
-        let (port, server) = serve(move |stream| answer_smtp(stream, rcpt_reply));
+        let (port, server) = serve(move |stream| answer_smtp(stream, "220 mock\r\n", rcpt_reply));
         let via = format!("127.0.0.1:{port}");
         let pairs = [(key::TO, "ops@example.com, dba@example.com"), (key::VIA, &via)];
         let result = Mail::parse(&settings(&[&pairs, more].concat())).unwrap().deliver(&message());
@@ -203,6 +212,38 @@ mod tests {
         let (result, received) = deliver("250 OK", &[(key::USER, "u"), (key::PASSWORD, "p")]);
         assert!(result.unwrap_err().contains("STARTTLS"));
         assert!(!received.contains("AUTH") && !received.contains("MAIL FROM"), "{received}");
+    }
+
+    #[test]
+    fn a_password_is_sent_only_to_a_server_with_a_trusted_certificate() {
+        for (security, is_trusted) in
+            [("implicit", true), ("implicit", false), ("starttls", true), ("starttls", false)]
+        {
+            let identity = TlsServer::new();
+            let mut tls = TlsParameters::builder("127.0.0.1".into());
+            if is_trusted {
+                let root = Certificate::from_der(identity.certificate.to_vec()).unwrap();
+                tls = tls.add_root_certificate(root);
+            }
+            let (port, server) = serve(move |stream| match security {
+                "starttls" => answer_smtp(identity.accept(offer_starttls(stream)), "", "250 OK"),
+                _ => answer_smtp(identity.accept(stream), "220 mock\r\n", "250 OK"),
+            });
+            let mail = Mail::parse(&settings(&[
+                (key::TO, "ops@example.com"),
+                (key::VIA, &format!("127.0.0.1:{port}")),
+                (key::TLS, security),
+                (key::USER, "u"),
+                (key::PASSWORD, "p"),
+            ]))
+            .unwrap();
+            let result = mail.via.as_ref().unwrap().send(&mail.compose(&message()).unwrap(), tls);
+            let received = server.join().unwrap();
+            assert_eq!(result.is_ok(), is_trusted, "{security}: {result:?}");
+            for line in ["AUTH PLAIN AHUAcA==", "Subject: shop"] {
+                assert_eq!(received.contains(line), is_trusted, "{security}: {received}");
+            }
+        }
     }
 
     #[test]

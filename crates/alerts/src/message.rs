@@ -5,7 +5,7 @@ use events::At;
 use serde_json::{Value, json};
 use status::problems::{self, Problem};
 
-use crate::ledger::{News, Reported};
+use crate::ledger::{ProblemChanges, Reported};
 
 pub struct Message {
     pub cluster: String,
@@ -20,7 +20,7 @@ pub struct Message {
 
 pub enum Content {
     Test,
-    News(News),
+    ProblemChanges(ProblemChanges),
 }
 
 impl Message {
@@ -28,14 +28,16 @@ impl Message {
     pub fn headline(&self) -> String {
         let text = match &self.content {
             Content::Test => "This is a test of an alert.".to_owned(),
-            Content::News(news) if news.held > 0 => {
+            Content::ProblemChanges(news) if news.held > 0 => {
                 format!("{} {}", held_text(news), problems::headline(&news.begun))
             }
-            Content::News(News { begun, over, .. }) => match (&begun[..], &over[..]) {
-                ([], [(_, one)]) => self.over_text(one),
-                ([], several) => format!("{} problems are resolved.", several.len()),
-                (begun, _) => problems::headline(begun),
-            },
+            Content::ProblemChanges(ProblemChanges { begun, over, .. }) => {
+                match (&begun[..], &over[..]) {
+                    ([], [(_, one)]) => self.over_text(one),
+                    ([], several) => format!("{} problems are resolved.", several.len()),
+                    (begun, _) => problems::headline(begun),
+                }
+            }
         };
         escape_line(&format!("{}: {text}", self.cluster)).into_owned()
     }
@@ -52,7 +54,7 @@ impl Message {
     /// The whole message as plain text.
     pub fn text(&self) -> String {
         let mut parts = vec![self.headline()];
-        if let Content::News(news) = &self.content {
+        if let Content::ProblemChanges(news) = &self.content {
             if !news.begun.is_empty() {
                 parts.push(problems::text(&news.begun).trim_end().to_owned());
             }
@@ -74,7 +76,7 @@ impl Message {
     /// Equal for two messages about the same changes, so that a receiver can drop one of them.
     pub fn id(&self) -> String {
         let identity = match &self.content {
-            Content::News(news) if news.held == 0 => {
+            Content::ProblemChanges(news) if news.held == 0 => {
                 let begun = news.begun.iter().map(|p| json!([p.id, p.level.word(), p.since]));
                 let over = news.over.iter().map(|(id, old)| json!([id, old.since]));
                 json!([self.cluster, begun.chain(over).collect::<Value>()])
@@ -89,7 +91,7 @@ impl Message {
     pub fn json(&self) -> Value {
         let events: Vec<Value> = match &self.content {
             Content::Test => vec![json!({ "kind": "test", "text": self.headline() })],
-            Content::News(news) => {
+            Content::ProblemChanges(news) => {
                 let held = (news.held > 0).then(
                     || json!({ "kind": "held_back", "count": news.held, "text": held_text(news) }),
                 );
@@ -111,14 +113,14 @@ impl Message {
         body["cluster"] = json!(self.cluster);
         body["node"] = json!(self.node);
         body["quorate"] = json!(self.quorate);
-        // Chat programs read `<…>` as a link or a mention, and an agent's words must stay text.
+        // Chat programs read `<…>` as a link or a mention, and an exit reason must stay text.
         body["text"] = json!(self.text().replace('<', "‹").replace('>', "›"));
         body["events"] = json!(events);
         body
     }
 }
 
-fn held_text(news: &News) -> String {
+fn held_text(news: &ProblemChanges) -> String {
     match news.held {
         1 => "1 message was held back.".into(),
         count => format!("{count} messages were held back."),
@@ -154,9 +156,12 @@ mod tests {
     fn the_id_depends_on_the_problem_and_not_on_the_sender() {
         let other = Message { node: "n2".into(), at: At(5), ..message() };
         assert_eq!(message().id(), other.id());
-        let Content::News(mut news) = message().content else { panic!() };
+        let Content::ProblemChanges(mut news) = message().content else { panic!() };
         news.begun[0].since = Some(7);
-        assert_ne!(message().id(), Message { content: Content::News(news), ..message() }.id());
+        assert_ne!(
+            message().id(),
+            Message { content: Content::ProblemChanges(news), ..message() }.id()
+        );
     }
 
     #[test]

@@ -2,11 +2,14 @@
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
+use std::sync::Arc;
 use std::thread::JoinHandle;
 
+use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
+use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use status::problems::{Kind, Level, Problem, Subject};
 
-use crate::ledger::News;
+use crate::ledger::ProblemChanges;
 use crate::message::{Content, Message};
 use crate::settings::Settings;
 
@@ -38,7 +41,7 @@ pub fn message() -> Message {
         quorate: true,
         at: events::At(64_000),
         link: None,
-        content: Content::News(News { begun, ..News::default() }),
+        content: Content::ProblemChanges(ProblemChanges { begun, ..ProblemChanges::default() }),
     }
 }
 
@@ -63,23 +66,65 @@ pub fn answer_http(stream: impl Read + Write, status: &str) -> io::Result<(Strin
     Ok((head, body))
 }
 
-/// An SMTP server without TLS. Returns all lines that it received.
-pub fn answer_smtp(stream: TcpStream, rcpt_reply: &str) -> String {
-    let reply = |text: &str| drop(write!(&stream, "{text}\r\n"));
-    let (mut received, mut is_data) = (String::new(), false);
-    reply("220 mock");
-    for line in BufReader::new(&stream).lines().map_while(Result::ok) {
-        received += &format!("{line}\n");
-        match (is_data, line.split(' ').next().unwrap_or("")) {
-            (true, ".") => reply("250 queued"),
-            (true, _) => continue,
-            (false, "EHLO") => reply("250-mock\r\n250-8BITMIME\r\n250 AUTH PLAIN"),
-            (false, "RCPT") => reply(rcpt_reply),
-            (false, "DATA") => reply("354 continue"),
-            (false, "QUIT") => reply("221 closing"),
-            (false, _) => reply("250 OK"),
-        }
-        is_data = line == "DATA";
+/// The server's side of TLS, with a self-signed certificate for 127.0.0.1.
+#[derive(Clone)]
+pub struct TlsServer {
+    pub certificate: CertificateDer<'static>,
+    config: Arc<ServerConfig>,
+}
+
+impl TlsServer {
+    pub fn new() -> TlsServer {
+        let own = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+        let key = PrivatePkcs8KeyDer::from(own.signing_key.serialize_der());
+        let certificate = own.cert.der().clone();
+        let builder = ServerConfig::builder_with_provider(crate::webhook::provider());
+        let builder = builder.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
+        let config = builder.with_single_cert(vec![certificate.clone()], key.into()).unwrap();
+        TlsServer { certificate, config: Arc::new(config) }
     }
-    received
+
+    pub fn accept(&self, stream: TcpStream) -> impl Read + Write + use<> {
+        StreamOwned::new(ServerConnection::new(self.config.clone()).unwrap(), stream)
+    }
+}
+
+/// The part of an SMTP session before TLS starts.
+pub fn offer_starttls(stream: TcpStream) -> TcpStream {
+    let mut lines = BufReader::new(&stream).lines();
+    for (reply, command) in [("220 mock", "EHLO"), ("250-mock\r\n250 STARTTLS", "STARTTLS")] {
+        write!(&stream, "{reply}\r\n").unwrap();
+        assert!(lines.next().unwrap().unwrap().starts_with(command));
+    }
+    write!(&stream, "220 go ahead\r\n").unwrap();
+    stream
+}
+
+/// An SMTP server that does not offer STARTTLS. Returns all lines that it received.
+pub fn answer_smtp(stream: impl Read + Write, greeting: &str, rcpt_reply: &str) -> String {
+    let mut stream = BufReader::new(stream);
+    let (mut received, mut is_data, mut reply) = (String::new(), false, greeting.to_owned());
+    loop {
+        let mut line = String::new();
+        let sent = stream.get_mut().write_all(reply.as_bytes());
+        if !matches!(sent.and_then(|()| stream.read_line(&mut line)), Ok(1..)) {
+            return received;
+        }
+        let line = line.trim_end();
+        received += &format!("{line}\n");
+        let text = match (is_data, line.split(' ').next().unwrap_or("")) {
+            (true, ".") => "250 queued",
+            (true, _) => {
+                reply.clear();
+                continue;
+            }
+            (false, "EHLO") => "250-mock\r\n250-8BITMIME\r\n250 AUTH PLAIN",
+            (false, "AUTH") => "235 accepted",
+            (false, "RCPT") => rcpt_reply,
+            (false, "DATA") => "354 continue",
+            (false, "QUIT") => "221 closing",
+            (false, _) => "250 OK",
+        };
+        (reply, is_data) = (format!("{text}\r\n"), line == "DATA");
+    }
 }

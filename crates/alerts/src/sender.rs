@@ -60,7 +60,7 @@ pub fn run(name: &Name, trigger: &Trigger) {
 }
 
 fn round(name: &Name) -> Result<Next, String> {
-    // The last events of a node are those of its own shutdown.
+    // Reading fails while this node shuts down. That is not an error.
     let Ok((view, problems)) = doctor::problems::read(&CibLocation::local(), TOOL) else {
         return Ok(Next::Never);
     };
@@ -70,7 +70,7 @@ fn round(name: &Name) -> Result<Next, String> {
     };
     let alert = entry.parse()?;
     let store = Store { attribute: format!("quorate-alert-{name}"), view: &view };
-    // pacemakerd restarts the attribute manager.
+    // The attribute manager may be restarting, so retry.
     let Ok(before) = store.read() else { return Ok(Next::Soon) };
     let mut ledger = before.clone();
     let node = local_node(&view);
@@ -95,7 +95,7 @@ fn round(name: &Name) -> Result<Next, String> {
     if news.is_empty() {
         return Ok(Next::Soon);
     }
-    let message = message(&view, &alert, Content::News(news));
+    let message = message(&view, &alert, Content::ProblemChanges(news));
     let attempt = || {
         let result = alert.target.deliver(&message);
         record(name, &result.clone().map(|()| message.headline()));

@@ -95,7 +95,7 @@ impl Webhook {
         runtime.shutdown_background();
         match result {
             Ok(Ok(status)) if status.is_success() => Ok(()),
-            Ok(Ok(status)) => Err(format!("{self} replied with status {status}")),
+            Ok(Ok(status)) => Err(format!("{self} replied with status {status}; check the URL")),
             Ok(Err(error)) => Err(format!("cannot post to {self}: {error}")),
             Err(_) => Err(format!("{self} did not reply within {} s", timeout.as_secs())),
         }
@@ -132,7 +132,7 @@ impl Webhook {
 }
 
 #[expect(deprecated, reason = "this provider only lacks post-quantum key exchange")]
-fn provider() -> Arc<rustls::crypto::CryptoProvider> {
+pub(crate) fn provider() -> Arc<rustls::crypto::CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
 }
 
@@ -151,10 +151,8 @@ async fn exchange(
 mod tests {
     use std::net::TcpListener;
 
-    use rustls::pki_types::PrivatePkcs8KeyDer;
-
     use super::*;
-    use crate::mocks::{answer_http, message, serve, settings};
+    use crate::mocks::{TlsServer, answer_http, message, serve, settings};
 
     const GENEROUS: Duration = Duration::from_secs(60);
 
@@ -185,7 +183,7 @@ mod tests {
         let hook = webhook(&format!("http://127.0.0.1:{port}/s3cret"));
         assert_eq!(
             hook.deliver_with(&message(), RootCertStore::empty(), GENEROUS),
-            Err(format!("http://127.0.0.1:{port}/… replied with status 302 Found"))
+            Err(format!("http://127.0.0.1:{port}/… replied with status 302 Found; check the URL"))
         );
         let silent = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = silent.local_addr().unwrap();
@@ -198,23 +196,15 @@ mod tests {
 
     #[test]
     fn https_requires_a_trusted_certificate() {
-        let own = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
-        let key = PrivatePkcs8KeyDer::from(own.signing_key.serialize_der());
-        let config = rustls::ServerConfig::builder_with_provider(provider())
-            .with_safe_default_protocol_versions()
-            .and_then(|b| {
-                b.with_no_client_auth().with_single_cert(vec![own.cert.der().clone()], key.into())
-            });
-        let config = Arc::new(config.unwrap());
+        let identity = TlsServer::new();
         let deliver = |roots| {
-            let connection = rustls::ServerConnection::new(config.clone()).unwrap();
-            let (port, _) =
-                serve(|stream| answer_http(rustls::StreamOwned::new(connection, stream), "200 OK"));
+            let identity = identity.clone();
+            let (port, _) = serve(move |stream| answer_http(identity.accept(stream), "200 OK"));
             webhook(&format!("https://127.0.0.1:{port}")).deliver_with(&message(), roots, GENEROUS)
         };
         let mut roots = RootCertStore::empty();
         assert!(deliver(roots.clone()).unwrap_err().contains("certificate"));
-        roots.add(own.cert.der().clone()).unwrap();
+        roots.add(identity.certificate.clone()).unwrap();
         assert_eq!(deliver(roots), Ok(()));
     }
 }
