@@ -102,7 +102,6 @@ const NEEDS: &[(&str, &str)] = &[
     ("handbook", "a network interface"),
     ("handbook-knet", "a network interface"),
     ("notes", "a network interface"),
-    ("monitoring", "hosts with their own ports"),
     ("merges", FAILING_NETWORK),
     ("doctor", "network interfaces with their own addresses and MTUs"),
     ("timeline", FAILING_NETWORK),

@@ -8,9 +8,7 @@ use crate::lab::address;
 
 /// The limit of each wait, in seconds. An alert alone takes 11.
 const LIMIT: u64 = 120;
-const SHARE: &str = "/usr/share/quorate";
-const QUERY: &str = "promtool query instant http://127.0.0.1:9090";
-const METRICS: &str = "curl -sS http://127.0.0.1:9664/metrics";
+const RULES: &str = "usr/share/quorate/quorate.rules.yml";
 const DASHBOARD: &str = include_str!("../../../../share/usr/share/quorate/dashboard.json");
 
 /// What the dashboards of `ha_cluster_exporter` compute from one node's series, with the results
@@ -55,7 +53,12 @@ fn wait(runner: &mut Runner, name: &str, host: usize, line: &str, patterns: &[&s
 }
 
 fn query(runner: &mut Runner, name: &str, expression: &str, pattern: &str) {
-    wait(runner, name, 1, &format!("{QUERY} '{expression}'"), &[pattern]);
+    let line = format!("promtool query instant http://{}:9090 '{expression}'", address(1));
+    wait(runner, name, 1, &line, &[pattern]);
+}
+
+fn scrape(host: usize) -> String {
+    format!("curl -sS http://{}:9664/metrics", address(host))
 }
 
 fn health(path: &str) -> String {
@@ -71,23 +74,26 @@ fn start(runner: &mut Runner) -> io::Result<()> {
     let targets: Vec<String> = (1..=3).map(|n| format!("'{}:9664'", address(n))).collect();
     let configuration = format!(
         "global: {{scrape_interval: 2s, evaluation_interval: 2s}}\n\
-         rule_files: [{SHARE}/quorate.rules.yml]\n\
+         rule_files: [/run/lab/rules.yml]\n\
          scrape_configs: [{{job_name: shop, static_configs: [{{targets: [{}]}}]}}]\n",
         targets.join(", ")
     );
     runner.lab.share("prometheus.yml", &configuration)?;
+    runner.lab.share("rules.yml", &std::fs::read_to_string(runner.tree.join(RULES))?)?;
     runner.lab.share("receivers.py", include_str!("../../agents/receivers.py"))?;
     let prometheus = [
         "prometheus",
         "--config.file=/run/lab/prometheus.yml",
         "--storage.tsdb.path=/var/lib/prometheus-test",
-        "--web.listen-address=127.0.0.1:9090",
+        &format!("--web.listen-address={}:9090", address(1)),
     ];
     runner.lab.start(1, &prometheus, "/var/log/prometheus.out")?;
     let receivers = ["/run/lab/receivers.py", &address(1).to_string(), "/run/lab"];
     runner.lab.start(1, &receivers, "/var/log/receivers.out")?;
     for n in 1..=3 {
-        runner.lab.start(n, &["quorate", "web", "--listen", "none"], "/var/log/web.out")?;
+        // Plain hosts share their ports, so each server listens only on its host's address.
+        let server = ["quorate", "web", "--listen", "none", "--metrics", &address(n).to_string()];
+        runner.lab.start(n, &server, "/var/log/web.out")?;
     }
     let line = "printf '%s\\n' 'property stonith-enabled=false' \
         'primitive web ocf:pacemaker:Dummy \
@@ -110,7 +116,7 @@ fn healthy(runner: &mut Runner) {
         let name = format!("  {}", expression.replace("@,", "").replace("{@}", ""));
         query(runner, &name, &expression.replace('@', &selector), result);
     }
-    let line = format!("{METRICS} | promtool check metrics 2>&1 | sed 's/^/lint: /' | cat -n");
+    let line = format!("{} | promtool check metrics 2>&1 | sed 's/^/lint: /' | cat -n", scrape(1));
     runner
         .step("promtool objects only to a name of the exporter", 1, &line)
         .has(&["1\tlint: ha_cluster_pacemaker_fail_count *_count"])
@@ -126,7 +132,7 @@ fn add_alerts(runner: &mut Runner) {
         "quorate alert add webhook http://{host}:8080/s3cret && \
          quorate alert add mail ops@example.com --via {host}:2525 --tls none --level act,watch"
     );
-    runner.step("two alerts are added", 1, &line).has(&["Key of its signatures: "]).check();
+    runner.step("two alerts are added", 1, &line).has(&["Signing key, for the receiver: "]).check();
     wait(runner, "both deliver a test", 1, "quorate alert test", &["mail: delivered"]);
     let line = format!("quorate alert add webhook http://{host}:8080/busy");
     runner.step("a third one gets a free name", 1, &line).has(&["alert webhook-2"]).check();
@@ -140,7 +146,8 @@ fn add_alerts(runner: &mut Runner) {
 fn failed_start(runner: &mut Runner) {
     let line = "crm resource param web set fail_start_on pacemaker02";
     runner.step("a change makes web fail to start", 2, line).check();
-    let (text, says) = ("web starts on no node.", "web is configured to fail on pacemaker02");
+    let (text, says) =
+        ("web cannot start on any node.", "web is configured to fail on pacemaker02");
     runner
         .step("crm status lists the problem", 3, "crm status problems")
         .has(&[&format!("act   {text}"), says, "crm resource cleanup web"])
@@ -155,10 +162,10 @@ fn failed_start(runner: &mut Runner) {
     query(runner, "the rule for Prometheus matches", pending, "=> 1 @");
     let posted = format!("/s3cret t=*,v1=* {{*\"problem\":\"resource_stopped:web\"*{says}");
     wait(runner, "the webhook gets it", 1, "cat /run/lab/posts", &[&posted]);
-    wait(runner, "a busy webhook gets it later", 1, "cat /run/lab/posts", &["/busy *no node"]);
+    wait(runner, "a busy webhook gets it later", 1, "cat /run/lab/posts", &["/busy *any node"]);
     let subject = format!("Subject: modern: {text}");
     wait(runner, "and the mail", 1, "cat /run/lab/mails", &[&subject, says]);
-    let results = ["\"alert\":\"webhook-2\"*503", "\"alert\":\"webhook-2\"*no node"];
+    let results = ["\"alert\":\"webhook-2\"*503", "\"alert\":\"webhook-2\"*any node"];
     wait(runner, "the journal has the results", 2, "cat /var/lib/pacemaker/events/*", &results);
 }
 
@@ -185,7 +192,7 @@ fn dashboard(runner: &mut Runner) {
 fn recovery(runner: &mut Runner) {
     let line = "crm resource param web delete fail_start_on && crm resource cleanup web";
     runner.step("web is repaired", 1, line).check();
-    let over = "/s3cret *\"kind\":\"problem_over\"*Resolved after *web starts on no node.";
+    let over = "/s3cret *\"kind\":\"problem_over\"*Resolved after *web cannot start on any node.";
     wait(runner, "the webhook gets the end", 1, "cat /run/lab/posts", &[over]);
     let line = "echo $(grep -c '^/s3cret.*is configured to fail' /run/lab/posts) in all";
     runner.step("  and got the failure once", 1, line).has(&["1 in all"]).check();
@@ -201,7 +208,7 @@ fn stopped_cluster(runner: &mut Runner) {
         r#"quorate_daemon_up{daemon="pacemaker-based"} 0"#,
         r#"quorate_problem{kind="cluster_down",level="act",subject="pacemaker02"} 1"#,
     ];
-    wait(runner, "its metrics report that", 2, METRICS, &down);
+    wait(runner, "its metrics report that", 2, &scrape(2), &down);
     wait(runner, "so does its health check", 1, &health("/health"), &["200 503 000"]);
     let patterns = ["The cluster does not run on pacemaker02."];
     runner.step("and crm status", 2, "crm status problems").has(&patterns).fails().check();
