@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use cib::ResultCode;
 use pacemaker_client::attrd::Attrd;
-use pacemaker_client::brake::{self, Notice};
 use pacemaker_client::fenced::Fenced;
 use pacemaker_client::pacemakerd::Pacemakerd;
+use pacemaker_client::retry_delay::{self, Notice};
 use status::clock::now;
 use status::{FenceEvent, FenceState, Live, View};
 
@@ -42,14 +42,14 @@ pub fn query_daemons(tool: &'static str, node: Option<String>) -> Result<Live, R
 
 /// The DC's notice that it is delaying retries of an action. Upstream's controller publishes none.
 fn repeated(tool: &'static str) -> Option<Notice> {
-    let values = Attrd::connect(tool).ok()?.query(brake::ATTRIBUTE, None).ok()??;
+    let values = Attrd::connect(tool).ok()?.query(retry_delay::ATTRIBUTE, None).ok()??;
     let notices = values.into_iter().filter_map(|(_, value)| Notice::parse(&value?));
     let now = now();
     notices.into_iter().find(|notice| notice.is_current(now))
 }
 
 fn repeated_reason(tool: &'static str, notice: &Notice) -> Option<String> {
-    let values = Attrd::connect(tool).ok()?.query(brake::REASON_ATTRIBUTE, None).ok()??;
+    let values = Attrd::connect(tool).ok()?.query(retry_delay::REASON_ATTRIBUTE, None).ok()??;
     values.into_iter().find_map(|(_, value)| notice.decode_reason(&value?).map(str::to_owned))
 }
 

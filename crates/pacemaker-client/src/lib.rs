@@ -10,7 +10,6 @@
 
 pub mod account;
 pub mod attrd;
-pub mod brake;
 pub mod cib;
 pub mod client;
 pub mod controld;
@@ -21,6 +20,9 @@ pub mod frame;
 pub mod pacemakerd;
 mod release;
 pub mod remote;
+pub mod retry_delay;
 pub mod schedulerd;
 
 pub use client::{Client, ClientError};
+/// The former name of [`retry_delay`].
+pub use retry_delay as brake;

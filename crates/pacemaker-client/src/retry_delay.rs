@@ -73,8 +73,13 @@ impl Notice {
         value.strip_prefix(&self.encode_reason(""))
     }
 
-    /// Describes the repetition, as a sentence fragment for logs and status output.
+    /// The former name of [`description`](Self::description).
     pub fn story(&self) -> String {
+        self.description()
+    }
+
+    /// Describes the repetition, as a sentence fragment for logs and status output.
+    pub fn description(&self) -> String {
         let Notice { times, node, key, .. } = self;
         let how = if self.fails { "fails again and again" } else { "is scheduled again and again" };
         format!("{key} {how} on {node} ({times} times)")
@@ -96,7 +101,7 @@ mod tests {
             key: "my db_start_0".to_owned(),
         };
         assert_eq!(Notice::parse(&notice.to_string()), Some(notice.clone()));
-        assert_eq!(notice.story(), "my db_start_0 fails again and again on n1 (17 times)");
+        assert_eq!(notice.description(), "my db_start_0 fails again and again on n1 (17 times)");
         assert!(notice.is_current(notice.until - 60) && notice.is_current(notice.until + 60));
         assert!(!notice.is_current(notice.until + 3600));
         assert_eq!(notice.decode_reason(&notice.encode_reason("no pgdata")), Some("no pgdata"));

@@ -7,7 +7,7 @@
 
 use std::sync::Arc;
 
-use pacemaker_client::brake::Notice;
+use pacemaker_client::retry_delay::Notice;
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{Message, NodeKind, Variant};
 use scheduler::status_text::Style;
@@ -125,7 +125,7 @@ impl View {
             Some(Some(reason)) => format!("; last exit reason: {reason}"),
             Some(None) => format!("; for the reason, run `crm history log {}`", notice.node),
         };
-        Some(format!("{}; {next}{reason}", notice.story()))
+        Some(format!("{}; {next}{reason}", notice.description()))
     }
 
     /// The latest exit reason recorded on `node` for the resource of an operation key.

@@ -36,7 +36,7 @@ pub struct Problem {
     pub subject: Subject,
     /// When the problem began, in seconds since 1970, if that is recorded. See [`FirstSeen`].
     pub since: Option<i64>,
-    /// The headline: "web-server starts on no node."
+    /// The headline: "web-server cannot start on any node."
     pub text: String,
     /// The exit reason of the resource agent or fence agent.
     pub says: Option<String>,
@@ -81,7 +81,7 @@ fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) ->
     found.extend(resources::others(view, &services));
     found.extend(cluster::others(view, observed, &services));
     found.extend(nodes::others(view, observed));
-    // A failure explains more than the resources that wait for it.
+    // Problems with an exit reason come first: they usually cause the others.
     found.sort_by_key(|problem| (problem.level, problem.kind, problem.says.is_none()));
     let mut ids = HashSet::new();
     found.retain(|problem| ids.insert(problem.id.clone()));

@@ -117,14 +117,14 @@ async function failAndUndo(tab) {
   });
   await tab.step('invalid text is rejected and kept', async () => {
     await page.getByLabel('Configuration text').fill('primitiv </textarea>');
-    await tab.click('button', 'Plan the text…');
+    await tab.click('button', 'Preview the text…');
     await page.getByRole('alert').waitFor();
     assert.equal(await page.getByLabel('Configuration text').inputValue(), 'primitiv </textarea>');
   });
   await tab.checkLayout('edit');
   await tab.step('a change shows its plan first', async () => {
     await page.getByLabel('configfile').fill(MISSING_FILE);
-    await tab.click('button', 'Plan the parameters…');
+    await tab.click('button', 'Preview the parameters…');
     await tab.shows('.diff', '<b>shop</b>');
     await tab.shows('.plan', 'web-server');
     assert.equal(await request('parameter', 'configfile'), '/etc/hosts');
@@ -163,6 +163,51 @@ async function failAndUndo(tab) {
     await tab.shows('tbody tr', settings.user);
   });
   await tab.checkLayout('changes');
+}
+
+// Follows a button through its plan to the result.
+async function commit(tab, button, planned) {
+  await tab.click('button', button);
+  await tab.shows('.plan', planned);
+  await tab.click('button', 'Commit');
+  await tab.shows('h1', 'Done.');
+}
+
+async function operate(tab) {
+  const { page } = tab;
+  const open = async name => { await tab.click('link', 'Now'); await tab.click('link', name); };
+  let target;
+  await tab.step('a member of a group moves to a chosen node', async () => {
+    await open('web-server');
+    target = await page.getByLabel('Destination').locator('option').last().getAttribute('value');
+    assert.ok(settings.nodes.includes(target), `no destination is offered: ${target}`);
+    await page.getByLabel('Destination').selectOption(target);
+    await commit(tab, 'Move…', `start web-server on ${target}`);
+    await open('web-server');
+    await tab.shows('h1', `web-server runs on ${target}`);
+    await tab.click('button', 'Clear moves and bans…');
+    await tab.click('button', 'Commit');
+  });
+  await tab.step('a restart', async () => {
+    await open('web-server');
+    await commit(tab, 'Restart…', `restart web-server on ${target}`);
+  });
+  await tab.step('standby and its end', async () => {
+    await open(target);
+    await commit(tab, 'Standby…', `stop web-server on ${target}`);
+    await open(target);
+    await tab.shows('h1', `${target} is in standby`);
+    await commit(tab, 'End standby…', `start database on ${target}`);
+    await tab.click('link', 'Now');
+    await tab.shows('h1', 'Everything runs.');
+  });
+  await tab.step('fencing shows its plan and asks for the name', async () => {
+    await open(target);
+    await tab.click('button', 'Fence…');
+    await tab.shows('.plan', `fence ${target}`);
+    await page.getByLabel(`Type ${target}`).waitFor();
+    await tab.click('link', 'Cancel');
+  });
 }
 
 async function useKeys(tab) {
@@ -280,6 +325,7 @@ async function main() {
       await logIn(tab);
       await failAndUndo(tab);
     }
+    await operate(live);
     await useKeys(live);
     await cutPower(live, plain);
     await loseCluster(live, plain);

@@ -189,7 +189,7 @@ impl Auth {
                 notice!("Accepted the login of {user} from {address}");
                 let cookie = format!("s{}", token::random::<32>()?);
                 let mut state = self.state();
-                state.limit.forgive(started, address);
+                state.limit.record_success(started, address);
                 state.users.remove(&user);
                 state.sessions.start(Instant::now(), SessionId::of_cookie(&cookie), &user);
                 Ok(SetCookie::new(&cookie, None))
@@ -220,7 +220,7 @@ impl Auth {
     pub fn exchange_token(&self, token: &str) -> Result<SetCookie, AuthError> {
         let claims = self.claims(token)?;
         if claims.role != Role::Read {
-            let text = "Only a token with the role read opens the page.";
+            let text = "To open the page, a token must have the role `read`.";
             return Err(AuthError::Invalid(text.into()));
         }
         Ok(SetCookie::new(token, Some(claims.expires - Timestamp::now().as_second())))

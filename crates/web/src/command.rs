@@ -126,7 +126,9 @@ fn web(parsed: &Parsed) -> Result<(), Failure> {
             let tls = addresses(parsed, "listen", TLS_PORT)?;
             let metrics = addresses(parsed, "metrics", METRICS_PORT)?;
             if tls.is_empty() && metrics.is_empty() {
-                return Err(Failure::Usage("both ports are disabled".into()));
+                return Err(Failure::Usage(
+                    "--listen and --metrics are both `none`; give one an address".into(),
+                ));
             }
             log::install();
             Ok(start::server(&tls, &metrics)?)

@@ -7,7 +7,7 @@ use axum::response::{IntoResponse, Response};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::auth::{AuthError, Role};
+use crate::auth::Role;
 use crate::model::Plan;
 
 pub const CONTENT_TYPE: &str = "application/problem+json";
@@ -47,6 +47,8 @@ kinds! {
     MediaType = (415, "format", "Unsupported format", "Send Content-Type: application/json."),
     Refused = (422, "refused", "The change was refused", "Correct the change and plan it again."),
     Slower = (429, "slower", "Too many requests", "Retry after the time in Retry-After."),
+    HeaderSize = (431, "size", "Headers too large",
+        "Send fewer headers, or delete this host's cookies."),
     Internal = (500, "internal", "Internal error", "Report this with the log of quorate web."),
     NoQuorum = (503, "no-quorum", "This node has no quorum", "Use a node that has quorum."),
     ClusterDown = (503, "cluster-down", "The cluster does not run on this node",
@@ -171,21 +173,6 @@ impl Error {
     }
 }
 
-impl From<AuthError> for Error {
-    fn from(cause: AuthError) -> Error {
-        let kind = ErrorKind::ALL.iter().copied().find(|kind| kind.word() == cause.kind());
-        let mut error = Error::new(kind.unwrap_or(ErrorKind::Internal), cause.to_string());
-        match cause {
-            AuthError::Needs(role) => error.more.needs = Some(role),
-            AuthError::TooManyLogins { retry_after_s } => {
-                error.more.retry_after_s = Some(retry_after_s);
-            }
-            _ => {}
-        }
-        error.with_help(cause.help())
-    }
-}
-
 const NAME_SHOWN_MAX: usize = 200;
 
 /// Up to five of the `known` names that resemble `name`, the most similar first.
@@ -208,8 +195,7 @@ pub struct Document {
     status: u16,
     detail: String,
     help: String,
-    /// Identifies the request in the log. It is missing if the request did not reach a route.
-    #[schema(required = false)]
+    /// Identifies the request in the log.
     request: String,
     #[serde(flatten)]
     more: Details,

@@ -60,7 +60,7 @@ fn check_node(snapshot: &Snapshot) -> Result<(), &'static str> {
     if !snapshot.readings.is_running() {
         return Err("down\n");
     }
-    // With `no-quorum-policy=ignore` the level is lower, and the node keeps its traffic.
+    // With `no-quorum-policy=ignore` the problem's level is `watch`, and the node keeps its traffic.
     if snapshot.problems.iter().any(|it| it.kind == Kind::NoQuorum && it.level == Level::Act) {
         return Err("no-quorum\n");
     }
@@ -87,15 +87,10 @@ fn check_resource(
 fn runs_on(model: &Model, resource: &Resource, node: &str, role: Option<ResourceRole>) -> bool {
     let members = resource.members.iter().filter_map(|id| model.resource(id));
     let mut members = members.filter(|member| member.wanted != ResourceRole::Stopped);
-    // The history shows an instance that was never promoted or demoted as started.
-    let role_of = |recorded| match recorded {
-        ResourceRole::Started if resource.promotable => ResourceRole::Unpromoted,
-        recorded => recorded,
-    };
     let has_instance = resource.instances.iter().any(|instance| {
         instance.node == node
             && instance.state == ResourceState::Running
-            && role.is_none_or(|role| role_of(instance.role) == role)
+            && role.is_none_or(|role| instance.role == role)
     });
     has_instance && members.all(|member| runs_on(model, member, node, role))
 }

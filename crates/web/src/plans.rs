@@ -27,7 +27,7 @@ pub const WAIT_MAX: Duration = Duration::from_secs(600);
 pub async fn plan(state: &AppState, caller: &Caller, ops: Vec<Op>) -> Result<Plan> {
     access::require_roles(caller, &ops)?;
     if !(1..=OPS_MAX).contains(&ops.len()) {
-        return Err(Error::invalid("/do", format!("A plan has 1 to {OPS_MAX} operations.")));
+        return Err(Error::invalid("/do", format!("Expected 1 to {OPS_MAX} operations.")));
     }
     let caller = caller.clone();
     state.compute(move |state, cancelled| propose::propose(state, &caller, ops, cancelled)).await

@@ -174,6 +174,9 @@ mod tests {
             assert_eq!(response.status(), status, "{path}");
             assert_eq!(response.headers()[header], value);
             assert!(response.headers().contains_key("content-security-policy"));
+            let body = axum::body::to_bytes(response.into_body(), 4096).await.unwrap();
+            let has_id = String::from_utf8_lossy(&body).contains(r#""request":"r-"#);
+            assert_eq!(has_id, status >= 400, "{path}");
         }
     }
 }

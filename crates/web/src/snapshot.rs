@@ -153,7 +153,7 @@ fn view_of(cib: &Element, readings: &Readings) -> View {
         node: Some(readings.node.clone()),
         fencing: Ok(readings.observed.fencing.clone()),
         repeated: readings.repeated.clone(),
-        repeated_reason: None,
+        repeated_reason: readings.repeated_reason.clone(),
     };
     View::new(cib.clone(), readings.as_of.s(), Some(live))
 }

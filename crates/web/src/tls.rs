@@ -25,7 +25,7 @@ fn provider() -> CryptoProvider {
 #[derive(Debug)]
 enum Current {
     Issued(Arc<CertifiedKey>),
-    Own(Arc<CertifiedKey>),
+    Custom(Arc<CertifiedKey>),
 }
 
 /// The certificate for new connections.
@@ -40,16 +40,16 @@ impl Certificates {
     /// The cluster's certificate is invalid.
     pub fn update(&self, keys: &Keys) -> Result<(), String> {
         let mut current = self.0.write().unwrap_or_else(PoisonError::into_inner);
-        match keys.own.clone().map(|own| load(&own?)) {
-            Some(Ok(own)) => {
+        match keys.custom.clone().map(|custom| load(&custom?)) {
+            Some(Ok(custom)) => {
                 notice!("Using the certificate {}", paths::WEB_CERTIFICATE);
-                *current = Some(Current::Own(own));
+                *current = Some(Current::Custom(custom));
                 return Ok(());
             }
             Some(Err(why)) => {
                 let (chain, key) = (&paths::WEB_CERTIFICATE, &paths::WEB_KEY);
                 warning!("Cannot use {chain} and {key}: {why}. Keeping the current certificate");
-                if matches!(*current, Some(Current::Own(_))) {
+                if matches!(*current, Some(Current::Custom(_))) {
                     return Ok(());
                 }
             }
@@ -75,7 +75,7 @@ impl Certificates {
 impl ResolvesServerCert for Certificates {
     fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         let current = self.0.read().unwrap_or_else(PoisonError::into_inner);
-        current.as_ref().map(|(Current::Issued(key) | Current::Own(key))| key.clone())
+        current.as_ref().map(|(Current::Issued(key) | Current::Custom(key))| key.clone())
     }
 }
 
@@ -85,13 +85,13 @@ fn load(identity: &Identity) -> Result<Arc<CertifiedKey>, String> {
         [&identity.chain, &identity.key].map(|text| text.trim_start_matches('\u{feff}'));
     let chain = CertificateDer::pem_slice_iter(chain.as_bytes()).collect::<Result<Vec<_>, _>>();
     let chain = chain.ok().filter(|chain| !chain.is_empty());
-    let chain = chain.ok_or("the first file is not a certificate in PEM format")?;
+    let chain = chain.ok_or("cert.pem is not a certificate in PEM format")?;
     let key = PrivateKeyDer::from_pem_slice(key.as_bytes())
-        .map_err(|_| "the second file is not an unencrypted private key in PEM format")?;
+        .map_err(|_| "key.pem is not an unencrypted private key in PEM format")?;
     match CertifiedKey::from_der(chain, key, &provider()) {
         Ok(key) => Ok(Arc::new(key)),
         Err(rustls::Error::InconsistentKeys(_)) => {
-            Err("the key does not belong to the first certificate".into())
+            Err("the key does not belong to the first certificate in cert.pem".into())
         }
         Err(error) => Err(error.to_string()),
     }

@@ -147,7 +147,7 @@ fn watch(state: &AppState, shared: &Mutex<Shared>, simulator: &Simulator) {
             daemons.pause(PAUSE_MIN.saturating_sub(took).max(took));
         } else {
             if trimmed.elapsed() >= TRIM_INTERVAL {
-                // A slow start becomes an event without any change of the state.
+                // A resource that starts slowly is recorded as a problem, without a new snapshot.
                 problem_events.report(&state.snapshot());
                 heap::trim();
                 trimmed = Instant::now();
@@ -181,7 +181,9 @@ fn follow_journal(
             follower.as_ref().and_then(events::Follower::cursor).unwrap_or(shared.cursor);
         let is_stalled = shared.waiting_since.is_some_and(|since| since.elapsed() >= STALL_TIMEOUT);
         if is_stalled && state.snapshot().readings.is_running() {
-            base::warning!("A daemon has not responded for 10 s; the state is no longer live");
+            base::warning!(
+                "A daemon has not responded for 10 s; showing the last known state. Run `quorate doctor`"
+            );
             shared.has_stalled = true;
             let mut readings = state.snapshot().readings.clone();
             (readings.source, readings.engine) = (Source::LastKnown, None);

@@ -9,7 +9,7 @@ pub enum Level {
     Act,
     /// The cluster is solving the problem.
     Wait,
-    /// Services run, but are at risk or held by an administrator.
+    /// Services run, but are at risk or set by an administrator.
     Watch,
 }
 
@@ -94,7 +94,7 @@ impl Kind {
     }
 
     /// Whether an administrator set this state on purpose.
-    pub fn is_held(self) -> bool {
+    pub fn is_intentional(self) -> bool {
         use Kind::{Maintenance, NodeMaintenance, NodeStandby, ResourceUnmanaged};
         matches!(self, Maintenance | NodeMaintenance | NodeStandby | ResourceUnmanaged)
     }

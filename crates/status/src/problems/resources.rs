@@ -144,13 +144,13 @@ fn other(view: &View, service: &Service) -> Option<Problem> {
         let away = service.is_unavailable(sched).then(|| service.id.clone());
         return Some(Problem { away: away.into_iter().collect(), ..problem });
     }
-    let is_held_above = sched.options.maintenance
+    let is_in_wider_maintenance = sched.options.maintenance
         || service.active(sched).any(|node| sched.nodes[node].maintenance);
-    if !is_held_above && service.instances.iter().all(|rsc| !sched.rscs[*rsc].managed) {
+    if !is_in_wider_maintenance && service.instances.iter().all(|rsc| !sched.rscs[*rsc].managed) {
         let maintenance = sched.rscs[service.first()].maintenance;
         // The setting is inherited, and must be changed where it was made.
-        let is_held = |rsc: &RscIx| !sched.rscs[*rsc].managed;
-        let holder = lineage(sched, service.first()).take_while(is_held).last()?;
+        let is_intentional = |rsc: &RscIx| !sched.rscs[*rsc].managed;
+        let holder = lineage(sched, service.first()).take_while(is_intentional).last()?;
         let resource = sched.rscs[holder].xml.id()?;
         return Some(Finding::Unmanaged { resource, maintenance }.problem());
     }

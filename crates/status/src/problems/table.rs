@@ -1,6 +1,6 @@
 //! The table of all texts: one row per finding, with its level, headline and advice.
 
-use pacemaker_client::brake::Notice;
+use pacemaker_client::retry_delay::Notice;
 
 use super::{Kind, Level, Link, NotSurvived, Problem, Subject, Votes};
 use crate::facts::Failure;
@@ -195,7 +195,7 @@ impl Finding<'_> {
                     .help(NOTHING_YET)
             }
             Finding::StartsNowhere { resource, failure } => {
-                row(Act, Kind::ResourceStopped, of(resource), format!("{resource} starts on no node."))
+                row(Act, Kind::ResourceStopped, of(resource), format!("{resource} cannot start on any node."))
                     .now(format!("The cluster stopped retrying after {}.", failed(failure)))
                     .help(CLEAN_UP)
                     .command("crm resource cleanup", Some(resource))
@@ -241,7 +241,7 @@ impl Finding<'_> {
                 }
             }
             Finding::ActionRepeats { resource, notice } => {
-                row(Watch, Kind::ActionRepeats, of(resource), format!("{}.", notice.story()))
+                row(Watch, Kind::ActionRepeats, of(resource), format!("{}.", notice.description()))
                     .now("The cluster is delaying the retries.")
                     .help("Read the log of that node and fix the cause.")
                     .command("crm history log", Some(&notice.node))
@@ -261,8 +261,8 @@ impl Finding<'_> {
                     true => ("in maintenance mode", "crm maintenance off"),
                     false => ("unmanaged", "crm resource manage"),
                 };
-                row(Watch, Kind::ResourceUnmanaged, of(resource), format!("{resource} is {state} and is not recovered."))
-                    .help("Return it to the cluster when the work is done.")
+                row(Watch, Kind::ResourceUnmanaged, of(resource), format!("{resource} is {state}, so the cluster will not recover it."))
+                    .help("Let the cluster manage it again when the work is done.")
                     .command(command, Some(resource))
             }
         }

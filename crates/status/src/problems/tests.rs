@@ -162,7 +162,7 @@ fn a_failed_start_needs_action_only_when_no_node_is_left() {
         ["wait resource_stopped:web web is recovering: its start failed on n1."]
     );
     let all = once.failed_start(2, "web", "no config").failed_start(3, "web", "no config file");
-    assert_eq!(all.lines(), ["act resource_stopped:web web starts on no node."]);
+    assert_eq!(all.lines(), ["act resource_stopped:web web cannot start on any node."]);
     let problem = &all.problems()[0];
     assert_eq!(problem.says.as_deref(), Some("no config file"));
     assert_eq!(problem.since, Some(NOW - 94));
@@ -189,7 +189,7 @@ fn a_recovered_resource_is_watched_until_it_is_cleaned_up() {
 fn later_members_of_a_group_belong_to_the_problem_of_the_first() {
     let failed = (1..=3).fold(group(""), |cluster, node| cluster.failed_start(node, "fs", "x"));
     let failed = failed.runs(1, "ip");
-    assert_eq!(failed.lines(), ["act resource_stopped:fs fs starts on no node."]);
+    assert_eq!(failed.lines(), ["act resource_stopped:fs fs cannot start on any node."]);
     assert_eq!(failed.problems()[0].away, ["fs", "web"]);
     assert_eq!(group(&meta("fs", "target-role", "Stopped")).runs(1, "ip").problems(), []);
 }
@@ -202,13 +202,13 @@ fn a_resource_that_waits_for_a_failed_one_is_listed_after_it() {
     assert_eq!(
         cluster.lines(),
         [
-            "act resource_stopped:db db starts on no node.",
+            "act resource_stopped:db db cannot start on any node.",
             "act resource_stopped:app app cannot run on any node."
         ]
     );
     assert_eq!(
         headline(&cluster.problems()),
-        "db starts on no node. 1 other resource is unavailable."
+        "db cannot start on any node. 1 other resource is unavailable."
     );
 }
 
@@ -323,7 +323,7 @@ fn what_administrators_hold_is_watched() {
         [
             "watch node_offline:n3 n3 is offline.",
             "watch node_standby:n2 n2 is in standby.",
-            "watch resource_unmanaged:g g is unmanaged and is not recovered."
+            "watch resource_unmanaged:g g is unmanaged, so the cluster will not recover it."
         ]
     );
     assert_eq!(

@@ -79,7 +79,7 @@ pub(super) async fn make_plan(
     let configuration: usize = ops.iter().map(configuration).sum();
     // JSON needs two bytes for a quote or a line break.
     if configuration > CONFIGURATION_MAX || body.len() > REQUEST_MAX + 2 * configuration {
-        let detail = "A request may have 1 MiB, and a configuration in it 16 MiB.";
+        let detail = "A request is limited to 1 MiB, plus 16 MiB of configuration.";
         return Err(Error::new(ErrorKind::Size, detail));
     }
     drop(body);
@@ -115,7 +115,7 @@ pub(super) async fn commit(
     body: Bytes,
 ) -> Result<(StatusCode, Json<Commit>)> {
     if !matches!(body.trim_ascii(), b"" | b"{}") {
-        return Err(Error::invalid("", "A commit has no body."));
+        return Err(Error::invalid("", "The body of a commit request must be empty."));
     }
     let commit = plans::commit(&state, &caller, &id, preferred_wait(&headers)).await?;
     Ok((if commit.at_rest { StatusCode::OK } else { StatusCode::ACCEPTED }, Json(commit)))

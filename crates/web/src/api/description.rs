@@ -35,7 +35,8 @@ pub(super) fn complete(routes: &utoipa::openapi::OpenApi) -> Value {
         operation["responses"]["4XX"] = error.clone();
         operation["responses"]["5XX"] = error.clone();
         if method == "get" {
-            operation["responses"]["304"] = json!({ "description": "If-None-Match has the ETag." });
+            operation["responses"]["304"] =
+                json!({ "description": "Not modified: the ETag matches If-None-Match." });
         }
     }
     description

@@ -45,7 +45,10 @@ impl Query {
             return Err(error.at(name).with_help(help));
         }
         if pairs.iter().flat_map(|(_, value)| value.split(',')).count() > VALUES_MAX {
-            return Err(Error::invalid("?", format!("A query has at most {VALUES_MAX} values.")));
+            return Err(Error::invalid(
+                "?",
+                format!("Too many query values: the limit is {VALUES_MAX}."),
+            ));
         }
         Ok(Query { path: uri.path().to_owned(), pairs })
     }

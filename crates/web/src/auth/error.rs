@@ -1,10 +1,9 @@
 //! Why a request is not accepted.
 
-use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use serde_json::json;
 
 use super::role::Role;
+use crate::error::{Error, ErrorKind};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AuthError {
@@ -19,7 +18,7 @@ pub enum AuthError {
     WrongPassword,
     #[error("Too many failed logins from this address.")]
     TooManyLogins { retry_after_s: u64 },
-    #[error("This needs the role {0}.")]
+    #[error("This request needs the role `{0}`.")]
     Needs(Role),
     #[error("Your access-control roles do not allow fencing {0}.")]
     MayNotFence(String),
@@ -39,36 +38,17 @@ pub enum AuthError {
 }
 
 impl AuthError {
-    pub fn status(&self) -> StatusCode {
-        self.class().0
-    }
-
-    /// The error's `type` in the API, without the address before the `#`.
-    pub fn kind(&self) -> &'static str {
-        self.class().1
-    }
-
-    pub fn title(&self) -> &'static str {
-        self.class().2
-    }
-
-    fn class(&self) -> (StatusCode, &'static str, &'static str) {
+    pub fn kind(&self) -> ErrorKind {
         use AuthError::*;
         match self {
-            NoCredential | SessionEnded | InvalidToken | WrongPassword => {
-                (StatusCode::UNAUTHORIZED, "login", "Login required")
-            }
-            TooManyLogins { .. } => (StatusCode::TOO_MANY_REQUESTS, "slower", "Too many requests"),
-            Needs(_) | MayNotFence(_) | CrossSite => (StatusCode::FORBIDDEN, "role", "Not allowed"),
-            Invalid(_) => (StatusCode::BAD_REQUEST, "invalid", "Invalid request"),
-            TokenExists(_) => (StatusCode::CONFLICT, "conflict", "Conflict"),
-            UnknownToken(_) => (StatusCode::NOT_FOUND, "unknown", "Not found"),
-            Cluster(_) => {
-                (StatusCode::SERVICE_UNAVAILABLE, "cluster-down", "The cluster is unavailable")
-            }
-            LoginUnavailable(_) => {
-                (StatusCode::SERVICE_UNAVAILABLE, "busy", "Login is unavailable")
-            }
+            NoCredential | SessionEnded | InvalidToken | WrongPassword => ErrorKind::Login,
+            TooManyLogins { .. } => ErrorKind::Slower,
+            Needs(_) | MayNotFence(_) | CrossSite => ErrorKind::Role,
+            Invalid(_) => ErrorKind::Invalid,
+            TokenExists(_) => ErrorKind::Conflict,
+            UnknownToken(_) => ErrorKind::Unknown,
+            Cluster(_) => ErrorKind::ClusterDown,
+            LoginUnavailable(_) => ErrorKind::Busy,
         }
     }
 
@@ -93,27 +73,22 @@ impl AuthError {
     }
 }
 
-/// Responds with `application/problem+json`.
+impl From<AuthError> for Error {
+    fn from(cause: AuthError) -> Error {
+        let mut error = Error::new(cause.kind(), cause.to_string()).with_help(cause.help());
+        match cause {
+            AuthError::Needs(role) => error.more.needs = Some(role),
+            AuthError::TooManyLogins { retry_after_s } => {
+                error.more.retry_after_s = Some(retry_after_s);
+            }
+            _ => {}
+        }
+        error
+    }
+}
+
 impl IntoResponse for AuthError {
     fn into_response(self) -> Response {
-        let mut body = json!({
-            "type": format!("/api/errors#{}", self.kind()),
-            "title": self.title(),
-            "status": self.status().as_u16(),
-            "detail": self.to_string(),
-            "help": self.help(),
-        });
-        if let AuthError::Needs(role) = &self {
-            body["needs"] = role.name().into();
-        }
-        let content_type = [(header::CONTENT_TYPE, "application/problem+json")];
-        let mut response = (self.status(), content_type, body.to_string()).into_response();
-        let headers = response.headers_mut();
-        if let AuthError::TooManyLogins { retry_after_s } = self {
-            headers.insert(header::RETRY_AFTER, retry_after_s.into());
-        } else if self.status() == StatusCode::UNAUTHORIZED {
-            headers.insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
-        }
-        response
+        Error::from(self).into_response()
     }
 }

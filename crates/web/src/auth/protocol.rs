@@ -49,7 +49,7 @@ pub struct Keys {
     /// Issued by the cluster's certificate authority.
     pub issued: Identity,
     /// The administrator's own certificate, or why its files cannot be read.
-    pub own: Option<Result<Identity, String>>,
+    pub custom: Option<Result<Identity, String>>,
 }
 
 /// A certificate chain and its private key, in PEM format.

@@ -103,9 +103,9 @@ impl LoginLimit {
         Ok(())
     }
 
-    /// Takes back the attempt that began at `started`. Earlier failures still count: otherwise a
+    /// Stops counting the attempt that began at `started`. Earlier failures still count: otherwise a
     /// user could guess other users' passwords between logins of their own.
-    pub fn forgive(&mut self, started: Instant, address: IpAddr) {
+    pub fn record_success(&mut self, started: Instant, address: IpAddr) {
         let Some(times) = self.0.get_mut(&network_of(address)) else { return };
         if let Some(position) = times.iter().position(|time| *time == started) {
             times.remove(position);
@@ -157,7 +157,7 @@ mod tests {
         }
         assert_eq!(limit.start(at(10), address("fd00::9")), Err(Duration::from_secs(50)));
         assert_eq!(limit.start(at(10), address("fd00:0:0:1::9")), Ok(()));
-        limit.forgive(at(4), address("fd00::4"));
+        limit.record_success(at(4), address("fd00::4"));
         assert_eq!(limit.start(at(11), address("fd00::9")), Ok(()));
         assert!(limit.start(at(12), address("fd00::9")).is_err());
         assert_eq!(limit.start(at(60), address("fd00::9")), Ok(()));

@@ -34,7 +34,7 @@ const FILE_MAX: u64 = 128 << 10;
 const IO_TIMEOUT: Duration = Duration::from_secs(5);
 const CONNECTIONS_MAX: usize = 64;
 const LOGINS_MAX: usize = 16;
-/// About as long as PAM delays a wrong password, so that the time does not reveal the members.
+/// About as long as PAM delays a wrong password, so that the response time does not reveal who is in haclient.
 const REJECTION_DELAY: Duration = Duration::from_secs(3);
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(30 * 86_400);
 
@@ -165,11 +165,11 @@ impl Service {
             }
         };
         let issued = latest.insert(issued).identity.clone();
-        Ok(Keys { token_key, issued, own: own_identity() })
+        Ok(Keys { token_key, issued, custom: custom_identity() })
     }
 }
 
-fn own_identity() -> Option<Result<Identity, String>> {
+fn custom_identity() -> Option<Result<Identity, String>> {
     let read = |path: &paths::HostPath| {
         let mut bytes = Vec::new();
         let read =

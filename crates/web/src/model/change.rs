@@ -15,7 +15,7 @@ use super::time::Time;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ChangeNumber(pub CibVersion);
 
-/// An integer. It is text, such as `1.7`, if the cluster's `admin_epoch` is not 0.
+/// An integer. Numbers such as `1.7` and `43+1` are text.
 #[derive(Serialize, Deserialize, ToSchema)]
 #[serde(untagged, expecting = "invalid change number")]
 enum Written {

@@ -163,12 +163,18 @@ impl Builder<'_> {
                 *role = ResourceRole::Unpromoted;
             }
         }
+        // The scheduler may renumber the instances of a clone, which changes nothing on the node.
+        resource.next.retain(|to| {
+            !resource.instances.iter().any(|it| {
+                it.state == ResourceState::Running && (&it.node, it.role) == (&to.node, to.role)
+            })
+        });
         resource.may_run = self.may_run(copies, &resource.instances);
         let has_failed = resource.wanted != ResourceRole::Stopped && !resource.failures.is_empty();
         resource.state = match combined(resource.instances.iter().map(|it| it.state)) {
             ResourceState::Stopped if !resource.next.is_empty() => ResourceState::Starting,
             ResourceState::Stopped if has_failed => ResourceState::Failed,
-            ResourceState::Running if lacks_failed_instance(resource, copies.len()) => {
+            ResourceState::Running if has_lost_instance(resource, copies.len()) => {
                 ResourceState::Degraded
             }
             state => state,
@@ -218,7 +224,7 @@ impl Builder<'_> {
 }
 
 /// Whether a clone has fewer instances because one failed.
-fn lacks_failed_instance(resource: &Resource, copies: usize) -> bool {
+fn has_lost_instance(resource: &Resource, copies: usize) -> bool {
     let is_lost = |failure: &Failure| !resource.instances.iter().any(|it| it.node == failure.node);
     resource.instances.len() < copies && resource.failures.iter().any(is_lost)
 }

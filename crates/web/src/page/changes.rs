@@ -18,7 +18,7 @@ pub fn list(context: Context<'_>, changes: &[Change]) -> View {
     let content = html! {
         div.head {
             h1 { "Changes" }
-            p.soft { "The changes of the configuration, made with any tool. The last 200 are kept." }
+            p.soft { "The changes of the configuration, made with any tool. The last 200 are shown." }
             div.buttons { (context.edit_button("/edit", "Change the configuration")) }
         }
         div.columns.one {

@@ -104,7 +104,7 @@ pub fn view(context: Context<'_>, subject: &Subject<'_>, rejected: Option<&Rejec
                                 (parameters(primitive, agent.as_ref().ok(), of_parameters.map(|it| it.fields)))
                                 @if let Some(rejected) = of_parameters { (error_box(rejected.error)) }
                             }
-                            div.buttons.commit { button.first { "Plan the parameters…" } (working()) }
+                            div.buttons.commit { button.first { "Preview the parameters…" } (working()) }
                         }
                     }
                 }
@@ -125,7 +125,7 @@ pub fn view(context: Context<'_>, subject: &Subject<'_>, rejected: Option<&Rejec
                                 @if rejected.error.kind == ErrorKind::Conflict { pre.commands { (subject.text) } }
                             }
                         }
-                        div.buttons.commit { button.first[subject.primitive.is_none()] { "Plan the text…" } (working()) }
+                        div.buttons.commit { button.first[subject.primitive.is_none()] { "Preview the text…" } (working()) }
                     }
                 }
             }

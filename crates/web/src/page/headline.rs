@@ -25,7 +25,7 @@ pub fn suspect<'a>(resource: &Resource, changes: &'a [Change]) -> Option<(&'a Ch
     // Failures are recorded in whole seconds.
     let is_before = |at: Time| at.s() <= failed.s() && failed.ms() - at.ms() <= RECENT_MS;
     let is_suspect = |it: &&Change| it.manual && it.objects.iter().any(is_related);
-    // After a later change of the resource, an undo would not fit.
+    // After a later change of the resource, an undo would conflict.
     let change = changes.iter().find(is_suspect).filter(|it| it.at.is_some_and(is_before))?;
     Some((change, failed))
 }
@@ -85,7 +85,7 @@ pub fn block(context: Context<'_>, problem: &Problem, changes: &[Change], port: 
     rows.extend(problem.now.as_deref().map(|now| ("Now", sentence(now))));
     rows.extend(next_steps(context, problem).map(|steps| ("Next", steps)));
     let suspect = resource.and_then(|resource| suspect(resource, changes));
-    rows.extend(suspect.map(|(change, failed)| ("Before", suspect_text(change, failed))));
+    rows.extend(suspect.map(|(change, failed)| ("Last change", suspect_text(change, failed))));
     rows.extend(problem.command.as_ref().map(|command| ("Command", html! { code { (command) } })));
     html! {
         section.headline.(if is_outage(problem) { "bad" } else { "warn" }) {
@@ -105,7 +105,7 @@ fn next_steps(context: Context<'_>, problem: &Problem) -> Option<Markup> {
     let resources = context.model.resources.iter().filter(|it| problem.away.contains(&it.id));
     let steps = resources.filter_map(|resource| {
         let next = resource.next.first().filter(|_| context.model.status.live)?;
-        Some(format!("{} is {} on {}", resource.id, next.role.word(), next.node))
+        Some(format!("{} will be {} on {}", resource.id, next.role.word(), next.node))
     });
     let steps: Vec<String> = steps.collect();
     (!steps.is_empty()).then(|| html! { (some_of(steps)) "." })
@@ -151,7 +151,7 @@ pub fn list(context: Context<'_>, problems: &[Problem]) -> Markup {
     };
     let icon = |problem: &Problem| match problem {
         _ if is_outage(problem) => html! { span.is-bad { (Icon::Failed) } },
-        _ if problem.typed.0.is_held() => html! { span.is-warn { (Icon::Hold) } },
+        _ if problem.typed.0.is_intentional() => html! { span.is-warn { (Icon::Hold) } },
         _ => html! { span.is-warn { (Icon::Warn) } },
     };
     html! {
@@ -178,7 +178,7 @@ pub fn list(context: Context<'_>, problems: &[Problem]) -> Markup {
     }
 }
 
-/// Like [`list`], but with a link instead of a long rest.
+/// Like [`list`], but lists only the first few and links to the others.
 pub fn short_list(context: Context<'_>, problems: &[Problem]) -> Markup {
     let (shown, rest) = problems.split_at(problems.len().min(OTHERS_MAX));
     html! {

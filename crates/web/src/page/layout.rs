@@ -99,7 +99,7 @@ impl View {
             (Tab::Timeline, "/timeline", "Timeline"),
             (Tab::Changes, "/changes", "Changes"),
         ];
-        let offline = format!("{} does not respond to this page.", self.seen_from);
+        let offline = format!("{} does not respond.", self.seen_from);
         html! {
             (DOCTYPE)
             html lang="en" {
@@ -141,7 +141,7 @@ impl View {
                                 }
                                 div.buttons { (open_buttons(self.other_nodes.iter().map(String::as_str), port)) }
                             }
-                            p.old { "Below is the state of " span #offline-since {} " ago." }
+                            p.old { "The state below was last updated " span #offline-since {} " ago." }
                         }
                         (self.main)
                     }

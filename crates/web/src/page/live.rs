@@ -25,7 +25,7 @@ use crate::state::News;
 
 /// The script reports a lost connection after 5 s without an event.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
-/// An idle view is rendered this often, because times of another day need their date.
+/// An idle view is rendered this often, because after midnight its times must show their date.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(600);
 
 struct Follower {
@@ -64,7 +64,7 @@ impl Follower {
         self.news = self.news.resubscribe();
         let rendering =
             self.views.get(&self.caller, &self.address, self.port, REFRESH_INTERVAL).await;
-        // A view that is expensive may use a third of the time. The timeline asks the other nodes.
+        // Pause for twice the rendering time, to limit the load. The timeline asks other nodes.
         let pause = match self.address {
             Address::Now => Duration::ZERO,
             Address::Timeline { .. } | Address::Events(_) => {

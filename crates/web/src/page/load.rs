@@ -19,7 +19,7 @@ use crate::services::{self, configuration};
 use crate::snapshot::Visible;
 use crate::state::{AppState, blocking};
 
-/// How long a view waits for changes that it shows only as a hint.
+/// How long a view waits for the recent changes, which it can omit.
 const HINT_TIMEOUT: Duration = Duration::from_millis(50);
 const LATEST_EVENTS: usize = 6;
 
@@ -185,7 +185,7 @@ impl Loader<'_> {
         Ok(self.shown(events.into_iter()).collect())
     }
 
-    /// The events that the caller may see, without those that repeat others as problems.
+    /// The events that the caller may see, without problem events, which duplicate others.
     fn shown(&self, events: impl Iterator<Item = Event>) -> impl Iterator<Item = Event> {
         events
             .filter(|it| !matches!(it.what, What::Problem { .. } | What::ProblemOver { .. }))

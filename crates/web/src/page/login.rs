@@ -54,7 +54,7 @@ fn place(state: &AppState) -> Place {
 }
 
 fn rejected(state: &AppState, fields: &Fields, error: &AuthError) -> Response {
-    respond::html(error.status(), document(&place(state), fields, Some(error)))
+    respond::html(error.kind().status(), document(&place(state), fields, Some(error)))
 }
 
 pub async fn form(

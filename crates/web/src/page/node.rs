@@ -100,7 +100,7 @@ fn failure(node: &Node, forecast: Option<&Result<Forecast>>) -> Markup {
             None => p { "This is simulated only for an active node of a cluster with quorum." },
             Some(Err(error)) => (error_box(error)),
             Some(Ok(forecast)) => {
-                @if !forecast.stable { p.warning { "The cluster could not complete the recovery." } }
+                @if !forecast.stable { p.warning { "In the simulation, the recovery does not finish." } }
                 @else if forecast.not_running.is_empty() { p.outcome { "All resources would recover." } }
                 @for it in &forecast.not_running {
                     p.warning { (resource_link(&it.resource)) " would not run: " (it.why) }

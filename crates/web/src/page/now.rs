@@ -67,7 +67,7 @@ fn board(context: Context<'_>) -> Markup {
         @if model.nodes.is_empty() {
             p.old {
                 @if context.is_down() { "The nodes and resources are not known until the cluster runs on this node." }
-                @else { "Your access-control roles allow reading no node." }
+                @else { "Your ACLs do not allow you to see any node." }
             }
         } @else {
             @if context.is_down() && model.resources.iter().all(|it| it.instances.is_empty()) {

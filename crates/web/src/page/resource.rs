@@ -258,7 +258,9 @@ fn relation<'a>(constraint: &'a Element, id: &str) -> Option<(&'static str, Vec<
     let (names, phrases) = match constraint.name() {
         "rsc_order" => (["then", "first"], ["ordered after", "ordered before", "ordered with"]),
         "rsc_colocation" if is_apart => (["rsc", "with-rsc"], ["apart from"; 3]),
-        "rsc_colocation" => (["rsc", "with-rsc"], ["placed with", "followed by", "in a set with"]),
+        "rsc_colocation" => {
+            (["rsc", "with-rsc"], ["placed with", "required on the same node by", "in a set with"])
+        }
         _ => return None,
     };
     let refs = constraint.descendants().filter(|it| it.name() == "resource_ref");

@@ -97,7 +97,7 @@ async fn the_worst_problem_gets_the_block_when_there_are_several() {
     }
     let html = Site::new(cluster.readings()).get("/").await;
     assert!(html.contains("class=\"headline bad\""));
-    assert_shows(&html, &["1 other resource is unavailable.", "print starts on no node."]);
+    assert_shows(&html, &["1 other resource is unavailable.", "print cannot start on any node."]);
 }
 
 #[tokio::test]

@@ -170,7 +170,7 @@ fn is_outdated(
 struct Store {
     reader: Source,
     writer: Source,
-    /// Saves the first read.
+    /// A CIB that is already loaded, used instead of the first read.
     first: Option<Arc<Element>>,
     read: CibVersion,
     written: Option<CibVersion>,

@@ -202,7 +202,7 @@ pub(super) fn conflict(kind: ErrorKind, conflicts: &[Conflict], secrets: &Secret
 }
 
 /// As with `crm`, only new definitions require that their agent is installed on this node. A
-/// parameter is checked if it is.
+/// changed parameter is checked only if the agent is installed.
 fn is_checked_with_agents(op: &Op, cib: &Element) -> bool {
     let is_installed = |primitive: &Element| {
         let class = primitive.get("class").and_then(Class::parse);

@@ -150,7 +150,9 @@ impl Draft<'_> {
             Op::Ready { node } => self.leave(node, NodeMode::Maintenance),
             Op::Fence { node, action, .. } => {
                 self.caller.require_fencing(self.real, node)?;
-                self.warnings.push(format!("{node} loses power at once, with all unsaved data."));
+                self.warnings.push(format!(
+                    "Fencing stops {node} without a shutdown. Unsaved data is lost."
+                ));
                 let action = action.unwrap_or(FenceAction::Reboot);
                 self.effects.push(Effect::Fence { node: node.clone(), action });
                 Ok(())
@@ -301,8 +303,12 @@ impl Draft<'_> {
             return Err(Error::invalid("/name", detail));
         }
         storable("/value", value.unwrap_or_default())?;
-        let masked =
-            || Error::invalid("/value", format!("{name} is not set: enter the real value."));
+        let masked = || {
+            Error::invalid(
+                "/value",
+                format!("{HIDDEN} keeps a value, but {name} has none. Enter the real value."),
+            )
+        };
         match (resource, node, section) {
             (Some(_), Some(_), _) => {
                 Err(Error::invalid("/node", "Name a resource or a node, not both."))

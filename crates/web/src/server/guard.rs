@@ -5,7 +5,7 @@ use std::time::Duration;
 use axum::body::{Body, Bytes};
 use axum::extract::{Request, State};
 use axum::http::request::Parts;
-use axum::http::{Method, StatusCode, header};
+use axum::http::{Method, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Redirect, Response};
 use base::notice;
@@ -16,8 +16,9 @@ use hyper::body::Body as _;
 use tokio::time::timeout;
 
 use super::connections::HEADERS_MAX;
-use super::responses::{authority, problem};
+use super::responses::authority;
 use crate::auth::{Auth, AuthError, Caller, CallerKind, Credential, PUBLIC, Peer, Role};
+use crate::error::{Error, ErrorKind};
 
 const BODY_TIMEOUT: Duration = Duration::from_secs(60);
 const DISCARD_MAX: usize = 32 << 20;
@@ -41,7 +42,7 @@ pub async fn guard(State(auth): State<Auth>, request: Request, next: Next) -> Re
     };
     let accepted = match rejection(&parts, credential.as_ref(), &caller) {
         Some(response) => Err(Box::new(response)),
-        None => read_body(&mut body, body_max).await,
+        None => read_body(&mut body, body_max).await.map_err(|error| error.into_response().into()),
     };
     let body = match accepted {
         Ok(bytes) => Body::from(bytes),
@@ -81,9 +82,9 @@ fn rejection(
     // For HTTP/1, the library's limit is only approximate.
     let lengths = parts.headers.iter().map(|(name, value)| name.as_str().len() + value.len());
     if lengths.sum::<usize>() > HEADERS_MAX as usize {
-        let status = StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE;
-        let help = "Send fewer headers, or delete this host's cookies.";
-        return Some(problem(status, "size", "The headers exceed 32 KiB.", help));
+        return Some(
+            Error::new(ErrorKind::HeaderSize, "The headers exceed 32 KiB.").into_response(),
+        );
     }
     if is_change(parts) && !is_same_origin(parts, credential) {
         return Some(AuthError::CrossSite.into_response());
@@ -149,20 +150,18 @@ fn unauthenticated(parts: &Parts, error: &AuthError) -> Response {
     Redirect::to(&format!("/login?next={target}")).into_response()
 }
 
-async fn read_body(body: &mut Body, max: usize) -> Result<Bytes, Box<Response>> {
-    let too_large = || {
-        let detail = format!("The request exceeds {} KiB.", max >> 10);
-        problem(StatusCode::PAYLOAD_TOO_LARGE, "size", &detail, "Send a smaller request.")
-    };
+async fn read_body(body: &mut Body, max: usize) -> Result<Bytes, Error> {
+    let too_large =
+        || Error::new(ErrorKind::Size, format!("The request exceeds {} KiB.", max >> 10));
     if body.size_hint().lower() > max as u64 {
-        return Err(too_large().into());
+        return Err(too_large());
     }
     match timeout(BODY_TIMEOUT, Limited::new(body, max).collect()).await {
         Ok(Ok(body)) => Ok(body.to_bytes()),
-        Ok(Err(error)) if error.is::<LengthLimitError>() => Err(too_large().into()),
+        Ok(Err(error)) if error.is::<LengthLimitError>() => Err(too_large()),
         Ok(Err(_)) | Err(_) => {
             let detail = "The request's body is incomplete, or took more than 60 s.";
-            Err(problem(StatusCode::BAD_REQUEST, "invalid", detail, "Send it again.").into())
+            Err(Error::new(ErrorKind::Invalid, detail).with_help("Send it again."))
         }
     }
 }

@@ -5,7 +5,8 @@ use std::any::Any;
 use axum::http::uri::Authority;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
-use serde_json::json;
+
+use crate::error::{Error, ErrorKind};
 
 /// There is no `Strict-Transport-Security`: it would also apply to the metrics port and to other
 /// services of the host.
@@ -32,21 +33,10 @@ pub async fn add_security_headers(mut response: Response) -> Response {
     response
 }
 
-pub fn problem(status: StatusCode, kind: &str, detail: &str, help: &str) -> Response {
-    let body = json!({
-        "type": format!("/api/errors#{kind}"),
-        "title": status.canonical_reason(),
-        "status": status.as_u16(),
-        "detail": detail,
-        "help": help,
-    });
-    (status, [(header::CONTENT_TYPE, "application/problem+json")], body.to_string()).into_response()
-}
-
 /// The panic's message is in the log. It may quote the configuration, so the client does not get it.
 pub fn after_panic(_: Box<dyn Any + Send>) -> Response {
     let help = "Report this with the output of `journalctl -u quorate-web`.";
-    problem(StatusCode::INTERNAL_SERVER_ERROR, "internal", "The server failed.", help)
+    Error::new(ErrorKind::Internal, "The server failed.").with_help(help).into_response()
 }
 
 /// The host and port that the client addressed.
@@ -62,7 +52,8 @@ pub async fn use_tls(method: Method, uri: Uri, headers: HeaderMap) -> Response {
     let address = format!("https://{host}{target}");
     let text = format!("This port needs TLS. Use {address}\n");
     if headers.contains_key(header::AUTHORIZATION) {
-        let advice = "The token was sent unencrypted. Replace it: `quorate token --help`.\n";
+        let advice =
+            "The token was sent unencrypted. Run `quorate token remove NAME`, and add a new one.\n";
         (StatusCode::BAD_REQUEST, text + advice).into_response()
     } else if matches!(method, Method::GET | Method::HEAD) {
         (StatusCode::TEMPORARY_REDIRECT, [(header::LOCATION, address)], text).into_response()

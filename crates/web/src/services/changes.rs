@@ -133,7 +133,7 @@ fn describe(state: &AppState, caller: &Caller, now: &Element, step: Step<'_>) ->
         with: with.to_owned(),
         at: status::clock::from_ctime(&change.written).map(Time::from_s),
         manual: admin::undo::is_manual(&change.client),
-        undoes: state.plans().undone_by(number),
+        undoes: state.plans().change_reverted_by(number),
         objects: changed_objects(&before, &after),
         changes,
     })

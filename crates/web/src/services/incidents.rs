@@ -39,14 +39,25 @@ fn failed_node(event: &Event) -> Option<&str> {
     }
 }
 
+fn is_loss(event: &Event) -> bool {
+    matches!(event.what, What::Node { state: NodeState::Lost })
+}
+
+fn is_fencing(event: &Event) -> bool {
+    matches!(&event.what, What::Fencing { action, .. } if action != "on")
+}
+
 /// The incidents in events that are in causal order, oldest first.
 pub fn of_events(events: &[Event]) -> Vec<Incident> {
     let mut groups: Vec<Vec<&Event>> = Vec::new();
     for event in events {
-        let is_near = |group: &&mut Vec<&Event>| {
-            group.last().is_some_and(|last| event.at.0.saturating_sub(last.at.0) <= GAP_MS)
+        let continues = |group: &&mut Vec<&Event>| {
+            let is_near = |last: &&Event| event.at.0.saturating_sub(last.at.0) <= GAP_MS;
+            // The headline of a resource's failure must not hide the loss of a node.
+            let is_new = is_loss(event) && !group.iter().any(|it| is_loss(it) || is_fencing(it));
+            group.last().is_some_and(is_near) && !is_new
         };
-        match (&event.what, groups.last_mut().filter(is_near)) {
+        match (&event.what, groups.last_mut().filter(continues)) {
             (What::Problem { .. } | What::ProblemOver { .. } | What::Alert { .. }, _) => {}
             (_, Some(group)) => group.push(event),
             (_, None) if failed_node(event).is_some() => groups.push(vec![event]),

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use events::EventId;
-use pacemaker_client::brake::Notice;
+use pacemaker_client::retry_delay::Notice;
 use status::problems::Observed;
 use xml::Element;
 
@@ -39,6 +39,8 @@ pub struct Readings {
     pub daemons: Vec<(&'static str, bool)>,
     /// Set while the DC delays the retries of an action.
     pub repeated: Option<Notice>,
+    /// The exit reason of that action, if it is a notification.
+    pub repeated_reason: Option<String>,
     /// `None` until the first simulation has ended, and without quorum.
     pub survival: Option<Arc<Survival>>,
     /// The parameters that the configured agents mark as private.

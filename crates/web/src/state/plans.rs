@@ -123,7 +123,7 @@ impl PlanStore {
         undos.truncate(COMMITS_MAX);
     }
 
-    pub fn undone_by(&self, undo: ChangeNumber) -> Option<ChangeNumber> {
+    pub fn change_reverted_by(&self, undo: ChangeNumber) -> Option<ChangeNumber> {
         let undos = self.undos.lock().unwrap_or_else(PoisonError::into_inner);
         undos.iter().find(|(it, _)| *it == undo).map(|(_, undone)| *undone)
     }

@@ -134,7 +134,7 @@ fn read_key(path: &std::path::Path) -> Result<Vec<u8>, String> {
     })
 }
 
-/// Makes ring use derived bytes where it would use random ones. Browsers accept no Ed25519
+/// Makes the crate `ring` use derived bytes where it would use random ones. Browsers accept no Ed25519
 /// certificates, and ring has no other way to derive an ECDSA key.
 #[allow(deprecated, reason = "ring 0.17 keeps it; a test detects a change of the result")]
 fn fixed(bytes: &[u8; 32]) -> impl SecureRandom {

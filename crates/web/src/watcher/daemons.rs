@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use pacemaker_client::attrd::Attrd;
-use pacemaker_client::brake::{self, Notice};
 use pacemaker_client::cib::Live;
 use pacemaker_client::client::Client;
 use pacemaker_client::fenced::Fenced;
+use pacemaker_client::retry_delay::{self, Notice};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use status::FenceEvent;
 use xml::Element;
@@ -168,13 +168,24 @@ impl Daemons {
             return false;
         }
         self.notice_read = Some(Instant::now());
-        let values = self.attrd.as_mut().map(|attrd| attrd.query(brake::ATTRIBUTE, None));
+        let values = self.attribute(retry_delay::ATTRIBUTE);
+        let mut notices = values.iter().filter_map(|value| Notice::parse(value));
+        let notice = notices.find(|it| it.is_current(Time::now().s()));
+        let reason = notice.as_ref().and_then(|notice| {
+            let values = self.attribute(retry_delay::REASON_ATTRIBUTE);
+            values.iter().find_map(|value| notice.decode_reason(value).map(str::to_owned))
+        });
+        replace(&mut readings.repeated, notice) | replace(&mut readings.repeated_reason, reason)
+    }
+
+    /// The values of a node attribute on all nodes.
+    fn attribute(&mut self, name: &str) -> Vec<String> {
+        let values = self.attrd.as_mut().map(|attrd| attrd.query(name, None));
         if matches!(values, Some(Err(_))) {
             self.attrd = None;
         }
         let values = values.and_then(Result::ok).flatten().into_iter().flatten();
-        let mut notices = values.filter_map(|(_, value)| Notice::parse(&value?));
-        replace(&mut readings.repeated, notices.find(|it| it.is_current(Time::now().s())))
+        values.filter_map(|(_, value)| value).collect()
     }
 
     /// Waits for a notification or a disconnection.

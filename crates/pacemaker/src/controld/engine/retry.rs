@@ -1,6 +1,6 @@
 //! Connects the transition engine to the retry backoff and reports delays.
 
-use pacemaker_client::brake::{ATTRIBUTE, Notice, REASON_ATTRIBUTE};
+use pacemaker_client::retry_delay::{ATTRIBUTE, Notice, REASON_ATTRIBUTE};
 
 use super::*;
 use crate::controld::backoff::{ClusterConditions, Occurrence, RepeatedAction, Verdict};
@@ -67,7 +67,7 @@ impl EngineHandler<'_> {
                 Priority::Warning,
                 format!(
                     "{}: retrying in {}s. The delay grows to at most 60s, until the configuration or the membership changes or the resource is cleaned up",
-                    notice.story(),
+                    notice.description(),
                     notice.wait
                 ),
             ),

@@ -224,6 +224,21 @@ async fn a_stream_resumes_without_gaps_or_duplicates() {
 }
 
 #[tokio::test]
+async fn the_loss_of_a_node_has_its_own_incident() {
+    let cluster = Cluster::new();
+    action(&cluster, 0, "db", "monitor", ActionResult::Failed);
+    for (at_s, node) in [(5, "n3"), (6, "n2")] {
+        let lost = Draft::new(What::Node { state: events::NodeState::Lost });
+        let draft = Draft { at: At((1_800_000_000 + at_s) * 1000), ..lost };
+        cluster.state.backend().journal.append(draft, node).unwrap();
+    }
+    let incidents = cluster.get("/incidents").await;
+    assert_eq!(incidents.each("headline")[0], "n3 is lost.");
+    assert_eq!(incidents.json["items"][0]["nodes"], json!(["n2", "n3"]));
+    assert_eq!(incidents.json["items"][1]["events"], 1);
+}
+
+#[tokio::test]
 async fn the_reference_lists_routes_and_errors() {
     let cluster = Cluster::new();
     let page = cluster.get("/api/").await.text;

@@ -1,5 +1,5 @@
-// The server renders every page. This script replaces the fragments that change, counts times up
-// and adds keys. It never builds HTML from text.
+// The server renders every page. This script replaces the fragments that change, updates elapsed
+// times and adds keyboard shortcuts. It never builds HTML from text.
 'use strict';
 
 const byId = id => document.getElementById(id);
