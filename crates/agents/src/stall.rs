@@ -13,7 +13,7 @@ const PROCESSES_MAX: usize = 32;
 const LINES_MAX: usize = 5;
 /// The limit on the characters of an output line.
 const LINE_MAX: usize = 200;
-/// The summary mentions a pressure from this percentage on.
+/// The summary mentions a pressure if it is at least this percentage.
 const HIGH_PRESSURE: f64 = 40.0;
 
 /// Kernel functions, by prefix, and what a process in them is waiting for.

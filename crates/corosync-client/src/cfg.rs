@@ -89,10 +89,10 @@ impl Cfg {
 
     client_methods!();
 
-    fn simple(&mut self, id: i32, size: usize, at_16: u32) -> Result<(), CsError> {
+    fn call_with_u32(&mut self, id: i32, size: usize, argument: u32) -> Result<(), CsError> {
         let mut request = wire::request(id, size);
         if size > 16 {
-            wire::put_u32(&mut request, 16, at_16);
+            wire::put_u32(&mut request, 16, argument);
         }
         self.connection.call(&[&request]).map(|_| ())
     }
@@ -175,12 +175,12 @@ impl Cfg {
 
     /// Makes all nodes reload their configuration. Returns when this node has done so.
     pub fn reload(&mut self) -> Result<(), CsError> {
-        self.simple(request::RELOAD_CONFIG, 16, 0)
+        self.call_with_u32(request::RELOAD_CONFIG, 16, 0)
     }
 
     /// Makes this node's engine reopen its log files.
     pub fn reopen_log_files(&mut self) -> Result<(), CsError> {
-        self.simple(request::REOPEN_LOG_FILES, 16, 0)
+        self.call_with_u32(request::REOPEN_LOG_FILES, 16, 0)
     }
 
     /// Kills the engine of a node.
@@ -195,22 +195,22 @@ impl Cfg {
 
     /// Asks this node's engine to stop. Returns when the request is accepted or vetoed.
     pub fn try_shutdown(&mut self, how: Shutdown) -> Result<(), CsError> {
-        self.simple(request::TRY_SHUTDOWN, 24, how as u32)
+        self.call_with_u32(request::TRY_SHUTDOWN, 24, how as u32)
     }
 
     /// Answers a [`TestShutdown`].
     pub fn reply_to_shutdown(&mut self, agreed: bool) -> Result<(), CsError> {
-        self.simple(request::REPLY_TO_SHUTDOWN, 24, u32::from(agreed))
+        self.call_with_u32(request::REPLY_TO_SHUTDOWN, 24, u32::from(agreed))
     }
 
     /// Subscribes to [`TestShutdown`] events.
     pub fn track_start(&mut self) -> Result<(), CsError> {
-        self.simple(request::TRACK_START, 24, 0)
+        self.call_with_u32(request::TRACK_START, 24, 0)
     }
 
     /// Unsubscribes from events.
     pub fn track_stop(&mut self) -> Result<(), CsError> {
-        self.simple(request::TRACK_STOP, 16, 0)
+        self.call_with_u32(request::TRACK_STOP, 16, 0)
     }
 
     /// Returns the next pending event without blocking.

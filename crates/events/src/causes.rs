@@ -8,7 +8,7 @@ use base::Time;
 use crate::event::{ActionResult, Event, FencingResult, What};
 use crate::id::EventId;
 
-/// A decision this long after an event has another cause, such as a timer.
+/// An older event does not count as the cause of a decision, such as a timer.
 const TRIGGER_TIMEOUT: Duration = Duration::from_secs(60);
 /// The limit on the fencing targets that are tracked.
 const TARGETS_MAX: usize = 1024;
@@ -40,7 +40,7 @@ impl Causes {
             What::Quorum { .. } | What::Dc {} => {
                 trigger.filter(|trigger| trigger.is_membership).map(|trigger| trigger.id)
             }
-            // A recurring monitor fails by itself, long after its transition.
+            // The transition that started a recurring monitor is not the cause of its failure.
             What::Action { transition, interval_s, .. } if *interval_s == 0.0 => {
                 self.decision.filter(|(number, _)| Some(*number) == *transition).map(|(_, id)| id)
             }

@@ -1,6 +1,6 @@
 //! Completes one journal with the records of another.
 //!
-//! Journals differ only for the times when their nodes were apart. The reader therefore sends a
+//! Journals differ only while their nodes were offline or partitioned. The reader therefore sends a
 //! checksum of the ids that it has for each period, and receives only the periods that differ.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,7 +30,7 @@ fn add(checksums: &mut Checksums, id: EventId) {
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct Question {
+struct Request {
     from: EventId,
     /// The first id that is not asked for.
     until: Option<EventId>,
@@ -38,7 +38,7 @@ struct Question {
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct Answer {
+struct Reply {
     /// Encoded records, which the answering node need not understand.
     records: Vec<String>,
     /// Where the next question begins, if the answer is incomplete.
@@ -61,7 +61,7 @@ impl Journal {
     /// # Errors
     /// The question is invalid, or the journal cannot be read.
     pub fn answer(&self, question: &str) -> io::Result<String> {
-        let question: Question = serde_json::from_str(question)
+        let question: Request = serde_json::from_str(question)
             .map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?;
         let is_asked = |id| id >= question.from && question.until.is_none_or(|until| id < until);
         let mut differing = Checksums::new();
@@ -89,7 +89,7 @@ impl Journal {
             })?;
         }
         let records = page.into_values().filter_map(|line| String::from_utf8(line).ok()).collect();
-        let answer = serde_json::to_string(&Answer { records, next })?;
+        let answer = serde_json::to_string(&Reply { records, next })?;
         // The answer travels in XML, which does not allow these two characters.
         Ok(answer.replace('\u{fffe}', "\\ufffe").replace('\u{ffff}', "\\uffff"))
     }
@@ -131,7 +131,7 @@ impl<'a> Collection<'a> {
     /// [`add_answer`](Self::add_answer) returned.
     pub fn question(&self, from: Option<EventId>) -> String {
         let from = from.unwrap_or_else(|| self.filter.first_id());
-        let mut question = Question { from, until: None, checksums: Checksums::new() };
+        let mut question = Request { from, until: None, checksums: Checksums::new() };
         for id in self.ids.range(from..) {
             let period = id.tick >> PERIOD_BITS;
             if question.checksums.len() == PERIODS_MAX && !question.checksums.contains_key(&period)
@@ -149,7 +149,7 @@ impl<'a> Collection<'a> {
     /// # Errors
     /// The answer is invalid.
     pub fn add_answer(&mut self, answer: &str) -> io::Result<Option<EventId>> {
-        let answer: Answer = serde_json::from_str(answer)?;
+        let answer: Reply = serde_json::from_str(answer)?;
         for line in answer.records.iter().map(String::as_bytes) {
             if let Some(id) = record::id_of(line) {
                 self.add_line(id, line);

@@ -36,7 +36,7 @@ pub enum Input {
     Members(Vec<NodeId>),
     /// From another node's recorder.
     Message(Vec<u8>),
-    /// Record whatever waits for the join. The process is about to exit.
+    /// Record the drafts that were queued while this recorder was joining. The process is about to exit.
     Shutdown,
 }
 
@@ -193,7 +193,7 @@ impl Recorder {
                 if self.repeats.note(&record).is_none() {
                     self.causes.note(now, &record.event);
                 }
-                // The reporter has also seen what this node observed before that fact.
+                // Drop the earlier drafts too: the reporter has already observed them.
                 if let Some(at) = self.held.iter().position(|(_, held)| held.key == record.key) {
                     self.held.drain(..=at);
                 }

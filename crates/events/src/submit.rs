@@ -90,7 +90,7 @@ struct Sender {
 
 impl Sender {
     /// Reads what has arrived. Returns whether more is expected.
-    fn is_incomplete(&mut self) -> bool {
+    fn read_and_expect_more(&mut self) -> bool {
         let room = (RECORD_MAX + 1).saturating_sub(self.received.len());
         let read = (&self.stream).take(room as u64).read_to_end(&mut self.received);
         read.is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
@@ -139,7 +139,7 @@ impl Inbox {
         let earlier = std::mem::take(&mut self.incomplete);
         let mut drafts = Vec::new();
         for mut sender in earlier.into_iter().chain(std::iter::from_fn(accept).take(4096)) {
-            if !sender.is_incomplete() {
+            if !sender.read_and_expect_more() {
                 drafts.extend(serde_json::from_slice::<Draft>(&sender.received).ok());
             } else if self.incomplete.len() < SENDERS_MAX {
                 self.incomplete.push_back(sender);

@@ -32,7 +32,7 @@ fn list(items: &[impl ToString], omitted: usize) -> String {
 }
 
 impl What {
-    /// Describes the event that happened on `node`. The agent's words are not part of it.
+    /// Describes the event that happened on `node`. The exit reason is not part of it.
     pub(crate) fn sentence(&self, node: &str) -> String {
         match self {
             What::Node { state: NodeState::Online } => format!("{node} joined the cluster."),
@@ -65,7 +65,7 @@ impl What {
                     format!("{device} completed '{action}' for {target}.")
                 }
                 (Some(device), FencingResult::Failed) => {
-                    format!("{device} failed '{action}' for {target}.")
+                    format!("{device} could not run '{action}' for {target}.")
                 }
                 (None, FencingResult::Ok) if action == "on" => format!("{target} was unfenced."),
                 (None, FencingResult::Ok) => format!("{target} was fenced ({action})."),
@@ -84,14 +84,14 @@ impl What {
             What::Problem { problem_kind, subject, .. } => {
                 format!("{subject} has a problem: {problem_kind}.")
             }
-            What::ProblemOver { subject, .. } => format!("The problem of {subject} is over."),
+            What::ProblemOver { subject, .. } => format!("The problem with {subject} is resolved."),
             What::Alert { alert, delivered: true, .. } => format!("Alert {alert} was delivered."),
             What::Alert { alert, .. } => format!("Alert {alert} could not be delivered."),
             What::Other => "An event of an unknown kind.".to_owned(),
         }
     }
 
-    /// The words of the agent, device or server, if the event has any.
+    /// The exit reason or error text, if the event has any.
     pub fn says(&self) -> Option<&str> {
         match self {
             What::Action { says, .. }

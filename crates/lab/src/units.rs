@@ -17,7 +17,7 @@ use dbus::{Kind, Message, Value, read_message};
 
 const PREFIX: &str = "/org/freedesktop/systemd1/unit/";
 
-/// The units that were ever started, with their processes.
+/// The units that were started and not yet stopped, with their processes.
 #[derive(Debug, Default)]
 struct Units {
     running: BTreeMap<String, Child>,

@@ -188,7 +188,10 @@ impl CrashTest {
                 daemon.process(),
                 seconds(after)
             ),
-            (Fault::Fence(_) | Fault::Split, _) => format!(
+            (Fault::Fence(_), _) => {
+                format!("No node was fenced within {limit}: check `stonith_admin --history '*'`")
+            }
+            (Fault::Split, _) => format!(
                 "No node was fenced within {limit}, so both partitions may have run the same \
                  resources: check `stonith_admin --history '*'`"
             ),

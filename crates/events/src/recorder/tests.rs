@@ -150,7 +150,7 @@ fn events_name_their_causes() {
     };
     let change = What::Change { number: 1, by: None, with: None, objects: Vec::new() };
     // Each event with its node and the position of its cause.
-    let story = [
+    let incident = [
         (0, What::Node { state: NodeState::Lost }, None),
         (0, What::Dc {}, Some(0)),
         (0, decision(1, Some("fence")), Some(0)),
@@ -165,12 +165,14 @@ fn events_name_their_causes() {
         (0, change, None),
     ];
     let mut cluster = Cluster::new(&[0, 1]);
-    story.iter().for_each(|(node, what, _)| cluster.observe(&[*node], &Draft::new(what.clone())));
+    incident
+        .iter()
+        .for_each(|(node, what, _)| cluster.observe(&[*node], &Draft::new(what.clone())));
     // An empty transition is not recorded, and ends the effect of the change.
     cluster.observe(&[0], &Draft::new(decision(5, None)));
     cluster.observe(&[0], &Draft::new(decision(6, Some("start"))));
     let events = cluster.timeline();
     let cause = |event: &Event| events.iter().position(|other| Some(other.id) == event.because);
-    let expected: Vec<_> = story.iter().map(|(.., cause)| *cause).chain([None]).collect();
+    let expected: Vec<_> = incident.iter().map(|(.., cause)| *cause).chain([None]).collect();
     assert_eq!(events.iter().map(cause).collect::<Vec<_>>(), expected);
 }

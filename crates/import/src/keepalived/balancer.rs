@@ -41,13 +41,13 @@ pub(super) fn import(draft: &mut Draft, hosts: &[Host], targets: &[(String, Vec<
     draft.ledger.to_do(
         Risk::Service,
         format!(
-            "set up the load balancer in one of two ways. (1) It stays with keepalived, and \
+            "set up the load balancer in one of two ways. (1) Keep keepalived, and \
              nothing else changes: copy {} to /etc/keepalived/keepalived.conf on its node, and run \
              `keepalived --check` on all nodes from boot. It has no vrrp blocks any more, as the \
-             cluster moves the addresses. (2) The agent ocf:heartbeat:ldirectord behind the \
-             addresses of {service}, with ldirectord.cf on all nodes as /etc/ha.d/ldirectord.cf. \
-             Only the node with the address has the table then, and connections are lost when it \
-             moves",
+             cluster moves the addresses. (2) Run the agent ocf:heartbeat:ldirectord with the \
+             addresses of {service}, and copy ldirectord.cf to /etc/ha.d/ldirectord.cf on all \
+             nodes. Then only the node with the address has the IPVS table, and connections are \
+             lost when the address moves",
             names.join(" and ")
         ),
     );

@@ -104,7 +104,7 @@ fn failures(runner: &mut Runner, n: usize, asked: usize) {
         &format!("because: The start of shop on {node} failed."),
         &format!("The stop of shop on {node} succeeded."),
     ];
-    in_order(runner, "  the failure has the agent's words", asked, &patterns);
+    in_order(runner, "  the failure has the exit reason", asked, &patterns);
     let line = broken("db", "params hang=1 password=hunter2 op start timeout=8s");
     runner.step("a resource whose start hangs", n, &line).check();
     let reason = "Resource agent did not complete within 8s: in sleep, waiting";
@@ -224,11 +224,7 @@ fn full_disk(runner: &mut Runner, n: usize, other: usize) {
         .check();
     let line = format!("rm {FOLDER}/ballast && crm resource start web");
     runner.step("  there is space again", n, &line).check();
-    runner
-        .step("  and the journal continues", n, log)
-        .has(&["written again"])
-        .within(LIMIT)
-        .check();
+    runner.step("  and the journal continues", n, log).has(&["has resumed"]).within(LIMIT).check();
 }
 
 fn mixed(runner: &mut Runner) -> io::Result<()> {

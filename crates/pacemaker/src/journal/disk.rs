@@ -35,11 +35,11 @@ pub(super) fn write(journal: &Journal, records: &Receiver<String>) {
         let written = journal.writer().and_then(|mut writer| writer.append(&batch));
         match (&written, is_failing) {
             (Err(error), false) => base::warning!(
-                "Cannot write the journal of events in {}: {error}. Check the disk; until then, \
-                 only the other nodes store events",
+                "Cannot write the journal of events in {}: {error}. Only the other nodes store \
+                 events until writing succeeds. Check the disk",
                 base::paths::EVENTS
             ),
-            (Ok(_), true) => base::notice!("The journal of events is written again"),
+            (Ok(_), true) => base::notice!("Writing to the journal of events has resumed"),
             _ => {}
         }
         is_failing = written.is_err();

@@ -13,7 +13,7 @@ use xml::Element;
 const LIST_MAX: usize = 16 << 10;
 /// The approximate size of a step in JSON, without its texts.
 const STEP_SIZE: usize = 80;
-/// The limit on an agent's words, in characters.
+/// The limit on an exit reason, in characters.
 const SAYS_MAX: usize = 500;
 
 fn says(text: Option<&str>) -> Option<String> {
@@ -71,7 +71,7 @@ pub(super) fn action(entry: &Element, node: &str) -> Option<Draft> {
 fn step(item: &Item) -> Step {
     match item {
         Item::Node { task, node, reason } => {
-            // The summary appends the kind of fencing to the task, and the launcher to a guest.
+            // In the summary, further words follow the task and the name of a guest node.
             let first = |text: &str| text.split(' ').next().unwrap_or_default().to_owned();
             let (node, reason) = (Some(first(node)), Some(reason.clone()));
             Step { action: first(task).to_lowercase(), resource: None, from: None, node, reason }

@@ -122,7 +122,7 @@ impl Observer {
         left.into_iter().collect()
     }
 
-    /// A patch of the CIB. If it replaces the document, its content is not news.
+    /// A patch of the CIB. If it replaces the document, its content produces no events.
     pub fn on_patch(&mut self, group: &Group, patch: &Element, is_replacement: bool) -> Vec<Input> {
         let mut inputs = Vec::new();
         let version = || patch::versions(patch).map(|(_, to)| to.to_string()).unwrap_or_default();

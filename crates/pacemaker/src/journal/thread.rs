@@ -88,7 +88,10 @@ impl RecorderThread {
         std::thread::Builder::new().name("events".into()).spawn(move || {
             let cpg = join(&lp)
                 .inspect_err(|error| {
-                    base::warning!("Events are not shared with other nodes: {error}");
+                    base::warning!(
+                        "Cannot join the journal's CPG group: {error}. Events are stored only on \
+                         this node until the controller restarts"
+                    );
                 })
                 .ok();
             let latest = Journal::local().tail(TAIL).unwrap_or_default();
@@ -147,7 +150,7 @@ impl Shell {
                 queue.collect([]);
                 (std::mem::take(&mut queue.inputs), queue.inbox.expects_more())
             };
-            // The causes of these inputs on other nodes must advance the clock first.
+            // Receive the other nodes' events first, so that a cause gets a smaller id than its effect.
             self.receive();
             let is_last = inputs.iter().any(|input| matches!(input, Input::Shutdown));
             for mut input in inputs {
