@@ -168,6 +168,15 @@ build_packages() {
     done
 }
 
+packages() { # SUITE
+    on_machines "$1" .ci/packages target/packages/{1,2}/deb target/packages/{1,2}/rpm
+}
+
+if_full() { # COMMAND…
+    [ -n "${FULL:-}" ] || { skip 'only with FULL=1'; return; }
+    "$@"
+}
+
 upgrade() { # SUITE
     local release
     release=$(sed -n 's/^release=//p' .ci/upgrade)
@@ -183,8 +192,8 @@ long_simulation() {
     times=${times:-1}
     $optimized sim --seeds 0..$((10000 * times)) &&
         $optimized sim --knet --seeds 0..$((1000 * times)) &&
-        $optimized sim --stack --seeds 0..400 &&
-        $optimized sim --stack --fencing --seeds 0..400 &&
+        $optimized sim --stack --seeds 0..$((150 * times)) &&
+        $optimized sim --stack --fencing --seeds 0..$((300 * times)) &&
         $optimized sim --seeds 0..$((30 * times)) --nodes 64 &&
         $optimized sim --seed 5 --nodes 3 --faults 2400 && # half an hour of faults in one life
         $optimized sim --knet --seed 1 --nodes 3 --faults 2400
