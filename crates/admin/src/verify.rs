@@ -52,7 +52,7 @@ pub fn verify(mut cib: Element, words: Wording, set: Option<cib::FeatureSet>) ->
         text: permission.to_string(),
     });
     let broken: Vec<Message> = broken.collect();
-    let mut found = scheduler::schedule(&Arc::new(cib), options).state.messages;
+    let mut found = scheduler::schedule(&Arc::new(cib), options).messages;
     found.extend(broken);
     let messages = match words {
         Wording::Pacemaker2 => found,

@@ -15,7 +15,7 @@ const EXCEPTIONS: &[(&str, &str, usize, &str)] = &[
     (
         "scheduler/src/lib.rs",
         "Scheduler",
-        47,
+        38,
         "The specification interleaves the stages: unpacking a failure creates actions, creating \
          an action can fence a node, and an ordering can unassign a resource. Nearly all stages \
          therefore change the resources or the actions, and action ids depend on their order.",

@@ -51,7 +51,7 @@ fn measure(size: &str, nodes: usize, resources: usize, state: State) {
         let state = scheduler::status(&cib, input);
         status = status.min(start.elapsed());
         let start = Instant::now();
-        let planned = scheduler::schedule_status(state, options);
+        let planned = scheduler::schedule_status(&state, options);
         plan = plan.min(start.elapsed());
         actions = planned.graph.len();
     }

@@ -225,3 +225,27 @@ pub struct Ordering {
     pub first: End,
     pub then: End,
 }
+
+/// The notification pseudo actions around one start, stop, promote or demote of a clone.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct NotifySet {
+    /// `pre_notify` pseudo action.
+    pub pre: Option<ActIx>,
+    /// `confirmed-pre_notify`
+    pub pre_done: Option<ActIx>,
+    /// `post_notify`
+    pub post: Option<ActIx>,
+    /// `confirmed-post_notify`
+    pub post_done: Option<ActIx>,
+}
+
+/// How a primitive is restarted or reloaded.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Recovery {
+    /// Changed parameters are applied without a restart.
+    pub reload: bool,
+    /// It is active on several nodes, and keeps running on the assigned one.
+    pub stop_unexpected: bool,
+    /// Set while the actions of its restart are created.
+    pub restarting: bool,
+}

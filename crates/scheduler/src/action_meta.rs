@@ -4,7 +4,7 @@
 use ecow::{EcoString, eco_format};
 use xml::Element;
 
-use crate::ClusterState;
+use crate::Cluster;
 use crate::ids::{NodeIx, RscIx};
 use crate::model::{Attrs, Role};
 use crate::rules::{RuleInput, unpack_blocks};
@@ -12,7 +12,7 @@ use crate::text::{parse_bool, parse_interval};
 
 ///  Source: §2.
 pub(crate) fn action_meta(
-    state: &ClusterState,
+    state: &Cluster,
     rsc: RscIx,
     node: Option<NodeIx>,
     task: &str,
@@ -67,7 +67,7 @@ pub(crate) fn action_meta(
     meta
 }
 
-fn quickest_monitor_timeout(state: &ClusterState, rsc: RscIx) -> Option<EcoString> {
+fn quickest_monitor_timeout(state: &Cluster, rsc: RscIx) -> Option<EcoString> {
     let ops = state.ops(rsc);
     let quickest = ops
         .iter()
@@ -81,7 +81,7 @@ fn quickest_monitor_timeout(state: &ClusterState, rsc: RscIx) -> Option<EcoStrin
 }
 
 fn validate_on_fail(
-    state: &ClusterState,
+    state: &Cluster,
     rsc: RscIx,
     task: &str,
     interval: u32,
@@ -131,7 +131,7 @@ fn validate_on_fail(
     }
 }
 
-fn normalize_start_delay(state: &ClusterState, interval: u32, meta: &mut Attrs) {
+fn normalize_start_delay(state: &Cluster, interval: u32, meta: &mut Attrs) {
     if let Some(delay) = meta.get("start-delay").cloned() {
         let ms = parse_interval(Some(&delay));
         meta.insert("start-delay".into(), eco_format!("{ms}"));

@@ -19,7 +19,7 @@ use crate::trace::Origin;
 
 impl Scheduler {
     pub(crate) fn create_actions(&mut self, rsc: RscIx) {
-        match self.state.rscs[rsc].variant {
+        match self.cluster.rscs[rsc].variant {
             Variant::Primitive => self.create_primitive(rsc),
             Variant::Group => self.create_group(rsc),
             Variant::Clone => self.create_clone(rsc),
@@ -30,27 +30,29 @@ impl Scheduler {
     /// Stage I of the pipeline (`spec/scheduler.md` §3).
     pub(crate) fn create_all_actions(&mut self) {
         self.check_deferred_params();
-        if self.state.options.startup_probes {
+        if self.cluster.options.startup_probes {
             self.with_reason(|| Origin::Probe, Scheduler::schedule_probes);
         }
         self.clear_failcounts_of_removed();
-        for rsc in self.state.top.clone() {
+        for rsc in self.cluster.top.clone() {
             self.create_actions(rsc);
         }
     }
 
     fn clear_failcounts_of_removed(&mut self) {
         use crate::action::{End, rel};
-        for rsc in self.state.top.clone() {
-            if !self.state.rscs[rsc].removed {
+        for rsc in self.cluster.top.clone() {
+            if !self.cluster.rscs[rsc].removed {
                 continue;
             }
-            for node in self.state.node_order.clone() {
-                if !self.state.nodes[node].online || self.check_failcount(rsc, node, true).0 == 0 {
+            for node in self.cluster.node_order.clone() {
+                if !self.cluster.nodes[node].online
+                    || self.cluster.check_failcount(rsc, node, true).0 == 0
+                {
                     continue;
                 }
                 let clear = self.clear_failcount_action(rsc, node);
-                let stop = crate::text::op_key(&self.state.rscs[rsc].id, "stop", 0);
+                let stop = crate::text::op_key(&self.cluster.rscs[rsc].id, "stop", 0);
                 let first = End { action: Some(clear), ..End::default() };
                 self.order(first, End::key(rsc, stop), rel::ORDERED);
             }

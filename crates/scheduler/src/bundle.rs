@@ -165,12 +165,12 @@ fn valid_id(text: &str) -> String {
 impl Scheduler {
     /// Creates a bundle's implicit resources. Returns false if the bundle is invalid.
     pub(crate) fn unpack_bundle(&mut self, ix: RscIx) -> bool {
-        let xml = self.state.rscs[ix].xml.clone();
+        let xml = self.cluster.rscs[ix].xml.clone();
         let Some(mut config) = parse_config(&xml) else { return false };
         let primitive = xml.child("primitive");
         if primitive.is_some() {
             if config.ip_start.is_none() && config.control_port.is_none() {
-                self.add_message(
+                self.cluster.add_message(
                     Severity::ConfigError,
                     "unpack_bundle",
                     format!("Cannot control primitive inside {} without either ip-range-start or control-port", config.prefix),
@@ -182,7 +182,7 @@ impl Scheduler {
             }
         }
         if config.per_host == 1 {
-            self.state.rscs[ix].unique = false;
+            self.cluster.rscs[ix].unique = false;
         }
         let inner_xml = primitive.map(|p| self.inner_clone_xml(&config, p));
         let mut children = EcoVec::new();
@@ -213,20 +213,20 @@ impl Scheduler {
             let Some(inner) = self.unpack_resource(&Arc::new(inner_xml), Some(ix), None) else {
                 return false;
             };
-            self.state.rscs[ix].bundle.inner = Some(inner);
-            children = self.state.rscs[inner].children.clone();
+            self.cluster.rscs[ix].bundle.inner = Some(inner);
+            children = self.cluster.rscs[inner].children.clone();
             for child in &children {
-                self.state.rscs[*child].exclusive_probes = true;
-                if self.state.rscs[*child].notify {
-                    self.state.rscs[inner].notify = true;
+                self.cluster.rscs[*child].exclusive_probes = true;
+                if self.cluster.rscs[*child].notify {
+                    self.cluster.rscs[inner].notify = true;
                 }
             }
-            let target = children
-                .last()
-                .and_then(|c| self.state.rscs[*c].meta.get("container-attribute-target").cloned());
+            let target = children.last().and_then(|c| {
+                self.cluster.rscs[*c].meta.get("container-attribute-target").cloned()
+            });
             if let Some(target) = target {
                 for r in [ix, inner] {
-                    self.state.rscs[r]
+                    self.cluster.rscs[r]
                         .meta
                         .insert("container-attribute-target".into(), target.clone());
                 }
@@ -246,7 +246,7 @@ impl Scheduler {
             addresses.push(address);
         }
         {
-            let data = &mut self.state.rscs[ix].bundle;
+            let data = &mut self.cluster.rscs[ix].bundle;
             data.image = config.image.clone();
             data.runtime = config.runtime.clone();
             data.promoted_max = config.promoted_max;
@@ -259,8 +259,8 @@ impl Scheduler {
                 return false;
             }
         }
-        if let Some(inner) = self.state.rscs[ix].bundle.inner {
-            self.state.rscs[ix].children.push(inner);
+        if let Some(inner) = self.cluster.rscs[ix].bundle.inner {
+            self.cluster.rscs[ix].children.push(inner);
         }
         true
     }
@@ -304,8 +304,8 @@ impl Scheduler {
             return false;
         };
 
-        self.state.rscs[container].replica_container = true;
-        self.state.rscs[bundle].children.push(container);
+        self.cluster.rscs[container].replica_container = true;
+        self.cluster.rscs[bundle].children.push(container);
         let mut ip = None;
         if let (Some(_), Some(address)) = (&config.ip_start, &address) {
             let Some(rsc) =
@@ -313,7 +313,7 @@ impl Scheduler {
             else {
                 return false;
             };
-            self.state.rscs[bundle].children.push(rsc);
+            self.cluster.rscs[bundle].children.push(rsc);
             ip = Some(rsc);
         }
         let mut replica = Replica {
@@ -328,14 +328,14 @@ impl Scheduler {
         if let Some(child) = child {
             self.create_connection(bundle, config, &mut replica, child);
             if let Some(address) = &replica.ip_address {
-                self.state.rscs[child].meta.insert("external-ip".into(), address.clone());
+                self.cluster.rscs[child].meta.insert("external-ip".into(), address.clone());
             }
-            let of_child = std::mem::take(&mut self.state.rscs[child].utilization);
+            let of_child = std::mem::take(&mut self.cluster.rscs[child].utilization);
             let of_container =
-                std::mem::replace(&mut self.state.rscs[container].utilization, of_child);
-            self.state.rscs[child].utilization = of_container;
+                std::mem::replace(&mut self.cluster.rscs[container].utilization, of_child);
+            self.cluster.rscs[child].utilization = of_container;
         }
-        self.state.rscs[bundle].bundle.replicas.push(replica);
+        self.cluster.rscs[bundle].bundle.replicas.push(replica);
         true
     }
 
@@ -348,24 +348,24 @@ impl Scheduler {
     ) {
         let n = replica.index;
         let mut id = eco_format!("{}-{n}", config.prefix);
-        if self.state.find_resource(&id).is_some() {
-            id = eco_format!("pcmk-internal-{}-remote-{n}", self.state.rscs[child].id);
+        if self.cluster.find_resource(&id).is_some() {
+            id = eco_format!("pcmk-internal-{}-remote-{n}", self.cluster.rscs[child].id);
         }
-        let container_id = self.state.rscs[replica.container].id.clone();
+        let container_id = self.cluster.rscs[replica.container].id.clone();
         let port = config.control_port.clone().unwrap_or_else(default_port);
         let addr = replica.ip_address.clone().unwrap_or_else(|| "#uname".into());
         let xml =
             connection_xml(&id, &container_id, None, None, None, Some(&addr), Some(&port), false);
-        let node = match self.state.find_node(Some(&id), Some(&id)) {
+        let node = match self.cluster.find_node(Some(&id), Some(&id)) {
             Some(node) => node,
             None => self.create_node(&id, &id, NodeKind::Remote, -INFINITY),
         };
-        self.state.nodes[node].base.probe_mode = ProbeMode::Never;
-        for top in self.state.top.clone() {
-            for r in self.state.tree(top) {
+        self.cluster.nodes[node].base.probe_mode = ProbeMode::Never;
+        for top in self.cluster.top.clone() {
+            for r in self.cluster.tree(top) {
                 // Other resources have an entry only if the node existed before this bundle was
                 // unpacked.
-                if let Some(entry) = self.state.rscs[r].allowed.get_mut(node) {
+                if let Some(entry) = self.cluster.rscs[r].allowed.get_mut(node) {
                     *entry = Allowed { score: -INFINITY, probe_mode: ProbeMode::Never, count: 0 };
                     self.trace_scores(r, |_| Source::Container);
                 }
@@ -373,33 +373,33 @@ impl Scheduler {
         }
         replica.node = Some(node);
         let own = Allowed { score: 500, probe_mode: ProbeMode::Exclusive, count: 0 };
-        self.state.rscs[child].allowed = Default::default();
-        self.state.rscs[child].allowed.insert(node, own);
-        if let Some(inner) = self.state.rscs[child].parent {
-            self.state.rscs[inner].allowed.insert(node, Allowed { score: -INFINITY, ..own });
+        self.cluster.rscs[child].allowed = Default::default();
+        self.cluster.rscs[child].allowed.insert(node, own);
+        if let Some(inner) = self.cluster.rscs[child].parent {
+            self.cluster.rscs[inner].allowed.insert(node, Allowed { score: -INFINITY, ..own });
             self.trace_scores(inner, |_| Source::Container);
         }
         self.trace_scores(child, |_| Source::Container);
         let Some(remote) = self.unpack_resource(&Arc::new(xml), Some(bundle), None) else { return };
         let remotes: Vec<NodeIx> = self
-            .state
+            .cluster
             .node_order
             .iter()
             .copied()
-            .filter(|n| self.state.is_remote_kind(*n))
+            .filter(|n| self.cluster.is_remote_kind(*n))
             .collect();
         for other in remotes {
-            if let Some(entry) = self.state.rscs[remote].allowed.get_mut(other) {
+            if let Some(entry) = self.cluster.rscs[remote].allowed.get_mut(other) {
                 entry.score = -INFINITY;
             }
         }
         self.trace_scores(remote, |_| Source::NotOnRemote);
-        self.state.nodes[node].connection = Some(remote);
-        self.state.rscs[remote].launcher = Some(replica.container);
-        self.state.rscs[replica.container].launched.push(remote);
-        self.state.nodes[node].attrs.insert("#kind".into(), "container".into());
-        self.state.rscs[remote].remote_nesting_allowed = true;
-        self.state.rscs[bundle].children.push(remote);
+        self.cluster.nodes[node].connection = Some(remote);
+        self.cluster.rscs[remote].launcher = Some(replica.container);
+        self.cluster.rscs[replica.container].launched.push(remote);
+        self.cluster.nodes[node].attrs.insert("#kind".into(), "container".into());
+        self.cluster.rscs[remote].remote_nesting_allowed = true;
+        self.cluster.rscs[bundle].children.push(remote);
         replica.remote = Some(remote);
     }
 }

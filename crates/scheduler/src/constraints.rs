@@ -93,7 +93,7 @@ pub(crate) enum Target {
 impl Scheduler {
     /// Reads all constraints in document order.
     pub(crate) fn unpack_constraints(&mut self) {
-        let cib = self.state.cib.clone();
+        let cib = self.cluster.cib.clone();
         let Some(constraints) = cib.at(&["configuration", "constraints"]) else { return };
         for xml in constraints.children() {
             if xml.id().is_none() {
@@ -113,7 +113,7 @@ impl Scheduler {
     }
 
     pub(crate) fn constraint_target(&self, id: &str) -> Target {
-        if let Some(rsc) = self.state.constraint_rsc(id) {
+        if let Some(rsc) = self.cluster.constraint_rsc(id) {
             return Target::Resource(rsc);
         }
         match self.tagged(id) {
@@ -127,7 +127,7 @@ impl Scheduler {
         if let Some(members) = self.templates.users(id) {
             return (!members.is_empty()).then(|| members.to_vec());
         }
-        self.state.tags.get(id).cloned()
+        self.cluster.tags.get(id).cloned()
     }
 
     /// A constraint's sets with tags replaced by their members.
@@ -138,7 +138,7 @@ impl Scheduler {
                 expanded.clear_children();
                 for reference in set.children_named("resource_ref") {
                     let id = reference.id().unwrap_or("");
-                    let members = match self.state.constraint_rsc(id) {
+                    let members = match self.cluster.constraint_rsc(id) {
                         Some(_) => None,
                         None => self.tagged(id),
                     };
@@ -169,7 +169,7 @@ impl Scheduler {
     /// Resolves the members of a set. Unknown ids yield `None`.
     pub(crate) fn set_members(&self, set: &Element) -> Vec<Option<RscIx>> {
         set.children_named("resource_ref")
-            .map(|reference| reference.id().and_then(|id| self.state.constraint_rsc(id)))
+            .map(|reference| reference.id().and_then(|id| self.cluster.constraint_rsc(id)))
             .collect()
     }
 }

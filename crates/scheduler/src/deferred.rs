@@ -9,6 +9,7 @@ use xml::Element;
 use crate::ids::{NodeIx, RscIx};
 
 /// A comparison of a bundle connection's parameters, which needs the assigned host.
+#[derive(Clone)]
 pub(crate) struct ParamCheck {
     pub rsc: RscIx,
     pub node: NodeIx,
@@ -17,7 +18,7 @@ pub(crate) struct ParamCheck {
     pub is_failure: bool,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Deferred {
     stops: Vec<RscIx>,
     /// History entries by node and id.

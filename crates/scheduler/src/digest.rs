@@ -12,7 +12,7 @@ use crate::action_meta::action_meta;
 use crate::ids::{NodeIx, RscIx};
 use crate::model::Attrs;
 use crate::rules::{RuleInput, unpack_blocks};
-use crate::{ClusterState, Scheduler};
+use crate::{Cluster, Scheduler};
 
 /// How the parameters of a recorded operation compare with the current configuration.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -88,17 +88,10 @@ pub(crate) fn filter(params: &mut Attrs, interval_ms: u32) {
     });
 }
 
-impl ClusterState {
+impl Cluster {
     /// The XML escaping that this CIB's DC uses for digests.
     pub fn digest_escaping(&self) -> Escaping {
         Escaping::of_writer(&self.cib)
-    }
-
-    /// The address of a bundle's `#uname` connection: the host of its container.
-    pub(crate) fn bundle_remote_host(&self, rsc: RscIx) -> Option<NodeIx> {
-        let launcher = self.rscs[rsc].launcher?;
-        let r = &self.rscs[launcher];
-        r.assigned.map(|placed| placed.node).or_else(|| self.current_node(launcher))
     }
 
     /// Whether this is a bundle connection whose address depends on where the container is placed.
@@ -109,16 +102,18 @@ impl ClusterState {
     }
 
     /// Returns all parameters of an operation, and whether it has instance attributes of its own.
+    /// `host` is the node of the resource's launcher.
     fn digest_params(
         &self,
         rsc: RscIx,
         node: NodeIx,
+        host: Option<NodeIx>,
         task: &str,
         interval_ms: u32,
     ) -> (Attrs, bool) {
         let mut params = Attrs::new();
         if self.is_uname_connection(rsc)
-            && let Some(host) = self.bundle_remote_host(rsc)
+            && let Some(host) = host
         {
             params.insert("addr".into(), self.nodes[host].name.clone());
         }
@@ -190,7 +185,8 @@ impl ClusterState {
         overrides: &Attrs,
         history: Option<&Element>,
     ) -> DigestReport {
-        let (mut raw, _) = self.digest_params(rsc, node, task, interval_ms);
+        let host = self.rscs[rsc].launcher.and_then(|launcher| self.current_node(launcher));
+        let (mut raw, _) = self.digest_params(rsc, node, host, task, interval_ms);
         for (name, value) in overrides {
             raw.insert(name.clone(), value.clone());
         }
@@ -264,7 +260,8 @@ impl Scheduler {
         if let Some(known) = self.digest_cache.get(&key) {
             return known.clone();
         }
-        let (raw, of_op) = self.state.digest_params(rsc, node, task, interval_ms);
+        let host = self.assignments.bundle_remote_host(&self.cluster, rsc);
+        let (raw, of_op) = self.cluster.digest_params(rsc, node, host, task, interval_ms);
         let mut kept = raw.clone();
         filter(&mut kept, interval_ms);
         let all = digest_of(&kept);
@@ -289,7 +286,7 @@ impl Scheduler {
         filtered: &Attrs,
         history: Option<&Element>,
     ) -> ParameterDigest {
-        digest_of(&self.state.public_params(rsc, raw, filtered, history))
+        digest_of(&self.cluster.public_params(rsc, raw, filtered, history))
     }
 
     /// Compares a history entry with the configuration. Probes and `migrate_from` use the

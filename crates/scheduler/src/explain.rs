@@ -175,21 +175,21 @@ impl Plan {
     /// actions on other nodes are skipped.
     pub fn subject(&self, word: &str, on: Option<NodeIx>) -> Option<Subject> {
         let resource = |word: &str| {
-            self.state
+            self.cluster
                 .find_resource(word)
-                .or_else(|| self.state.constraint_rsc(word))
+                .or_else(|| self.cluster.constraint_rsc(word))
                 .or_else(|| {
                     // The id of a cloned resource refers to its clone.
                     let found = self
-                        .state
+                        .cluster
                         .rscs
                         .ids()
-                        .find(|r| self.state.rscs[*r].xml.id() == Some(word))?;
-                    Some(self.state.rscs[found].parent.unwrap_or(found))
+                        .find(|r| self.cluster.rscs[*r].xml.id() == Some(word))?;
+                    Some(self.cluster.rscs[found].parent.unwrap_or(found))
                 })
                 .map(Subject::Resource)
         };
-        let node = |word: &str| self.state.find_node(Some(word), Some(word)).map(Subject::Node);
+        let node = |word: &str| self.cluster.find_node(Some(word), Some(word)).map(Subject::Node);
         let action = |word: &str| self.action_named(word, on).map(Subject::Action);
         match word.split_once(':') {
             Some(("resource", rest)) => resource(rest),

@@ -1,12 +1,12 @@
 //! Reads fail counts: the node attributes that record how often and when an operation failed.
 //! Source: `spec/scheduler-history.md` §9.
 
+use crate::Cluster;
 use crate::ids::{NodeIx, RscIx};
 use crate::score::{self, INFINITY};
 use crate::text::{base_id, ms_to_s, parse_interval, scan_int};
-use crate::{ClusterState, Scheduler};
 
-impl ClusterState {
+impl Cluster {
     /// Fail count and time of the last failure as recorded, expired or not.
     pub fn raw_failcount(&self, rsc: RscIx, node: NodeIx) -> (i32, i64) {
         let r = &self.rscs[rsc];
@@ -108,10 +108,8 @@ impl ClusterState {
                 })
         })
     }
-}
 
-impl Scheduler {
-    /// Like [`ClusterState::failcount`], but a blocking failure also disables the resource's
+    /// Like [`Cluster::failcount`], but a blocking failure also disables the resource's
     /// failure timeout for the rest of the run.
     pub(crate) fn check_failcount(
         &mut self,
@@ -120,20 +118,20 @@ impl Scheduler {
         launched: bool,
     ) -> (i32, i64) {
         self.disable_timeout_if_blocked(rsc, node);
-        if launched && !self.state.is_bundled(rsc) {
-            for inner in self.state.rscs[rsc].launched.clone() {
+        if launched && !self.is_bundled(rsc) {
+            for inner in self.rscs[rsc].launched.clone() {
                 self.disable_timeout_if_blocked(inner, node);
             }
         }
-        self.state.failcount(rsc, node, launched)
+        self.failcount(rsc, node, launched)
     }
 
     fn disable_timeout_if_blocked(&mut self, rsc: RscIx, node: NodeIx) {
-        if self.state.rscs[rsc].failure_timeout_ms > 0
-            && self.state.raw_failcount(rsc, node).0 > 0
-            && self.state.failure_blocks(rsc)
+        if self.rscs[rsc].failure_timeout_ms > 0
+            && self.raw_failcount(rsc, node).0 > 0
+            && self.failure_blocks(rsc)
         {
-            self.state.rscs[rsc].failure_timeout_ms = 0;
+            self.rscs[rsc].failure_timeout_ms = 0;
         }
     }
 }

@@ -16,7 +16,7 @@ use xml::{Element, Node};
 use crate::ids::{NodeIx, RscIx};
 use crate::model::{Attrs, Variant};
 use crate::unpack::is_resource;
-use crate::{Input, Scheduler};
+use crate::{Cluster, Input, Scheduler};
 
 /// A fence device, evaluated for one node.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -47,43 +47,39 @@ pub fn fence_devices(cib: &Arc<Element>, node: &str, input: Input) -> FenceDevic
     let clock = Input { now: input.now, local_offset: input.local_offset, ..Input::default() };
     let mut sched = Scheduler::new(&slim, clock);
     sched.unpack_configuration();
-    let is_own = |ix: &NodeIx| sched.state.nodes[*ix].name.eq_ignore_ascii_case(node);
-    let Some(own) = sched.state.node_order.iter().copied().find(is_own) else {
+    let is_own = |ix: &NodeIx| sched.cluster.nodes[*ix].name.eq_ignore_ascii_case(node);
+    let Some(own) = sched.cluster.node_order.iter().copied().find(is_own) else {
         return FenceDevices::default();
     };
     sched.unpack_constraints();
     sched.apply_locations();
     let mut seen = BTreeSet::new();
     let mut devices = Vec::new();
-    for leaf in sched.state.top.iter().flat_map(|top| sched.state.leaves(*top)) {
-        let rsc = &sched.state.rscs[leaf];
+    for leaf in sched.cluster.top.iter().flat_map(|top| sched.cluster.leaves(*top)) {
+        let rsc = &sched.cluster.rscs[leaf];
         let id = EcoString::from(rsc.xml.id().unwrap_or(&rsc.id));
         if rsc.fence_device
-            && !sched.state.is_disabled(leaf)
-            && sched.may_use(leaf, own)
+            && !sched.cluster.is_disabled(leaf)
+            && may_use(&sched.cluster, leaf, own)
             && seen.insert(id.clone())
         {
             devices.push(FenceDevice {
                 id,
                 agent: rsc.xml.get("type").unwrap_or_default().into(),
-                params: (*sched.state.params(leaf, Some(own))).clone(),
+                params: (*sched.cluster.params(leaf, Some(own))).clone(),
                 meta: rsc.meta.clone(),
             });
         }
     }
-    let changes_at = Some(sched.state.recheck_by.get()).filter(|at| *at != 0);
+    let changes_at = sched.cluster.recheck_by();
     FenceDevices { devices, changes_at }
 }
 
-impl Scheduler {
-    /// Only the first member of a group inherits the group's score, so the group is checked too.
-    fn may_use(&self, rsc: RscIx, node: NodeIx) -> bool {
-        let fits =
-            |rsc: RscIx| self.state.rscs[rsc].allowed.get(node).is_some_and(|at| at.score >= 0);
-        let parent = self.state.rscs[rsc].parent;
-        fits(rsc)
-            && parent.is_none_or(|up| self.state.rscs[up].variant != Variant::Group || fits(up))
-    }
+/// Only the first member of a group inherits the group's score, so the group is checked too.
+fn may_use(cluster: &Cluster, rsc: RscIx, node: NodeIx) -> bool {
+    let fits = |rsc: RscIx| cluster.rscs[rsc].allowed.get(node).is_some_and(|at| at.score >= 0);
+    let parent = cluster.rscs[rsc].parent;
+    fits(rsc) && parent.is_none_or(|up| cluster.rscs[up].variant != Variant::Group || fits(up))
 }
 
 /// Removes resources that contain no fence device. Returns `None` if the CIB has no device. Nothing

@@ -69,7 +69,7 @@ impl Graph {
 impl Scheduler {
     /// Stage N of the pipeline: the graph.
     pub(crate) fn create_graph(&mut self, transition_id: u32, compat_2_1: bool) -> Graph {
-        let o = &self.state.options;
+        let o = &self.cluster.options;
         let timeout = if compat_2_1 { "stonith-timeout" } else { "fencing-timeout" };
         let start_offset = if o.start_failure_fatal { "INFINITY" } else { "1" };
         let mut root = Element::new("transition_graph")
@@ -82,11 +82,11 @@ impl Scheduler {
         if let Some(limit) = &o.migration_limit {
             root.set("migration-limit", limit.clone());
         }
-        if self.state.recheck_by.get() > 0 {
-            root.set("recheck-by", self.state.recheck_by.get().to_string());
+        if let Some(at) = self.cluster.recheck_by().filter(|at| *at > 0) {
+            root.set("recheck-by", at.to_string());
         }
         let mut builder = Graph { root, ..Graph::default() };
-        for rsc in self.state.top.clone() {
+        for rsc in self.cluster.top.clone() {
             self.add_resource(rsc, &mut builder);
         }
         self.add_maintenance(&mut builder);
@@ -98,36 +98,36 @@ impl Scheduler {
     }
 
     fn add_own_actions(&mut self, rsc: RscIx, builder: &mut Graph) {
-        for ix in self.state.rscs[rsc].actions.clone().into_iter().rev() {
+        for ix in self.actions.of(rsc).to_vec().into_iter().rev() {
             self.add_action(ix, builder);
         }
     }
 
     fn add_resource(&mut self, rsc: RscIx, builder: &mut Graph) {
-        match self.state.rscs[rsc].variant {
+        match self.cluster.rscs[rsc].variant {
             Variant::Primitive | Variant::Group => {
                 self.add_own_actions(rsc, builder);
-                for child in self.state.rscs[rsc].children.clone() {
+                for child in self.cluster.rscs[rsc].children.clone() {
                     self.add_resource(child, builder);
                 }
             }
             Variant::Clone => {
-                for ix in self.state.rscs[rsc].actions.clone().into_iter().rev() {
-                    let seen = self.effective_flags(ix, None);
+                for ix in self.actions.of(rsc).to_vec().into_iter().rev() {
+                    let seen = self.actions.effective_flags(&self.cluster, ix, None);
                     let own = &mut self.actions[ix].flags;
                     *own = (*own & !flag::OPTIONAL) | (seen & flag::OPTIONAL & *own);
                 }
                 self.with_reason(|| Origin::Notify(rsc), |sched| sched.create_notifications(rsc));
-                for child in self.state.rscs[rsc].children.clone() {
+                for child in self.cluster.rscs[rsc].children.clone() {
                     self.add_resource(child, builder);
                 }
                 self.add_own_actions(rsc, builder);
             }
             Variant::Bundle => {
-                if let Some(inner) = self.state.rscs[rsc].bundle.inner {
+                if let Some(inner) = self.cluster.rscs[rsc].bundle.inner {
                     self.add_resource(inner, builder);
                 }
-                for replica in self.state.rscs[rsc].bundle.replicas.clone() {
+                for replica in self.cluster.rscs[rsc].bundle.replicas.clone() {
                     for part in
                         [replica.ip, Some(replica.container), replica.remote].into_iter().flatten()
                     {
@@ -140,9 +140,9 @@ impl Scheduler {
 
     /// Adds the action that notifies remote nodes of a change in their maintenance state.
     fn add_maintenance(&mut self, builder: &mut Graph) {
-        let changed = self.state.node_order.iter().any(|node| {
-            let n = &self.state.nodes[*node];
-            self.state.is_remote_kind(*node) && n.maintenance != n.remote_maint
+        let changed = self.cluster.node_order.iter().any(|node| {
+            let n = &self.cluster.nodes[*node];
+            self.cluster.is_remote_kind(*node) && n.maintenance != n.remote_maint
         });
         if changed {
             let ix = self.pseudo_op("maintenance_nodes");
@@ -158,7 +158,7 @@ impl Scheduler {
             return false;
         }
         if let Some(rsc) = action.rsc
-            && !self.state.rscs[rsc].managed
+            && !self.cluster.rscs[rsc].managed
             && action.task != "monitor"
         {
             let recurring = action.meta.get("interval").is_some_and(|i| i != "0");
@@ -173,8 +173,8 @@ impl Scheduler {
         if action.is(flag::ON_DC) {
             return true;
         }
-        let n = &self.state.nodes[node];
-        if self.state.is_guest(node) && !n.remote_reset {
+        let n = &self.cluster.nodes[node];
+        if self.cluster.is_guest(node) && !n.remote_reset {
             return true;
         }
         n.online && !n.unclean
@@ -206,7 +206,7 @@ impl Scheduler {
         }
         self.actions[ix].flags |= flag::ADDED;
         let action = &self.actions[ix];
-        let priority = action.rsc.map_or(0, |r| self.state.rscs[r].priority).max(action.priority);
+        let priority = action.rsc.map_or(0, |r| self.cluster.rscs[r].priority).max(action.priority);
         let first_input = builder.inputs.len();
         for at in 0..self.actions[ix].before.len() {
             if self.accept_input(ix, at) {
@@ -249,7 +249,7 @@ impl Scheduler {
             if let Some(rsc) = then.rsc
                 && then.task == "migrate_to"
             {
-                let assigned = self.state.rscs[rsc].assigned.map(|placed| placed.node);
+                let assigned = self.assignments.node(rsc);
                 keep = match (first.node, assigned) {
                     (Some(a), Some(b)) => a == b,
                     _ => true,
@@ -269,10 +269,10 @@ impl Scheduler {
             }
         } else if let Some(rsc) = first.rsc
             && first.rsc != then.rsc
-            && self.state.rscs[rsc].failed
-            && !self.state.rscs[rsc].managed
+            && self.cluster.rscs[rsc].failed
+            && !self.cluster.rscs[rsc].managed
             && first.key.ends_with("_stop_0")
-            && then.rsc.is_some_and(|r| self.state.rscs[r].variant == Variant::Clone)
+            && then.rsc.is_some_and(|r| self.cluster.rscs[r].variant == Variant::Clone)
         {
             return false;
         } else if first.is(flag::OPTIONAL)

@@ -133,11 +133,11 @@ impl Scheduler {
         for history in &histories {
             let only_probed = is_stopped_probe(history);
             let rsc = self.unpack_history(node, history, only_probed);
-            launched_removed |= rsc.is_some_and(|rsc| self.state.rscs[rsc].removed_launched);
+            launched_removed |= rsc.is_some_and(|rsc| self.cluster.rscs[rsc].removed_launched);
             let is_settled = |rsc: &RscIx| only_probed && self.is_as_configured(*rsc, history);
             absent.push(rsc.filter(is_settled));
         }
-        let n = &mut self.state.nodes[node];
+        let n = &mut self.cluster.nodes[node];
         if n.state.as_deref().is_some_and(|own| std::ptr::eq(own, state)) {
             n.absent = absent;
         }
@@ -146,14 +146,15 @@ impl Scheduler {
                 let (Some(container), Some(id)) = (history.get("container"), history.id()) else {
                     continue;
                 };
-                let Some(rsc) = self.state.find_resource(id) else { continue };
-                if !self.state.rscs[rsc].removed_launched || self.state.rscs[rsc].launcher.is_some()
+                let Some(rsc) = self.cluster.find_resource(id) else { continue };
+                if !self.cluster.rscs[rsc].removed_launched
+                    || self.cluster.rscs[rsc].launcher.is_some()
                 {
                     continue;
                 }
-                if let Some(launcher) = self.state.find_resource(container) {
-                    self.state.rscs[rsc].launcher = Some(launcher);
-                    self.state.rscs[launcher].launched.push(rsc);
+                if let Some(launcher) = self.cluster.find_resource(container) {
+                    self.cluster.rscs[rsc].launcher = Some(launcher);
+                    self.cluster.rscs[launcher].launched.push(rsc);
                 }
             }
         }
@@ -161,10 +162,10 @@ impl Scheduler {
 
     /// Whether the history unambiguously belongs to this configured resource and its current agent.
     fn is_as_configured(&self, rsc: RscIx, history: &Element) -> bool {
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         !r.removed
             && history.id() == Some(r.id.as_str())
-            && !self.state.is_anonymous_clone(self.state.top_below_bundle(rsc))
+            && !self.cluster.is_anonymous_clone(self.cluster.top_below_bundle(rsc))
             && self.has_agent(rsc, history)
     }
 
@@ -176,7 +177,7 @@ impl Scheduler {
     ) -> Option<RscIx> {
         let id = history.id()?;
         let is_empty = !history.children().any(|op| op.name() == "lrm_rsc_op");
-        if is_empty && !self.state.options.shutdown_lock {
+        if is_empty && !self.cluster.options.shutdown_lock {
             return None;
         }
         let rsc = match self.find_for_history(node, id) {
@@ -188,18 +189,18 @@ impl Scheduler {
                 self.create_removed(history)?
             }
         };
-        if self.state.options.shutdown_lock {
+        if self.cluster.options.shutdown_lock {
             self.unpack_shutdown_lock(rsc, node, history);
         }
         if is_empty {
             return None;
         }
-        let saved = self.state.rscs[rsc].orig_role;
-        self.state.rscs[rsc].orig_role = Role::Unknown;
+        let saved = self.cluster.rscs[rsc].orig_role;
+        self.cluster.rscs[rsc].orig_role = Role::Unknown;
         let mut on_fail = OnFail::Ignore;
-        if only_probed && self.state.rscs[rsc].failure_timeout_ms == 0 {
+        if only_probed && self.cluster.rscs[rsc].failure_timeout_ms == 0 {
             // Fast path with the same result as `unpack_op`.
-            let r = &mut self.state.rscs[rsc];
+            let r = &mut self.cluster.rscs[rsc];
             (r.orig_role, r.next_role) = (Role::Stopped, Role::Unknown);
         } else {
             let ops = sorted_ops(history);
@@ -210,13 +211,13 @@ impl Scheduler {
             self.add_active_recurring(rsc, node, &ops);
         }
         self.process_state(rsc, node, on_fail);
-        if let Some(target) = self.state.target_role(rsc) {
-            let r = &mut self.state.rscs[rsc];
+        if let Some(target) = self.cluster.target_role(rsc) {
+            let r = &mut self.cluster.rscs[rsc];
             if r.next_role == Role::Unknown || target < r.next_role {
                 r.next_role = target;
             }
         }
-        let r = &mut self.state.rscs[rsc];
+        let r = &mut self.cluster.rscs[rsc];
         r.orig_role = saved.max(r.orig_role);
         Some(rsc)
     }
@@ -225,12 +226,12 @@ impl Scheduler {
         let Some(time) = history.get("shutdown-lock").and_then(scan_int).filter(|t| *t != 0) else {
             return;
         };
-        let limit = self.state.options.shutdown_lock_limit_s;
-        if limit > 0 && self.state.now > time.saturating_add(limit) {
+        let limit = self.cluster.options.shutdown_lock_limit_s;
+        if limit > 0 && self.cluster.now > time.saturating_add(limit) {
             self.clear_history_action(rsc, node);
         } else {
-            self.state.rscs[rsc].lock_node = Some(node);
-            self.state.rscs[rsc].lock_time = time;
+            self.cluster.rscs[rsc].lock_node = Some(node);
+            self.cluster.rscs[rsc].lock_time = time;
         }
     }
 
@@ -239,7 +240,7 @@ impl Scheduler {
         let (start, stop) = active_window(ops);
         for (i, op) in ops.iter().enumerate() {
             let i = i as i64;
-            if !self.state.nodes[node].online {
+            if !self.cluster.nodes[node].online {
                 break;
             }
             if (start < stop && i <= stop) || i < start {
@@ -250,32 +251,34 @@ impl Scheduler {
                 continue;
             }
             let task = op.get("operation").unwrap_or("");
-            let key = crate::text::op_key(&self.state.rscs[rsc].id, task, interval);
+            let key = crate::text::op_key(&self.cluster.rscs[rsc].id, task, interval);
             self.action(Some(rsc), &key, task, Some(node), true);
         }
     }
 
     /// Finds the resource to which a history belongs. Source: §4.1.
     fn find_for_history(&mut self, node: NodeIx, id: &str) -> Option<RscIx> {
-        let mut found = self.state.find_resource(id).or_else(|| self.state.find_by_history_id(id));
+        let mut found =
+            self.cluster.find_resource(id).or_else(|| self.cluster.find_by_history_id(id));
         if found.is_none() {
             let first = format!("{}:0", base_id(id));
-            found = self.state.find_resource(&first).filter(|rsc| !self.state.rscs[*rsc].unique);
+            found =
+                self.cluster.find_resource(&first).filter(|rsc| !self.cluster.rscs[*rsc].unique);
         }
         let found = found?;
-        if self.state.rscs[found].variant != Variant::Primitive {
+        if self.cluster.rscs[found].variant != Variant::Primitive {
             return None;
         }
-        let outer = self.state.top_below_bundle(found);
+        let outer = self.cluster.top_below_bundle(found);
         let mut rsc = found;
-        if self.state.is_anonymous_clone(outer) {
-            rsc = if self.state.is_bundled(found) {
+        if self.cluster.is_anonymous_clone(outer) {
+            rsc = if self.cluster.is_bundled(found) {
                 self.replica_child_on(outer, node)?
             } else {
                 self.anonymous_instance(outer, node, base_id(id))?
             };
         }
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         if r.id != id && r.history_id.as_deref() != Some(id) {
             self.set_history_id(rsc, Some(id.into()));
         }
@@ -284,19 +287,19 @@ impl Scheduler {
 
     fn set_history_id(&mut self, rsc: RscIx, id: Option<EcoString>) {
         if let Some(id) = &id {
-            self.state.by_history_id.entry(id.clone()).or_default().insert(rsc);
+            self.cluster.by_history_id.entry(id.clone()).or_default().insert(rsc);
         }
-        if let Some(old) = std::mem::replace(&mut self.state.rscs[rsc].history_id, id)
-            && self.state.rscs[rsc].history_id.as_ref() != Some(&old)
-            && let Some(known) = self.state.by_history_id.get_mut(&old)
+        if let Some(old) = std::mem::replace(&mut self.cluster.rscs[rsc].history_id, id)
+            && self.cluster.rscs[rsc].history_id.as_ref() != Some(&old)
+            && let Some(known) = self.cluster.by_history_id.get_mut(&old)
         {
             known.remove(&rsc);
         }
     }
 
     fn replica_child_on(&self, inner: RscIx, node: NodeIx) -> Option<RscIx> {
-        let bundle = self.state.rscs[inner].parent?;
-        self.state.rscs[bundle]
+        let bundle = self.cluster.rscs[inner].parent?;
+        self.cluster.rscs[bundle]
             .bundle
             .replicas
             .iter()
@@ -305,24 +308,24 @@ impl Scheduler {
     }
 
     fn member_named(&self, instance: RscIx, base: &str) -> Option<RscIx> {
-        self.state.tree(instance).into_iter().find(|r| {
-            self.state.rscs[*r].variant == Variant::Primitive
-                && base_id(&self.state.rscs[*r].id) == base
+        self.cluster.tree(instance).into_iter().find(|r| {
+            self.cluster.rscs[*r].variant == Variant::Primitive
+                && base_id(&self.cluster.rscs[*r].id) == base
         })
     }
 
     fn anonymous_instance(&mut self, clone: RscIx, node: NodeIx, base: &str) -> Option<RscIx> {
         let (mut chosen, mut inactive, mut skip_inactive) = (None, None, false);
-        for instance in self.state.rscs[clone].children.clone() {
-            let mut locations = self.state.locations_of(instance, true);
-            if let Some(pending) = self.state.rscs[instance].pending_node
+        for instance in self.cluster.rscs[clone].children.clone() {
+            let mut locations = self.cluster.active_nodes(instance);
+            if let Some(pending) = self.cluster.rscs[instance].pending_node
                 && !locations.contains(&pending)
             {
                 locations.push(pending);
             }
             if locations.contains(&node) {
                 let Some(member) = self.member_named(instance, base) else { continue };
-                if self.state.rscs[member].active.is_empty() {
+                if self.cluster.rscs[member].active.is_empty() {
                     chosen = Some(member);
                     break;
                 }
@@ -330,10 +333,10 @@ impl Scheduler {
             } else if locations.is_empty()
                 && !skip_inactive
                 && inactive.is_none()
-                && !self.state.rscs[instance].blocked
+                && !self.cluster.rscs[instance].blocked
             {
                 inactive = self.member_named(instance, base).filter(|member| {
-                    self.state.rscs[*member].pending_node.is_none_or(|pending| pending == node)
+                    self.cluster.rscs[*member].pending_node.is_none_or(|pending| pending == node)
                 });
             }
         }
@@ -341,11 +344,11 @@ impl Scheduler {
             chosen = inactive;
         }
         if let Some(rsc) = chosen {
-            let n = &self.state.nodes[node];
+            let n = &self.cluster.nodes[node];
             let lost = !n.online || n.unclean;
-            if !self.state.rscs[rsc].needs_fencing
+            if !self.cluster.rscs[rsc].needs_fencing
                 && lost
-                && !self.state.is_guest(node)
+                && !self.cluster.is_guest(node)
                 && !self.is_universal(clone)
             {
                 chosen = None;
@@ -366,26 +369,26 @@ impl Scheduler {
             xml.set(name, value);
         }
         let rsc = self.unpack_resource(&Arc::new(xml), None, None)?;
-        self.state.top.push(rsc);
+        self.cluster.top.push(rsc);
         self.register_tree(rsc);
-        self.state.rscs[rsc].removed = true;
-        if self.state.rscs[rsc].is_connection {
-            let id = self.state.rscs[rsc].id.clone();
-            let remote = match self.state.find_node(Some(&id), Some(&id)) {
+        self.cluster.rscs[rsc].removed = true;
+        if self.cluster.rscs[rsc].is_connection {
+            let id = self.cluster.rscs[rsc].id.clone();
+            let remote = match self.cluster.find_node(Some(&id), Some(&id)) {
                 Some(remote) => remote,
                 None => self.create_node(&id, &id, NodeKind::Remote, 0),
             };
             // Its launcher, if any, is linked later.
             self.link_connections(rsc);
-            self.state.nodes[remote].shutdown = true;
+            self.cluster.nodes[remote].shutdown = true;
         }
         if history.has("container") {
-            self.state.rscs[rsc].removed_launched = true;
+            self.cluster.rscs[rsc].removed_launched = true;
         }
-        if self.state.options.stop_removed {
+        if self.cluster.options.stop_removed {
             self.ban_everywhere(rsc, &Source::Removed);
         } else {
-            self.state.rscs[rsc].managed = false;
+            self.cluster.rscs[rsc].managed = false;
         }
         Some(rsc)
     }
@@ -393,43 +396,43 @@ impl Scheduler {
     /// Applies the combined result of a resource's operations on a node. Source: §7.
     fn process_state(&mut self, rsc: RscIx, node: NodeIx, original_on_fail: OnFail) {
         let mut on_fail = original_on_fail;
-        let known_active = self.state.rscs[rsc].orig_role > Role::Stopped;
-        if self.state.rscs[rsc].orig_role != Role::Unknown {
+        let known_active = self.cluster.rscs[rsc].orig_role > Role::Stopped;
+        if self.cluster.rscs[rsc].orig_role != Role::Unknown {
             self.mark_probed(rsc, node);
         }
-        let n = &self.state.nodes[node];
-        if known_active && !n.online && !n.maintenance && self.state.rscs[rsc].managed {
+        let n = &self.cluster.nodes[node];
+        if known_active && !n.online && !n.maintenance && self.cluster.rscs[rsc].managed {
             self.fence_for_lost(rsc, node);
         }
-        if self.state.nodes[node].unclean {
+        if self.cluster.nodes[node].unclean {
             on_fail = OnFail::Ignore;
         }
         self.apply_on_fail(rsc, node, on_fail, known_active);
-        if self.state.rscs[rsc].is_connection && self.state.rscs[rsc].failed {
-            let id = self.state.rscs[rsc].id.clone();
-            if let Some(remote) = self.state.node_by_name(&id)
-                && self.state.nodes[remote].unclean
+        if self.cluster.rscs[rsc].is_connection && self.cluster.rscs[rsc].failed {
+            let id = self.cluster.rscs[rsc].id.clone();
+            if let Some(remote) = self.cluster.node_by_name(&id)
+                && self.cluster.nodes[remote].unclean
             {
-                self.state.nodes[remote].seen = true;
+                self.cluster.nodes[remote].seen = true;
             }
         }
         if known_active {
             self.add_active(rsc, node, original_on_fail != OnFail::Ignore);
             if on_fail != OnFail::Ignore {
-                self.state.rscs[rsc].failed = true;
+                self.cluster.rscs[rsc].failed = true;
                 if !matches!(on_fail, OnFail::Demote | OnFail::Block) {
-                    self.state.rscs[rsc].stop_if_failed = true;
+                    self.cluster.rscs[rsc].stop_if_failed = true;
                 }
             }
-        } else if self.state.rscs[rsc].history_id.as_deref().is_some_and(|id| id.contains(':')) {
+        } else if self.cluster.rscs[rsc].history_id.as_deref().is_some_and(|id| id.contains(':')) {
             self.set_history_id(rsc, None);
-        } else if !self.state.rscs[rsc].by_key.is_empty() {
-            let key = self.state.rscs[rsc].task_key("stop");
-            for action in self.find_actions(rsc, &key, Some(node)) {
+        } else if !self.actions.by_key(rsc).is_empty() {
+            let key = self.actions.task_key(rsc, "stop");
+            for action in self.actions.find(rsc, &key, Some(node)) {
                 self.actions[action].flags |= flag::OPTIONAL;
             }
         }
-        let r = &mut self.state.rscs[rsc];
+        let r = &mut self.cluster.rscs[rsc];
         if r.orig_role == Role::Stopped
             && !r.active.is_empty()
             && r.partial_target.is_some()
@@ -442,30 +445,30 @@ impl Scheduler {
     fn mark_probed(&mut self, rsc: RscIx, node: NodeIx) {
         let mut at = Some(rsc);
         while let Some(current) = at {
-            let base = self.state.nodes[node].base;
-            self.state.rscs[current].probed.insert(node, base);
-            if self.state.rscs[current].unique {
+            let base = self.cluster.nodes[node].base;
+            self.cluster.rscs[current].probed.insert(node, base);
+            if self.cluster.rscs[current].unique {
                 break;
             }
-            at = self.state.rscs[current].parent;
+            at = self.cluster.rscs[current].parent;
         }
     }
 
     fn fence_for_lost(&mut self, rsc: RscIx, node: NodeIx) {
-        let id = self.state.rscs[rsc].id.clone();
-        let mut fence = self.state.options.fencing;
+        let id = self.cluster.rscs[rsc].id.clone();
+        let mut fence = self.cluster.options.fencing;
         let mut reason = format!("{id} is thought to be active there");
-        if self.state.is_guest(node) {
-            self.state.rscs[rsc].failed = true;
-            self.state.rscs[rsc].stop_if_failed = true;
+        if self.cluster.is_guest(node) {
+            self.cluster.rscs[rsc].failed = true;
+            self.cluster.rscs[rsc].stop_if_failed = true;
             fence = true;
-        } else if fence && self.state.is_remote_node(node) {
-            let connection = self.state.nodes[node].connection;
-            if connection.is_some_and(|c| !self.state.rscs[c].failed) {
+        } else if fence && self.cluster.is_remote_node(node) {
+            let connection = self.cluster.nodes[node].connection;
+            if connection.is_some_and(|c| !self.cluster.rscs[c].failed) {
                 reason = format!(
                     "{id} is active there (fencing will be revoked if remote connection can be re-established elsewhere)"
                 );
-                self.state.nodes[node].seen = false;
+                self.cluster.nodes[node].seen = false;
             }
         }
         if fence {
@@ -474,37 +477,37 @@ impl Scheduler {
     }
 
     fn apply_on_fail(&mut self, rsc: RscIx, node: NodeIx, on_fail: OnFail, known_active: bool) {
-        let id = self.state.rscs[rsc].id.clone();
+        let id = self.cluster.rscs[rsc].id.clone();
         match on_fail {
             OnFail::Ignore => {}
             OnFail::Demote => {
-                self.state.rscs[rsc].failed = true;
+                self.cluster.rscs[rsc].failed = true;
                 let key = crate::text::op_key(&id, "demote", 0);
                 self.action(Some(rsc), &key, "demote", Some(node), false);
             }
             OnFail::Fence => self.fence_node(node, &format!("{id} failed there"), false),
             OnFail::Standby => {
-                self.state.nodes[node].standby = true;
-                self.state.nodes[node].fail_standby = true;
+                self.cluster.nodes[node].standby = true;
+                self.cluster.nodes[node].fail_standby = true;
             }
             OnFail::Block => {
-                self.state.rscs[rsc].managed = false;
-                self.state.rscs[rsc].blocked = true;
+                self.cluster.rscs[rsc].managed = false;
+                self.cluster.rscs[rsc].blocked = true;
             }
             OnFail::Ban => self.add_score(rsc, node, -INFINITY, &Source::OnFail),
-            OnFail::Stop => self.state.rscs[rsc].next_role = Role::Stopped,
+            OnFail::Stop => self.cluster.rscs[rsc].next_role = Role::Stopped,
             OnFail::Restart => {
                 if known_active {
-                    self.state.rscs[rsc].failed = true;
-                    self.state.rscs[rsc].stop_if_failed = true;
+                    self.cluster.rscs[rsc].failed = true;
+                    self.cluster.rscs[rsc].stop_if_failed = true;
                     self.stop_action(rsc, node, false);
                 }
             }
             OnFail::RestartContainer => {
-                self.state.rscs[rsc].failed = true;
-                self.state.rscs[rsc].stop_if_failed = true;
-                let launcher = self.state.rscs[rsc].launcher;
-                if self.state.is_bundled(rsc) {
+                self.cluster.rscs[rsc].failed = true;
+                self.cluster.rscs[rsc].stop_if_failed = true;
+                let launcher = self.cluster.rscs[rsc].launcher;
+                if self.cluster.is_bundled(rsc) {
                     if let Some(container) = launcher.or_else(|| self.container_of_child(rsc)) {
                         self.deferred.stop(container);
                     }
@@ -515,13 +518,13 @@ impl Scheduler {
                 }
             }
             OnFail::ResetRemote => {
-                self.state.rscs[rsc].failed = true;
-                self.state.rscs[rsc].stop_if_failed = true;
-                if self.state.options.fencing {
-                    let remote = self.state.find_node(Some(&id), Some(&id));
+                self.cluster.rscs[rsc].failed = true;
+                self.cluster.rscs[rsc].stop_if_failed = true;
+                if self.cluster.options.fencing {
+                    let remote = self.cluster.find_node(Some(&id), Some(&id));
                     if let Some(remote) = remote
-                        && self.state.is_remote_node(remote)
-                        && !self.state.nodes[remote].remote_fenced
+                        && self.cluster.is_remote_node(remote)
+                        && !self.cluster.nodes[remote].remote_fenced
                     {
                         self.fence_node(remote, "remote connection is unrecoverable", false);
                     }
@@ -529,8 +532,8 @@ impl Scheduler {
                 if known_active {
                     self.stop_action(rsc, node, false);
                 }
-                if self.state.rscs[rsc].remote_reconnect_ms != 0 {
-                    self.state.rscs[rsc].next_role = Role::Stopped;
+                if self.cluster.rscs[rsc].remote_reconnect_ms != 0 {
+                    self.cluster.rscs[rsc].next_role = Role::Stopped;
                 }
             }
         }
@@ -538,73 +541,73 @@ impl Scheduler {
 
     /// The container of a bundled primitive's replica.
     pub(crate) fn container_of_child(&self, rsc: RscIx) -> Option<RscIx> {
-        let top = self.state.top_of(rsc, true);
-        self.state.rscs[top]
+        let top = self.cluster.top_of(rsc, true);
+        self.cluster.rscs[top]
             .bundle
             .replicas
             .iter()
-            .find(|r| r.child.is_some_and(|child| self.state.is_ancestor(child, rsc)))
+            .find(|r| r.child.is_some_and(|child| self.cluster.is_ancestor(child, rsc)))
             .map(|r| r.container)
     }
 
     /// Records that a resource is active on a node. Source: §7.1.
     pub(crate) fn add_active(&mut self, rsc: RscIx, node: NodeIx, failed: bool) {
-        if self.state.rscs[rsc].active.contains(&node) {
+        if self.cluster.rscs[rsc].active.contains(&node) {
             return;
         }
-        self.state.rscs[rsc].active.push(node);
-        let primitive = self.state.rscs[rsc].variant == Variant::Primitive;
+        self.cluster.rscs[rsc].active.push(node);
+        let primitive = self.cluster.rscs[rsc].variant == Variant::Primitive;
         if primitive {
-            self.state.nodes[node].running.push(rsc);
+            self.cluster.nodes[node].running.push(rsc);
             self.add_node_priority(rsc, node, failed);
-            if self.state.nodes[node].maintenance {
-                self.state.rscs[rsc].managed = false;
-                self.state.rscs[rsc].maintenance = true;
+            if self.cluster.nodes[node].maintenance {
+                self.cluster.rscs[rsc].managed = false;
+                self.cluster.rscs[rsc].maintenance = true;
             }
         }
-        if !self.state.rscs[rsc].managed {
+        if !self.cluster.rscs[rsc].managed {
             self.add_score(rsc, node, INFINITY, &Source::Unmanaged);
-            let mut at = self.state.rscs[rsc].parent;
+            let mut at = self.cluster.rscs[rsc].parent;
             while let Some(parent) = at {
-                self.state.rscs[parent].active.push(node);
-                at = self.state.rscs[parent].parent;
+                self.cluster.rscs[parent].active.push(node);
+                at = self.cluster.rscs[parent].parent;
             }
             return;
         }
         if primitive {
-            let (_, all, clean) = self.state.active_choice(rsc);
-            let count = if self.state.rscs[rsc].needs_fencing { all } else { clean };
+            let (_, all, clean) = self.cluster.active_choice(rsc);
+            let count = if self.cluster.rscs[rsc].needs_fencing { all } else { clean };
             if count > 1 {
                 self.multiply_active(rsc);
             }
         }
-        if let Some(parent) = self.state.rscs[rsc].parent {
+        if let Some(parent) = self.cluster.rscs[rsc].parent {
             self.add_active(parent, node, false);
         }
     }
 
     fn multiply_active(&mut self, rsc: RscIx) {
-        match self.state.rscs[rsc].multiple_active {
+        match self.cluster.rscs[rsc].multiple_active {
             MultipleActive::StopStart | MultipleActive::StopUnexpected => {}
             MultipleActive::StopOnly => {
-                self.state.rscs[rsc].allowed = Default::default();
-                for node in self.state.node_order.clone() {
+                self.cluster.rscs[rsc].allowed = Default::default();
+                for node in self.cluster.node_order.clone() {
                     let entry =
-                        crate::ids::Allowed { score: -INFINITY, ..self.state.nodes[node].base };
-                    self.state.rscs[rsc].allowed.insert(node, entry);
+                        crate::ids::Allowed { score: -INFINITY, ..self.cluster.nodes[node].base };
+                    self.cluster.rscs[rsc].allowed.insert(node, entry);
                 }
                 self.trace_scores(rsc, |_| Source::MultiplyActive);
             }
             MultipleActive::Block => {
-                self.state.rscs[rsc].managed = false;
-                self.state.rscs[rsc].blocked = true;
-                if let Some(parent) = self.state.rscs[rsc].parent
-                    && matches!(self.state.rscs[parent].variant, Variant::Group | Variant::Bundle)
-                    && self.state.rscs[parent].multiple_active == MultipleActive::Block
+                self.cluster.rscs[rsc].managed = false;
+                self.cluster.rscs[rsc].blocked = true;
+                if let Some(parent) = self.cluster.rscs[rsc].parent
+                    && matches!(self.cluster.rscs[parent].variant, Variant::Group | Variant::Bundle)
+                    && self.cluster.rscs[parent].multiple_active == MultipleActive::Block
                 {
-                    for sibling in self.state.rscs[parent].children.clone() {
-                        self.state.rscs[sibling].managed = false;
-                        self.state.rscs[sibling].blocked = true;
+                    for sibling in self.cluster.rscs[parent].children.clone() {
+                        self.cluster.rscs[sibling].managed = false;
+                        self.cluster.rscs[sibling].blocked = true;
                     }
                 }
             }
@@ -620,7 +623,7 @@ impl Scheduler {
         source: Option<&str>,
         target: Option<&str>,
     ) -> Option<Arc<Element>> {
-        let histories = self.state.histories().get(node)?.get(rsc)?;
+        let histories = self.cluster.histories().get(node)?.get(rsc)?;
         let mut found = histories.iter().flat_map(|h| h.shared_children()).filter(|entry| {
             entry.get("operation") == Some(op)
                 && source.is_none_or(|s| entry.get("migrate_source") == Some(s))
@@ -632,7 +635,7 @@ impl Scheduler {
 
     /// All operations recorded for a resource on a node.
     pub(crate) fn history_ops(&self, rsc: &str, node: &str) -> Vec<Arc<Element>> {
-        self.state
+        self.cluster
             .histories()
             .get(node)
             .and_then(|of_node| of_node.get(rsc))
@@ -645,6 +648,6 @@ impl Scheduler {
     }
 
     pub(crate) fn meta_is_true(&self, rsc: RscIx, name: &str) -> bool {
-        is_true(self.state.rscs[rsc].meta.get(name).map(EcoString::as_str))
+        is_true(self.cluster.rscs[rsc].meta.get(name).map(EcoString::as_str))
     }
 }

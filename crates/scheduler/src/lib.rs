@@ -4,7 +4,7 @@
 //!
 //! 1. [`upgrade`] converts old syntax.
 //! 2. `unpack`, `resource`, `bundle` and [`options`] build the [`model`] from the configuration.
-//! 3. `node_state`, `history`, `operation` and [`ClusterState::failcount`] read the status section.
+//! 3. `node_state`, `history`, `operation` and [`Cluster::failcount`] read the status section.
 //! 4. [`constraints`] unpacks explicit and implicit constraints.
 //! 5. `placement` assigns a node and a role to each resource.
 //! 6. `actions` and `new_action` create the actions that lead there.
@@ -39,10 +39,14 @@ pub mod upgrade;
 pub mod whatif;
 
 mod action_meta;
+mod action_table;
 mod actions;
+mod assignments;
 mod attrs;
 mod bundle;
+mod cluster;
 mod cluster_state;
+mod constraint_table;
 mod deferred;
 mod failcount;
 mod graph;
@@ -52,6 +56,7 @@ mod node_state;
 mod operation;
 mod orderings;
 mod placement;
+mod plan;
 mod resource;
 pub mod summary;
 mod templates;
@@ -61,18 +66,21 @@ mod values;
 use std::sync::Arc;
 
 use cib::FeatureSet;
-use ecow::EcoString;
 use hashbrown::HashMap;
 use xml::Element;
 
-use crate::action::{Action, Ordering};
-use crate::constraints::{Colocation, Location};
-use crate::ids::{ActIx, Arena, ColIx, LocIx};
-use crate::model::{Message, MessageKind, Severity};
+use crate::action::{NotifySet, Ordering, Recovery};
+use crate::assignments::Assignments;
+use crate::constraint_table::Constraints;
+use crate::ids::{Arena, RscIx};
+use crate::model::{Resource, Severity};
 use crate::trace::Origin;
 
+pub use action_table::Actions;
+pub use cluster::Cluster;
 pub use cluster_state::ClusterState;
 pub use graph::Graph;
+pub use plan::Plan;
 
 /// Settings for evaluating a CIB.
 #[derive(Clone, Copy, Debug, Default)]
@@ -104,33 +112,31 @@ impl Input {
 
 /// Unpacks the configuration and status of a CIB without planning a transition.
 pub fn status(cib: &Arc<Element>, input: Input) -> ClusterState {
-    let mut scheduler = Scheduler::new(cib, input);
-    scheduler.unpack();
-    let state = std::mem::take(&mut scheduler.state);
-    ClusterState { paused: Some(Box::new(scheduler)), ..state }
+    ClusterState::new(Scheduler::unpacked(cib, input))
 }
 
 /// The working data of one run. Each stage of the pipeline is a set of methods on this type.
 ///
-/// The stages cannot borrow separate parts of it, because the specification interleaves them:
-/// unpacking a failure creates actions, creating an action can fence a node, and applying an
-/// ordering can unassign a resource. Action ids depend on that order. State that only
-/// one or two stages use has its own type with private fields.
-#[derive(Default)]
+/// The stages share the parts, because the specification interleaves them: unpacking a failure
+/// creates actions, creating an action can fence a node, and applying an ordering can unassign a
+/// resource. Action ids depend on that order.
+#[derive(Clone, Default)]
 struct Scheduler {
-    state: ClusterState,
+    /// Unpacking builds it. Planning changes scores, roles and flags in it, but never in the one
+    /// that a [`ClusterState`] holds.
+    cluster: Cluster,
     /// The input is a file with sanitized parameters.
     sanitized: bool,
     show_scores: bool,
     show_utilization: bool,
     unfencing_enabled: bool,
     have_remote_nodes: bool,
-    actions: Arena<ActIx, Action>,
-    singletons: HashMap<EcoString, ActIx>,
-    /// Pairs of related actions with the flags seen so far.
-    related: HashMap<(ActIx, ActIx), u32>,
-    locations: Arena<LocIx, Location>,
-    colocations: Arena<ColIx, Colocation>,
+    constraints: Constraints,
+    assignments: Assignments,
+    actions: Actions,
+    recovery: Arena<RscIx, Recovery>,
+    /// For each clone: start, stop, promote, demote.
+    notify_sets: HashMap<RscIx, [NotifySet; 4]>,
     orderings: Vec<Ordering>,
     templates: templates::Templates,
     deferred: deferred::Deferred,
@@ -145,15 +151,15 @@ struct Scheduler {
 
 impl Scheduler {
     fn new(cib: &Arc<Element>, input: Input) -> Scheduler {
-        let state = ClusterState {
+        let cluster = Cluster {
             cib: upgrade::upgrade(cib),
             now: input.now,
             local_offset: input.local_offset,
             feature_set: input.feature_set,
-            ..ClusterState::default()
+            ..Cluster::default()
         };
         Scheduler {
-            state,
+            cluster,
             sanitized: input.sanitized,
             show_scores: input.show_scores,
             show_utilization: input.show_utilization,
@@ -162,13 +168,28 @@ impl Scheduler {
         }
     }
 
+    fn unpacked(cib: &Arc<Element>, input: Input) -> Scheduler {
+        let mut scheduler = Scheduler::new(cib, input);
+        scheduler.unpack();
+        scheduler
+    }
+
+    /// Adds a resource to the cluster and to every part that has data per resource.
+    fn push_resource(&mut self, rsc: Resource) -> RscIx {
+        self.constraints.add_resource();
+        self.assignments.add_resource();
+        self.actions.add_resource(rsc.id.clone());
+        self.recovery.push(Recovery::default());
+        self.cluster.rscs.push(rsc)
+    }
+
     fn unpack(&mut self) {
         let newest = FeatureSet::MAX;
-        if let Some(found) = FeatureSet::of(&self.state.cib).filter(|found| *found > newest) {
+        if let Some(found) = FeatureSet::of(&self.cluster.cib).filter(|found| *found > newest) {
             let text = format!(
                 "Can't process CIB with feature set '{found}' greater than our own '{newest}'"
             );
-            return self.add_message(Severity::ConfigError, "cluster_status", text);
+            return self.cluster.add_message(Severity::ConfigError, "cluster_status", text);
         }
         self.unpack_configuration();
         self.unpack_status();
@@ -180,81 +201,56 @@ impl Scheduler {
         self.apply_node_health();
         self.unpack_constraints();
         self.apply_node_criteria();
-        for rsc in self.state.top.clone() {
+        for rsc in self.cluster.top.clone() {
             self.internal_constraints(rsc);
         }
         self.with_reason(|| Origin::Config, Scheduler::handle_config_changes);
         self.assign_resources();
     }
 
-    /// Runs the stages after placement, I to N.
+    /// Runs all stages after unpacking.
     fn plan(mut self, options: PlanOptions) -> Plan {
+        self.place();
         self.create_all_actions();
         self.with_reason(|| Origin::Remote, Scheduler::order_remote_connections);
         self.with_reason(|| Origin::Fencing, Scheduler::schedule_fencing_and_shutdowns);
         self.apply_orderings();
-        let changes = self.transition_summary();
+        let changes =
+            summary::items(&mut self.cluster, &mut self.actions, &self.assignments, &self.recovery);
         let graph = self.create_graph(options.transition_id, options.compat_2_1);
+        self.actions.finish();
         Plan {
             summary: summary::lines(&changes, 1),
             changes,
             graph,
-            state: self.state,
+            messages: std::mem::take(&mut self.cluster.messages),
+            cluster: self.cluster,
             actions: self.actions,
             score_lines: self.score_lines,
             trace: self.trace,
-            locations: self.locations,
-            colocations: self.colocations,
+            assignments: self.assignments,
+            constraints: self.constraints,
+            recovery: self.recovery,
             compat_2_1: options.compat_2_1,
         }
     }
 
     fn count_instances(&mut self) {
         let (mut instances, mut disabled, mut blocked) = (0, 0, 0);
-        for top in &self.state.top {
-            for leaf in self.state.leaves(*top) {
-                let r = &self.state.rscs[leaf];
+        for top in &self.cluster.top {
+            for leaf in self.cluster.leaves(*top) {
+                let r = &self.cluster.rscs[leaf];
                 if r.removed && r.orig_role == model::Role::Stopped {
                     continue;
                 }
                 instances += 1;
-                disabled += usize::from(self.state.is_disabled(leaf));
+                disabled += usize::from(self.cluster.is_disabled(leaf));
                 blocked += usize::from(r.blocked);
             }
         }
-        (self.state.instances, self.state.disabled, self.state.blocked) =
+        (self.cluster.instances, self.cluster.disabled, self.cluster.blocked) =
             (instances, disabled, blocked);
     }
-
-    /// Records a message.
-    fn add_message(&mut self, severity: Severity, source: &'static str, text: impl Into<String>) {
-        self.state.messages.push(Message {
-            kind: MessageKind::Other,
-            severity,
-            source,
-            text: text.into(),
-        });
-    }
-}
-
-/// A transition and the decisions behind it.
-pub struct Plan {
-    /// The transition summary, one line per item of `changes`.
-    pub summary: Vec<status_text::Line>,
-    /// The transition summary as structured data.
-    pub changes: Vec<summary::Item>,
-    pub graph: Graph,
-    /// The cluster with the planned assignments, and the messages of all stages.
-    pub state: ClusterState,
-    /// All actions, including optional and blocked ones that are not in the graph.
-    pub actions: Arena<ActIx, Action>,
-    /// Output for `crm_simulate -s` and `-U`.
-    pub score_lines: Vec<scores::ScoreLine>,
-    /// Present if [`Input::trace`] was set.
-    pub trace: Option<Box<trace::Trace>>,
-    locations: Arena<LocIx, Location>,
-    colocations: Arena<ColIx, Colocation>,
-    compat_2_1: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -268,13 +264,15 @@ pub struct PlanOptions {
 
 /// Plans the transition that brings the cluster into its configured state.
 pub fn schedule(cib: &Arc<Element>, options: PlanOptions) -> Plan {
-    with_large_stack(|| plan_from(status(cib, options.input), options))
+    with_large_stack(|| Scheduler::unpacked(cib, options.input).plan(options))
 }
 
 /// Like [`schedule`], but reuses a state that [`status`] returned for the same input. A trace is
 /// recorded only if it was enabled for that call.
-pub fn schedule_status(state: ClusterState, options: PlanOptions) -> Plan {
-    with_large_stack(|| plan_from(state, options))
+pub fn schedule_status(state: &ClusterState, options: PlanOptions) -> Plan {
+    let Input { show_scores, show_utilization, .. } = options.input;
+    let scheduler = Scheduler { show_scores, show_utilization, ..state.working_copy() };
+    with_large_stack(|| scheduler.plan(options))
 }
 
 /// This only reserves address space; untouched pages use no memory.
@@ -295,12 +293,4 @@ fn with_large_stack<T: Send>(work: impl FnOnce() -> T + Send) -> T {
         Err(_) => None,
     });
     done.or_else(run).expect("the work was either done on the thread or is done here")
-}
-
-fn plan_from(mut state: ClusterState, options: PlanOptions) -> Plan {
-    let paused = state.paused.take().unwrap_or_default();
-    let Input { show_scores, show_utilization, .. } = options.input;
-    let mut scheduler = Scheduler { state, show_scores, show_utilization, ..*paused };
-    scheduler.place();
-    scheduler.plan(options)
 }

@@ -1,7 +1,7 @@
 //! The data types of a cluster: nodes, resources, failures and messages.
 //! Source: `spec/scheduler.md` §2.
 //!
-//! [`ClusterState`](crate::ClusterState) owns them. Lists whose order affects the result are kept
+//! [`Cluster`](crate::Cluster) owns them. Lists whose order affects the result are kept
 //! in creation order, and are read backwards where the specification says "newest first".
 
 use std::collections::BTreeMap;
@@ -10,9 +10,7 @@ use std::sync::Arc;
 use ecow::{EcoString, EcoVec};
 use xml::Element;
 
-use crate::action::KeyedActions;
-use crate::constraints::TicketConstraint;
-use crate::ids::{ActIx, Allowed, ColIx, LocIx, NodeIx, NodeTable, RscIx};
+use crate::ids::{Allowed, NodeIx, NodeTable, RscIx};
 
 pub use crate::attrs::Attrs;
 
@@ -93,7 +91,6 @@ pub struct Node {
     pub remote_maint: bool,
     pub is_dc: bool,
     pub priority: i32,
-    pub num_resources: i32,
     /// Active primitives.
     pub running: Vec<RscIx>,
     /// The connection resource of a remote or guest node.
@@ -132,14 +129,6 @@ pub enum MultipleActive {
     StopUnexpected,
 }
 
-/// The node to which a resource is assigned.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Placed {
-    pub node: NodeIx,
-    /// The score and count at the time of the assignment.
-    pub entry: Allowed,
-}
-
 /// Settings of a clone.
 #[derive(Clone, Debug, Default)]
 pub struct CloneData {
@@ -149,9 +138,7 @@ pub struct CloneData {
     pub clone_node_max: i32,
     pub ordered: bool,
     pub instances_created: i32,
-    pub promotion_scores_added: bool,
 
-    pub promotion_constrained: bool,
     /// Template that instances are made from.
     pub child_xml: Option<Arc<Element>>,
 }
@@ -181,19 +168,6 @@ pub struct BundleData {
     pub replicas: Vec<Replica>,
 }
 
-/// The notification pseudo actions around one start, stop, promote or demote of a clone.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct NotifySet {
-    /// `pre_notify` pseudo action.
-    pub pre: Option<ActIx>,
-    /// `confirmed-pre_notify`
-    pub pre_done: Option<ActIx>,
-    /// `post_notify`
-    pub post: Option<ActIx>,
-    /// `confirmed-post_notify`
-    pub post_done: Option<ActIx>,
-}
-
 /// A primitive, or a collective (group, clone or bundle). The fields are described in
 /// `spec/scheduler.md` §2.2.
 #[derive(Clone, Debug)]
@@ -211,8 +185,6 @@ pub struct Resource {
     pub utilization: BTreeMap<EcoString, i64>,
 
     // flags
-    pub unassigned: bool,
-    pub assigning: bool,
     pub managed: bool,
     pub blocked: bool,
     pub removed: bool,
@@ -237,17 +209,15 @@ pub struct Resource {
     pub exclusive_probes: bool,
     pub ignore_failure: bool,
     pub start_pending: bool,
-    pub reload: bool,
-    pub stop_unexpected: bool,
-    pub restarting: bool,
     pub ordered: bool,
     pub colocated: bool,
 
     pub orig_role: Role,
+    /// The role that `target-role` or a failure requires. For the planned role, see
+    /// [`Plan::next_role`](crate::Plan::next_role).
     pub next_role: Role,
     pub multiple_active: MultipleActive,
     pub priority: i32,
-    pub promotion_priority: i32,
     pub stickiness: i32,
     pub ban_after_failures: i32,
     pub failure_timeout_ms: u32,
@@ -256,7 +226,6 @@ pub struct Resource {
     pub allowed: NodeTable,
     pub probed: NodeTable,
     pub active: Vec<NodeIx>,
-    pub assigned: Option<Placed>,
     pub lock_node: Option<NodeIx>,
     pub lock_time: i64,
     /// The id used in the history, if it differs from `id` (as for clone instances).
@@ -268,23 +237,8 @@ pub struct Resource {
     pub dangling_sources: Vec<NodeIx>,
     pub launcher: Option<RscIx>,
     pub launched: Vec<RscIx>,
-    /// Oldest first.
-    pub actions: Vec<ActIx>,
-    /// `actions`, grouped by key.
-    pub by_key: Vec<KeyedActions>,
-    /// Caches the operation key of each task with interval 0.
-    pub task_keys: Vec<(EcoString, EcoString)>,
-    /// Oldest first.
-    pub locations: Vec<LocIx>,
-    /// Colocations in which this is the dependent, sorted.
-    pub this_with: Vec<ColIx>,
-    /// Colocations in which this is the primary, sorted.
-    pub with_this: Vec<ColIx>,
-    pub tickets: Vec<TicketConstraint>,
     pub clone: CloneData,
     pub bundle: BundleData,
-    /// Notification sets: start, stop, promote, demote.
-    pub notify_sets: [NotifySet; 4],
 }
 
 /// A failed operation, for display.
@@ -336,36 +290,3 @@ pub struct Message {
 
 /// The XML attributes that identify a resource's agent.
 pub(crate) const AGENT: [&str; 3] = ["type", "class", "provider"];
-
-impl Resource {
-    /// The actions with this key, compared case-insensitively.
-    pub(crate) fn with_key(&self, key: &str) -> Option<&KeyedActions> {
-        self.by_key.iter().find(|same| same.has(key))
-    }
-
-    /// Like [`with_key`](Self::with_key), but creates the entry if it is missing.
-    pub(crate) fn with_key_mut(&mut self, key: &str) -> &mut KeyedActions {
-        let known = self.by_key.iter().position(|same| same.has(key));
-        let at = known.unwrap_or_else(|| {
-            let new = KeyedActions {
-                key: key.into(),
-                task_hash: None,
-                actions: Vec::new(),
-                template: None,
-            };
-            self.by_key.push(new);
-            self.by_key.len() - 1
-        });
-        &mut self.by_key[at]
-    }
-
-    /// The key of a task with interval 0.
-    pub(crate) fn task_key(&mut self, task: &str) -> EcoString {
-        if let Some((_, key)) = self.task_keys.iter().find(|(known, _)| known == task) {
-            return key.clone();
-        }
-        let key = crate::text::op_key(&self.id, task, 0);
-        self.task_keys.push((task.into(), key.clone()));
-        key
-    }
-}

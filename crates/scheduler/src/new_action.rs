@@ -8,15 +8,13 @@ use ecow::{EcoString, eco_format};
 use xml::Element;
 
 use crate::Scheduler;
-use crate::action::{
-    Action, ActionTemplate, KeyedActions, Needs, OnFail, Relation, flag, task_hash,
-};
+use crate::action::{Action, ActionTemplate, Needs, OnFail, flag};
 use crate::action_meta::action_meta;
 use crate::ids::{ActIx, NodeIx, RscIx};
 use crate::model::{Attrs, NodeKind, Role};
 use crate::options::NoQuorum;
 use crate::rules::{RuleInput, unpack_blocks};
-use crate::score::INFINITY;
+
 use crate::scores::ScoreLine;
 use crate::text::parse_op_key;
 
@@ -47,9 +45,9 @@ impl Scheduler {
         node: Option<NodeIx>,
     ) -> Option<ActIx> {
         let Some(rsc) = rsc else {
-            return self.singletons.get(key).copied();
+            return self.actions.singleton(key);
         };
-        let found = self.state.rscs[rsc].with_key(key)?.actions.iter().copied().find(|a| {
+        let found = self.actions.with_key(rsc, key)?.actions.iter().copied().find(|a| {
             let action = &self.actions[*a];
             node.is_none() || action.node.is_none() || action.node == node
         })?;
@@ -95,7 +93,7 @@ impl Scheduler {
         }
         if let Some(rsc) = rsc {
             let interval = parse_op_key(key).map_or(0, |(_, _, interval)| interval);
-            let same = self.state.rscs[rsc].with_key_mut(key);
+            let same = self.actions.with_key_mut(rsc, key);
             action.key = if same.key == key { same.key.clone() } else { key.into() };
             match same.template.as_ref().filter(|template| template.task == task) {
                 Some(template) => {
@@ -105,11 +103,11 @@ impl Scheduler {
                 None => {
                     let op = self.op_for(rsc, key, task, interval);
                     action.meta =
-                        action_meta(&self.state, rsc, node, task, interval, op.as_deref());
+                        action_meta(&self.cluster, rsc, node, task, interval, op.as_deref());
                     if self.meta_is_same_everywhere(rsc, op.as_deref()) {
                         let (task, op, meta) = (task.into(), op.clone(), action.meta.clone());
                         let template = ActionTemplate { task, op, meta, expecting: None };
-                        self.state.rscs[rsc].with_key_mut(key).template = Some(template);
+                        self.actions.with_key_mut(rsc, key).template = Some(template);
                     }
                     action.op_xml = op;
                 }
@@ -119,32 +117,15 @@ impl Scheduler {
             action.on_fail = self.failure_response(rsc, task, interval, wanted.as_deref());
             action.fail_role = self.role_after_failure(rsc, task, action.on_fail);
         }
-        let ix = self.actions.push(action);
-        match rsc {
-            Some(rsc) => {
-                self.state.rscs[rsc].actions.push(ix);
-                let same = self.state.rscs[rsc].with_key_mut(key);
-                let hash = Some(task_hash(task));
-                if same.actions.is_empty() {
-                    same.task_hash = hash;
-                } else if same.task_hash != hash {
-                    same.task_hash = None;
-                }
-                same.actions.push(ix);
-            }
-            None => {
-                self.singletons.insert(key.into(), ix);
-            }
-        }
-        ix
+        self.actions.add(action)
     }
 
     fn op_for(&self, rsc: RscIx, key: &str, task: &str, interval: u32) -> Option<Arc<Element>> {
-        self.state.find_op(rsc, task, interval, true).or_else(|| {
+        self.cluster.find_op(rsc, task, interval, true).or_else(|| {
             if matches!(task, "migrate_to" | "migrate_from") {
-                self.state.find_op(rsc, "migrate", 0, true)
+                self.cluster.find_op(rsc, "migrate", 0, true)
             } else if key.contains("_notify_") {
-                self.state.find_op(rsc, "notify", 0, true)
+                self.cluster.find_op(rsc, "notify", 0, true)
             } else {
                 None
             }
@@ -153,7 +134,7 @@ impl Scheduler {
 
     fn update_optional(&mut self, ix: ActIx, optional: bool) {
         let action = &self.actions[ix];
-        let unmanaged = action.rsc.is_some_and(|rsc| !self.state.rscs[rsc].managed);
+        let unmanaged = action.rsc.is_some_and(|rsc| !self.cluster.rscs[rsc].managed);
         if unmanaged
             && action.node.is_some()
             && action.not(flag::PSEUDO)
@@ -176,12 +157,12 @@ impl Scheduler {
         }
         let mut extra = Attrs::new();
         let input = RuleInput {
-            node_attrs: Some(&self.state.nodes[node].attrs),
-            agent: Some(self.state.agent(rsc)),
-            ..self.state.rule_input()
+            node_attrs: Some(&self.cluster.nodes[node].attrs),
+            agent: Some(self.cluster.agent(rsc)),
+            ..self.cluster.rule_input()
         };
         unpack_blocks(&op, "instance_attributes", None, &input, false, &mut extra);
-        self.state.recheck_at(input.next_change.get());
+        self.cluster.recheck_at(input.next_change.get());
         self.actions[ix].extra = extra;
         self.actions[ix].flags |= flag::ATTRS_EVALUATED;
     }
@@ -197,10 +178,10 @@ impl Scheduler {
             return;
         };
         let on_dc = action.is(flag::ON_DC);
-        let n = &self.state.nodes[node];
-        if !on_dc && !n.online && (!self.state.is_guest(node) || n.remote_reset) {
+        let n = &self.cluster.nodes[node];
+        if !on_dc && !n.online && (!self.cluster.is_guest(node) || n.remote_reset) {
             let is_stop = action.task == "stop";
-            let fence = self.state.rscs[rsc].managed && is_stop && !n.unclean;
+            let fence = self.cluster.rscs[rsc].managed && is_stop && !n.unclean;
             self.actions[ix].flags &= !flag::RUNNABLE;
             if fence {
                 self.fence_node(node, "stop is unrunnable", false);
@@ -209,7 +190,7 @@ impl Scheduler {
             self.actions[ix].flags &= !flag::RUNNABLE;
         } else if action.needs == Needs::Nothing {
             self.actions[ix].reason = None;
-            if self.state.is_guest(node) && !self.state.can_fence(Some(node)) {
+            if self.cluster.is_guest(node) && !self.cluster.can_fence(Some(node)) {
                 self.actions[ix].flags &= !flag::RUNNABLE;
             } else {
                 self.actions[ix].flags |= flag::RUNNABLE;
@@ -220,12 +201,12 @@ impl Scheduler {
     }
 
     fn apply_quorum_policy(&mut self, ix: ActIx, rsc: RscIx) {
-        let mut policy = self.state.options.no_quorum;
-        if self.state.quorate {
+        let mut policy = self.cluster.options.no_quorum;
+        if self.cluster.quorate {
             policy = NoQuorum::Ignore;
         } else if policy == NoQuorum::Demote {
             policy = NoQuorum::Stop;
-            let r = &mut self.state.rscs[rsc];
+            let r = &mut self.cluster.rscs[rsc];
             if matches!(r.orig_role, Role::Promoted | Role::Unpromoted) {
                 if r.next_role > Role::Unpromoted {
                     r.next_role = Role::Unpromoted;
@@ -234,8 +215,8 @@ impl Scheduler {
             }
         }
         let frozen = policy == NoQuorum::Freeze && {
-            let r = &self.state.rscs[rsc];
-            !self.state.is_active(rsc, true) || r.next_role > r.orig_role
+            let r = &self.cluster.rscs[rsc];
+            !self.cluster.is_active(rsc, true) || r.next_role > r.orig_role
         };
         let action = &mut self.actions[ix];
         match policy {
@@ -255,8 +236,8 @@ impl Scheduler {
 
     /// Finds or creates a pseudo action that belongs to no resource.
     pub(crate) fn pseudo_op(&mut self, name: &str) -> ActIx {
-        if let Some(known) = self.singletons.get(name) {
-            return *known;
+        if let Some(known) = self.actions.singleton(name) {
+            return known;
         }
         let ix = self.action(None, name, name, None, true);
         self.actions[ix].flags |= flag::PSEUDO | flag::RUNNABLE;
@@ -271,7 +252,7 @@ impl Scheduler {
         optional: bool,
         runnable: bool,
     ) -> ActIx {
-        let key = self.state.rscs[rsc].task_key(task);
+        let key = self.actions.task_key(rsc, task);
         let ix = self.action(Some(rsc), &key, task, None, optional);
         self.actions[ix].flags |= flag::PSEUDO;
         if runnable {
@@ -292,7 +273,7 @@ impl Scheduler {
         node: Option<NodeIx>,
         optional: bool,
     ) -> ActIx {
-        let key = self.state.rscs[rsc].task_key(task);
+        let key = self.actions.task_key(rsc, task);
         self.action(Some(rsc), &key, task, node, optional)
     }
 
@@ -308,83 +289,14 @@ impl Scheduler {
         self.task_action(rsc, "lrm_delete", Some(node), false)
     }
 
-    /// A resource's actions with this key, oldest first. Actions without a node match any node.
-    pub(crate) fn find_actions(&self, rsc: RscIx, key: &str, node: Option<NodeIx>) -> Vec<ActIx> {
-        let Some(same) = self.state.rscs[rsc].with_key(key) else { return Vec::new() };
-        let fits = |ix: &ActIx| {
-            let own = self.actions[*ix].node;
-            node.is_none() || own.is_none() || own == node
-        };
-        same.actions.iter().copied().filter(fits).collect()
-    }
-
-    /// Like [`find_actions`](Self::find_actions), but assigns `node` to matches that have none.
-    pub(crate) fn claim_actions(
-        &mut self,
-        rsc: RscIx,
-        key: &str,
-        node: Option<NodeIx>,
-    ) -> Vec<ActIx> {
-        let found = self.find_actions(rsc, key, node);
-        for ix in &found {
-            if self.actions[*ix].node.is_none() {
-                self.actions[*ix].node = node;
-            }
-        }
-        found
-    }
-
-    /// The newest action of a resource with that task (or key), on that node if given.
-    pub(crate) fn newest_action(
-        &self,
-        rsc: RscIx,
-        key: Option<&str>,
-        task: Option<&str>,
-        node: Option<NodeIx>,
-    ) -> Option<ActIx> {
-        let fits = |same: &KeyedActions| {
-            same.actions.iter().rev().copied().find(|a| {
-                let action = &self.actions[*a];
-                (node.is_none() || action.node == node)
-                    && task.is_none_or(|task| action.task.eq_ignore_ascii_case(task))
-            })
-        };
-        if let Some(key) = key {
-            return fits(self.state.rscs[rsc].with_key(key)?);
-        }
-        // Searching per key skips the probes, which are most of the actions. The newest action has
-        // the highest id.
-        let hash = task.map(task_hash);
-        let may_have = |same: &&KeyedActions| {
-            hash.is_none() || same.task_hash.is_none() || same.task_hash == hash
-        };
-        self.state.rscs[rsc].by_key.iter().filter(may_have).filter_map(fits).max()
-    }
-
-    /// An existing reason is kept unless `overwrite` is set.
-    pub(crate) fn set_reason(&mut self, ix: ActIx, reason: impl Into<EcoString>, overwrite: bool) {
-        let action = &mut self.actions[ix];
-        if overwrite || action.reason.is_none() {
-            action.reason = Some(reason.into());
-        }
-    }
-
     /// Adds a relation between two actions. Returns false if they are already related by any of
     /// these flags.
     pub(crate) fn relate(&mut self, first: ActIx, then: ActIx, flags: u32) -> bool {
-        if flags == 0 || first == then {
-            return false;
+        let is_new = self.actions.relate(first, then, flags);
+        if is_new {
+            self.trace_relation(first, then);
         }
-        let known = self.related.entry((first, then)).or_insert(0);
-        if *known & flags != 0 {
-            return false;
-        }
-        *known |= flags;
-        let side = |action| Relation { action, flags, graphed: false };
-        self.actions[first].after.push(side(then));
-        self.actions[then].before.push(side(first));
-        self.trace_relation(first, then);
-        true
+        is_new
     }
 
     /// Meta attributes depend on the node only through rules, and through the parameters of fence
@@ -392,13 +304,13 @@ impl Scheduler {
     fn meta_is_same_everywhere(&self, rsc: RscIx, op: Option<&Element>) -> bool {
         let plain =
             |xml: &Element| xml.descendants().all(|e| e.name() != "rule" && !e.has("id-ref"));
-        !self.state.rscs[rsc].fence_device
+        !self.cluster.rscs[rsc].fence_device
             && op.is_none_or(plain)
-            && self.state.op_defaults.as_deref().is_none_or(plain)
+            && self.cluster.op_defaults.as_deref().is_none_or(plain)
     }
 
     fn needs(&self, rsc: RscIx, task: &str) -> Needs {
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         match task {
             "start" | "promote" if r.needs_fencing => Needs::Fencing,
             "start" | "promote" if r.needs_quorum => Needs::Quorum,
@@ -416,14 +328,14 @@ impl Scheduler {
         interval: u32,
         value: Option<&str>,
     ) -> OnFail {
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         let probe = task == "monitor" && interval == 0;
         let needs_reset = r.is_connection && r.is_remote && !probe && task != "start";
         let value = if needs_reset && !r.managed { None } else { value };
         let explicit = value.map(str::to_ascii_lowercase).and_then(|value| {
             Some(match value.as_str() {
                 "block" => OnFail::Block,
-                "fence" if self.state.options.fencing => OnFail::Fence,
+                "fence" if self.cluster.options.fencing => OnFail::Fence,
                 "fence" => OnFail::Stop,
                 "standby" => OnFail::Standby,
                 "ignore" | "nothing" => OnFail::Ignore,
@@ -443,7 +355,7 @@ impl Scheduler {
         } else if needs_reset {
             if r.managed { OnFail::ResetRemote } else { OnFail::Stop }
         } else if task == "stop" {
-            if self.state.options.fencing { OnFail::Fence } else { OnFail::Block }
+            if self.cluster.options.fencing { OnFail::Fence } else { OnFail::Block }
         } else {
             OnFail::Restart
         }
@@ -453,7 +365,7 @@ impl Scheduler {
     pub(crate) fn role_after_failure(&self, rsc: RscIx, task: &str, on_fail: OnFail) -> Role {
         match on_fail {
             OnFail::Stop => Role::Stopped,
-            OnFail::ResetRemote if self.state.rscs[rsc].remote_reconnect_ms != 0 => Role::Stopped,
+            OnFail::ResetRemote if self.cluster.rscs[rsc].remote_reconnect_ms != 0 => Role::Stopped,
             _ if task == "promote" => Role::Unpromoted,
             _ => Role::Started,
         }
@@ -464,12 +376,12 @@ impl Scheduler {
     /// Fence devices that must unfence nodes, in the order in which their digests are listed.
     pub(crate) fn unfencing_devices(&self) -> Vec<RscIx> {
         let mut devices: Vec<RscIx> = self
-            .state
+            .cluster
             .top
             .iter()
-            .flat_map(|top| self.state.leaves(*top))
+            .flat_map(|top| self.cluster.leaves(*top))
             .filter(|rsc| {
-                let r = &self.state.rscs[*rsc];
+                let r = &self.cluster.rscs[*rsc];
                 r.fence_device
                     && (r.needs_unfencing
                         || r.meta
@@ -492,14 +404,14 @@ impl Scheduler {
         priority_delay: bool,
     ) -> ActIx {
         let op: EcoString =
-            op.map_or_else(|| self.state.options.fencing_action.clone(), EcoString::from);
-        let key = eco_format!("stonith-{}-{op}", self.state.nodes[node].name);
-        let ix = match self.singletons.get(&key) {
-            Some(known) => *known,
+            op.map_or_else(|| self.cluster.options.fencing_action.clone(), EcoString::from);
+        let key = eco_format!("stonith-{}-{op}", self.cluster.nodes[node].name);
+        let ix = match self.actions.singleton(&key) {
+            Some(known) => known,
             None => {
                 let ix = self.action(None, &key, "stonith", Some(node), true);
                 let (name, id) =
-                    (self.state.nodes[node].name.clone(), self.state.nodes[node].id.clone());
+                    (self.cluster.nodes[node].name.clone(), self.cluster.nodes[node].id.clone());
                 let meta = &mut self.actions[ix].meta;
                 meta.insert("on_node".into(), name);
                 meta.insert("on_node_uuid".into(), id);
@@ -510,13 +422,13 @@ impl Scheduler {
                 ix
             }
         };
-        if self.state.options.priority_fencing_delay_s > 0
+        if self.cluster.options.priority_fencing_delay_s > 0
             && (priority_delay || self.actions[ix].meta.contains_key("priority-fencing-delay"))
         {
             let delay = self.fencing_delay(node);
             self.actions[ix].meta.insert("priority-fencing-delay".into(), eco_format!("{delay}"));
         }
-        if !optional && self.state.can_fence(Some(node)) {
+        if !optional && self.cluster.can_fence(Some(node)) {
             self.actions[ix].flags &= !flag::OPTIONAL;
         }
         if let Some(reason) = reason
@@ -528,15 +440,15 @@ impl Scheduler {
     }
 
     fn fencing_delay(&self, node: NodeIx) -> i64 {
-        let n = &self.state.nodes[node];
+        let n = &self.cluster.nodes[node];
         if n.kind != NodeKind::Cluster || n.online {
             return 0;
         }
         let members: Vec<_> = self
-            .state
+            .cluster
             .node_order
             .iter()
-            .map(|n| &self.state.nodes[*n])
+            .map(|n| &self.cluster.nodes[*n])
             .filter(|n| n.kind == NodeKind::Cluster)
             .collect();
         let online = members.iter().filter(|n| n.online).count();
@@ -548,24 +460,24 @@ impl Scheduler {
         if lowest == highest || n.priority < highest {
             return 0;
         }
-        self.state.options.priority_fencing_delay_s
+        self.cluster.options.priority_fencing_delay_s
     }
 
     /// Adds the digests of all unfencing devices to the action. Returns true if any has changed.
     fn add_unfencing_digests(&mut self, ix: ActIx, node: NodeIx) -> bool {
         let (mut all, mut secure, mut changed) = (EcoString::new(), EcoString::new(), false);
-        let escaping = self.state.digest_escaping();
+        let escaping = self.cluster.digest_escaping();
         for device in self.unfencing_devices() {
             let digests = self.digests(device, node, "on", 0, None, true);
-            let agent = self.state.rscs[device].meta.get("type").cloned().unwrap_or_default();
-            let id = self.state.rscs[device].id.clone();
+            let agent = self.cluster.rscs[device].meta.get("type").cloned().unwrap_or_default();
+            let id = self.cluster.rscs[device].id.clone();
             let entry = |digest: Option<&ParameterDigest>, escaping| {
                 let digest = digest.map_or("", |digest| digest.escaped(escaping));
                 eco_format!("{id}:{agent}:{digest},")
             };
             // The DC that wrote the attributes may have used either escaping.
             let known = |name: &str, digest: Option<&ParameterDigest>| {
-                self.state.nodes[node].attrs.get(name).map(|value| {
+                self.cluster.nodes[node].attrs.get(name).map(|value| {
                     let mut either = [Escaping::Old, Escaping::New].into_iter();
                     either.any(|escaping| value.contains(entry(digest, escaping).as_str()))
                 })
@@ -577,7 +489,7 @@ impl Scheduler {
             } else if same_all == Some(false) && (self.show_scores || self.show_utilization) {
                 self.score_lines.push(ScoreLine::Info(format!(
                     "Only 'private' parameters to {id} for unfencing {} changed",
-                    self.state.nodes[node].name
+                    self.cluster.nodes[node].name
                 )));
             }
             all.push_str(&entry(Some(&digests.all), escaping));
@@ -587,9 +499,5 @@ impl Scheduler {
         meta.insert("digests-all".into(), all);
         meta.insert("digests-secure".into(), secure);
         changed
-    }
-
-    pub(crate) fn set_top_priority(&mut self, ix: ActIx) {
-        self.actions[ix].priority = INFINITY;
     }
 }

@@ -15,7 +15,7 @@ use crate::text::{is_true, parse_bool, scan_int};
 impl Scheduler {
     /// Reads the status section.
     pub(crate) fn unpack_status(&mut self) {
-        let cib = self.state.cib.clone();
+        let cib = self.cluster.cib.clone();
         let Some(status) = cib.child("status") else {
             self.finish_remote_states();
             return;
@@ -32,9 +32,9 @@ impl Scheduler {
             }
         }
         while self.unpack_histories(&states, false) {}
-        self.unpack_histories(&states, self.state.options.fencing);
+        self.unpack_histories(&states, self.cluster.options.fencing);
         for container in self.deferred.take_stops() {
-            if let Some(node) = self.state.current_node(container) {
+            if let Some(node) = self.cluster.current_node(container) {
                 self.stop_action(container, node, false);
             }
         }
@@ -42,16 +42,16 @@ impl Scheduler {
     }
 
     fn finish_remote_states(&mut self) {
-        for node in self.state.node_order.clone() {
-            if !self.state.is_remote_kind(node) {
+        for node in self.cluster.node_order.clone() {
+            if !self.cluster.is_remote_kind(node) {
                 continue;
             }
-            if self.state.nodes[node].shutdown
-                && let Some(connection) = self.state.nodes[node].connection
+            if self.cluster.nodes[node].shutdown
+                && let Some(connection) = self.cluster.nodes[node].connection
             {
-                self.state.rscs[connection].next_role = Role::Stopped;
+                self.cluster.rscs[connection].next_role = Role::Stopped;
             }
-            if !self.state.nodes[node].unpacked {
+            if !self.cluster.nodes[node].unpacked {
                 self.remote_online_state(node);
             }
             if self.is_being_fenced(node) {
@@ -63,7 +63,7 @@ impl Scheduler {
     /// Whether a DC requested fencing of this remote node and has not recorded its completion. The
     /// node's history and the failure of its connection may already have been erased.
     pub(crate) fn is_being_fenced(&self, node: NodeIx) -> bool {
-        let state = self.state.nodes[node].state.as_ref();
+        let state = self.cluster.nodes[node].state.as_ref();
         state
             .and_then(|state| state.get("node_fencing")?.parse::<u32>().ok())
             .is_some_and(|n| n > 0)
@@ -72,7 +72,7 @@ impl Scheduler {
     fn unpack_ticket_states(&mut self, tickets: &Element) {
         for state in tickets.children_named("ticket_state") {
             let Some(id) = state.id() else { continue };
-            let ticket = self.state.tickets.entry(id.into()).or_default();
+            let ticket = self.cluster.tickets.entry(id.into()).or_default();
             for (name, value) in state.attrs() {
                 match name {
                     "id" => {}
@@ -88,25 +88,26 @@ impl Scheduler {
     }
 
     fn unpack_node_state(&mut self, state: &Arc<Element>) {
-        let Some(node) = self.state.find_node(state.id(), state.get("uname")) else { return };
-        self.state.nodes[node].state = Some(state.clone());
-        if self.state.is_remote_kind(node) {
-            self.state.nodes[node].remote_fenced =
+        let Some(node) = self.cluster.find_node(state.id(), state.get("uname")) else { return };
+        self.cluster.nodes[node].state = Some(state.clone());
+        if self.cluster.is_remote_kind(node) {
+            self.cluster.nodes[node].remote_fenced =
                 state.get("node_fenced").and_then(scan_int).is_some_and(|n| n != 0);
             return;
         }
         if let Some(attrs) = state.child("transient_attributes") {
             self.overwrite_node_attrs(node, attrs);
         }
-        let attr = |sched: &Scheduler, name: &str| sched.state.nodes[node].attrs.get(name).cloned();
+        let attr =
+            |sched: &Scheduler, name: &str| sched.cluster.nodes[node].attrs.get(name).cloned();
         if is_true(attr(self, "standby").as_deref()) {
-            self.state.nodes[node].standby = true;
+            self.cluster.nodes[node].standby = true;
         }
         if is_true(attr(self, "maintenance").as_deref()) {
-            self.state.nodes[node].maintenance = true;
+            self.cluster.nodes[node].maintenance = true;
         }
         let shutdown = attr(self, "shutdown").is_some_and(|value| value != "0");
-        let n = &mut self.state.nodes[node];
+        let n = &mut self.cluster.nodes[node];
         n.unclean = false;
         n.seen = true;
         let expected = state.get("expected").unwrap_or("");
@@ -119,7 +120,7 @@ impl Scheduler {
             None => -1,
             Some(text) => {
                 match parse_bool(text).filter(|_| scan_int(text).is_none() || text.len() == 1) {
-                    Some(true) => self.state.now,
+                    Some(true) => self.cluster.now,
                     Some(false) => 0,
                     None => scan_int(text).filter(|when| *when >= 0).unwrap_or(-1),
                 }
@@ -128,20 +129,20 @@ impl Scheduler {
         let online = match state.get("crmd") {
             None => 0,
             Some(text) if text.eq_ignore_ascii_case("offline") => 0,
-            Some(text) if text.eq_ignore_ascii_case("online") => self.state.now.max(1),
+            Some(text) if text.eq_ignore_ascii_case("online") => self.cluster.now.max(1),
             Some(text) => scan_int(text).filter(|when| *when >= 0).unwrap_or(0),
         };
-        let online = if self.state.options.fencing {
+        let online = if self.cluster.options.fencing {
             self.online_with_fencing(node, state, member, online)
         } else {
             self.online_without_fencing(node, state, member, online)
         };
-        let n = &mut self.state.nodes[node];
+        let n = &mut self.cluster.nodes[node];
         n.online = online;
         if !n.online || n.shutdown {
             n.base.score = -INFINITY;
         }
-        if online && !self.state.quorate && self.state.options.no_quorum == NoQuorum::Fence {
+        if online && !self.cluster.quorate && self.cluster.options.no_quorum == NoQuorum::Fence {
             self.fence_node(node, "cluster does not have quorum", false);
         }
     }
@@ -159,7 +160,7 @@ impl Scheduler {
         if online > 0 {
             return state.get("join").is_some_and(|join| join.eq_ignore_ascii_case("member"));
         }
-        if self.state.nodes[node].expected_up {
+        if self.cluster.nodes[node].expected_up {
             self.fence_node(node, "peer is unexpectedly down", false);
         }
         false
@@ -175,11 +176,11 @@ impl Scheduler {
         let join = state.get("join").unwrap_or("down");
         let expected = state.get("expected").unwrap_or("down");
         let join_is = |word: &str| join.eq_ignore_ascii_case(word);
-        let terminate = self.state.nodes[node].attrs.get("terminate").is_some_and(|value| {
+        let terminate = self.cluster.nodes[node].attrs.get("terminate").is_some_and(|value| {
             parse_bool(value).unwrap_or_else(|| scan_int(value).is_some_and(|n| n > 0))
         });
-        let timeout = self.state.options.node_pending_timeout_s;
-        if self.state.nodes[node].shutdown {
+        let timeout = self.cluster.options.node_pending_timeout_s;
+        if self.cluster.nodes[node].shutdown {
             return online > 0;
         }
         if member < 0 {
@@ -194,20 +195,20 @@ impl Scheduler {
             }
         } else if expected == "down" {
             if timeout > 0 && member > 0 && online <= 0 {
-                if self.state.now >= member.saturating_add(timeout) {
+                if self.cluster.now >= member.saturating_add(timeout) {
                     self.fence_node(
                         node,
                         "peer pending timed out on joining the process group",
                         true,
                     );
                 } else {
-                    self.state.recheck_at(member.saturating_add(timeout));
-                    self.state.nodes[node].standby = true;
-                    self.state.nodes[node].pending = true;
+                    self.cluster.recheck_at(member.saturating_add(timeout));
+                    self.cluster.nodes[node].standby = true;
+                    self.cluster.nodes[node].pending = true;
                 }
             } else if member > 0 || online > 0 {
-                self.state.nodes[node].standby = true;
-                self.state.nodes[node].pending = true;
+                self.cluster.nodes[node].standby = true;
+                self.cluster.nodes[node].pending = true;
             }
         } else if member <= 0 {
             self.fence_node(node, "peer is no longer part of the cluster", true);
@@ -216,8 +217,8 @@ impl Scheduler {
         } else if join_is("member") {
             // The node is a healthy member.
         } else if join_is("pending") || join_is("down") {
-            self.state.nodes[node].standby = true;
-            self.state.nodes[node].pending = true;
+            self.cluster.nodes[node].standby = true;
+            self.cluster.nodes[node].pending = true;
         } else {
             self.fence_node(node, "peer was in an unknown state", false);
         }
@@ -233,15 +234,15 @@ impl Scheduler {
             if id.is_none() || name.is_none() {
                 continue;
             }
-            let Some(node) = self.state.find_node(id, name) else { continue };
-            if self.state.nodes[node].unpacked || !(all || self.history_counts(node)) {
+            let Some(node) = self.cluster.find_node(id, name) else { continue };
+            if self.cluster.nodes[node].unpacked || !(all || self.history_counts(node)) {
                 continue;
             }
-            if self.state.is_remote_kind(node) {
+            if self.cluster.is_remote_kind(node) {
                 self.remote_online_state(node);
                 self.remote_attrs(node, state);
             }
-            self.state.nodes[node].unpacked = true;
+            self.cluster.nodes[node].unpacked = true;
             found = true;
             self.unpack_node_history(node, state);
         }
@@ -249,24 +250,24 @@ impl Scheduler {
     }
 
     fn history_counts(&self, node: NodeIx) -> bool {
-        let n = &self.state.nodes[node];
+        let n = &self.cluster.nodes[node];
         if n.kind == NodeKind::Cluster {
-            return n.online || self.state.options.fencing || self.state.options.shutdown_lock;
+            return n.online || self.cluster.options.fencing || self.cluster.options.shutdown_lock;
         }
         let Some(connection) = n.connection else { return false };
-        let started = |rsc: RscIx| self.state.rscs[rsc].orig_role == Role::Started;
-        match self.state.rscs[connection].launcher {
+        let started = |rsc: RscIx| self.cluster.rscs[rsc].orig_role == Role::Started;
+        match self.cluster.rscs[connection].launcher {
             Some(launcher) => started(connection) && started(launcher),
-            None => self.state.options.shutdown_lock || started(connection),
+            None => self.cluster.options.shutdown_lock || started(connection),
         }
     }
 
     fn remote_online_state(&mut self, node: NodeIx) {
-        let Some(connection) = self.state.nodes[node].connection else {
-            self.state.nodes[node].online = false;
+        let Some(connection) = self.cluster.nodes[node].connection else {
+            self.cluster.nodes[node].online = false;
             return;
         };
-        let c = &self.state.rscs[connection];
+        let c = &self.cluster.rscs[connection];
         let launcher = c.launcher;
         // Use the connection's node, because the container may appear active on several.
         let host = match c.active.as_slice() {
@@ -275,12 +276,12 @@ impl Scheduler {
         };
         let (started, stopped) = (c.orig_role == Role::Started, c.orig_role == Role::Stopped);
         let (failed, stopping) = (c.failed, c.next_role == Role::Stopped);
-        let launcher_failed = launcher.is_some_and(|l| self.state.rscs[l].failed);
+        let launcher_failed = launcher.is_some_and(|l| self.cluster.rscs[l].failed);
         let launcher_stopped =
-            launcher.is_some_and(|l| self.state.rscs[l].orig_role == Role::Stopped);
+            launcher.is_some_and(|l| self.cluster.rscs[l].orig_role == Role::Stopped);
         let host_lost =
-            host.is_some_and(|h| !self.state.nodes[h].online && self.state.nodes[h].unclean);
-        let n = &mut self.state.nodes[node];
+            host.is_some_and(|h| !self.cluster.nodes[h].online && self.cluster.nodes[h].unclean);
+        let n = &mut self.cluster.nodes[node];
         if started {
             n.online = true;
             if stopping {
@@ -303,73 +304,75 @@ impl Scheduler {
 
     fn remote_attrs(&mut self, node: NodeIx, state: &Element) {
         let maintenance = state.get("node_in_maintenance").and_then(scan_int);
-        self.state.nodes[node].remote_maint = maintenance.is_some_and(|n| n != 0);
-        if !self.state.nodes[node].remote_reset {
-            self.state.nodes[node].unclean = false;
-            self.state.nodes[node].seen = true;
+        self.cluster.nodes[node].remote_maint = maintenance.is_some_and(|n| n != 0);
+        if !self.cluster.nodes[node].remote_reset {
+            self.cluster.nodes[node].unclean = false;
+            self.cluster.nodes[node].seen = true;
         }
         self.set_builtin_attrs(node);
         if let Some(attrs) = state.child("transient_attributes") {
             self.overwrite_node_attrs(node, attrs);
         }
-        let attr = |sched: &Scheduler, name: &str| sched.state.nodes[node].attrs.get(name).cloned();
+        let attr =
+            |sched: &Scheduler, name: &str| sched.cluster.nodes[node].attrs.get(name).cloned();
         if attr(self, "shutdown").is_some_and(|value| value != "0") {
-            self.state.nodes[node].shutdown = true;
+            self.cluster.nodes[node].shutdown = true;
         }
         if is_true(attr(self, "standby").as_deref()) {
-            self.state.nodes[node].standby = true;
+            self.cluster.nodes[node].standby = true;
         }
         let connection_unmanaged =
-            self.state.nodes[node].connection.is_some_and(|c| !self.state.rscs[c].managed);
+            self.cluster.nodes[node].connection.is_some_and(|c| !self.cluster.rscs[c].managed);
         if is_true(attr(self, "maintenance").as_deref()) || connection_unmanaged {
-            self.state.nodes[node].maintenance = true;
+            self.cluster.nodes[node].maintenance = true;
         }
         if let Some(value) = attr(self, "resource-discovery-enabled")
             && !is_true(Some(&value))
-            && (!self.state.is_remote_node(node) || self.state.options.fencing)
+            && (!self.cluster.is_remote_node(node) || self.cluster.options.fencing)
         {
-            self.state.nodes[node].probes_allowed = false;
+            self.cluster.nodes[node].probes_allowed = false;
         }
     }
 
     /// Marks a node for fencing. Source: §5.
     pub(crate) fn fence_node(&mut self, node: NodeIx, reason: &str, priority_delay: bool) {
-        if let Some(launcher) = self.state.guest_launcher(node) {
-            if !self.state.rscs[launcher].failed && self.state.rscs[launcher].managed {
-                self.state.nodes[node].remote_reset = true;
-                self.state.rscs[launcher].failed = true;
-                self.state.rscs[launcher].stop_if_failed = true;
+        if let Some(launcher) = self.cluster.guest_launcher(node) {
+            if !self.cluster.rscs[launcher].failed && self.cluster.rscs[launcher].managed {
+                self.cluster.nodes[node].remote_reset = true;
+                self.cluster.rscs[launcher].failed = true;
+                self.cluster.rscs[launcher].stop_if_failed = true;
             }
             return;
         }
-        let connection = self.state.nodes[node].connection;
-        if self.state.is_remote_kind(node)
+        let connection = self.cluster.nodes[node].connection;
+        if self.cluster.is_remote_kind(node)
             && let Some(c) = connection
         {
-            if self.state.rscs[c].removed_launched {
-                self.state.rscs[c].failed = true;
-                self.state.rscs[c].stop_if_failed = true;
+            if self.cluster.rscs[c].removed_launched {
+                self.cluster.rscs[c].failed = true;
+                self.cluster.rscs[c].stop_if_failed = true;
                 return;
             }
-            if self.state.rscs[c].managed && !self.state.nodes[node].remote_reset {
-                self.state.nodes[node].remote_reset = true;
+            if self.cluster.rscs[c].managed && !self.cluster.nodes[node].remote_reset {
+                self.cluster.nodes[node].remote_reset = true;
             }
-            self.state.nodes[node].unclean = true;
+            self.cluster.nodes[node].unclean = true;
             self.fence_op(node, None, true, Some(reason), priority_delay);
             return;
         }
-        if self.state.nodes[node].unclean {
+        if self.cluster.nodes[node].unclean {
             return;
         }
-        if !self.state.can_fence(Some(node)) {
-            let text = format!("Cluster node {} is unclean: {reason}", self.state.nodes[node].name);
-            self.add_message(Severity::Warning, "pe_fence_node", text);
+        if !self.cluster.can_fence(Some(node)) {
+            let text =
+                format!("Cluster node {} is unclean: {reason}", self.cluster.nodes[node].name);
+            self.cluster.add_message(Severity::Warning, "pe_fence_node", text);
         } else {
             let text =
-                format!("Cluster node {} will be fenced: {reason}", self.state.nodes[node].name);
-            self.add_message(Severity::Warning, "pe_fence_node", text);
+                format!("Cluster node {} will be fenced: {reason}", self.cluster.nodes[node].name);
+            self.cluster.add_message(Severity::Warning, "pe_fence_node", text);
         }
-        self.state.nodes[node].unclean = true;
+        self.cluster.nodes[node].unclean = true;
         self.fence_op(node, None, true, Some(reason), priority_delay);
     }
 
@@ -378,20 +381,20 @@ impl Scheduler {
         if failed {
             return;
         }
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         let promoted = i32::from(r.orig_role == Role::Promoted);
         let priority = crate::score::add(r.priority, 0);
         if priority == 0 && promoted == 0 {
             return;
         }
         let priority = if priority == 0 { 0 } else { priority + promoted };
-        let hosts = match self.state.guest_launcher(node) {
-            Some(launcher) => self.state.rscs[launcher].active.clone(),
+        let hosts = match self.cluster.guest_launcher(node) {
+            Some(launcher) => self.cluster.rscs[launcher].active.clone(),
             None => Vec::new(),
         };
         for n in std::iter::once(node).chain(hosts) {
-            let sum = self.state.nodes[n].priority.saturating_add(priority);
-            self.state.nodes[n].priority = sum;
+            let sum = self.cluster.nodes[n].priority.saturating_add(priority);
+            self.cluster.nodes[n].priority = sum;
         }
     }
 }

@@ -151,12 +151,12 @@ impl Scheduler {
             | status::NO_FENCE_DEVICE
             | status::NO_SECRETS => {
                 if entry.status == status::NOT_CONNECTED
-                    && self.state.is_remote_kind(node)
-                    && let Some(connection) = self.state.nodes[node].connection
-                    && self.state.rscs[connection].managed
+                    && self.cluster.is_remote_kind(node)
+                    && let Some(connection) = self.cluster.nodes[node].connection
+                    && self.cluster.rscs[connection].managed
                 {
-                    self.state.rscs[connection].failed = true;
-                    self.state.rscs[connection].stop_if_failed = true;
+                    self.cluster.rscs[connection].failed = true;
+                    self.cluster.rscs[connection].stop_if_failed = true;
                 }
                 self.unpack_error(&entry, last_failure, on_fail);
             }
@@ -173,10 +173,10 @@ impl Scheduler {
         let (wanted, role) = self.failure_response_of(entry);
         if wanted == OnFail::Ignore || (wanted == OnFail::RestartContainer && entry.task == "stop")
         {
-            self.log_ignored_failure(entry);
+            messages::log_ignored_failure(&mut self.cluster, entry);
             self.update_state(entry, entry.expected, last_failure, on_fail);
             self.record_failure(entry, entry.rc);
-            self.state.rscs[entry.rsc].ignore_failure = true;
+            self.cluster.rscs[entry.rsc].ignore_failure = true;
             if wanted == OnFail::RestartContainer && *on_fail <= OnFail::Restart {
                 *on_fail = wanted;
             }
@@ -187,7 +187,7 @@ impl Scheduler {
         match entry.status {
             status::HARD => {
                 let text = self.hard_failure_message(entry, banned);
-                self.add_message(Severity::Error, "unpack_rsc_op", text);
+                self.cluster.add_message(Severity::Error, "unpack_rsc_op", text);
                 self.add_score(banned, entry.node, -INFINITY, &entry.source());
             }
             status::FATAL => self.ban_everywhere(banned, &entry.source()),
@@ -202,15 +202,15 @@ impl Scheduler {
         let reason = reason.or(code.map(base::CrmExit::description)).unwrap_or("unknown");
         format!(
             "Preventing {} from restarting on {} because of hard failure ({reason}) | {}",
-            self.state.rscs[banned].id,
-            self.state.nodes[entry.node].name,
+            self.cluster.rscs[banned].id,
+            self.cluster.nodes[entry.node].name,
             entry.id()
         )
     }
 
     /// Banning an anonymous instance bans the whole clone.
     fn ban_target(&self, rsc: RscIx) -> RscIx {
-        if self.state.rscs[rsc].unique { rsc } else { self.state.top_below_bundle(rsc) }
+        if self.cluster.rscs[rsc].unique { rsc } else { self.cluster.top_below_bundle(rsc) }
     }
 
     // --- expiry -------------------------------------------------------------------------------
@@ -221,38 +221,38 @@ impl Scheduler {
         let mut expired = false;
         let mut clear = false;
         let mut unexpired_count = 0;
-        let had_timeout = self.state.rscs[rsc].failure_timeout_ms > 0;
+        let had_timeout = self.cluster.rscs[rsc].failure_timeout_ms > 0;
         if had_timeout && let Some(changed) = last_change {
-            let timeout = ms_to_s(self.state.rscs[rsc].failure_timeout_ms);
-            if self.state.now >= changed.saturating_add(timeout) {
+            let timeout = ms_to_s(self.cluster.rscs[rsc].failure_timeout_ms);
+            if self.cluster.now >= changed.saturating_add(timeout) {
                 expired = !self.remote_monitor_pending_fence(entry);
             }
-            let (count, last) = self.check_failcount(rsc, entry.node, true);
+            let (count, last) = self.cluster.check_failcount(rsc, entry.node, true);
             unexpired_count = count;
             if count != 0 {
                 // This applies even if a blocking failure has just disabled the timeout.
-                self.state.recheck_at(last.saturating_add(timeout).saturating_add(1));
+                self.cluster.recheck_at(last.saturating_add(timeout).saturating_add(1));
             } else if entry.rc != entry.expected {
                 // The fail count may have been lost when the attribute manager restarted. The entry
                 // still expires.
-                self.state.recheck_at(changed.saturating_add(timeout));
+                self.cluster.recheck_at(changed.saturating_add(timeout));
             }
         }
         let is_last_failure = entry.id().ends_with("_last_failure_0");
         if expired {
-            let (raw, _) = self.state.raw_failcount(rsc, entry.node);
+            let (raw, _) = self.cluster.raw_failcount(rsc, entry.node);
             if raw != 0 {
                 if unexpired_count == 0 {
                     clear = true;
                 } else {
                     expired = false;
                 }
-            } else if is_last_failure && self.state.rscs[rsc].remote_reconnect_ms != 0 {
+            } else if is_last_failure && self.cluster.rscs[rsc].remote_reconnect_ms != 0 {
                 clear = true;
             }
         }
         if !expired && is_last_failure && matches!(entry.task.as_str(), "start" | "monitor") {
-            if self.state.is_uname_connection(rsc) {
+            if self.cluster.is_uname_connection(rsc) {
                 let (node, op) = (entry.node, entry.xml.clone());
                 self.deferred.check_params(ParamCheck { rsc, node, op, is_failure: true });
             } else {
@@ -271,9 +271,9 @@ impl Scheduler {
 
     fn clear_failcount_after_fencing(&mut self, rsc: RscIx, node: NodeIx) {
         let clear = self.clear_failcount_action(rsc, node);
-        if self.state.options.fencing && self.state.rscs[rsc].remote_reconnect_ms != 0 {
-            let id = self.state.rscs[rsc].id.clone();
-            if let Some(remote) = self.state.node_by_name(&id) {
+        if self.cluster.options.fencing && self.cluster.rscs[rsc].remote_reconnect_ms != 0 {
+            let id = self.cluster.rscs[rsc].id.clone();
+            if let Some(remote) = self.cluster.node_by_name(&id) {
                 let fence = self.fence_op(remote, None, true, None, false);
                 self.relate(fence, clear, crate::action::rel::FIRST_IMPLIES_THEN);
             }
@@ -281,21 +281,21 @@ impl Scheduler {
     }
 
     fn remote_monitor_pending_fence(&self, entry: &Entry) -> bool {
-        let r = &self.state.rscs[entry.rsc];
+        let r = &self.cluster.rscs[entry.rsc];
         if r.remote_reconnect_ms == 0
-            || !self.state.options.fencing
+            || !self.cluster.options.fencing
             || entry.interval == 0
             || entry.task != "monitor"
         {
             return false;
         }
-        let remote = self.state.node_by_name(&r.id);
-        remote.is_some_and(|remote| !self.state.nodes[remote].remote_fenced)
+        let remote = self.cluster.node_by_name(&r.id);
+        remote.is_some_and(|remote| !self.cluster.nodes[remote].remote_fenced)
     }
 
     fn handle_expired(&mut self, entry: &Entry, original_rc: i64) -> bool {
         if entry.masked && original_rc != entry.expected {
-            let r = &mut self.state.rscs[entry.rsc];
+            let r = &mut self.cluster.rscs[entry.rsc];
             if r.orig_role <= Role::Stopped {
                 r.orig_role = Role::Unknown;
             }
@@ -307,7 +307,7 @@ impl Scheduler {
         if entry.interval == 0 {
             return true;
         }
-        let n = &self.state.nodes[entry.node];
+        let n = &self.cluster.nodes[entry.node];
         if n.online && !n.unclean {
             self.deferred.reschedule(entry.node, entry.id());
             return true;
@@ -324,13 +324,13 @@ impl Scheduler {
             _ => None,
         };
         if let Some(rc) = degraded {
-            let n = &self.state.nodes[entry.node];
+            let n = &self.cluster.nodes[entry.node];
             if !entry.expired && (!n.shutdown || n.online) {
                 self.record_failure(entry, entry.rc);
             }
             entry.rc = rc;
         }
-        if !self.state.is_bundled(entry.rsc)
+        if !self.cluster.is_bundled(entry.rsc)
             && entry.is_probe()
             && (matches!(entry.rc, 5 | 2) || entry.status == status::NOT_INSTALLED)
         {
@@ -357,11 +357,11 @@ impl Scheduler {
                 }
             }
             7 => {
-                if probe || entry.expected == 7 || !self.state.rscs[entry.rsc].managed {
+                if probe || entry.expected == 7 || !self.cluster.rscs[entry.rsc].managed {
                     entry.status = status::DONE;
-                    self.state.rscs[entry.rsc].orig_role = Role::Stopped;
+                    self.cluster.rscs[entry.rsc].orig_role = Role::Stopped;
                     *on_fail = OnFail::Ignore;
-                    self.state.rscs[entry.rsc].next_role = Role::Unknown;
+                    self.cluster.rscs[entry.rsc].next_role = Role::Unknown;
                 }
             }
             8 => {
@@ -369,12 +369,12 @@ impl Scheduler {
                     entry.status = status::DONE;
                 }
                 if !entry.expired || entry.rc == entry.expected {
-                    self.state.rscs[entry.rsc].orig_role = Role::Promoted;
+                    self.cluster.rscs[entry.rsc].orig_role = Role::Promoted;
                 }
             }
             9 => {
                 if !entry.expired || entry.rc == entry.expected {
-                    self.state.rscs[entry.rsc].orig_role = Role::Promoted;
+                    self.cluster.rscs[entry.rsc].orig_role = Role::Promoted;
                 }
                 entry.status = status::ERROR;
             }
@@ -402,16 +402,16 @@ impl Scheduler {
     }
 
     fn block_if_unrecoverable(&mut self, entry: &Entry) {
-        if entry.task == "stop" && !self.state.can_fence(Some(entry.node)) {
-            self.state.rscs[entry.rsc].managed = false;
-            self.state.rscs[entry.rsc].blocked = true;
+        if entry.task == "stop" && !self.cluster.can_fence(Some(entry.node)) {
+            self.cluster.rscs[entry.rsc].managed = false;
+            self.cluster.rscs[entry.rsc].blocked = true;
         }
     }
 
     // --- effects ------------------------------------------------------------------------------
 
     fn active_role(&self, rsc: RscIx) -> Role {
-        if self.state.rscs[self.state.top_below_bundle(rsc)].promotable {
+        if self.cluster.rscs[self.cluster.top_below_bundle(rsc)].promotable {
             Role::Unpromoted
         } else {
             Role::Started
@@ -420,7 +420,7 @@ impl Scheduler {
 
     fn set_active(&mut self, rsc: RscIx) {
         let role = self.active_role(rsc);
-        self.state.rscs[rsc].orig_role = role;
+        self.cluster.rscs[rsc].orig_role = role;
     }
 
     fn unpack_pending(&mut self, entry: &Entry, last_failure: &Option<Arc<Element>>) {
@@ -441,26 +441,26 @@ impl Scheduler {
         }
         match entry.task.as_str() {
             "start" => {
-                self.state.rscs[rsc].start_pending = true;
+                self.cluster.rscs[rsc].start_pending = true;
                 self.set_active(rsc);
             }
-            "promote" => self.state.rscs[rsc].orig_role = Role::Promoted,
-            "migrate_to" if self.state.nodes[entry.node].unclean => {
+            "promote" => self.cluster.rscs[rsc].orig_role = Role::Promoted,
+            "migrate_to" if self.cluster.nodes[entry.node].unclean => {
                 if let Some(target) = entry.xml.get("migrate_target")
-                    && let Some(target) = self.state.node_by_name(target)
+                    && let Some(target) = self.cluster.node_by_name(target)
                 {
                     self.stop_action(rsc, target, false);
                 }
             }
             _ => {}
         }
-        if self.state.rscs[rsc].pending_action.is_none() {
+        if self.cluster.rscs[rsc].pending_action.is_none() {
             if entry.is_probe() {
                 // Pending probes are not displayed.
                 return;
             }
-            self.state.rscs[rsc].pending_action = Some(entry.task.clone());
-            self.state.rscs[rsc].pending_node = Some(entry.node);
+            self.cluster.rscs[rsc].pending_action = Some(entry.task.clone());
+            self.cluster.rscs[rsc].pending_node = Some(entry.node);
         }
     }
 
@@ -474,7 +474,7 @@ impl Scheduler {
         let rsc = entry.rsc;
         let mut clears = false;
         if rc == 5 || entry.masked {
-            self.state.rscs[rsc].orig_role = Role::Stopped;
+            self.cluster.rscs[rsc].orig_role = Role::Stopped;
         } else if rc == 7 {
             clears = true;
         } else {
@@ -484,33 +484,33 @@ impl Scheduler {
                         let key = failure.get("operation_key").or_else(|| failure.id());
                         key == Some(entry.key().as_str())
                     });
-                    if self.state.rscs[rsc].orig_role < Role::Started {
+                    if self.cluster.rscs[rsc].orig_role < Role::Started {
                         self.set_active(rsc);
                     }
                 }
                 "start" => {
-                    self.state.rscs[rsc].orig_role = Role::Started;
+                    self.cluster.rscs[rsc].orig_role = Role::Started;
                     clears = true;
                 }
                 "stop" => {
-                    self.state.rscs[rsc].orig_role = Role::Stopped;
+                    self.cluster.rscs[rsc].orig_role = Role::Stopped;
                     clears = true;
                 }
                 "promote" => {
-                    self.state.rscs[rsc].orig_role = Role::Promoted;
+                    self.cluster.rscs[rsc].orig_role = Role::Promoted;
                     clears = true;
                 }
                 "demote" => {
                     clears = *on_fail == OnFail::Demote;
-                    self.state.rscs[rsc].orig_role = Role::Unpromoted;
+                    self.cluster.rscs[rsc].orig_role = Role::Unpromoted;
                 }
                 "migrate_from" => {
-                    self.state.rscs[rsc].orig_role = Role::Started;
+                    self.cluster.rscs[rsc].orig_role = Role::Started;
                     clears = true;
                 }
                 "migrate_to" => self.migrate_to_succeeded(entry),
                 _ => {
-                    if self.state.rscs[rsc].orig_role < Role::Started {
+                    if self.cluster.rscs[rsc].orig_role < Role::Started {
                         self.set_active(rsc);
                     }
                 }
@@ -524,18 +524,18 @@ impl Scheduler {
     fn clear_past_failure(&mut self, rsc: RscIx, on_fail: &mut OnFail) {
         match *on_fail {
             OnFail::Stop | OnFail::Ban | OnFail::Standby | OnFail::Fence => {}
-            OnFail::ResetRemote if self.state.rscs[rsc].remote_reconnect_ms != 0 => {}
+            OnFail::ResetRemote if self.cluster.rscs[rsc].remote_reconnect_ms != 0 => {}
             _ => {
                 *on_fail = OnFail::Ignore;
-                self.state.rscs[rsc].next_role = Role::Unknown;
+                self.cluster.rscs[rsc].next_role = Role::Unknown;
             }
         }
     }
 
     fn failure_response_of(&mut self, entry: &Entry) -> (OnFail, Role) {
-        let op = self.state.find_op(entry.rsc, &entry.task, entry.interval, true);
+        let op = self.cluster.find_op(entry.rsc, &entry.task, entry.interval, true);
         let meta = action_meta(
-            &self.state,
+            &self.cluster,
             entry.rsc,
             Some(entry.node),
             &entry.task,
@@ -562,8 +562,8 @@ impl Scheduler {
     ) {
         let rsc = entry.rsc;
         *last_failure = Some(entry.xml.clone());
-        if self.state.options.symmetric || entry.rc != 5 {
-            self.log_unexpected_result(entry);
+        if self.cluster.options.symmetric || entry.rc != 5 {
+            messages::log_unexpected_result(&mut self.cluster, entry);
             self.record_failure(entry, entry.rc);
         }
         *on_fail = (*on_fail).max(wanted);
@@ -571,54 +571,54 @@ impl Scheduler {
             "stop" => self.add_score(rsc, entry.node, -INFINITY, &entry.source()),
             "migrate_to" => self.migrate_to_failed(entry),
             "migrate_from" => self.migrate_from_failed(entry),
-            "promote" => self.state.rscs[rsc].orig_role = Role::Promoted,
+            "promote" => self.cluster.rscs[rsc].orig_role = Role::Promoted,
             "demote" => {
                 if wanted == OnFail::Block {
-                    self.state.rscs[rsc].orig_role = Role::Promoted;
-                    self.state.rscs[rsc].next_role = Role::Stopped;
+                    self.cluster.rscs[rsc].orig_role = Role::Promoted;
+                    self.cluster.rscs[rsc].next_role = Role::Stopped;
                 } else if entry.rc == 7 {
-                    self.state.rscs[rsc].orig_role = Role::Stopped;
+                    self.cluster.rscs[rsc].orig_role = Role::Stopped;
                 } else {
-                    self.state.rscs[rsc].orig_role = Role::Unpromoted;
+                    self.cluster.rscs[rsc].orig_role = Role::Unpromoted;
                 }
             }
             _ => {}
         }
         if entry.is_probe() && entry.rc == 5 {
-            self.state.rscs[rsc].orig_role = Role::Stopped;
-        } else if self.state.rscs[rsc].orig_role < Role::Started {
+            self.cluster.rscs[rsc].orig_role = Role::Stopped;
+        } else if self.cluster.rscs[rsc].orig_role < Role::Started {
             self.set_active(rsc);
         }
-        if fail_role != Role::Started && self.state.rscs[rsc].next_role < fail_role {
-            self.state.rscs[rsc].next_role = fail_role;
+        if fail_role != Role::Started && self.cluster.rscs[rsc].next_role < fail_role {
+            self.cluster.rscs[rsc].next_role = fail_role;
         }
         if fail_role == Role::Stopped {
-            let outer = self.state.top_below_bundle(rsc);
-            let banned = if self.state.is_anonymous_clone(outer) { outer } else { rsc };
-            self.state.rscs[banned].allowed = Default::default();
-            for node in self.state.node_order.clone() {
-                let entry = Allowed { score: -INFINITY, ..self.state.nodes[node].base };
-                self.state.rscs[banned].allowed.insert(node, entry);
+            let outer = self.cluster.top_below_bundle(rsc);
+            let banned = if self.cluster.is_anonymous_clone(outer) { outer } else { rsc };
+            self.cluster.rscs[banned].allowed = Default::default();
+            for node in self.cluster.node_order.clone() {
+                let entry = Allowed { score: -INFINITY, ..self.cluster.nodes[node].base };
+                self.cluster.rscs[banned].allowed.insert(node, entry);
             }
             self.trace_scores(banned, |_| entry.source());
         }
     }
 
     fn record_failure(&mut self, entry: &Entry, rc: i64) {
-        if !self.state.nodes[entry.node].online {
+        if !self.cluster.nodes[entry.node].online {
             return;
         }
-        let name = self.state.nodes[entry.node].name.clone();
+        let name = self.cluster.nodes[entry.node].name.clone();
         let key = entry.key();
-        let known = self.state.failed_ops.iter().any(|failed| {
+        let known = self.cluster.failed_ops.iter().any(|failed| {
             let failed_key = failed.xml.get("operation_key").or_else(|| failed.xml.id());
             failed.node.eq_ignore_ascii_case(&name) && failed_key == Some(key.as_str())
         });
         if !known {
-            self.state.failed_ops.push(FailedOp {
+            self.cluster.failed_ops.push(FailedOp {
                 xml: entry.xml.clone(),
                 node: name,
-                rsc: self.state.rscs[entry.rsc].id.clone(),
+                rsc: self.cluster.rscs[entry.rsc].id.clone(),
                 rc: rc.clamp(0, 255) as i32,
             });
         }
@@ -664,7 +664,7 @@ impl Scheduler {
     fn migration_ends(&self, entry: &Entry) -> Option<(EcoString, EcoString)> {
         let source = entry.xml.get("migrate_source").map(EcoString::from);
         let target = entry.xml.get("migrate_target").map(EcoString::from);
-        let here = &self.state.nodes[entry.node].name;
+        let here = &self.cluster.nodes[entry.node].name;
         let (source, target) = (source?, target?);
         let mine = if entry.task == "migrate_to" { &source } else { &target };
         (mine.eq_ignore_ascii_case(here)).then_some((source, target))
@@ -674,7 +674,7 @@ impl Scheduler {
         let rsc = entry.rsc;
         let Some((source, target)) = self.migration_ends(entry) else { return };
         let id: EcoString = entry.history_id(self);
-        let target_node = self.state.node_by_name(&target);
+        let target_node = self.cluster.node_by_name(&target);
         let source_node = entry.node;
         let source_newer = self.non_monitor_after(&id, &source, &entry.xml);
         let from = self.find_history_op(&id, &target, "migrate_from", Some(&source), None);
@@ -690,12 +690,12 @@ impl Scheduler {
         let from_rc = field("rc-code").unwrap_or(0);
         let from_status = field("op-status").unwrap_or(status::PENDING);
         if from.is_some() && from_rc == 0 && from_status == status::DONE {
-            self.state.rscs[rsc].orig_role = Role::Stopped;
-            self.state.rscs[rsc].dangling_sources.insert(0, source_node);
+            self.cluster.rscs[rsc].orig_role = Role::Stopped;
+            self.cluster.rscs[rsc].dangling_sources.insert(0, source_node);
             return;
         }
-        self.state.rscs[rsc].orig_role = Role::Started;
-        let target_online = target_node.is_some_and(|t| self.state.nodes[t].online);
+        self.cluster.rscs[rsc].orig_role = Role::Started;
+        let target_online = target_node.is_some_and(|t| self.cluster.nodes[t].online);
         let active_on_target = !target_newer && target_online;
         if from.is_some() && from_status != status::PENDING {
             if active_on_target && let Some(target) = target_node {
@@ -711,9 +711,9 @@ impl Scheduler {
         }
         if active_on_target && let Some(target) = target_node {
             self.add_active(rsc, target, false);
-            if self.state.nodes[source_node].online {
-                self.state.rscs[rsc].partial_target = Some(target);
-                self.state.rscs[rsc].partial_source = Some(source_node);
+            if self.cluster.nodes[source_node].online {
+                self.cluster.rscs[rsc].partial_target = Some(target);
+                self.cluster.rscs[rsc].partial_source = Some(source_node);
             }
         } else if !source_newer {
             self.migration_failed(rsc);
@@ -721,7 +721,7 @@ impl Scheduler {
     }
 
     fn migration_failed(&mut self, rsc: RscIx) {
-        let r = &mut self.state.rscs[rsc];
+        let r = &mut self.cluster.rscs[rsc];
         r.failed = true;
         r.stop_if_failed = true;
         r.migratable = false;
@@ -731,18 +731,18 @@ impl Scheduler {
         let rsc = entry.rsc;
         let Some((source, target)) = self.migration_ends(entry) else { return };
         let id = entry.history_id(self);
-        self.state.rscs[rsc].orig_role = Role::Started;
+        self.cluster.rscs[rsc].orig_role = Role::Started;
         let from = self.find_history_op(&id, &target, "migrate_from", Some(&source), None);
         if !self.unknown_on(&id, &target)
             && !self.newer_after_migrate(&id, &target, Some(&entry.xml), from.as_deref())
         {
-            if let Some(target) = self.state.node_by_name(&target)
-                && self.state.nodes[target].online
+            if let Some(target) = self.cluster.node_by_name(&target)
+                && self.cluster.nodes[target].online
             {
                 self.add_active(rsc, target, false);
             }
         } else if !self.non_monitor_after(&id, &source, &entry.xml) {
-            self.state.rscs[rsc].dangling_sources.insert(0, entry.node);
+            self.cluster.rscs[rsc].dangling_sources.insert(0, entry.node);
         }
     }
 
@@ -750,12 +750,12 @@ impl Scheduler {
         let rsc = entry.rsc;
         let Some((source, target)) = self.migration_ends(entry) else { return };
         let id = entry.history_id(self);
-        self.state.rscs[rsc].orig_role = Role::Started;
+        self.cluster.rscs[rsc].orig_role = Role::Started;
         let to = self.find_history_op(&id, &source, "migrate_to", None, Some(&target));
         if !self.unknown_on(&id, &source)
             && !self.newer_after_migrate(&id, &source, to.as_deref(), Some(&entry.xml))
-            && let Some(source) = self.state.node_by_name(&source)
-            && self.state.nodes[source].online
+            && let Some(source) = self.cluster.node_by_name(&source)
+            && self.cluster.nodes[source].online
         {
             self.add_active(rsc, source, true);
         }
@@ -775,6 +775,6 @@ fn happened_on(op: &Element, node: &str) -> bool {
 impl Entry {
     /// The resource id used in the status section.
     fn history_id(&self, sched: &Scheduler) -> EcoString {
-        sched.state.history_name(self.rsc).into()
+        sched.cluster.history_name(self.rsc).into()
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use cib::settings::{self, HealthStrategy, Key, Reader, Values};
 use ecow::EcoString;
 
-use crate::Scheduler;
+use crate::Cluster;
 use crate::model::Severity;
 use crate::rules;
 use crate::score::{Health, INFINITY};
@@ -126,47 +126,45 @@ fn health(strategy: HealthStrategy, values: &Values<'_>) -> Health {
     }
 }
 
-impl Scheduler {
-    pub(crate) fn unpack_options(&mut self) {
-        let cib = self.state.cib.clone();
-        let input = self.state.rule_input();
-        let values = Values::of(&cib, |rule| rules::passes(rule, &input));
-        let change = input.next_change.get();
-        self.state.recheck_at(change);
-        let mut options = Options::read(&values);
-        for text in values.warnings(Reader::Scheduler) {
-            self.add_message(Severity::ConfigError, "cluster_option_value", text);
-        }
-        if !options.startup_fencing {
-            let text = "Blind faith: not fencing unseen nodes";
-            self.add_message(Severity::LogWarning, "unpack_config", text);
-        }
-        if options.have_watchdog {
-            self.state.have_fencing = true;
-        }
-        let panic = cib.get("no-quorum-panic").and_then(scan_int).is_some_and(|n| n != 0);
-        options.no_quorum = match options.no_quorum_configured {
-            NoQuorum::Fence if !options.fencing => {
-                self.add_message(
-                    Severity::ConfigError,
-                    "unpack_config",
-                    "Resetting no-quorum-policy to 'stop' because fencing is disabled",
-                );
-                NoQuorum::Stop
-            }
-            NoQuorum::Fence if !panic && !self.state.quorate => NoQuorum::Stop,
-            other => other,
-        };
-        if !self.state.quorate && options.no_quorum != NoQuorum::Ignore {
-            let text = "Fencing and resource management disabled due to lack of quorum";
-            self.add_message(Severity::Warning, "cluster_status", text);
-        }
-        self.unfencing_enabled = unfencing_enabled(&cib);
-        self.state.options = options;
+pub(crate) fn unpack_options(cluster: &mut Cluster) {
+    let cib = cluster.cib.clone();
+    let input = cluster.rule_input();
+    let values = Values::of(&cib, |rule| rules::passes(rule, &input));
+    let change = input.next_change.get();
+    cluster.recheck_at(change);
+    let mut options = Options::read(&values);
+    for text in values.warnings(Reader::Scheduler) {
+        cluster.add_message(Severity::ConfigError, "cluster_option_value", text);
     }
+    if !options.startup_fencing {
+        let text = "Blind faith: not fencing unseen nodes";
+        cluster.add_message(Severity::LogWarning, "unpack_config", text);
+    }
+    if options.have_watchdog {
+        cluster.have_fencing = true;
+    }
+    let panic = cib.get("no-quorum-panic").and_then(scan_int).is_some_and(|n| n != 0);
+    options.no_quorum = match options.no_quorum_configured {
+        NoQuorum::Fence if !options.fencing => {
+            cluster.add_message(
+                Severity::ConfigError,
+                "unpack_config",
+                "Resetting no-quorum-policy to 'stop' because fencing is disabled",
+            );
+            NoQuorum::Stop
+        }
+        NoQuorum::Fence if !panic && !cluster.quorate => NoQuorum::Stop,
+        other => other,
+    };
+    if !cluster.quorate && options.no_quorum != NoQuorum::Ignore {
+        let text = "Fencing and resource management disabled due to lack of quorum";
+        cluster.add_message(Severity::Warning, "cluster_status", text);
+    }
+
+    cluster.options = options;
 }
 
-fn unfencing_enabled(cib: &xml::Element) -> bool {
+pub(crate) fn unfencing_enabled(cib: &xml::Element) -> bool {
     let Some(configuration) = cib.child("configuration") else { return false };
     let mentions_unfencing = |set: &xml::Element| {
         set.name() == "meta_attributes"

@@ -13,6 +13,7 @@ pub(crate) use limits::Limits;
 
 use crate::Scheduler;
 use crate::action::{End, flag, rel};
+use crate::constraint_table::Side;
 use crate::ids::{ActIx, RscIx};
 use crate::model::Role;
 use crate::text::{op_key, parse_op_key};
@@ -22,7 +23,7 @@ use crate::trace::Origin;
 #[derive(Clone, Copy)]
 enum Ends {
     One(ActIx),
-    /// A resource and an index into its [`by_key`](crate::model::Resource::by_key).
+    /// A resource and an index into its [`by_key`](crate::Actions::by_key).
     Key(RscIx, usize),
 }
 
@@ -49,10 +50,13 @@ impl Scheduler {
 
     /// Resolves an ordering's key to the resource's actions.
     fn actions_of(&self, rsc: RscIx, key: &str) -> Option<Ends> {
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         let find = |key: &str| {
-            let known = r.by_key.iter().position(|same| same.key.eq_ignore_ascii_case(key));
-            known.filter(|at| !r.by_key[*at].actions.is_empty()).map(|at| Ends::Key(rsc, at))
+            let known =
+                self.actions.by_key(rsc).iter().position(|same| same.key.eq_ignore_ascii_case(key));
+            known
+                .filter(|at| !self.actions.by_key(rsc)[*at].actions.is_empty())
+                .map(|at| Ends::Key(rsc, at))
         };
         find(key).or_else(|| match parse_op_key(key) {
             Some((id, task, interval)) if id != r.id => find(&op_key(&r.id, task, interval)),
@@ -72,7 +76,7 @@ impl Scheduler {
     fn end_at(&self, ends: &Option<Ends>, at: usize) -> Option<ActIx> {
         match ends.as_ref()? {
             Ends::One(action) => (at == 0).then_some(*action),
-            Ends::Key(rsc, key) => self.state.rscs[*rsc].by_key[*key].actions.get(at).copied(),
+            Ends::Key(rsc, key) => self.actions.by_key(*rsc)[*key].actions.get(at).copied(),
         }
     }
 
@@ -105,13 +109,13 @@ impl Scheduler {
     /// resulting role.
     fn create_first(&mut self, rsc: RscIx, key: &str) -> Option<ActIx> {
         let (_, task, interval) = parse_op_key(key)?;
-        let role = self.state.role(rsc, true);
+        let role = self.cluster.role(rsc, true);
         if (role == Role::Stopped && task == "stop")
             || (role == Role::Unpromoted && task == "demote")
         {
             return None;
         }
-        let key = op_key(&self.state.rscs[rsc].id, task, interval);
+        let key = op_key(&self.cluster.rscs[rsc].id, task, interval);
         Some(self.action(Some(rsc), &key, task, None, true))
     }
 
@@ -125,17 +129,17 @@ impl Scheduler {
             return;
         }
         let task = action.task.clone();
-        let outer = self.state.top_below_bundle(own);
-        let rsc = self.state.rscs[outer].parent.unwrap_or(outer);
-        for child in &self.state.rscs[rsc].children {
-            match self.newest_action(*child, None, Some(&task), None) {
+        let outer = self.cluster.top_below_bundle(own);
+        let rsc = self.cluster.rscs[outer].parent.unwrap_or(outer);
+        for child in &self.cluster.rscs[rsc].children {
+            match self.actions.newest(*child, None, Some(&task), None) {
                 Some(other) if self.actions[other].not(flag::RUNNABLE) => {}
                 _ => return,
             }
         }
-        let reason = format!("colocation with {}", self.state.rscs[own].id);
-        for colocation in self.state.rscs[rsc].with_this.clone() {
-            let c = &self.colocations[colocation];
+        let reason = format!("colocation with {}", self.cluster.rscs[own].id);
+        for colocation in self.constraints.colocations_of(rsc, Side::WithThis).to_vec() {
+            let c = &self.constraints[colocation];
             if c.score < crate::score::INFINITY || (is_promote && c.primary_role != Role::Promoted)
             {
                 continue;
@@ -147,17 +151,17 @@ impl Scheduler {
     }
 
     fn block_task(&mut self, rsc: RscIx, task: &str, reason: &str) {
-        for ix in self.state.rscs[rsc].actions.clone().into_iter().rev() {
+        for ix in self.actions.of(rsc).to_vec().into_iter().rev() {
             let action = &self.actions[ix];
             if action.not(flag::RUNNABLE) || action.task != task {
                 continue;
             }
             self.actions[ix].flags &= !flag::RUNNABLE;
-            self.set_reason(ix, reason, false);
+            self.actions.set_reason(ix, reason, false);
             self.block_colocation_dependents(ix);
             self.update_action(ix);
         }
-        for child in self.state.rscs[rsc].children.clone() {
+        for child in self.cluster.rscs[rsc].children.clone() {
             self.block_task(child, task, reason);
         }
     }
@@ -180,7 +184,7 @@ impl Scheduler {
         if input.flags & rel::GUEST_ALLOWED == 0
             && first.rsc.is_some()
             && let (Some(rsc), Some(node)) = (self.actions[ix].rsc, first.node)
-            && self.state.guest_launcher(node) == Some(rsc)
+            && self.cluster.guest_launcher(node) == Some(rsc)
         {
             return true;
         }

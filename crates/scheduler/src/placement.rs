@@ -15,9 +15,11 @@ mod utilization;
 
 use std::cmp::Ordering;
 
+use self::lists::Colocations;
 use crate::Scheduler;
+use crate::assignments::Placed;
 use crate::ids::{NodeIx, NodeTable, RscIx};
-use crate::model::{Placed, Role, Variant};
+use crate::model::{Role, Variant};
 use crate::options::Placement;
 use crate::score::INFINITY;
 use crate::scores::ScoreLine;
@@ -57,20 +59,20 @@ impl Scheduler {
     /// Applies locations, stickiness, failure thresholds and exclusive discovery.
     /// Source: `spec/scheduler.md` §3.1–3.3.
     pub(crate) fn apply_node_criteria(&mut self) {
-        if self.state.options.shutdown_lock {
-            for rsc in self.state.top.clone() {
+        if self.cluster.options.shutdown_lock {
+            for rsc in self.cluster.top.clone() {
                 self.shutdown_lock(rsc);
             }
         }
         self.apply_locations();
-        for rsc in self.state.top.clone() {
-            for leaf in self.state.leaves(rsc) {
+        for rsc in self.cluster.top.clone() {
+            for leaf in self.cluster.leaves(rsc) {
                 self.apply_stickiness(leaf);
             }
         }
         let all: Vec<(RscIx, Vec<RscIx>)> =
-            self.state.top.iter().map(|top| (*top, self.state.leaves(*top))).collect();
-        for node in self.state.node_order.clone() {
+            self.cluster.top.iter().map(|top| (*top, self.cluster.leaves(*top))).collect();
+        for node in self.cluster.node_order.clone() {
             for (rsc, leaves) in &all {
                 for leaf in leaves {
                     self.check_threshold(*leaf, node);
@@ -81,12 +83,12 @@ impl Scheduler {
     }
 
     fn apply_stickiness(&mut self, rsc: RscIx) {
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         if !r.managed || r.stickiness < 1 {
             return;
         }
         let [node] = r.active[..] else { return };
-        if !self.state.options.symmetric && r.allowed.get(node).is_none() {
+        if !self.cluster.options.symmetric && r.allowed.get(node).is_none() {
             return;
         }
         let stickiness = r.stickiness;
@@ -95,21 +97,21 @@ impl Scheduler {
 
     /// Returns the resource to ban if `rsc` has reached its `migration-threshold` on the node.
     pub(crate) fn threshold_reached(&mut self, rsc: RscIx, node: NodeIx) -> Option<RscIx> {
-        let threshold = self.state.rscs[rsc].ban_after_failures;
-        if threshold == 0 || self.state.rscs[rsc].ignore_failure {
+        let threshold = self.cluster.rscs[rsc].ban_after_failures;
+        if threshold == 0 || self.cluster.rscs[rsc].ignore_failure {
             return None;
         }
-        let (count, _) = self.check_failcount(rsc, node, true);
+        let (count, _) = self.cluster.check_failcount(rsc, node, true);
         if count <= 0 || count < threshold {
             return None;
         }
-        Some(if self.state.rscs[rsc].unique { rsc } else { self.state.top_below_bundle(rsc) })
+        Some(if self.cluster.rscs[rsc].unique { rsc } else { self.cluster.top_below_bundle(rsc) })
     }
 
     fn check_threshold(&mut self, rsc: RscIx, node: NodeIx) {
-        if !self.state.rscs[rsc].actions.is_empty() {
-            let key = self.state.rscs[rsc].task_key("clear_failcount");
-            if !self.find_actions(rsc, &key, Some(node)).is_empty() {
+        if !self.actions.of(rsc).is_empty() {
+            let key = self.actions.task_key(rsc, "clear_failcount");
+            if !self.actions.find(rsc, &key, Some(node)).is_empty() {
                 return;
             }
         }
@@ -123,19 +125,19 @@ impl Scheduler {
         if self.trace.is_none() {
             return Source::Unknown;
         }
-        let (count, _) = self.check_failcount(rsc, node, true);
-        Source::Threshold { failed: rsc, count, limit: self.state.rscs[rsc].ban_after_failures }
+        let (count, _) = self.cluster.check_failcount(rsc, node, true);
+        Source::Threshold { failed: rsc, count, limit: self.cluster.rscs[rsc].ban_after_failures }
     }
 
     fn apply_exclusive_probes(&mut self, rsc: RscIx, node: NodeIx) {
-        let top = self.state.top_below_bundle(rsc);
-        if !self.state.rscs[rsc].exclusive_probes && !self.state.rscs[top].exclusive_probes {
+        let top = self.cluster.top_below_bundle(rsc);
+        if !self.cluster.rscs[rsc].exclusive_probes && !self.cluster.rscs[top].exclusive_probes {
             return;
         }
-        for child in self.state.rscs[rsc].children.clone() {
+        for child in self.cluster.rscs[rsc].children.clone() {
             self.apply_exclusive_probes(child, node);
         }
-        if let Some(entry) = self.state.rscs[rsc].allowed.get_mut(node)
+        if let Some(entry) = self.cluster.rscs[rsc].allowed.get_mut(node)
             && entry.probe_mode != crate::ids::ProbeMode::Exclusive
         {
             entry.score = -INFINITY;
@@ -145,7 +147,7 @@ impl Scheduler {
 
     /// Locks a resource to its node when that node shuts down cleanly. Source: §11.
     fn shutdown_lock(&mut self, rsc: RscIx) {
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         match r.variant {
             Variant::Group => {
                 for member in r.children.clone() {
@@ -163,31 +165,32 @@ impl Scheduler {
             && !r.active.is_empty()
         {
             self.clear_history_action(rsc, locked);
-            self.state.rscs[rsc].lock_node = None;
-            self.state.rscs[rsc].lock_time = 0;
+            self.cluster.rscs[rsc].lock_node = None;
+            self.cluster.rscs[rsc].lock_time = 0;
         }
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         if r.lock_node.is_none()
             && let [node] = r.active[..]
-            && self.state.nodes[node].shutdown
-            && !self.state.nodes[node].unclean
+            && self.cluster.nodes[node].shutdown
+            && !self.cluster.nodes[node].unclean
         {
-            let time = self.state.nodes[node]
+            let time = self.cluster.nodes[node]
                 .attrs
                 .get("shutdown")
                 .and_then(|v| crate::text::scan_int(v))
                 .unwrap_or(0);
-            let r = &mut self.state.rscs[rsc];
+            let r = &mut self.cluster.rscs[rsc];
             r.lock_node = Some(node);
-            r.lock_time = if time > 0 { time } else { self.state.now };
+            r.lock_time = if time > 0 { time } else { self.cluster.now };
         }
-        let Some(locked) = self.state.rscs[rsc].lock_node else { return };
-        let limit = self.state.options.shutdown_lock_limit_s;
+        let Some(locked) = self.cluster.rscs[rsc].lock_node else { return };
+        let limit = self.cluster.options.shutdown_lock_limit_s;
         if limit > 0 {
-            self.state
-                .recheck_at(self.state.rscs[rsc].lock_time.saturating_add(limit).saturating_add(1));
+            self.cluster.recheck_at(
+                self.cluster.rscs[rsc].lock_time.saturating_add(limit).saturating_add(1),
+            );
         }
-        for node in self.state.node_order.clone() {
+        for node in self.cluster.node_order.clone() {
             if node != locked {
                 self.add_score(rsc, node, -INFINITY, &Source::ShutdownLock(locked));
             }
@@ -196,25 +199,25 @@ impl Scheduler {
 
     /// Assigns all resources. Source: §1.
     pub(crate) fn assign_resources(&mut self) {
-        if self.state.options.placement != Placement::Default {
+        if self.cluster.options.placement != Placement::Default {
             self.sort_by_placement();
         }
         self.show_capacities("Original");
         let connections: Vec<RscIx> = if self.have_remote_nodes {
-            self.state
+            self.cluster
                 .top
                 .iter()
                 .copied()
-                .filter(|rsc| self.state.rscs[*rsc].is_connection)
+                .filter(|rsc| self.cluster.rscs[*rsc].is_connection)
                 .collect()
         } else {
             Vec::new()
         };
         for rsc in connections.iter().copied() {
-            let prefer = self.state.rscs[rsc].partial_target;
+            let prefer = self.cluster.rscs[rsc].partial_target;
             self.assign(rsc, prefer, true);
         }
-        for rsc in self.state.top.clone() {
+        for rsc in self.cluster.top.clone() {
             if !connections.contains(&rsc) {
                 self.assign(rsc, None, true);
             }
@@ -229,7 +232,7 @@ impl Scheduler {
         prefer: Option<NodeIx>,
         stop_if_fail: bool,
     ) -> Option<NodeIx> {
-        match self.state.rscs[rsc].variant {
+        match self.cluster.rscs[rsc].variant {
             Variant::Primitive => self.assign_primitive(rsc, prefer, stop_if_fail),
             Variant::Group => self.assign_group(rsc, prefer, stop_if_fail),
             Variant::Clone => self.assign_clone(rsc, prefer, stop_if_fail),
@@ -243,16 +246,16 @@ impl Scheduler {
         prefer: Option<NodeIx>,
         stop_if_fail: bool,
     ) -> Option<NodeIx> {
-        if !self.state.rscs[group].unassigned {
-            return self.state.rscs[group].assigned.map(|placed| placed.node);
+        if !self.assignments.is_open(group) {
+            return self.assignments.node(group);
         }
-        if self.state.rscs[group].assigning {
+        if self.assignments.is_assigning(group) {
             return None;
         }
-        self.state.rscs[group].assigning = true;
-        let members = self.state.rscs[group].children.clone();
+        self.assignments.set_assigning(group, true);
+        let members = self.cluster.rscs[group].children.clone();
         if let Some(first) = members.first() {
-            self.state.rscs[group].orig_role = self.state.rscs[*first].orig_role;
+            self.cluster.rscs[group].orig_role = self.cluster.rscs[*first].orig_role;
         }
         self.show_scores(group, "pcmk__group_assign");
         let mut chosen = None;
@@ -261,22 +264,22 @@ impl Scheduler {
             chosen = chosen.or(node);
         }
         if let Some(first) = members.first() {
-            self.state.rscs[group].next_role = self.state.rscs[*first].next_role;
+            self.cluster.rscs[group].next_role = self.cluster.rscs[*first].next_role;
         }
-        self.state.rscs[group].assigning = false;
-        self.state.rscs[group].unassigned = false;
+        self.assignments.set_assigning(group, false);
+        self.assignments.set_open(group, false);
         // A non-colocated group has no node, so as a clone instance it does not use a slot on its
         // first member's node. The specification leaves this open; it matches Pacemaker 2.1.5.
-        chosen.filter(|_| self.state.rscs[group].colocated)
+        chosen.filter(|_| self.cluster.rscs[group].colocated)
     }
 
     /// Nodes in order of preference. Source: §2.
     pub(crate) fn sorted_nodes(&self, table: &NodeTable, active: Option<NodeIx>) -> Vec<NodeIx> {
-        let mut nodes = self.state.in_order(table);
+        let mut nodes = self.cluster.in_order(table);
         // With other strategies, the result does not depend on the initial order.
-        if self.state.options.placement == Placement::Balanced {
+        if self.cluster.options.placement == Placement::Balanced {
             let ids: Vec<&str> =
-                nodes.iter().map(|node| self.state.nodes[*node].id.as_str()).collect();
+                nodes.iter().map(|node| self.cluster.nodes[*node].id.as_str()).collect();
             nodes = hash_order::hash_order(&ids).into_iter().map(|at| nodes[at]).collect();
         }
         stable_sort(&mut nodes, &mut |a, b| self.compare_nodes(table, a, b, active));
@@ -292,20 +295,20 @@ impl Scheduler {
     ) -> Ordering {
         let key = |node: NodeIx| {
             let score = table.get(node).map_or(-INFINITY, |entry| entry.score);
-            if self.state.available(node, None, false) { score } else { -INFINITY }
+            if self.cluster.available(node, None) { score } else { -INFINITY }
         };
         let by_score = key(b).cmp(&key(a));
         if by_score.is_ne() {
             return by_score;
         }
-        if self.state.options.placement != Placement::Minimal {
-            if self.state.options.placement == Placement::Balanced {
+        if self.cluster.options.placement != Placement::Minimal {
+            if self.cluster.options.placement == Placement::Balanced {
                 let by_capacity = self.compare_capacity(a, b);
                 if by_capacity.is_ne() {
                     return by_capacity;
                 }
             }
-            let by_load = self.state.nodes[a].num_resources.cmp(&self.state.nodes[b].num_resources);
+            let by_load = self.assignments.load(a).cmp(&self.assignments.load(b));
             if by_load.is_ne() {
                 return by_load;
             }
@@ -315,24 +318,24 @@ impl Scheduler {
                 _ => {}
             }
         }
-        self.state.nodes[a].name.as_bytes().cmp(self.state.nodes[b].name.as_bytes())
+        self.cluster.nodes[a].name.as_bytes().cmp(self.cluster.nodes[b].name.as_bytes())
     }
 
     /// Records the score lines of a resource and its descendants.
     pub(crate) fn show_scores(&mut self, rsc: RscIx, source: &'static str) {
-        if !self.show_scores || self.state.rscs[rsc].removed {
+        if !self.show_scores || self.cluster.rscs[rsc].removed {
             return;
         }
-        for node in self.state.in_order(&self.state.rscs[rsc].allowed) {
-            let score = self.state.rscs[rsc].allowed.get(node).map_or(0, |entry| entry.score);
+        for node in self.cluster.in_order(&self.cluster.rscs[rsc].allowed) {
+            let score = self.cluster.rscs[rsc].allowed.get(node).map_or(0, |entry| entry.score);
             self.score_lines.push(ScoreLine::Allocation {
                 function: source,
-                rsc: self.state.rscs[rsc].id.clone(),
-                node: self.state.nodes[node].name.clone(),
+                rsc: self.cluster.rscs[rsc].id.clone(),
+                node: self.cluster.nodes[node].name.clone(),
                 score,
             });
         }
-        for child in self.state.rscs[rsc].children.clone() {
+        for child in self.cluster.rscs[rsc].children.clone() {
             self.show_scores(child, source);
         }
     }
@@ -346,9 +349,9 @@ impl Scheduler {
         force: bool,
         stop_if_fail: bool,
     ) -> bool {
-        if self.state.rscs[rsc].variant != Variant::Primitive {
+        if self.cluster.rscs[rsc].variant != Variant::Primitive {
             let mut changed = false;
-            for child in self.state.rscs[rsc].children.clone() {
+            for child in self.cluster.rscs[rsc].children.clone() {
                 changed |= self.assign_to(child, node, force, stop_if_fail);
             }
             return changed;
@@ -357,35 +360,33 @@ impl Scheduler {
         if let Some(wanted) = node
             && !force
         {
-            let score = self.state.rscs[rsc].allowed.get(wanted).map_or(0, |entry| entry.score);
+            let score = self.cluster.rscs[rsc].allowed.get(wanted).map_or(0, |entry| entry.score);
             if score < 0
-                || (!self.state.available(wanted, Some(score), false)
-                    && !self.state.is_guest(wanted))
+                || (!self.cluster.available(wanted, Some(score)) && !self.cluster.is_guest(wanted))
             {
                 node = None;
                 if stop_if_fail {
-                    self.state.rscs[rsc].next_role = Role::Stopped;
+                    self.cluster.rscs[rsc].next_role = Role::Stopped;
                 }
             }
         }
         self.trace_assignment(rsc, node);
-        let before = self.state.rscs[rsc].assigned.map(|placed| placed.node);
+        let before = self.assignments.node(rsc);
         let changed = before != node;
         self.unassign(rsc);
-        self.state.rscs[rsc].unassigned = false;
+        self.assignments.set_open(rsc, false);
         let Some(node) = node else {
             self.assigned_nowhere(rsc, stop_if_fail);
             return changed;
         };
-        let entry = match self.state.rscs[rsc].allowed.get_mut(node) {
+        let entry = match self.cluster.rscs[rsc].allowed.get_mut(node) {
             Some(entry) => {
                 entry.count += 1;
                 *entry
             }
-            None => self.state.nodes[node].base,
+            None => self.cluster.nodes[node].base,
         };
-        self.state.rscs[rsc].assigned = Some(Placed { node, entry });
-        self.state.nodes[node].num_resources += 1;
+        self.assignments.place(rsc, Placed { node, entry });
         self.consume_capacity(rsc, node);
         changed
     }
@@ -395,8 +396,8 @@ impl Scheduler {
         if !stop_if_fail {
             return;
         }
-        self.state.rscs[rsc].next_role = Role::Stopped;
-        for ix in self.state.rscs[rsc].actions.clone() {
+        self.cluster.rscs[rsc].next_role = Role::Stopped;
+        for ix in self.actions.of(rsc).to_vec() {
             let recurring = self.actions[ix].meta_int("interval").is_some_and(|ms| ms > 0);
             let target = self.actions[ix].meta_int("op_target_rc");
             let action = &mut self.actions[ix];
@@ -410,23 +411,22 @@ impl Scheduler {
     }
 
     pub(crate) fn unassign(&mut self, rsc: RscIx) {
-        self.state.rscs[rsc].unassigned = true;
-        if self.state.rscs[rsc].variant != Variant::Primitive {
-            for child in self.state.rscs[rsc].children.clone() {
+        self.assignments.set_open(rsc, true);
+        if self.cluster.rscs[rsc].variant != Variant::Primitive {
+            for child in self.cluster.rscs[rsc].children.clone() {
                 self.unassign(child);
             }
             return;
         }
-        let Some(placed) = self.state.rscs[rsc].assigned.take() else { return };
-        self.state.nodes[placed.node].num_resources -= 1;
-        if let Some(entry) = self.state.rscs[rsc].allowed.get_mut(placed.node) {
+        let Some(placed) = self.assignments.release(rsc) else { return };
+        if let Some(entry) = self.cluster.rscs[rsc].allowed.get_mut(placed.node) {
             entry.count -= 1;
         }
         self.release_capacity(rsc, placed.node);
     }
 
-    /// True if some node of the table may be used.
-    pub(crate) fn any_available(&self, table: &NodeTable) -> bool {
-        table.iter().any(|(node, entry)| self.state.available(node, Some(entry.score), false))
+    fn colocations(&self) -> Colocations<'_> {
+        let Scheduler { cluster, constraints, assignments, .. } = self;
+        Colocations { cluster, constraints, assignments }
     }
 }

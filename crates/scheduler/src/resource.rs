@@ -14,6 +14,7 @@ use crate::rules::{RuleInput, unpack_blocks};
 use crate::score::{self, INFINITY};
 use crate::text::{is_true, parse_bool, parse_interval, scan_min_int};
 use crate::unpack::{is_connection_xml, to_numbers};
+use crate::values::check_values;
 
 /// The limit on instances per clone, regardless of `clone-max`.
 const INSTANCES_MAX: i32 = 10_000;
@@ -54,7 +55,7 @@ impl Scheduler {
         };
         let mut rsc = new_resource(id, xml.clone(), variant, parent, clone_number);
         rsc.meta = self.meta_attributes(&rsc);
-        let ix = self.state.rscs.push(rsc);
+        let ix = self.push_resource(rsc);
         self.fill_fields(ix);
         let valid = match variant {
             Variant::Primitive => self.unpack_primitive(ix),
@@ -65,13 +66,13 @@ impl Scheduler {
         if !valid {
             return None;
         }
-        let nodes: Vec<NodeIx> = if self.state.options.symmetric {
-            self.state.node_order.clone()
-        } else if self.state.rscs[ix].is_connection
-            && self.state.rscs[ix].meta.contains_key("container")
+        let nodes: Vec<NodeIx> = if self.cluster.options.symmetric {
+            self.cluster.node_order.clone()
+        } else if self.cluster.rscs[ix].is_connection
+            && self.cluster.rscs[ix].meta.contains_key("container")
         {
             // Guests may run wherever their container does.
-            self.state.node_order.clone()
+            self.cluster.node_order.clone()
         } else {
             Vec::new()
         };
@@ -80,17 +81,17 @@ impl Scheduler {
                 ix,
                 node,
                 0,
-                self.state.options.symmetric,
+                self.cluster.options.symmetric,
                 &crate::trace::Source::Base,
             );
         }
         let mut found = Attrs::new();
-        let input = self.state.rule_input();
+        let input = self.cluster.rule_input();
         unpack_blocks(&xml, "utilization", None, &input, false, &mut found);
-        self.state.recheck_at(input.next_change.get());
-        self.state.rscs[ix].utilization = to_numbers(found);
+        self.cluster.recheck_at(input.next_change.get());
+        self.cluster.rscs[ix].utilization = to_numbers(found);
         // `expand_template` keeps the `template` attribute for this purpose.
-        self.templates.add_user(&self.state.rscs[ix].xml);
+        self.templates.add_user(&self.cluster.rscs[ix].xml);
         Some(ix)
     }
 
@@ -101,7 +102,7 @@ impl Scheduler {
         }
         let Some(template) = self.templates.definition(name) else {
             let text = format!("No template named '{name}'");
-            self.add_message(Severity::ConfigError, "unpack_template", text);
+            self.cluster.add_message(Severity::ConfigError, "unpack_template", text);
             return None;
         };
         let mut expanded = (*template).clone();
@@ -147,7 +148,7 @@ impl Scheduler {
             rsc.xml.get("provider"),
             rsc.xml.get("type").unwrap_or(""),
         );
-        let input = RuleInput { agent: Some(agent), ..self.state.rule_input() };
+        let input = RuleInput { agent: Some(agent), ..self.cluster.rule_input() };
         unpack_blocks(&rsc.xml, "meta_attributes", None, &input, false, &mut meta);
         let mut merge = |from: Attrs| {
             for (name, value) in from {
@@ -157,10 +158,10 @@ impl Scheduler {
         let mut at = rsc.parent;
         while let Some(ancestor) = at {
             let mut found = Attrs::new();
-            let xml = &self.state.rscs[ancestor].xml;
+            let xml = &self.cluster.rscs[ancestor].xml;
             unpack_blocks(xml, "meta_attributes", None, &input, false, &mut found);
             merge(found);
-            at = self.state.rscs[ancestor].parent;
+            at = self.cluster.rscs[ancestor].parent;
         }
         if let Some(defaults) = &self.rsc_defaults {
             // Unpack into the same table, so that `#default` here also removes the resource's own
@@ -168,32 +169,32 @@ impl Scheduler {
             unpack_blocks(defaults, "meta_attributes", None, &input, false, &mut meta);
         }
         if let Some(parent) = rsc.parent {
-            for (name, value) in self.state.rscs[parent].meta.clone() {
+            for (name, value) in self.cluster.rscs[parent].meta.clone() {
                 meta.insert_new(name, value);
             }
         }
         let change = input.next_change.get();
-        self.state.recheck_at(change);
+        self.cluster.recheck_at(change);
         meta
     }
 
     fn fill_fields(&mut self, ix: RscIx) {
-        let meta = self.state.rscs[ix].meta.clone();
+        let meta = self.cluster.rscs[ix].meta.clone();
         let get = |name: &str| meta.get(name).map(EcoString::as_str);
-        let health = self.state.options.health;
+        let health = self.cluster.options.health;
         let score = |name: &str| get(name).and_then(|s| score::parse(s, health));
-        let maintenance_mode = self.state.options.maintenance;
-        let outer = self.state.top_below_bundle(ix);
-        let top_is_clone = self.state.rscs[outer].variant == Variant::Clone;
-        let params = if is_connection_xml(&self.state.rscs[ix].xml) {
-            Some(self.state.params(ix, None))
+        let maintenance_mode = self.cluster.options.maintenance;
+        let outer = self.cluster.top_below_bundle(ix);
+        let top_is_clone = self.cluster.rscs[outer].variant == Variant::Clone;
+        let params = if is_connection_xml(&self.cluster.rscs[ix].xml) {
+            Some(self.cluster.params(ix, None))
         } else {
             None
         };
         let is_guest_connection = params.is_some() && meta.contains_key("container");
 
-        let is_pacemaker_2 = self.state.is_pacemaker_2();
-        let r = &mut self.state.rscs[ix];
+        let is_pacemaker_2 = self.cluster.is_pacemaker_2();
+        let r = &mut self.cluster.rscs[ix];
         r.managed = !maintenance_mode;
         r.priority = score("priority").unwrap_or(0);
         r.critical = get("critical").and_then(parse_bool) != Some(false);
@@ -244,25 +245,25 @@ impl Scheduler {
         };
         if r.xml.get("class") == Some("stonith") {
             r.fence_device = true;
-            self.state.have_fencing = true;
+            self.cluster.have_fencing = true;
         }
         self.unpack_requires(ix, get("requires"));
-        let r = &mut self.state.rscs[ix];
+        let r = &mut self.cluster.rscs[ix];
         r.failure_timeout_ms = if r.remote_reconnect_ms != 0 {
             r.remote_reconnect_ms
         } else {
             parse_interval(get("failure-timeout"))
         };
-        if let Some(role) = self.state.target_role(ix) {
-            self.state.rscs[ix].next_role = role;
+        if let Some(role) = self.cluster.target_role(ix) {
+            self.cluster.rscs[ix].next_role = role;
         }
-        self.check_values(ix);
+        check_values(&mut self.cluster, ix);
     }
 
     fn unpack_requires(&mut self, ix: RscIx, value: Option<&str>) {
-        let fencing = self.state.options.fencing;
+        let fencing = self.cluster.options.fencing;
         let (fence_device, is_connection) = {
-            let r = &self.state.rscs[ix];
+            let r = &self.cluster.rscs[ix];
             (r.fence_device, r.is_connection && r.variant == Variant::Primitive)
         };
         let default = || {
@@ -272,7 +273,7 @@ impl Scheduler {
                 "unfencing"
             } else if fencing {
                 "fencing"
-            } else if self.state.options.no_quorum == NoQuorum::Ignore {
+            } else if self.cluster.options.no_quorum == NoQuorum::Ignore {
                 "nothing"
             } else {
                 "quorum"
@@ -297,69 +298,69 @@ impl Scheduler {
         if let Some(value) = invalid {
             let text = format!(
                 "Resetting 'requires' for {} to '{wanted}' because '{value}' is not valid",
-                self.state.rscs[ix].id
+                self.cluster.rscs[ix].id
             );
-            self.add_message(Severity::ConfigError, "unpack_requires", text);
+            self.cluster.add_message(Severity::ConfigError, "unpack_requires", text);
         }
         if wanted == "fencing" && !fencing {
             let text =
-                format!("{} requires fencing but fencing is disabled", self.state.rscs[ix].id);
-            self.add_message(Severity::ConfigWarning, "unpack_requires", text);
+                format!("{} requires fencing but fencing is disabled", self.cluster.rscs[ix].id);
+            self.cluster.add_message(Severity::ConfigWarning, "unpack_requires", text);
         }
-        let r = &mut self.state.rscs[ix];
+        let r = &mut self.cluster.rscs[ix];
         r.needs_quorum = wanted == "quorum";
         r.needs_fencing = matches!(wanted, "fencing" | "unfencing");
         r.needs_unfencing = wanted == "unfencing";
     }
 
     fn unpack_primitive(&mut self, ix: RscIx) -> bool {
-        let outer = self.state.top_below_bundle(ix);
-        let class: EcoString = self.state.rscs[ix].xml.get("class").unwrap_or("").into();
+        let outer = self.cluster.top_below_bundle(ix);
+        let class: EcoString = self.cluster.rscs[ix].xml.get("class").unwrap_or("").into();
         let can = capabilities(&class);
-        if self.state.rscs[ix].promotable && !can.promotable {
+        if self.cluster.rscs[ix].promotable && !can.promotable {
             let text = format!(
                 "Resource {} is of type {class} and therefore cannot be used as a promotable clone \
                  resource",
-                self.state.rscs[ix].id
+                self.cluster.rscs[ix].id
             );
-            self.add_message(Severity::ConfigError, "native_unpack", text);
+            self.cluster.add_message(Severity::ConfigError, "native_unpack", text);
             return false;
         }
-        if self.state.rscs[ix].unique
-            && self.state.rscs[outer].variant == Variant::Clone
+        if self.cluster.rscs[ix].unique
+            && self.cluster.rscs[outer].variant == Variant::Clone
             && !can.unique
         {
             self.force_anonymous(outer, ix);
         }
         if self.params_have_rules(ix) {
             // Evaluate the rules now, so that the graph's `recheck-by` includes their next change.
-            self.state.params(ix, None);
+            self.cluster.params(ix, None);
         }
         true
     }
 
     /// Whether the instance attributes of a resource or its ancestors have rules.
     fn params_have_rules(&self, ix: RscIx) -> bool {
-        std::iter::successors(Some(ix), |rsc| self.state.rscs[*rsc].parent).any(|rsc| {
-            let blocks = self.state.rscs[rsc].xml.children_named("instance_attributes");
+        std::iter::successors(Some(ix), |rsc| self.cluster.rscs[*rsc].parent).any(|rsc| {
+            let blocks = self.cluster.rscs[rsc].xml.children_named("instance_attributes");
             blocks.into_iter().any(|block| block.child("rule").is_some())
         })
     }
 
     fn force_anonymous(&mut self, clone: RscIx, member: RscIx) {
-        let nodes = i32::try_from(self.state.node_order.len()).unwrap_or(i32::MAX);
-        let data = &mut self.state.rscs[clone].clone;
+        let nodes = i32::try_from(self.cluster.node_order.len()).unwrap_or(i32::MAX);
+        let data = &mut self.cluster.rscs[clone].clone;
         data.clone_node_max = 1;
         data.clone_max = data.clone_max.min(nodes);
         // The member (and its group) may not be among the clone's children yet.
-        let mut affected = self.state.tree(clone);
+        let mut affected = self.cluster.tree(clone);
         let mut at = Some(member);
         while let Some(rsc) = at.filter(|rsc| *rsc != clone) {
             affected.push(rsc);
-            at = self.state.rscs[rsc].parent;
+            at = self.cluster.rscs[rsc].parent;
         }
         for r in affected {
-            let r = &mut self.state.rscs[r];
+            let r = &mut self.cluster.rscs[r];
             r.unique = false;
             r.meta.insert("globally-unique".into(), "false".into());
         }
@@ -368,21 +369,21 @@ impl Scheduler {
     fn unpack_group(&mut self, ix: RscIx) -> bool {
         let flag =
             |meta: &Attrs, name: &str| meta.get(name).and_then(|v| parse_bool(v)) != Some(false);
-        let r = &mut self.state.rscs[ix];
+        let r = &mut self.cluster.rscs[ix];
         r.ordered = flag(&r.meta, "ordered");
         r.colocated = flag(&r.meta, "collocated");
         let (xml, number) = (r.xml.clone(), r.clone_number.clone());
         for child in xml.shared_children().filter(|c| c.name() == "primitive") {
             if let Some(member) = self.unpack_resource(child, Some(ix), number.clone()) {
-                self.state.rscs[ix].children.push(member);
+                self.cluster.rscs[ix].children.push(member);
             }
         }
-        !self.state.rscs[ix].children.is_empty()
+        !self.cluster.rscs[ix].children.is_empty()
     }
 
     fn unpack_clone(&mut self, ix: RscIx) -> bool {
-        let nodes = i32::try_from(self.state.node_order.len()).unwrap_or(i32::MAX).max(1);
-        let r = &mut self.state.rscs[ix];
+        let nodes = i32::try_from(self.cluster.node_order.len()).unwrap_or(i32::MAX).max(1);
+        let r = &mut self.cluster.rscs[ix];
         let get = |name: &str| r.meta.get(name).map(EcoString::as_str);
         let non_negative =
             // What is not a number counts as 0.
@@ -424,38 +425,39 @@ impl Scheduler {
 
     /// Adds an instance to a clone.
     pub(crate) fn create_instance(&mut self, clone: RscIx) -> Option<RscIx> {
-        let data = &mut self.state.rscs[clone].clone;
+        let data = &mut self.cluster.rscs[clone].clone;
         let number = data.instances_created;
         data.instances_created += 1;
         let beyond = number >= data.clone_max;
         let xml = data.child_xml.clone()?;
         let child = self.unpack_resource(&xml, Some(clone), Some(eco_format!("{number}")))?;
         if beyond {
-            for r in self.state.tree(child) {
-                self.state.rscs[r].removed = true;
+            for r in self.cluster.tree(child) {
+                self.cluster.rscs[r].removed = true;
             }
         }
-        let clone_max = eco_format!("{}", self.state.rscs[clone].clone.clone_max);
-        self.state.rscs[child].meta.insert("clone-max".into(), clone_max);
-        self.state.rscs[clone].children.push(child);
+        let clone_max = eco_format!("{}", self.cluster.rscs[clone].clone.clone_max);
+        self.cluster.rscs[child].meta.insert("clone-max".into(), clone_max);
+        self.cluster.rscs[clone].children.push(child);
         Some(child)
     }
 
     /// Whether `clone-max` equals the number of nodes.
     pub(crate) fn is_universal(&self, clone: RscIx) -> bool {
-        usize::try_from(self.state.rscs[clone].clone.clone_max) == Ok(self.state.node_order.len())
+        usize::try_from(self.cluster.rscs[clone].clone.clone_max)
+            == Ok(self.cluster.node_order.len())
     }
 
     /// Sorts a collective's children by instance number.
     pub(crate) fn sort_children_by_number(&mut self, rsc: RscIx) {
-        let mut children = std::mem::take(&mut self.state.rscs[rsc].children);
-        children.make_mut().sort_by_key(|child| instance_number(&self.state.rscs[*child].id));
-        self.state.rscs[rsc].children = children;
+        let mut children = std::mem::take(&mut self.cluster.rscs[rsc].children);
+        children.make_mut().sort_by_key(|child| instance_number(&self.cluster.rscs[*child].id));
+        self.cluster.rscs[rsc].children = children;
     }
 
     /// An integer meta attribute, not negative.
     pub(crate) fn meta_int(&self, rsc: RscIx, name: &str) -> Option<i32> {
-        self.state.rscs[rsc].meta.get(name).map(|v| scan_min_int(Some(v), 0))
+        self.cluster.rscs[rsc].meta.get(name).map(|v| scan_min_int(Some(v), 0))
     }
 }
 
@@ -493,8 +495,6 @@ fn new_resource(
         clone_number,
         meta: Attrs::new(),
         utilization: Default::default(),
-        unassigned: true,
-        assigning: false,
         managed: true,
         blocked: false,
         removed: false,
@@ -518,9 +518,6 @@ fn new_resource(
         exclusive_probes: false,
         ignore_failure: false,
         start_pending: false,
-        reload: false,
-        stop_unexpected: false,
-        restarting: false,
 
         ordered: false,
         colocated: false,
@@ -528,7 +525,6 @@ fn new_resource(
         next_role: Role::Unknown,
         multiple_active: MultipleActive::StopStart,
         priority: 0,
-        promotion_priority: 0,
         stickiness: 0,
         ban_after_failures: INFINITY,
         failure_timeout_ms: 0,
@@ -536,7 +532,6 @@ fn new_resource(
         allowed: Default::default(),
         probed: Default::default(),
         active: Vec::new(),
-        assigned: None,
         lock_node: None,
         lock_time: 0,
         history_id: None,
@@ -547,15 +542,7 @@ fn new_resource(
         dangling_sources: Vec::new(),
         launcher: None,
         launched: Vec::new(),
-        actions: Vec::new(),
-        by_key: Vec::new(),
-        task_keys: Vec::new(),
-        locations: Vec::new(),
-        this_with: Vec::new(),
-        with_this: Vec::new(),
-        tickets: Vec::new(),
         clone: Default::default(),
         bundle: Default::default(),
-        notify_sets: Default::default(),
     }
 }

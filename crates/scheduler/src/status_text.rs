@@ -9,7 +9,7 @@ use std::fmt::Write;
 
 use base::text::escape_line;
 
-use crate::ClusterState;
+use crate::Cluster;
 use crate::ids::{NodeIx, RscIx};
 use crate::model::{NodeKind, Role, Variant};
 use crate::options::NoQuorum;
@@ -118,7 +118,7 @@ pub fn render(lines: &[Line]) -> String {
 }
 
 /// A node's health as shown: −1 red, 0 yellow, 1 green.
-pub fn health(state: &ClusterState, node: NodeIx) -> i32 {
+pub fn health(state: &Cluster, node: NodeIx) -> i32 {
     let options = &state.options;
     if options.health_strategy == "none" {
         return 1;
@@ -160,7 +160,7 @@ fn exit_text(rc: i32) -> &'static str {
     }
 }
 
-impl ClusterState {
+impl Cluster {
     /// A node's state as shown in the node list.
     pub fn node_status(&self, node: NodeIx) -> &'static str {
         let n = &self.nodes[node];
@@ -555,7 +555,7 @@ impl ClusterState {
         {
             return true;
         }
-        let Some(node) = self.single_location(child, true) else { return true };
+        let Some(node) = self.single_active_node(child) else { return true };
         let n = &self.nodes[node];
         if !n.online && n.unclean {
             return true;
@@ -587,7 +587,7 @@ impl ClusterState {
                 }
                 continue;
             }
-            let Some(node) = self.single_location(child, true) else { continue };
+            let Some(node) = self.single_active_node(child) else { continue };
             if self.role(child, true) > Role::Unpromoted {
                 promoted.push(node);
             } else {

@@ -1,11 +1,12 @@
 //! Builds the transition summary: one line per changed resource and per fenced node.
 //! Source: `spec/scheduler-graph.md` §6.
 
-use crate::Scheduler;
-use crate::action::flag;
-use crate::ids::{ActIx, NodeIx, RscIx};
+use crate::action::{Recovery, flag};
+use crate::assignments::Assignments;
+use crate::ids::{ActIx, Arena, NodeIx, RscIx};
 use crate::model::{Role, Variant};
 use crate::status_text::Line;
+use crate::{Actions, Cluster};
 
 /// One line of the summary.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -101,8 +102,25 @@ pub fn lines(items: &[Item], level: usize) -> Vec<Line> {
     items.iter().map(|item| Line::plain(level, text(item))).collect()
 }
 
-impl Scheduler {
-    pub(crate) fn transition_summary(&mut self) -> Vec<Item> {
+/// The summary of a transition. As in Pacemaker, looking up an action without a node gives it one.
+pub(crate) fn items(
+    cluster: &mut Cluster,
+    actions: &mut Actions,
+    assignments: &Assignments,
+    recovery: &Arena<RscIx, Recovery>,
+) -> Vec<Item> {
+    Summary { cluster, actions, assignments, recovery }.items()
+}
+
+struct Summary<'a> {
+    cluster: &'a mut Cluster,
+    actions: &'a mut Actions,
+    assignments: &'a Assignments,
+    recovery: &'a Arena<RscIx, Recovery>,
+}
+
+impl Summary<'_> {
+    fn items(&mut self) -> Vec<Item> {
         let mut items = Vec::new();
         for ix in self.actions.ids().rev() {
             let action = &self.actions[ix];
@@ -110,12 +128,12 @@ impl Scheduler {
                 continue;
             }
             let (Some(node), Some(reason)) = (action.node, &action.reason) else { continue };
-            let mut name = self.state.nodes[node].name.to_string();
+            let mut name = self.cluster.nodes[node].name.to_string();
             let task = match action.task.as_str() {
                 "do_shutdown" => "Shutdown".to_owned(),
                 "stonith" => {
-                    if let Some(launcher) = self.state.guest_launcher(node) {
-                        name.push_str(&format!(" (resource: {})", self.state.rscs[launcher].id));
+                    if let Some(launcher) = self.cluster.guest_launcher(node) {
+                        name.push_str(&format!(" (resource: {})", self.cluster.rscs[launcher].id));
                     }
                     let op = action.meta.get("stonith_action").map_or("", |op| op.as_str());
                     format!("Fence ({op})")
@@ -125,7 +143,7 @@ impl Scheduler {
             items.push(Item::Node { task, node: name, reason: reason.to_string() });
         }
         let mut changes = Vec::new();
-        for rsc in self.state.top.clone() {
+        for rsc in self.cluster.top.clone() {
             self.summarize(rsc, &mut changes);
         }
         items.extend(changes.into_iter().map(Item::Rsc));
@@ -133,15 +151,15 @@ impl Scheduler {
     }
 
     fn summarize(&mut self, rsc: RscIx, out: &mut Vec<Change>) {
-        match self.state.rscs[rsc].variant {
+        match self.cluster.rscs[rsc].variant {
             Variant::Primitive => self.summarize_primitive(rsc, out),
             Variant::Group | Variant::Clone => {
-                for child in self.state.rscs[rsc].children.clone() {
+                for child in self.cluster.rscs[rsc].children.clone() {
                     self.summarize(child, out);
                 }
             }
             Variant::Bundle => {
-                for replica in self.state.rscs[rsc].bundle.replicas.clone() {
+                for replica in self.cluster.rscs[rsc].bundle.replicas.clone() {
                     let parts =
                         [replica.ip, Some(replica.container), replica.remote, replica.child];
                     for part in parts.into_iter().flatten() {
@@ -153,8 +171,8 @@ impl Scheduler {
     }
 
     fn task_on(&mut self, rsc: RscIx, task: &str, node: Option<NodeIx>) -> Option<ActIx> {
-        let key = crate::text::op_key(&self.state.rscs[rsc].id, task, 0);
-        self.claim_actions(rsc, &key, node).first().copied()
+        let key = crate::text::op_key(&self.cluster.rscs[rsc].id, task, 0);
+        self.actions.claim(rsc, &key, node).first().copied()
     }
 
     fn lacks_flag(&self, ix: Option<ActIx>, which: u32) -> bool {
@@ -162,19 +180,20 @@ impl Scheduler {
     }
 
     fn summarize_primitive(&mut self, rsc: RscIx, out: &mut Vec<Change>) {
-        let next = self.state.rscs[rsc].assigned.map(|placed| placed.node);
-        let current = self.state.current_node(rsc);
-        if current.is_some() && self.state.rscs[rsc].orig_role == Role::Stopped {
-            self.state.rscs[rsc].orig_role = Role::Started;
+        let next = self.assignments.node(rsc);
+        let current = self.cluster.current_node(rsc);
+        if current.is_some() && self.cluster.rscs[rsc].orig_role == Role::Stopped {
+            self.cluster.rscs[rsc].orig_role = Role::Started;
         }
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         if (current.is_none() && next.is_none() && r.removed) || !r.managed {
             return;
         }
         if current.is_none() && next.is_none() {
             return;
         }
-        let (stop_unexpected, same_role) = (r.stop_unexpected, r.orig_role == r.next_role);
+        let (stop_unexpected, same_role) =
+            (self.recovery[rsc].stop_unexpected, r.orig_role == r.next_role);
         let moving = current.is_some() && next.is_some() && current != next;
         let start = next.and_then(|n| self.task_on(rsc, "start", Some(n)));
         let unstartable = start.is_none_or(|s| self.actions[s].not(flag::RUNNABLE));
@@ -208,13 +227,13 @@ impl Scheduler {
         out: &mut Vec<Change>,
     ) {
         let migrate = next.and_then(|n| self.task_on(rsc, "migrate_from", Some(n)));
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         let mut line = |verb, from, to, action: Option<ActIx>, source: Option<ActIx>| {
             out.extend(self.change(verb, rsc, from, to, action, source));
         };
         if migrate.is_some_and(|m| self.actions[m].is(flag::RUNNABLE)) && current.is_some() {
             line("Migrate", current, next, start, None);
-        } else if r.reload {
+        } else if self.recovery[rsc].reload {
             line("Reload", current, next, start, None);
         } else if start.is_none_or(|s| self.actions[s].is(flag::OPTIONAL)) {
             if self.lacks_flag(demote, flag::OPTIONAL) && self.lacks_flag(promote, flag::OPTIONAL) {
@@ -244,7 +263,7 @@ impl Scheduler {
         demote: Option<ActIx>,
         out: &mut Vec<Change>,
     ) {
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         let stopping = stop.is_some()
             && (r.next_role == Role::Stopped || self.lacks_flag(start, flag::RUNNABLE));
         if stopping {
@@ -262,7 +281,7 @@ impl Scheduler {
             line("Recover", current, next, stop, start);
         } else if moving {
             line("Move", current, next, stop, None);
-        } else if r.reload {
+        } else if self.recovery[rsc].reload {
             line("Reload", current, next, start, None);
         } else if self.lacks_flag(stop, flag::OPTIONAL) {
             line("Restart", current, next, start, None);
@@ -284,11 +303,11 @@ impl Scheduler {
         action: Option<ActIx>,
         source: Option<ActIx>,
     ) -> Option<Change> {
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         if from.is_none() && to.is_none() {
             return None;
         }
-        let name = |node: NodeIx| self.state.nodes[node].name.to_string();
+        let name = |node: NodeIx| self.cluster.nodes[node].name.to_string();
         let source = source.or(action);
         Some(Change {
             verb,

@@ -18,7 +18,7 @@ use crate::ids::{NodeIx, RscIx};
 use crate::model::{NodeKind, Role};
 use crate::options::NoQuorum;
 use crate::whatif::{Events, Placement, SettleOptions, Settled, apply, settle};
-use crate::{ClusterState, Input, Plan, PlanOptions, schedule, status};
+use crate::{Cluster, ClusterState, Input, Plan, PlanOptions, schedule, status};
 
 /// Why a resource need not run after a failure.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -154,7 +154,7 @@ impl Baseline {
     }
 
     /// Finds the exempt and the cloned resources.
-    fn classify_resources(&mut self, state: &ClusterState) {
+    fn classify_resources(&mut self, state: &Cluster) {
         // A clone is exempt only if all of its instances are.
         let mut units: BTreeMap<EcoString, Option<Exempt>> = BTreeMap::new();
         for rsc in state.primitives() {
@@ -310,7 +310,7 @@ pub fn reasons(
     }
     let input = Input { trace: true, ..input };
     let plan = schedule(cib, PlanOptions { input, ..PlanOptions::default() });
-    let state = &plan.state;
+    let state = &plan.cluster;
     let mut found: BTreeMap<EcoString, String> = BTreeMap::new();
     for rsc in state.primitives() {
         let unit = state.unit(rsc);
@@ -323,7 +323,7 @@ pub fn reasons(
 }
 
 /// Why the cluster need not run a resource.
-pub(crate) fn exemption(state: &ClusterState, rsc: RscIx) -> Option<Exempt> {
+pub(crate) fn exemption(state: &Cluster, rsc: RscIx) -> Option<Exempt> {
     let r = &state.rscs[rsc];
     if r.removed {
         Some(Exempt::Removed)
@@ -338,31 +338,31 @@ pub(crate) fn exemption(state: &ClusterState, rsc: RscIx) -> Option<Exempt> {
 
 /// Why a resource does not run (or, running, is not promoted), in a sentence.
 fn why_not_running(plan: &Plan, rsc: RscIx) -> String {
-    let quorate = plan.state.quorate || plan.state.options.no_quorum == NoQuorum::Ignore;
-    if !quorate && plan.state.rscs[rsc].managed && plan.state.rscs[rsc].assigned.is_some() {
+    let quorate = plan.cluster.quorate || plan.cluster.options.no_quorum == NoQuorum::Ignore;
+    if !quorate && plan.cluster.rscs[rsc].managed && plan.assignments.node(rsc).is_some() {
         return "This partition has no quorum (no-quorum-policy).".into();
     }
-    let lost: Vec<String> = plan.state.rscs[rsc]
+    let lost: Vec<String> = plan.cluster.rscs[rsc]
         .active
         .iter()
-        .filter(|node| plan.state.nodes[**node].unclean)
-        .map(|node| plan.state.node_name(*node))
+        .filter(|node| plan.cluster.nodes[**node].unclean)
+        .map(|node| plan.cluster.node_name(*node))
         .collect();
-    if !lost.is_empty() && plan.state.rscs[rsc].managed {
+    if !lost.is_empty() && plan.cluster.rscs[rsc].managed {
         let why = if quorate { "cannot be fenced" } else { "may not be fenced without quorum" };
         return format!(
             "It may still run on {}, which {why}, so it cannot be started elsewhere.",
             list(&lost)
         );
     }
-    match plan.state.rscs[rsc].assigned {
-        _ if !plan.state.rscs[rsc].managed => {
-            format!("The cluster leaves it alone: {}.", why_unmanaged(&plan.state, rsc))
+    match plan.assignments.placed(rsc) {
+        _ if !plan.cluster.rscs[rsc].managed => {
+            format!("The cluster leaves it alone: {}.", why_unmanaged(&plan.cluster, rsc))
         }
         None => why_unassigned(plan, rsc),
         Some(placed) => match blocked_start(plan, rsc, placed.node) {
             Some(why) => {
-                let node = &plan.state.nodes[placed.node].name;
+                let node = &plan.cluster.nodes[placed.node].name;
                 format!("It should start on {node}, but cannot: {why}.")
             }
             None => why_not_promoted(plan, rsc),
@@ -372,7 +372,7 @@ fn why_not_running(plan: &Plan, rsc: RscIx) -> String {
 
 fn why_not_promoted(plan: &Plan, rsc: RscIx) -> String {
     let outcome = plan.trace.as_ref().and_then(|trace| {
-        let own = |p: &&crate::trace::Promotion| plan.state.is_ancestor(p.rsc, rsc);
+        let own = |p: &&crate::trace::Promotion| plan.cluster.is_ancestor(p.rsc, rsc);
         trace.promoted.iter().rev().find(own)
     });
     match outcome {

@@ -8,7 +8,7 @@ use ecow::EcoString;
 use hashbrown::HashMap;
 use xml::Element;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Templates {
     definitions: HashMap<EcoString, Arc<Element>>,
     /// The ids of each template's resources, in the order of unpacking.

@@ -8,19 +8,22 @@ use xml::Element;
 
 use crate::ids::{Allowed, NodeIx, ProbeMode, RscIx};
 use crate::model::{Message, MessageKind, Node, NodeKind, Severity};
+use crate::options::{unfencing_enabled, unpack_options};
 use crate::rules::unpack_blocks;
 use crate::score::{self, INFINITY};
 use crate::trace::Source;
+use crate::values::check_rules;
 use crate::{Scheduler, text};
 
 impl Scheduler {
     /// Reads everything below `configuration` that describes nodes and resources.
     pub(crate) fn unpack_configuration(&mut self) {
-        let cib = self.state.cib.clone();
-        self.state.quorate = text::is_true(cib.get("have-quorum"));
+        let cib = self.cluster.cib.clone();
+        self.cluster.quorate = text::is_true(cib.get("have-quorum"));
         self.rsc_defaults = only_section(&cib, "rsc_defaults");
-        self.state.op_defaults = only_section(&cib, "op_defaults");
-        self.unpack_options();
+        self.cluster.op_defaults = only_section(&cib, "op_defaults");
+        unpack_options(&mut self.cluster);
+        self.unfencing_enabled = unfencing_enabled(&cib);
         let Some(configuration) = cib.child("configuration") else { return };
         if let Some(nodes) = configuration.child("nodes") {
             self.unpack_nodes(nodes);
@@ -29,18 +32,18 @@ impl Scheduler {
         let resources = self.unpack_remote_nodes(resources);
         self.unpack_resources(&resources);
         self.unpack_tags(configuration);
-        self.check_rules(configuration);
+        check_rules(&mut self.cluster, configuration);
         self.check_fencing_setup();
     }
 
     fn check_fencing_setup(&mut self) {
-        if self.state.options.fencing && !self.state.have_fencing {
+        if self.cluster.options.fencing && !self.cluster.have_fencing {
             for line in [
                 "Resource start-up disabled since no STONITH resources have been defined",
                 "Either configure some or disable STONITH with the stonith-enabled option",
                 "NOTE: Clusters with shared data need STONITH to ensure data integrity",
             ] {
-                self.state.messages.push(Message {
+                self.cluster.messages.push(Message {
                     kind: MessageKind::NoFencing,
                     severity: Severity::ConfigError,
                     source: "unpack_resources",
@@ -53,7 +56,7 @@ impl Scheduler {
     fn unpack_nodes(&mut self, nodes: &Element) {
         for xml in nodes.children_named("node") {
             let Some(id) = xml.id() else {
-                self.add_message(
+                self.cluster.add_message(
                     Severity::ConfigError,
                     "unpack_nodes",
                     "Ignoring <node> entry in configuration without id",
@@ -67,12 +70,12 @@ impl Scheduler {
             };
             let score = xml
                 .get("score")
-                .and_then(|s| score::parse(s, self.state.options.health))
+                .and_then(|s| score::parse(s, self.cluster.options.health))
                 .unwrap_or(0);
             let name = xml.get("uname").unwrap_or(id);
             let node = self.create_node(id, name, kind, score);
             if kind == NodeKind::Cluster {
-                self.state.nodes[node].unclean = self.state.options.startup_fencing;
+                self.cluster.nodes[node].unclean = self.cluster.options.startup_fencing;
             }
             self.add_node_attrs(node, xml);
             self.add_node_utilization(node, xml);
@@ -87,7 +90,7 @@ impl Scheduler {
         kind: NodeKind,
         score: i32,
     ) -> NodeIx {
-        let is_dc = self.state.cib.get("dc-uuid").is_some_and(|dc| dc.eq_ignore_ascii_case(id));
+        let is_dc = self.cluster.cib.get("dc-uuid").is_some_and(|dc| dc.eq_ignore_ascii_case(id));
         let mut node = Node {
             id: id.into(),
             name: name.into(),
@@ -111,7 +114,6 @@ impl Scheduler {
             remote_maint: false,
             is_dc: false,
             priority: 0,
-            num_resources: 0,
             running: Vec::new(),
             connection: None,
             state: None,
@@ -125,14 +127,14 @@ impl Scheduler {
             set("#kind", "cluster");
         }
         node.is_dc = is_dc;
-        let ix = self.state.nodes.push(node);
+        let ix = self.cluster.nodes.push(node);
         if is_dc {
-            self.state.dc = Some(ix);
+            self.cluster.dc = Some(ix);
         }
-        let at = self.state.node_position(name);
-        self.state.node_order.insert(at, ix);
-        let same_id = self.state.node_by_id.entry(id.to_ascii_lowercase()).or_insert(ix);
-        if text::compare_names(name, &self.state.nodes[*same_id].name).is_le() {
+        let at = self.cluster.node_position(name);
+        self.cluster.node_order.insert(at, ix);
+        let same_id = self.cluster.node_by_id.entry(id.to_ascii_lowercase()).or_insert(ix);
+        if text::compare_names(name, &self.cluster.nodes[*same_id].name).is_le() {
             *same_id = ix;
         }
         ix
@@ -142,17 +144,17 @@ impl Scheduler {
     /// including `#uname`, until its status is unpacked. Colocations cannot distinguish such nodes.
     /// This matches Pacemaker 2.1.5.
     pub(crate) fn set_builtin_attrs(&mut self, node: NodeIx) {
-        let n = &mut self.state.nodes[node];
+        let n = &mut self.cluster.nodes[node];
         n.attrs.insert("#uname".into(), n.name.clone());
         n.attrs.insert("#id".into(), n.id.clone());
         n.attrs.insert("#is_dc".into(), if n.is_dc { "true" } else { "false" }.into());
-        if let Some(cluster) = &self.state.options.cluster_name {
+        if let Some(cluster) = &self.cluster.options.cluster_name {
             n.attrs.insert("#cluster-name".into(), cluster.as_str().into());
         }
     }
 
     fn set_site_name(&mut self, node: NodeIx) {
-        let attrs = &mut self.state.nodes[node].attrs;
+        let attrs = &mut self.cluster.nodes[node].attrs;
         let site = attrs.get("site-name").or_else(|| attrs.get("#cluster-name")).cloned();
         if let Some(site) = site {
             attrs.insert("#site-name".into(), site);
@@ -162,26 +164,26 @@ impl Scheduler {
     /// Adds the permanent attributes.
     fn add_node_attrs(&mut self, node: NodeIx, xml: &Element) {
         self.set_builtin_attrs(node);
-        let mut attrs = std::mem::take(&mut self.state.nodes[node].attrs);
+        let mut attrs = std::mem::take(&mut self.cluster.nodes[node].attrs);
         let current = attrs.clone();
-        let mut input = self.state.rule_input();
+        let mut input = self.cluster.rule_input();
         input.node_attrs = Some(&current);
         unpack_blocks(xml, "instance_attributes", None, &input, false, &mut attrs);
         let change = input.next_change.get();
-        self.state.nodes[node].attrs = attrs;
-        self.state.recheck_at(change);
+        self.cluster.nodes[node].attrs = attrs;
+        self.cluster.recheck_at(change);
         self.set_site_name(node);
     }
 
     /// Adds transient attributes, which override permanent ones.
     pub(crate) fn overwrite_node_attrs(&mut self, node: NodeIx, xml: &Element) {
-        let mut attrs = std::mem::take(&mut self.state.nodes[node].attrs);
+        let mut attrs = std::mem::take(&mut self.cluster.nodes[node].attrs);
         let current = attrs.clone();
-        let mut input = self.state.rule_input();
+        let mut input = self.cluster.rule_input();
         input.node_attrs = Some(&current);
         unpack_blocks(xml, "instance_attributes", None, &input, true, &mut attrs);
-        self.state.recheck_at(input.next_change.get());
-        self.state.nodes[node].attrs = attrs;
+        self.cluster.recheck_at(input.next_change.get());
+        self.cluster.nodes[node].attrs = attrs;
         self.set_site_name(node);
         // Capacities may be transient, too.
         self.add_node_utilization(node, xml);
@@ -189,12 +191,12 @@ impl Scheduler {
 
     fn add_node_utilization(&mut self, node: NodeIx, xml: &Element) {
         let mut found = Default::default();
-        let attrs = self.state.nodes[node].attrs.clone();
-        let mut input = self.state.rule_input();
+        let attrs = self.cluster.nodes[node].attrs.clone();
+        let mut input = self.cluster.rule_input();
         input.node_attrs = Some(&attrs);
         unpack_blocks(xml, "utilization", None, &input, false, &mut found);
-        self.state.recheck_at(input.next_change.get());
-        self.state.nodes[node].utilization.extend(to_numbers(found));
+        self.cluster.recheck_at(input.next_change.get());
+        self.cluster.nodes[node].utilization.extend(to_numbers(found));
     }
 
     /// Creates the nodes that resources provide, and the connections of guests.
@@ -207,7 +209,7 @@ impl Scheduler {
             let primitives: Vec<&Element> = match xml.name() {
                 "primitive" if is_connection_xml(xml) => {
                     if let Some(id) = xml.id()
-                        && self.state.find_node(Some(id), Some(id)).is_none()
+                        && self.cluster.find_node(Some(id), Some(id)).is_none()
                     {
                         self.create_node(id, id, NodeKind::Remote, 0);
                     }
@@ -224,7 +226,7 @@ impl Scheduler {
                     continue;
                 }
                 connections.push(connection);
-                if self.state.find_node(Some(&name), Some(&name)).is_none() {
+                if self.cluster.find_node(Some(&name), Some(&name)).is_none() {
                     self.create_node(&name, &name, NodeKind::Remote, 0);
                 }
             }
@@ -241,7 +243,7 @@ impl Scheduler {
             }
             match self.unpack_resource(xml, None, None) {
                 Some(rsc) => {
-                    self.state.top.push(rsc);
+                    self.cluster.top.push(rsc);
                     self.register_tree(rsc);
                 }
                 None => {
@@ -250,61 +252,61 @@ impl Scheduler {
                         xml.name(),
                         xml.id().unwrap_or("(no id)")
                     );
-                    self.add_message(Severity::ConfigError, "unpack_resources", text);
+                    self.cluster.add_message(Severity::ConfigError, "unpack_resources", text);
                 }
             }
         }
-        for rsc in self.state.top.clone() {
+        for rsc in self.cluster.top.clone() {
             self.link_launchers(rsc);
         }
-        for rsc in self.state.top.clone() {
+        for rsc in self.cluster.top.clone() {
             self.link_connections(rsc);
         }
         self.sort_top_by_priority();
     }
 
     fn sort_top_by_priority(&mut self) {
-        let mut top = std::mem::take(&mut self.state.top);
-        top.sort_by_key(|rsc| std::cmp::Reverse(self.state.rscs[*rsc].priority));
-        self.state.top = top;
+        let mut top = std::mem::take(&mut self.cluster.top);
+        top.sort_by_key(|rsc| std::cmp::Reverse(self.cluster.rscs[*rsc].priority));
+        self.cluster.top = top;
     }
 
     /// Adds a resource and its descendants to the index by id.
     pub(crate) fn register_tree(&mut self, rsc: RscIx) {
-        for r in self.state.tree(rsc) {
-            let id = self.state.rscs[r].id.clone();
-            self.state.by_id.entry(id).or_insert(r);
+        for r in self.cluster.tree(rsc) {
+            let id = self.cluster.rscs[r].id.clone();
+            self.cluster.by_id.entry(id).or_insert(r);
         }
     }
 
     /// Links each resource to its launcher: the resource named by its `container` meta attribute.
     pub(crate) fn link_launchers(&mut self, rsc: RscIx) {
-        for leaf in self.state.leaves(rsc) {
-            let Some(container) = self.state.rscs[leaf].meta.get("container").cloned() else {
+        for leaf in self.cluster.leaves(rsc) {
+            let Some(container) = self.cluster.rscs[leaf].meta.get("container").cloned() else {
                 continue;
             };
-            let Some(launcher) = self.state.find_resource(&container) else { continue };
-            if launcher == leaf || self.state.rscs[leaf].launcher.is_some() {
+            let Some(launcher) = self.cluster.find_resource(&container) else { continue };
+            if launcher == leaf || self.cluster.rscs[leaf].launcher.is_some() {
                 continue;
             }
-            self.state.rscs[leaf].launcher = Some(launcher);
-            self.state.rscs[launcher].launched.push(leaf);
+            self.cluster.rscs[leaf].launcher = Some(launcher);
+            self.cluster.rscs[launcher].launched.push(leaf);
         }
     }
 
     /// Links remote and guest nodes to their connection resources.
     pub(crate) fn link_connections(&mut self, rsc: RscIx) {
-        for leaf in self.state.leaves(rsc) {
-            if !self.state.rscs[leaf].is_connection {
+        for leaf in self.cluster.leaves(rsc) {
+            if !self.cluster.rscs[leaf].is_connection {
                 continue;
             }
-            let id = self.state.rscs[leaf].id.clone();
-            let Some(node) = self.state.find_node(Some(&id), Some(&id)) else { continue };
-            self.state.nodes[node].connection = Some(leaf);
-            if self.state.rscs[leaf].launcher.is_none() {
-                self.state.nodes[node].unclean = self.state.options.startup_fencing;
+            let id = self.cluster.rscs[leaf].id.clone();
+            let Some(node) = self.cluster.find_node(Some(&id), Some(&id)) else { continue };
+            self.cluster.nodes[node].connection = Some(leaf);
+            if self.cluster.rscs[leaf].launcher.is_none() {
+                self.cluster.nodes[node].unclean = self.cluster.options.startup_fencing;
             } else {
-                self.state.nodes[node].attrs.insert("#kind".into(), "container".into());
+                self.cluster.nodes[node].attrs.insert("#kind".into(), "container".into());
             }
         }
     }
@@ -312,7 +314,7 @@ impl Scheduler {
     fn unpack_tags(&mut self, configuration: &Element) {
         for tag in configuration.child("tags").into_iter().flat_map(|t| t.children_named("tag")) {
             let Some(id) = tag.id() else { continue };
-            let list = self.state.tags.entry(id.into()).or_default();
+            let list = self.cluster.tags.entry(id.into()).or_default();
             for reference in tag.children_named("obj_ref").filter_map(Element::id) {
                 if !list.iter().any(|known| known == reference) {
                     list.push(reference.into());
@@ -336,11 +338,11 @@ impl Scheduler {
         default: bool,
         source: &Source,
     ) {
-        let special = self.state.rscs[rsc].exclusive_probes
-            || self.state.nodes[node].base.probe_mode == ProbeMode::Never;
+        let special = self.cluster.rscs[rsc].exclusive_probes
+            || self.cluster.nodes[node].base.probe_mode == ProbeMode::Never;
         if !(default && special) {
-            let base = Allowed { count: 0, ..self.state.nodes[node].base };
-            let table = &mut self.state.rscs[rsc].allowed;
+            let base = Allowed { count: 0, ..self.cluster.nodes[node].base };
+            let table = &mut self.cluster.rscs[rsc].allowed;
             if table.get(node).is_none() {
                 table.insert(node, base);
             }
@@ -349,14 +351,14 @@ impl Scheduler {
             }
             self.trace_addition(rsc, node, score, |_| source.clone());
         }
-        for child in self.state.rscs[rsc].children.clone() {
+        for child in self.cluster.rscs[rsc].children.clone() {
             self.add_score_unless(child, node, score, default, source);
         }
     }
 
     /// Adds to a resource's score on all nodes.
     pub(crate) fn add_score_everywhere(&mut self, rsc: RscIx, score: i32, source: &Source) {
-        for node in self.state.node_order.clone() {
+        for node in self.cluster.node_order.clone() {
             self.add_score(rsc, node, score, source);
         }
     }
@@ -364,27 +366,6 @@ impl Scheduler {
     /// Bans a resource and its descendants from all nodes.
     pub(crate) fn ban_everywhere(&mut self, rsc: RscIx, source: &Source) {
         self.add_score_everywhere(rsc, -INFINITY, source);
-    }
-
-    /// A node attribute; for guests optionally that of the host. Source: `spec/…-unpack.md` §9.
-    pub(crate) fn node_attr(
-        &self,
-        node: NodeIx,
-        name: &str,
-        target: Option<&str>,
-        assigned: bool,
-    ) -> Option<&EcoString> {
-        let host = target.is_some_and(|t| t.eq_ignore_ascii_case("host"));
-        if host && let Some(launcher) = self.state.guest_launcher(node) {
-            let launcher = &self.state.rscs[launcher];
-            let host = if assigned {
-                launcher.assigned.map(|placed| placed.node)
-            } else {
-                launcher.active.first().copied()
-            };
-            return self.state.nodes[host?].attrs.get(name);
-        }
-        self.state.nodes[node].attrs.get(name)
     }
 }
 

@@ -11,7 +11,7 @@ use crate::ids::RscIx;
 use crate::model::{Role, Severity, Variant};
 use crate::rules::is_range;
 use crate::text::{parse_bool, parse_interval, readable_interval, scan_int};
-use crate::{Scheduler, score};
+use crate::{Cluster, score};
 
 /// Boolean meta attributes, and how an invalid value is treated.
 const BOOLEANS: [(&str, &str); 11] = [
@@ -54,105 +54,106 @@ fn is_duration(text: &str) -> bool {
     base::interval::parse(text).is_ok() || text.starts_with('P') && parse_interval(Some(text)) > 0
 }
 
-impl Scheduler {
-    /// Reports invalid values in a resource's meta attributes and operations.
-    pub(crate) fn check_values(&mut self, rsc: RscIx) {
-        let r = &self.state.rscs[rsc];
-        let id = r.id.clone();
-        let parent = r.parent.map(|parent| &self.state.rscs[parent].meta);
-        // Inherited values have already been reported for the parent.
-        let own = r.meta.iter().filter(|(name, value)| {
-            parent.is_none_or(|parent| parent.get(name.as_str()) != Some(*value))
-        });
-        let mut found: Vec<(Severity, &'static str, String)> = Vec::new();
-        for (name, value) in own {
-            let message = self.check_meta_value(rsc, name, value);
-            found.extend(message);
-        }
-        if r.variant == Variant::Primitive && r.clone_number.as_deref().is_none_or(|n| n == "0") {
-            let operations = r.xml.child("operations").into_iter().flat_map(Element::children);
-            for op in operations.filter(|op| op.name() == "op") {
-                found.extend(check_operation(&id, op));
-            }
-        }
-        for (severity, source, text) in found {
-            self.add_message(severity, source, text);
+/// Reports invalid values in a resource's meta attributes and operations.
+pub(crate) fn check_values(cluster: &mut Cluster, rsc: RscIx) {
+    let r = &cluster.rscs[rsc];
+    let id = r.id.clone();
+    let parent = r.parent.map(|parent| &cluster.rscs[parent].meta);
+    // Inherited values have already been reported for the parent.
+    let own = r.meta.iter().filter(|(name, value)| {
+        parent.is_none_or(|parent| parent.get(name.as_str()) != Some(*value))
+    });
+    let mut found: Vec<(Severity, &'static str, String)> = Vec::new();
+    for (name, value) in own {
+        let message = check_meta_value(cluster, rsc, name, value);
+        found.extend(message);
+    }
+    if r.variant == Variant::Primitive && r.clone_number.as_deref().is_none_or(|n| n == "0") {
+        let operations = r.xml.child("operations").into_iter().flat_map(Element::children);
+        for op in operations.filter(|op| op.name() == "op") {
+            found.extend(check_operation(&id, op));
         }
     }
+    for (severity, source, text) in found {
+        cluster.add_message(severity, source, text);
+    }
+}
 
-    fn check_meta_value(
-        &self,
-        rsc: RscIx,
-        name: &str,
-        value: &EcoString,
-    ) -> Option<(Severity, &'static str, String)> {
-        let id = &self.state.rscs[rsc].id;
-        let warning = |text: String| Some((Severity::ConfigWarning, "unpack_meta", text));
-        if name == "target-role" {
-            let error = |why: &str| {
-                let text = format!("Ignoring 'target-role' for {id} because '{value}' {why}");
-                Some((Severity::ConfigError, "get_target_role", text))
-            };
-            let is_promotable = self.state.rscs[self.state.top_below_bundle(rsc)].promotable;
-            return match Role::parse(value) {
-                _ if value.eq_ignore_ascii_case("default") => None,
-                None | Some(Role::Unknown) => error("is not valid"),
-                Some(Role::Promoted | Role::Unpromoted) if !is_promotable => {
-                    error("only makes sense for promotable clones")
-                }
-                Some(_) => None,
-            };
-        }
-        if let Some((_, counts_as)) = BOOLEANS.iter().find(|(known, _)| *known == name) {
-            let is_valid = parse_bool(value).is_some()
-                || name == "is-managed" && value.eq_ignore_ascii_case("default");
-            return if is_valid {
-                None
-            } else {
-                warning(format!(
-                    "'{name}' of {id} counts as {counts_as} because '{value}' is neither true nor false"
-                ))
-            };
-        }
-        if let Some((_, default)) = SCORES.iter().find(|(known, _)| *known == name) {
-            return match score::parse(value, self.state.options.health) {
-                Some(_) => None,
-                None => warning(format!(
-                    "Using default ({default}) for resource {id} {name} because '{value}' is not a \
+fn check_meta_value(
+    cluster: &Cluster,
+    rsc: RscIx,
+    name: &str,
+    value: &EcoString,
+) -> Option<(Severity, &'static str, String)> {
+    let id = &cluster.rscs[rsc].id;
+    let warning = |text: String| Some((Severity::ConfigWarning, "unpack_meta", text));
+    if name == "target-role" {
+        let error = |why: &str| {
+            let text = format!("Ignoring 'target-role' for {id} because '{value}' {why}");
+            Some((Severity::ConfigError, "get_target_role", text))
+        };
+        let is_promotable = cluster.rscs[cluster.top_below_bundle(rsc)].promotable;
+        return match Role::parse(value) {
+            _ if value.eq_ignore_ascii_case("default") => None,
+            None | Some(Role::Unknown) => error("is not valid"),
+            Some(Role::Promoted | Role::Unpromoted) if !is_promotable => {
+                error("only makes sense for promotable clones")
+            }
+            Some(_) => None,
+        };
+    }
+    if let Some((_, counts_as)) = BOOLEANS.iter().find(|(known, _)| *known == name) {
+        let is_valid = parse_bool(value).is_some()
+            || name == "is-managed" && value.eq_ignore_ascii_case("default");
+        return if is_valid {
+            None
+        } else {
+            warning(format!(
+                "'{name}' of {id} counts as {counts_as} because '{value}' is neither true nor false"
+            ))
+        };
+    }
+    if let Some((_, default)) = SCORES.iter().find(|(known, _)| *known == name) {
+        return match score::parse(value, cluster.options.health) {
+            Some(_) => None,
+            None => warning(format!(
+                "Using default ({default}) for resource {id} {name} because '{value}' is not a \
                      valid value"
-                )),
-            };
-        }
-        if COUNTS.contains(&name) && scan_int(value).is_none() {
-            return warning(format!(
-                "'{name}' of {id} counts as 0 because '{value}' is not a number"
-            ));
-        }
-        if name == "failure-timeout" && !is_duration(value) {
-            return warning(invalid_duration_message(&format!("'{name}' of {id}"), value));
-        }
-        None
+            )),
+        };
     }
+    if COUNTS.contains(&name) && scan_int(value).is_none() {
+        return warning(format!("'{name}' of {id} counts as 0 because '{value}' is not a number"));
+    }
+    if name == "failure-timeout" && !is_duration(value) {
+        return warning(invalid_duration_message(&format!("'{name}' of {id}"), value));
+    }
+    None
+}
 
-    /// Reports invalid `date_spec` ranges in rules.
-    pub(crate) fn check_rules(&mut self, configuration: &Element) {
-        let mut found = Vec::new();
-        for section in configuration.children() {
-            for date in section.descendants().filter(|e| e.name() == "date_expression") {
-                let specs = date.children_named("date_spec");
-                let invalid = specs.flat_map(|spec| {
-                    RANGES.iter().filter_map(|name| Some((*name, spec.get(name)?)))
-                });
-                found.extend(invalid.filter(|(_, range)| !is_range(range)).map(|(name, range)| {
-let id = date.id().unwrap_or("");
-let effect = if self.state.is_pacemaker_2() { format!("Ignoring {name} in date_expression {id}") } else { format!("Treating date_expression {id} as not passing") };
-format!("{effect} because '{range}' is not a valid range for date_spec attribute {name}")
-                }));
-            }
+/// Reports invalid `date_spec` ranges in rules.
+pub(crate) fn check_rules(cluster: &mut Cluster, configuration: &Element) {
+    let mut found = Vec::new();
+    for section in configuration.children() {
+        for date in section.descendants().filter(|e| e.name() == "date_expression") {
+            let specs = date.children_named("date_spec");
+            let invalid = specs
+                .flat_map(|spec| RANGES.iter().filter_map(|name| Some((*name, spec.get(name)?))));
+            found.extend(invalid.filter(|(_, range)| !is_range(range)).map(|(name, range)| {
+                let id = date.id().unwrap_or("");
+                let effect = if cluster.is_pacemaker_2() {
+                    format!("Ignoring {name} in date_expression {id}")
+                } else {
+                    format!("Treating date_expression {id} as not passing")
+                };
+                format!(
+                    "{effect} because '{range}' is not a valid range for date_spec attribute {name}"
+                )
+            }));
         }
-        for text in found {
-            self.add_message(Severity::ConfigError, "evaluate_date_spec", text);
-        }
+    }
+    for text in found {
+        cluster.add_message(Severity::ConfigError, "evaluate_date_spec", text);
     }
 }
 

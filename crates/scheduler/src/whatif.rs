@@ -14,7 +14,7 @@ use crate::model::{Role, Variant};
 use crate::simulate::{Injections, OpSpec, Step, execute, inject};
 use crate::status_text::Line;
 use crate::survive::exemption;
-use crate::{ClusterState, Input, PlanOptions, schedule, status};
+use crate::{Cluster, ClusterState, Input, Plan, PlanOptions, schedule, status};
 
 /// A cluster that has not settled after this many transitions is considered unstable.
 const ROUNDS_MAX: usize = 8;
@@ -137,6 +137,7 @@ pub fn settle(cib: &Arc<Element>, settings: SettleOptions<'_>) -> Settled {
         }
         settled.record_steps(&done.steps);
         let visible = !plan.summary.is_empty();
+        let wanted = settings.stop_when_placed.then(|| planned_placement(&plan)).flatten();
         settled.transitions.push(plan.summary);
         if done.invalid {
             before = Some((Placement::default(), status(&cib, settings.input)));
@@ -144,7 +145,7 @@ pub fn settle(cib: &Arc<Element>, settings: SettleOptions<'_>) -> Settled {
         }
         let after = status(&cib, settings.input);
         let placement = after.placement();
-        let fulfilled = settings.stop_when_placed && plan.state.is_fulfilled_by(&after);
+        let fulfilled = wanted.is_some_and(|wanted| wanted == placement);
         // Actions whose results the simulation does not record would be repeated indefinitely.
         let only_checks = !visible && before.as_ref().is_some_and(|(was, _)| *was == placement);
         before = Some((placement, after));
@@ -157,6 +158,23 @@ pub fn settle(cib: &Arc<Element>, settings: SettleOptions<'_>) -> Settled {
     settled.state = before.map_or_else(|| status(&cib, settings.input), |(_, state)| state);
     settled.cib = cib;
     settled
+}
+
+/// The placement after which another transition would be empty. `None` if an unclean node is online.
+fn planned_placement(plan: &Plan) -> Option<Placement> {
+    let cluster = plan.cluster();
+    let mut wanted = Placement::default();
+    for rsc in cluster.primitives() {
+        let places = wanted.0.entry(cluster.unit(rsc)).or_default();
+        let is_managed = cluster.rscs[rsc].managed;
+        let node = if is_managed { plan.assigned_node(rsc) } else { cluster.current_node(rsc) };
+        if let Some(node) = node
+            && plan.next_role(rsc) > Role::Stopped
+        {
+            places.push((cluster.nodes[node].name.clone(), normalize_role(plan.next_role(rsc))));
+        }
+    }
+    cluster.nodes.iter().all(|node| !node.unclean || !node.online).then(|| wanted.sorted())
 }
 
 impl Settled {
@@ -201,25 +219,7 @@ impl Settled {
     }
 }
 
-impl ClusterState {
-    /// Whether `after` matches the assignments in this planned state, so that another transition
-    /// would be empty.
-    fn is_fulfilled_by(&self, after: &ClusterState) -> bool {
-        let mut wanted = Placement::default();
-        for rsc in self.primitives() {
-            let places = wanted.0.entry(self.unit(rsc)).or_default();
-            let r = &self.rscs[rsc];
-            let node = if r.managed { r.assigned.map(|p| p.node) } else { self.current_node(rsc) };
-            if let Some(node) = node
-                && self.next_role(rsc) > Role::Stopped
-            {
-                places.push((self.nodes[node].name.clone(), normalize_role(self.next_role(rsc))));
-            }
-        }
-        let nothing_broken = self.nodes.iter().all(|node| !node.unclean || !node.online);
-        nothing_broken && wanted.sorted() == after.placement()
-    }
-
+impl Cluster {
     /// The key of a primitive in a [`Placement`]. All instances of a cloned primitive share one.
     pub(crate) fn unit(&self, rsc: RscIx) -> EcoString {
         let cloned = self.instance_of(rsc).is_some();
@@ -325,7 +325,7 @@ impl Placement {
 pub fn apply(
     cib: &mut Arc<Element>,
     events: &Events,
-    state: &ClusterState,
+    state: &Cluster,
     now: i64,
 ) -> Result<Vec<String>, EventError> {
     let name_of = |word: &String| -> Result<EcoString, EventError> {
@@ -396,7 +396,7 @@ fn event_text(step: &Step) -> Option<String> {
 }
 
 /// Sets a node's permanent `standby` attribute and removes the transient one.
-fn set_standby(cib: &mut Arc<Element>, state: &ClusterState, name: &str, value: &str) {
+fn set_standby(cib: &mut Arc<Element>, state: &Cluster, name: &str, value: &str) {
     let Some(node) = state.node_by_name(name) else { return };
     let id = state.nodes[node].id.clone();
     let document = Arc::make_mut(cib);
@@ -431,7 +431,7 @@ fn set_standby(cib: &mut Arc<Element>, state: &ClusterState, name: &str, value: 
     set.push(pair);
 }
 
-impl ClusterState {
+impl Cluster {
     /// Builds the [`OpSpec`] text for a monitor that finds the resource stopped.
     fn failure_of(&self, word: &str, node: Option<EcoString>) -> Result<EcoString, EventError> {
         let rsc = self

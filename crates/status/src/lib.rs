@@ -5,9 +5,11 @@
 //!
 //! Source: `spec/cli-pacemaker.md` §6.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use pacemaker_client::brake::Notice;
+use scheduler::constraints::Ticket;
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{Message, NodeKind, Variant};
 use scheduler::status_text::Style;
@@ -151,16 +153,21 @@ pub struct View {
 impl View {
     pub fn new(cib: Element, now: i64, live: Option<Live>) -> View {
         let cib = Arc::new(cib);
-        let mut sched = scheduler::status(&cib, View::input(&cib, now, live.is_some()));
-        for state in tickets::without_state(&cib) {
-            sched.tickets.entry(state.id().unwrap_or("").into()).or_default();
-        }
+        let sched = scheduler::status(&cib, View::input(&cib, now, live.is_some()));
         View { sched, cib, now, live }
     }
 
     fn input(cib: &Element, now: i64, is_live: bool) -> Input {
         let input = Input { now, local_offset: clock::local_offset(now), ..Input::default() };
         if is_live { input.in_cluster(cib) } else { input }
+    }
+
+    /// The tickets to show, by id. A ticket without a state is revoked.
+    fn tickets(&self) -> BTreeMap<String, Ticket> {
+        let ids = tickets::without_state(&self.cib).into_iter();
+        let revoked = ids.map(|state| (state.id().unwrap_or("").to_owned(), Ticket::default()));
+        let known = self.sched.tickets.iter().map(|(id, ticket)| (id.to_string(), ticket.clone()));
+        revoked.chain(known).collect()
     }
 
     /// The wording that matches the CIB's feature set.

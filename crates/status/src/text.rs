@@ -358,7 +358,7 @@ impl View {
 
     fn ticket_items(&self) -> Vec<Line> {
         let mut lines = Vec::new();
-        for (id, ticket) in &self.sched.tickets {
+        for (id, ticket) in &self.tickets() {
             let mut text = format!("{id}\t{}", if ticket.granted { "granted" } else { "revoked" });
             if ticket.standby {
                 text.push_str(" [standby]");

@@ -52,7 +52,7 @@ impl View {
             list.extend(self.failures_xml(show));
         }
         list.extend(self.fencing_xml(show));
-        if show.sections.has(Sections::TICKETS) && !self.sched.tickets.is_empty() {
+        if show.sections.has(Sections::TICKETS) && !self.tickets().is_empty() {
             list.push(self.tickets_xml());
         }
         if show.sections.has(Sections::BANS) {
@@ -313,7 +313,7 @@ impl View {
 
     fn tickets_xml(&self) -> Element {
         let mut all = Element::new("tickets");
-        for (id, ticket) in &self.sched.tickets {
+        for (id, ticket) in &self.tickets() {
             let mut element = Element::new("ticket")
                 .with("id", id.as_str())
                 .with("status", if ticket.granted { "granted" } else { "revoked" })

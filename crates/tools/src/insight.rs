@@ -97,7 +97,7 @@ fn read_document(path: &str) -> Result<Element, Fail> {
 }
 
 /// Finds a node by name or id.
-fn node_named(sched: &scheduler::ClusterState, word: &str) -> Result<scheduler::ids::NodeIx, Fail> {
+fn node_named(sched: &scheduler::Cluster, word: &str) -> Result<scheduler::ids::NodeIx, Fail> {
     sched
         .find_node(Some(word), Some(word))
         .ok_or_else(|| Fail::new(CrmExit::Nosuch, format!("there is no node `{word}`")))

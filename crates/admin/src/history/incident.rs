@@ -409,7 +409,7 @@ fn decisions(plans: &[&Snapshot]) -> (Vec<String>, Option<String>) {
             if let Item::Rsc(change) = item
                 && let Some(Subject::Resource(rsc)) = plan.subject(&change.rsc, None)
             {
-                let rank = rank(change.verb, plan.state.rscs[rsc].fence_device);
+                let rank = rank(change.verb, plan.cluster().rscs[rsc].fence_device);
                 if why.as_ref().is_none_or(|(known, _)| rank < *known) {
                     // Skip the first two sentences, which give the current and planned state.
                     let reason = scheduler::explain::explain_resource(&plan, rsc, None)

@@ -110,7 +110,7 @@ impl Core {
                 compat_2_1: true,
             },
         );
-        let has = |severity| plan.state.messages.iter().any(|m| m.severity == severity);
+        let has = |severity| plan.messages.iter().any(|m| m.severity == severity);
         let flag = |value: bool| if value { "1" } else { "0" };
         let (errors, warnings) = (has(Severity::Error), has(Severity::Warning));
         let series = if errors {
@@ -120,7 +120,7 @@ impl Core {
         } else {
             Series::Input
         };
-        let wrap = series.limit(&plan.state.options);
+        let wrap = series.limit(&plan.cluster().options);
         let mut reply = envelope::reply("process_pe_message", request, Some(plan.graph_element()));
         reply.set("graph-errors", flag(errors));
         reply.set("graph-warnings", flag(warnings));
@@ -139,7 +139,7 @@ impl Core {
             transition,
             summary: plan.summary.into_iter().map(|line| line.text).collect(),
             changes: plan.changes,
-            messages: plan.state.messages,
+            messages: plan.messages,
         }
     }
 

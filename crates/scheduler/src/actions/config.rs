@@ -24,8 +24,8 @@ impl Scheduler {
     /// Compares all histories with the configuration.
     pub(crate) fn handle_config_changes(&mut self) {
         let mut index: HashMap<EcoString, Vec<RscIx>> = HashMap::new();
-        for rsc in self.state.top.iter().flat_map(|top| self.state.tree(*top)) {
-            let r = &self.state.rscs[rsc];
+        for rsc in self.cluster.top.iter().flat_map(|top| self.cluster.tree(*top)) {
+            let r = &self.cluster.rscs[rsc];
             if r.variant != Variant::Primitive {
                 continue;
             }
@@ -34,17 +34,17 @@ impl Scheduler {
                 index.entry(history).or_default().push(rsc);
             }
         }
-        for node in self.state.node_order.clone() {
-            if !self.state.nodes[node].maintenance && !self.state.available(node, None, false) {
+        for node in self.cluster.node_order.clone() {
+            if !self.cluster.nodes[node].maintenance && !self.cluster.available(node, None) {
                 continue;
             }
-            let Some(state) = self.state.nodes[node].state.clone() else { continue };
+            let Some(state) = self.cluster.nodes[node].state.clone() else { continue };
             let Some(histories) = state.at(&["lrm", "lrm_resources"]) else { continue };
-            let absent = std::mem::take(&mut self.state.nodes[node].absent);
+            let absent = std::mem::take(&mut self.cluster.nodes[node].absent);
             let mut absent = absent.into_iter();
             for history in histories.children_named("lrm_resource") {
                 if let Some(rsc) = absent.next().flatten()
-                    && !self.state.rscs[rsc].active.contains(&node)
+                    && !self.cluster.rscs[rsc].active.contains(&node)
                 {
                     continue;
                 }
@@ -59,14 +59,14 @@ impl Scheduler {
     }
 
     fn check_history(&mut self, history: &Element, rsc: RscIx, node: NodeIx) {
-        if self.state.rscs[rsc].removed {
-            let outer = self.state.top_below_bundle(rsc);
-            if !self.state.is_anonymous_clone(outer) {
+        if self.cluster.rscs[rsc].removed {
+            let outer = self.cluster.top_below_bundle(rsc);
+            if !self.cluster.is_anonymous_clone(outer) {
                 self.schedule_cleanup(rsc, node);
             }
             return;
         }
-        if !self.state.rscs[rsc].active.contains(&node) {
+        if !self.cluster.rscs[rsc].active.contains(&node) {
             if self.agent_changed(rsc, node, history, false) {
                 self.schedule_cleanup(rsc, node);
             }
@@ -96,11 +96,11 @@ impl Scheduler {
     /// false if the operation should no longer run.
     fn reschedule(&mut self, rsc: RscIx, node: NodeIx, op: &Element) -> bool {
         let (task, interval) = (op.get("operation").unwrap_or(""), parse_interval_ms_attr(op));
-        let is_wanted = !self.state.rscs[rsc].maintenance
-            && !self.state.nodes[node].maintenance
-            && self.state.find_op(rsc, task, interval, false).is_some();
+        let is_wanted = !self.cluster.rscs[rsc].maintenance
+            && !self.cluster.nodes[node].maintenance
+            && self.cluster.find_op(rsc, task, interval, false).is_some();
         if is_wanted {
-            let key = op_key(&self.state.rscs[rsc].id, task, interval);
+            let key = op_key(&self.cluster.rscs[rsc].id, task, interval);
             let action = self.action(Some(rsc), &key, task, Some(node), true);
             self.actions[action].flags |= flag::RESCHEDULE;
         }
@@ -110,7 +110,8 @@ impl Scheduler {
     fn check_op(&mut self, rsc: RscIx, node: NodeIx, op: &Arc<Element>) {
         let interval = parse_interval_ms_attr(op);
         let task: EcoString = op.get("operation").unwrap_or("").into();
-        if interval > 0 && (self.state.rscs[rsc].maintenance || self.state.nodes[node].maintenance)
+        if interval > 0
+            && (self.cluster.rscs[rsc].maintenance || self.cluster.nodes[node].maintenance)
         {
             self.schedule_cancel(rsc, op.get("call-id"), &task, interval, node);
             return;
@@ -120,10 +121,10 @@ impl Scheduler {
         {
             return;
         }
-        if self.state.is_uname_connection(rsc) {
+        if self.cluster.is_uname_connection(rsc) {
             self.deferred.check_params(ParamCheck { rsc, node, op: op.clone(), is_failure: false });
         } else if self.config_changed(rsc, node, op)
-            && self.check_failcount(rsc, node, false).0 != 0
+            && self.cluster.check_failcount(rsc, node, false).0 != 0
         {
             self.clear_failcount_action(rsc, node);
         }
@@ -139,7 +140,7 @@ impl Scheduler {
                     self.clear_failcount_action(rsc, node);
                 }
             } else if self.config_changed(rsc, node, &op)
-                && self.check_failcount(rsc, node, false).0 != 0
+                && self.cluster.check_failcount(rsc, node, false).0 != 0
             {
                 self.clear_failcount_action(rsc, node);
             }
@@ -148,7 +149,7 @@ impl Scheduler {
 
     /// Whether the history was recorded for the currently configured agent.
     pub(crate) fn has_agent(&self, rsc: RscIx, history: &Element) -> bool {
-        let own = &self.state.rscs[rsc].agent;
+        let own = &self.cluster.rscs[rsc].agent;
         AGENT.into_iter().zip(own).all(|(name, own)| own.as_deref() == history.get(name))
     }
 
@@ -159,7 +160,7 @@ impl Scheduler {
         }
         if changed && active {
             self.stop_action(rsc, node, false);
-            self.state.rscs[rsc].start_pending = true;
+            self.cluster.rscs[rsc].start_pending = true;
         }
         changed
     }
@@ -167,8 +168,8 @@ impl Scheduler {
     fn config_changed(&mut self, rsc: RscIx, node: NodeIx, op: &Arc<Element>) -> bool {
         let interval = parse_interval_ms_attr(op);
         let task: EcoString = op.get("operation").unwrap_or("").into();
-        if interval > 0 && self.state.find_op(rsc, &task, interval, false).is_none() {
-            if self.state.options.cancel_removed {
+        if interval > 0 && self.cluster.find_op(rsc, &task, interval, false).is_none() {
+            if self.cluster.options.cancel_removed {
                 self.schedule_cancel(rsc, op.get("call-id"), &task, interval, node);
             }
             return true;
@@ -189,8 +190,8 @@ impl Scheduler {
                 self.score_lines.push(ScoreLine::Info(format!(
                     "Only 'private' parameters to {}-interval {task} for {} on {} changed: {}",
                     crate::text::readable_interval(interval),
-                    self.state.rscs[rsc].id,
-                    self.state.nodes[node].name,
+                    self.cluster.rscs[rsc].id,
+                    self.cluster.nodes[node].name,
                     op.get("transition-magic").unwrap_or("")
                 )));
             }
@@ -209,7 +210,7 @@ impl Scheduler {
                         node,
                         "Device parameters changed (reschedule)",
                     );
-                    let key = op_key(&self.state.rscs[rsc].id, &task, interval);
+                    let key = op_key(&self.cluster.rscs[rsc].id, &task, interval);
                     let action = self.action(Some(rsc), &key, &task, Some(node), true);
                     self.actions[action].flags |= flag::RESCHEDULE;
                 } else if op.has("op-restart-digest") {
@@ -229,13 +230,13 @@ impl Scheduler {
     }
 
     fn force_restart(&mut self, rsc: RscIx, task: &str, interval: u32) {
-        let key = op_key(&self.state.rscs[rsc].id, task, interval);
+        let key = op_key(&self.cluster.rscs[rsc].id, task, interval);
         let action = self.action(Some(rsc), &key, task, None, false);
-        self.set_reason(action, DEFINITION, true);
+        self.actions.set_reason(action, DEFINITION, true);
     }
 
     fn schedule_reload(&mut self, rsc: RscIx, node: NodeIx) {
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         if !r.managed || r.failed {
             return;
         }
@@ -243,19 +244,19 @@ impl Scheduler {
             self.stop_action(rsc, node, false);
             return;
         }
-        self.state.rscs[rsc].reload = true;
+        self.recovery[rsc].reload = true;
         let reload = self.task_action(rsc, "reload-agent", Some(node), false);
-        self.set_reason(reload, DEFINITION, false);
+        self.actions.set_reason(reload, DEFINITION, false);
         for task in ["stop", "demote"] {
-            let then = End::key(rsc, op_key(&self.state.rscs[rsc].id, task, 0));
+            let then = End::key(rsc, op_key(&self.cluster.rscs[rsc].id, task, 0));
             let first = End { action: Some(reload), ..End::default() };
             self.order(first, then, rel::ORDERED | rel::THEN_CANCELS_FIRST);
         }
     }
 
     fn schedule_cleanup(&mut self, rsc: RscIx, node: NodeIx) {
-        let n = &self.state.nodes[node];
-        if self.state.rscs[rsc].failed || n.unclean || !n.online {
+        let n = &self.cluster.nodes[node];
+        if self.cluster.rscs[rsc].failed || n.unclean || !n.online {
             return;
         }
         self.task_action(rsc, "delete", Some(node), false);
@@ -271,9 +272,9 @@ impl Scheduler {
         interval: u32,
         node: NodeIx,
     ) -> ActIx {
-        let key = op_key(&self.state.rscs[rsc].id, task, interval);
+        let key = op_key(&self.cluster.rscs[rsc].id, task, interval);
         let ix = self.action(Some(rsc), &key, "cancel", Some(node), false);
-        self.state.rscs[rsc].with_key_mut(&key).task_hash = None;
+        self.actions.with_key_mut(rsc, &key).task_hash = None;
         let action = &mut self.actions[ix];
         action.task = "cancel".into();
         action.cancel_task = Some(task.into());
@@ -294,17 +295,17 @@ impl Scheduler {
         if let Some(call_id) = call_id {
             self.actions[cancel].meta.insert("call-id".into(), call_id.into());
         }
-        let stop = End::key(rsc, op_key(&self.state.rscs[rsc].id, "stop", 0));
+        let stop = End::key(rsc, op_key(&self.cluster.rscs[rsc].id, "stop", 0));
         self.order(stop, End { action: Some(cancel), ..End::default() }, rel::ORDERED);
     }
 
     /// Requires unfencing of a node. `rsc` is the device whose change is the cause, if any.
     pub(crate) fn trigger_unfencing(&mut self, rsc: Option<RscIx>, node: NodeIx, reason: &str) {
-        if !self.unfencing_enabled || rsc.is_some_and(|rsc| !self.state.rscs[rsc].fence_device) {
+        if !self.unfencing_enabled || rsc.is_some_and(|rsc| !self.cluster.rscs[rsc].fence_device) {
             return;
         }
         let suitable = |sched: &Scheduler, n: NodeIx| {
-            let n = &sched.state.nodes[n];
+            let n = &sched.cluster.nodes[n];
             n.online && !n.unclean && !n.shutdown
         };
         if suitable(self, node) && rsc.is_none() {
@@ -316,7 +317,7 @@ impl Scheduler {
                 self.fence_op(node, Some("on"), false, Some(reason), false);
                 return;
             }
-            for other in self.state.in_order(&self.state.rscs[rsc].allowed) {
+            for other in self.cluster.in_order(&self.cluster.rscs[rsc].allowed) {
                 if suitable(self, other) {
                     self.fence_op(other, Some("on"), false, Some(reason), false);
                 }

@@ -11,26 +11,26 @@ use crate::trace::Origin;
 
 impl Scheduler {
     pub(crate) fn schedule_fencing_and_shutdowns(&mut self) {
-        let have_managed = self.state.top.iter().any(|rsc| self.state.rscs[*rsc].managed);
+        let have_managed = self.cluster.top.iter().any(|rsc| self.cluster.rscs[*rsc].managed);
         let (mut fencings, mut shutdowns): (Vec<ActIx>, Vec<ActIx>) = (Vec::new(), Vec::new());
         let mut dc_action = None;
-        for node in self.state.node_order.clone() {
-            if self.state.is_guest(node) {
-                if self.state.nodes[node].remote_reset
+        for node in self.cluster.node_order.clone() {
+            if self.cluster.is_guest(node) {
+                if self.cluster.nodes[node].remote_reset
                     && have_managed
-                    && self.state.can_fence(Some(node))
+                    && self.cluster.can_fence(Some(node))
                 {
                     self.fence_guest(node);
                 }
                 continue;
             }
-            let unclean = self.state.nodes[node].unclean;
-            if unclean && have_managed && self.state.can_fence(Some(node)) {
+            let unclean = self.cluster.nodes[node].unclean;
+            if unclean && have_managed && self.cluster.can_fence(Some(node)) {
                 let fence = self.fence_op(node, None, false, Some("node is unclean"), false);
                 self.order_vs_fencing(node, fence);
-                if self.state.nodes[node].is_dc {
+                if self.cluster.nodes[node].is_dc {
                     dc_action = Some(fence);
-                } else if self.state.options.concurrent_fencing {
+                } else if self.cluster.options.concurrent_fencing {
                     fencings.push(fence);
                 } else {
                     if let Some(previous) = fencings.last() {
@@ -38,22 +38,28 @@ impl Scheduler {
                     }
                     fencings = vec![fence];
                 }
-            } else if self.state.nodes[node].online
-                && self.state.nodes[node].shutdown
-                && !self.state.is_remote_kind(node)
+            } else if self.cluster.nodes[node].online
+                && self.cluster.nodes[node].shutdown
+                && !self.cluster.is_remote_kind(node)
             {
                 let shutdown =
                     self.with_reason(|| Origin::Shutdown, |sched| sched.shutdown_op(node));
-                if self.state.nodes[node].is_dc {
+                if self.cluster.nodes[node].is_dc {
                     dc_action = Some(shutdown);
                 } else {
                     shutdowns.push(shutdown);
                 }
             }
-            if unclean && !(have_managed && self.state.can_fence(Some(node))) {
-                let text =
-                    format!("Node {} is unclean but cannot be fenced", self.state.nodes[node].name);
-                self.add_message(Severity::ConfigWarning, "schedule_fencing_and_shutdowns", text);
+            if unclean && !(have_managed && self.cluster.can_fence(Some(node))) {
+                let text = format!(
+                    "Node {} is unclean but cannot be fenced",
+                    self.cluster.nodes[node].name
+                );
+                self.cluster.add_message(
+                    Severity::ConfigWarning,
+                    "schedule_fencing_and_shutdowns",
+                    text,
+                );
             }
         }
         if let Some(dc) = dc_action {
@@ -69,7 +75,7 @@ impl Scheduler {
     }
 
     fn shutdown_op(&mut self, node: NodeIx) -> ActIx {
-        let key = eco_format!("do_shutdown-{}", self.state.nodes[node].name);
+        let key = eco_format!("do_shutdown-{}", self.cluster.nodes[node].name);
         let shutdown = self.action(None, &key, "do_shutdown", Some(node), false);
         self.actions[shutdown].meta.insert("op_no_wait".into(), "true".into());
         let all: Vec<ActIx> = self.actions.ids().rev().collect();
@@ -79,7 +85,7 @@ impl Scheduler {
             if action.node != Some(node) || action.task != "stop" {
                 continue;
             }
-            let r = &self.state.rscs[rsc];
+            let r = &self.cluster.rscs[rsc];
             if r.maintenance || (!r.managed && !r.blocked) {
                 continue;
             }
@@ -93,10 +99,10 @@ impl Scheduler {
 
     /// A guest node is fenced by recovering its launcher, so the fencing action is a pseudo action.
     fn fence_guest(&mut self, node: NodeIx) {
-        let Some(launcher) = self.state.guest_launcher(node) else { return };
-        let id = self.state.rscs[launcher].id.clone();
-        let stop = self.newest_action(launcher, Some(&op_key(&id, "stop", 0)), None, None);
-        let start = self.newest_action(launcher, Some(&op_key(&id, "start", 0)), None, None);
+        let Some(launcher) = self.cluster.guest_launcher(node) else { return };
+        let id = self.cluster.rscs[launcher].id.clone();
+        let stop = self.actions.newest(launcher, Some(&op_key(&id, "stop", 0)), None, None);
+        let start = self.actions.newest(launcher, Some(&op_key(&id, "start", 0)), None, None);
         let op = if start.is_some() { "reboot" } else { "off" };
         let fence = self.fence_op(node, Some(op), false, Some("guest is unclean"), false);
         self.actions[fence].flags &= !flag::OPTIONAL;
@@ -108,10 +114,10 @@ impl Scheduler {
             Some(stop) => {
                 let host = self.actions[stop].node;
                 let name = host.map(|host| {
-                    let action = self.state.options.fencing_action.clone();
-                    eco_format!("stonith-{}-{action}", self.state.nodes[host].name)
+                    let action = self.cluster.options.fencing_action.clone();
+                    eco_format!("stonith-{}-{action}", self.cluster.nodes[host].name)
                 });
-                if let Some(host_fence) = name.and_then(|key| self.singletons.get(&key).copied()) {
+                if let Some(host_fence) = name.and_then(|key| self.actions.singleton(&key)) {
                     self.relate(
                         host_fence,
                         fence,
@@ -120,9 +126,9 @@ impl Scheduler {
                 }
             }
             None => {
-                if let Some(connection) = self.state.nodes[node].connection {
-                    let key = op_key(&self.state.rscs[connection].id, "stop", 0);
-                    if let Some(stop) = self.newest_action(connection, Some(&key), None, None) {
+                if let Some(connection) = self.cluster.nodes[node].connection {
+                    let key = op_key(&self.cluster.rscs[connection].id, "stop", 0);
+                    if let Some(stop) = self.actions.newest(connection, Some(&key), None, None) {
                         self.relate(stop, fence, rel::ORDERED);
                     }
                 }
@@ -138,8 +144,8 @@ impl Scheduler {
         if !self.has_unprobed_node(launcher) {
             return;
         }
-        for rsc in self.state.nodes[guest].running.clone() {
-            let leaves = self.state.rscs[rsc].assigned.is_some_and(|placed| placed.node != guest);
+        for rsc in self.cluster.nodes[guest].running.clone() {
+            let leaves = self.assignments.node(rsc).is_some_and(|assigned| assigned != guest);
             if leaves {
                 self.order_tasks(launcher, "monitor", rsc, "start", rel::ORDERED);
             }
@@ -148,19 +154,19 @@ impl Scheduler {
 
     /// Source: §10.1.
     fn order_vs_fencing(&mut self, node: NodeIx, fence: ActIx) {
-        for top in self.state.top.clone() {
+        for top in self.cluster.top.clone() {
             self.order_tree_vs_fencing(top, node, fence);
         }
     }
 
     fn order_tree_vs_fencing(&mut self, rsc: RscIx, node: NodeIx, fence: ActIx) {
-        if self.state.rscs[rsc].variant != Variant::Primitive {
-            for child in self.state.rscs[rsc].children.clone() {
+        if self.cluster.rscs[rsc].variant != Variant::Primitive {
+            for child in self.cluster.rscs[rsc].children.clone() {
                 self.order_tree_vs_fencing(child, node, fence);
             }
             return;
         }
-        if !self.state.rscs[rsc].managed {
+        if !self.cluster.rscs[rsc].managed {
             return;
         }
         self.order_starts_vs_fencing(rsc, node, fence);
@@ -168,14 +174,14 @@ impl Scheduler {
     }
 
     fn order_starts_vs_fencing(&mut self, rsc: RscIx, node: NodeIx, fence: ActIx) {
-        for ix in self.state.rscs[rsc].actions.clone().into_iter().rev() {
+        for ix in self.actions.of(rsc).to_vec().into_iter().rev() {
             match self.actions[ix].needs {
                 Needs::Nothing => {}
                 Needs::Fencing => {
                     self.relate(fence, ix, rel::ORDERED);
                 }
                 Needs::Quorum => {
-                    let r = &self.state.rscs[rsc];
+                    let r = &self.cluster.rscs[rsc];
                     if self.actions[ix].task == "start"
                         && r.allowed.get(node).is_some()
                         && !self.is_known_on(rsc, node)
@@ -191,35 +197,36 @@ impl Scheduler {
     /// Whether the guest's launcher will be probed through this connection. The probe precedes the
     /// fencing of the guest, so the connection must not wait for that fencing.
     fn probes_launcher_through(&self, connection: RscIx, guest: NodeIx) -> bool {
-        let Some(launcher) = self.state.guest_launcher(guest) else { return false };
+        let Some(launcher) = self.cluster.guest_launcher(guest) else { return false };
         let behind = self
-            .state
+            .cluster
             .nodes
             .ids()
-            .find(|node| self.state.nodes[*node].connection == Some(connection));
-        let probe = op_key(&self.state.rscs[launcher].id, "monitor", 0);
-        behind.is_some_and(|node| !self.find_actions(launcher, &probe, Some(node)).is_empty())
+            .find(|node| self.cluster.nodes[*node].connection == Some(connection));
+        let probe = op_key(&self.cluster.rscs[launcher].id, "monitor", 0);
+        behind.is_some_and(|node| !self.actions.find(launcher, &probe, Some(node)).is_empty())
     }
 
     /// Whether the resource's state on the node is known. Instances of an anonymous clone share
     /// probe results. Members of a cloned group do not, because the group may be only partly
     /// probed. This matches Pacemaker 2.1.5.
     fn is_known_on(&self, rsc: RscIx, node: NodeIx) -> bool {
-        let known = |rsc: &RscIx| self.state.rscs[*rsc].probed.get(node).is_some();
-        let siblings = self.state.rscs[rsc].parent.filter(|parent| {
-            self.state.rscs[*parent].variant == Variant::Clone && !self.state.rscs[*parent].unique
+        let known = |rsc: &RscIx| self.cluster.rscs[*rsc].probed.get(node).is_some();
+        let siblings = self.cluster.rscs[rsc].parent.filter(|parent| {
+            self.cluster.rscs[*parent].variant == Variant::Clone
+                && !self.cluster.rscs[*parent].unique
         });
         known(&rsc)
-            || siblings.is_some_and(|clone| self.state.rscs[clone].children.iter().any(known))
+            || siblings.is_some_and(|clone| self.cluster.rscs[clone].children.iter().any(known))
     }
 
     fn order_stops_vs_fencing(&mut self, rsc: RscIx, node: NodeIx, fence: ActIx) {
-        let id = self.state.rscs[rsc].id.clone();
-        let implicit = self.state.rscs[rsc].needs_fencing || self.state.is_guest(node);
-        let bundled = self.state.is_bundled(rsc);
-        let outer = self.state.top_below_bundle(rsc);
-        let parent_stop = self.newest_action(outer, None, Some("stop"), None);
-        for stop in self.find_actions(rsc, &op_key(&id, "stop", 0), Some(node)) {
+        let id = self.cluster.rscs[rsc].id.clone();
+        let implicit = self.cluster.rscs[rsc].needs_fencing || self.cluster.is_guest(node);
+        let bundled = self.cluster.is_bundled(rsc);
+        let outer = self.cluster.top_below_bundle(rsc);
+        let parent_stop = self.actions.newest(outer, None, Some("stop"), None);
+        for stop in self.actions.find(rsc, &op_key(&id, "stop", 0), Some(node)) {
             self.actions[stop].flags |= flag::PSEUDO | flag::RUNNABLE;
             if implicit {
                 if !bundled {
@@ -229,13 +236,13 @@ impl Scheduler {
                     self.relate(fence, parent_stop, rel::GUEST_ALLOWED);
                 }
             }
-            if self.state.rscs[rsc].notify {
+            if self.cluster.rscs[rsc].notify {
                 self.notify_after_fencing(rsc, fence);
             }
         }
-        let n = &self.state.nodes[node];
-        let lost = !n.online || n.unclean || self.state.rscs[rsc].failed;
-        for demote in self.find_actions(rsc, &op_key(&id, "demote", 0), Some(node)) {
+        let n = &self.cluster.nodes[node];
+        let lost = !n.online || n.unclean || self.cluster.rscs[rsc].failed;
+        for demote in self.actions.find(rsc, &op_key(&id, "demote", 0), Some(node)) {
             if !lost {
                 continue;
             }

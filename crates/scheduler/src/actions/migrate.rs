@@ -6,21 +6,24 @@ use crate::ids::{NodeIx, RscIx};
 
 impl Scheduler {
     pub(crate) fn can_migrate(&self, rsc: RscIx, current: Option<NodeIx>) -> bool {
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         let clean =
-            current.is_some_and(|n| self.state.nodes[n].online && !self.state.nodes[n].unclean);
+            current.is_some_and(|n| self.cluster.nodes[n].online && !self.cluster.nodes[n].unclean);
         r.migratable
             && r.managed
             && !r.failed
             && !r.start_pending
             && clean
-            && r.assigned.is_some_and(|placed| !self.state.nodes[placed.node].unclean)
+            && self
+                .assignments
+                .node(rsc)
+                .is_some_and(|assigned| !self.cluster.nodes[assigned].unclean)
     }
 
     pub(crate) fn create_migration(&mut self, rsc: RscIx, source: NodeIx, target: NodeIx) {
         let start = self.task_action(rsc, "start", Some(target), true);
         let stop = self.stop_action(rsc, source, true);
-        let continuing = self.state.rscs[rsc].partial_target.is_some();
+        let continuing = self.cluster.rscs[rsc].partial_target.is_some();
         let migrate_to = if continuing {
             None
         } else {
@@ -42,9 +45,9 @@ impl Scheduler {
         }
         self.order_tasks(rsc, "migrate_from", rsc, "stop", strict);
         self.order_tasks(rsc, "migrate_from", rsc, "start", strict | rel::FIRST_ELSE_THEN);
-        let source_name = self.state.nodes[source].name.clone();
-        let target_name = self.state.nodes[target].name.clone();
-        let connection = self.state.rscs[rsc].is_connection;
+        let source_name = self.cluster.nodes[source].name.clone();
+        let target_name = self.cluster.nodes[target].name.clone();
+        let connection = self.cluster.rscs[rsc].is_connection;
         for action in [migrate_to, Some(migrate_from)].into_iter().flatten() {
             let meta = &mut self.actions[action].meta;
             meta.insert("migrate_source".into(), source_name.clone());

@@ -4,9 +4,9 @@
 use ecow::{EcoString, eco_format};
 
 use crate::Scheduler;
-use crate::action::{flag, rel};
+use crate::action::{NotifySet, flag, rel};
 use crate::ids::{ActIx, NodeIx, RscIx};
-use crate::model::{Attrs, NotifySet, Role, Variant};
+use crate::model::{Attrs, Role, Variant};
 use crate::text::{notify_key, op_key};
 
 /// An instance and the node on which it runs or its action is executed.
@@ -29,7 +29,7 @@ impl Scheduler {
     fn notify_pseudo(&mut self, rsc: RscIx, base: ActIx, task: &str, kind: &str) -> ActIx {
         let base_task = self.actions[base].task.clone();
         let optional = self.actions[base].is(flag::OPTIONAL);
-        let key = notify_key(&self.state.rscs[rsc].id, kind, &base_task);
+        let key = notify_key(&self.cluster.rscs[rsc].id, kind, &base_task);
         let ix = self.action(Some(rsc), &key, task, None, optional);
         let action = &mut self.actions[ix];
         action.flags |= flag::PSEUDO;
@@ -54,7 +54,7 @@ impl Scheduler {
         complete: Option<ActIx>,
     ) -> NotifySet {
         let mut set = NotifySet::default();
-        if !self.state.rscs[rsc].notify {
+        if !self.cluster.rscs[rsc].notify {
             return set;
         }
         if let Some(action) = action {
@@ -72,11 +72,11 @@ impl Scheduler {
         if let Some(complete) = complete {
             let runnable = self.actions[complete].flags & flag::RUNNABLE;
             let post = self.notify_pseudo(rsc, complete, "notify", "post");
-            self.set_top_priority(post);
+            self.actions.set_top_priority(post);
             self.actions[post].flags = (self.actions[post].flags & !flag::RUNNABLE) | runnable;
             self.set_notify_meta(post, "post", task);
             let done = self.notify_pseudo(rsc, complete, "notified", "confirmed-post");
-            self.set_top_priority(done);
+            self.actions.set_top_priority(done);
             self.actions[done].flags = (self.actions[done].flags & !flag::RUNNABLE) | runnable;
             self.set_notify_meta(done, "post", task);
             self.relate(complete, post, rel::FIRST_IMPLIES_THEN);
@@ -103,14 +103,14 @@ impl Scheduler {
         if let (Some(first), Some(then)) = (stops.post_done, starts.pre) {
             self.relate(first, then, rel::ORDERED);
         }
-        self.state.rscs[clone].notify_sets[0] = starts;
-        self.state.rscs[clone].notify_sets[1] = stops;
+        let sets = self.notify_sets.entry(clone).or_default();
+        (sets[0], sets[1]) = (starts, stops);
     }
 
     /// Notifies the remaining instances when fencing has stopped one of them. Source: §12.4.
     pub(crate) fn notify_after_fencing(&mut self, rsc: RscIx, fence: ActIx) {
         let set = self.notify_set(rsc, "stop", None, Some(fence));
-        let outer = self.state.top_below_bundle(rsc);
+        let outer = self.cluster.top_below_bundle(rsc);
         // Only the stops are listed here. The clone's own notifications carry the other lists.
         let notify_lists = self.notify_lists(outer);
         let nothing_stops = notify_lists.stop.is_empty();
@@ -124,9 +124,11 @@ impl Scheduler {
 
     fn notify_lists(&self, rsc: RscIx) -> NotifyLists {
         let mut notify_lists = NotifyLists::default();
-        for leaf in self.state.leaves(rsc) {
-            let r = &self.state.rscs[leaf];
-            if r.orig_role == Role::Stopped && r.next_role == Role::Stopped && r.actions.is_empty()
+        for leaf in self.cluster.leaves(rsc) {
+            let r = &self.cluster.rscs[leaf];
+            if r.orig_role == Role::Stopped
+                && r.next_role == Role::Stopped
+                && self.actions.of(leaf).is_empty()
             {
                 notify_lists.inactive.push((leaf, None));
                 continue;
@@ -144,14 +146,14 @@ impl Scheduler {
                     notify_lists.active.push((leaf, node));
                 }
             }
-            for ix in r.actions.iter().rev() {
+            for ix in self.actions.of(leaf).iter().rev() {
                 let action = &self.actions[*ix];
                 // An action implied by fencing takes effect even if it is optional.
                 let happens = action.not(flag::OPTIONAL) || action.is(flag::PSEUDO);
                 if !happens || action.node.is_none() {
                     continue;
                 }
-                let on_unclean = action.node.is_some_and(|n| self.state.nodes[n].unclean);
+                let on_unclean = action.node.is_some_and(|n| self.cluster.nodes[n].unclean);
                 let entry = (leaf, action.node);
                 if action.not(flag::RUNNABLE) && !(action.task == "stop" && on_unclean) {
                     continue;
@@ -170,12 +172,13 @@ impl Scheduler {
 
     /// Formats entries as space-separated lists of resource ids and node names.
     fn format_entries(&self, mut entries: Vec<Entry>, single: bool) -> (EcoString, EcoString) {
-        let id_of = |entry: &Entry| self.state.rscs[entry.0].id.clone();
+        let id_of = |entry: &Entry| self.cluster.rscs[entry.0].id.clone();
         entries.sort_by(|a, b| {
-            let node = |e: &Entry| e.1.map(|n| self.state.nodes[n].id.clone()).unwrap_or_default();
-            self.state.rscs[a.0]
+            let node =
+                |e: &Entry| e.1.map(|n| self.cluster.nodes[n].id.clone()).unwrap_or_default();
+            self.cluster.rscs[a.0]
                 .id
-                .cmp(&self.state.rscs[b.0].id)
+                .cmp(&self.cluster.rscs[b.0].id)
                 .then_with(|| node(a).cmp(&node(b)))
         });
         let (mut resources, mut names) = (String::new(), String::new());
@@ -197,7 +200,7 @@ impl Scheduler {
                 if !names.is_empty() {
                     names.push(' ');
                 }
-                names.push_str(&self.state.nodes[node].name);
+                names.push_str(&self.cluster.nodes[node].name);
             }
         }
         let or_blank = |text: String| if text.is_empty() { " ".into() } else { text.into() };
@@ -224,20 +227,20 @@ impl Scheduler {
         keys.insert("notify_inactive_resource".into(), inactive);
         let names = |nodes: Vec<NodeIx>| {
             let names: Vec<&str> =
-                nodes.iter().map(|n| self.state.nodes[*n].name.as_str()).collect();
+                nodes.iter().map(|n| self.cluster.nodes[*n].name.as_str()).collect();
             if names.is_empty() { EcoString::from(" ") } else { names.join(" ").into() }
         };
-        let available = self.state.in_order(&self.state.rscs[rsc].allowed);
+        let available = self.cluster.in_order(&self.cluster.rscs[rsc].allowed);
         keys.insert("notify_available_uname".into(), names(available));
-        keys.insert("notify_all_uname".into(), names(self.state.node_order.clone()));
-        let target = self.state.rscs[rsc].meta.get("container-attribute-target");
+        keys.insert("notify_all_uname".into(), names(self.cluster.node_order.clone()));
+        let target = self.cluster.rscs[rsc].meta.get("container-attribute-target");
         if target.is_some_and(|t| t.eq_ignore_ascii_case("host")) {
             let hosts: Vec<NodeIx> = self
-                .state
+                .cluster
                 .node_order
                 .iter()
-                .map(|n| match self.state.guest_launcher(*n) {
-                    Some(l) => self.state.rscs[l].active.first().copied().unwrap_or(*n),
+                .map(|n| match self.cluster.guest_launcher(*n) {
+                    Some(l) => self.cluster.rscs[l].active.first().copied().unwrap_or(*n),
                     None => *n,
                 })
                 .collect();
@@ -249,11 +252,11 @@ impl Scheduler {
     /// Creates the notifications of a clone's instances. Called while the graph is built. Source:
     /// §12.2.
     pub(crate) fn create_notifications(&mut self, clone: RscIx) {
-        if !self.state.rscs[clone].notify {
+        if !self.cluster.rscs[clone].notify {
             return;
         }
-        for (at, task) in [(0, "start"), (1, "stop"), (2, "promote"), (3, "demote")] {
-            let set = self.state.rscs[clone].notify_sets[at];
+        let sets = self.notify_sets.get(&clone).copied().unwrap_or_default();
+        for (set, task) in sets.into_iter().zip(["start", "stop", "promote", "demote"]) {
             if set.pre.is_some() || set.post.is_some() {
                 self.create_set_notifications(clone, task, set);
             }
@@ -261,7 +264,7 @@ impl Scheduler {
     }
 
     fn create_set_notifications(&mut self, clone: RscIx, task: &str, set: NotifySet) {
-        if !self.state.rscs[clone].notify {
+        if !self.cluster.rscs[clone].notify {
             return;
         }
         let notify_lists = self.notify_lists(clone);
@@ -294,7 +297,7 @@ impl Scheduler {
                 self.actions[ix].flags &= !flag::OPTIONAL;
             }
         }
-        for leaf in self.state.leaves(clone) {
+        for leaf in self.cluster.leaves(clone) {
             self.notify_leaf(leaf, task, set, keys, own_empty);
         }
     }
@@ -307,7 +310,7 @@ impl Scheduler {
         keys: &Attrs,
         own_empty: bool,
     ) {
-        for ix in self.state.rscs[leaf].actions.clone() {
+        for ix in self.actions.of(leaf).to_vec() {
             let action = &mut self.actions[ix];
             if action.not(flag::OPTIONAL)
                 && matches!(action.task.as_str(), "start" | "stop" | "promote" | "demote")
@@ -321,14 +324,14 @@ impl Scheduler {
             "start" | "promote" | "demote" if own_empty => return,
             _ => {}
         }
-        let r = &self.state.rscs[leaf];
+        let r = &self.cluster.rscs[leaf];
         if matches!(task, "stop" | "demote") {
             if r.orig_role == Role::Stopped {
                 return;
             }
             for node in r.active.clone() {
-                let stop = self.newest_action(leaf, None, Some("stop"), None);
-                let n = &self.state.nodes[node];
+                let stop = self.actions.newest(leaf, None, Some("stop"), None);
+                let n = &self.cluster.nodes[node];
                 if (n.unclean || n.remote_reset)
                     && stop.is_some_and(|s| self.actions[s].is(flag::PSEUDO))
                 {
@@ -345,14 +348,15 @@ impl Scheduler {
         if r.next_role == Role::Stopped {
             return;
         }
-        let start = self.newest_action(leaf, None, Some("start"), None);
-        let Some(node) = r.assigned.map(|placed| placed.node) else { return };
-        if self.state.is_remote_kind(node)
-            && let Some(connection) = self.state.nodes[node].connection
+        let start = self.actions.newest(leaf, None, Some("start"), None);
+        let Some(node) = self.assignments.node(leaf) else { return };
+        if self.cluster.is_remote_kind(node)
+            && let Some(connection) = self.cluster.nodes[node].connection
         {
-            let key = op_key(&self.state.rscs[connection].id, "start", 0);
+            let key = op_key(&self.cluster.rscs[connection].id, "start", 0);
             let lost = self
-                .find_actions(connection, &key, None)
+                .actions
+                .find(connection, &key, None)
                 .into_iter()
                 .any(|s| self.actions[s].not(flag::RUNNABLE));
             if lost {
@@ -378,7 +382,7 @@ impl Scheduler {
         keys: &Attrs,
     ) {
         let (Some(pseudo), Some(done)) = (pseudo, done) else { return };
-        if !self.state.nodes[node].online {
+        if !self.cluster.nodes[node].online {
             return;
         }
         if self.actions[pseudo].is(flag::RUNNABLE) {
@@ -386,11 +390,11 @@ impl Scheduler {
             self.relate(pseudo, notification, rel::ORDERED);
             self.relate(notification, done, rel::ORDERED);
             if post {
-                self.set_top_priority(notification);
+                self.actions.set_top_priority(notification);
             }
         }
         let Some(post_done) = set.post_done.filter(|_| post) else { return };
-        for other in self.state.rscs[leaf].actions.clone().into_iter().rev() {
+        for other in self.actions.of(leaf).to_vec().into_iter().rev() {
             let recurring = self.actions[other].meta_int("interval").is_some_and(|ms| ms != 0);
             if recurring && self.actions[other].task != "cancel" {
                 self.relate(post_done, other, rel::ORDERED);
@@ -402,8 +406,11 @@ impl Scheduler {
     fn notification(&mut self, leaf: RscIx, node: NodeIx, pseudo: ActIx, keys: &Attrs) -> ActIx {
         let inherited = self.actions[pseudo].meta.clone();
         let word = |name: &str| inherited.get(name).cloned().unwrap_or_default();
-        let key =
-            notify_key(&self.state.rscs[leaf].id, &word("notify_type"), &word("notify_operation"));
+        let key = notify_key(
+            &self.cluster.rscs[leaf].id,
+            &word("notify_type"),
+            &word("notify_operation"),
+        );
         let optional = self.actions[pseudo].is(flag::OPTIONAL);
         let task = self.actions[pseudo].task.clone();
         let ix = self.action(Some(leaf), &key, &task, Some(node), optional);
@@ -419,8 +426,9 @@ impl Scheduler {
 
     /// Whether the resource's actions are complete only after their notifications.
     pub(crate) fn notifies(&self, rsc: RscIx) -> bool {
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         r.notify
-            && (matches!(r.variant, Variant::Clone | Variant::Bundle) || self.state.is_bundled(rsc))
+            && (matches!(r.variant, Variant::Clone | Variant::Bundle)
+                || self.cluster.is_bundled(rsc))
     }
 }

@@ -55,38 +55,37 @@ impl Scheduler {
     }
 
     fn is_expected(&self, rsc: RscIx, node: Option<NodeIx>) -> bool {
-        let r = &self.state.rscs[rsc];
-        r.stop_unexpected
-            && r.restarting
+        let r = &self.cluster.rscs[rsc];
+        self.recovery[rsc].stop_unexpected
+            && self.recovery[rsc].restarting
             && r.next_role > Role::Stopped
             && node.is_some()
-            && r.assigned.map(|placed| placed.node) == node
+            && self.assignments.node(rsc) == node
     }
 
     fn step_stop(&mut self, rsc: RscIx, optional: bool) {
-        let assigned = self.state.rscs[rsc].assigned.map(|placed| placed.node);
-        for node in self.state.rscs[rsc].active.clone() {
+        let assigned = self.assignments.node(rsc);
+        for node in self.cluster.rscs[rsc].active.clone() {
             if self.is_expected(rsc, Some(node)) {
                 continue;
             }
             let mut optional = optional;
-            if let Some(target) = self.state.rscs[rsc].partial_target {
+            if let Some(target) = self.cluster.rscs[rsc].partial_target {
                 if target == node && assigned == Some(node) {
                     continue;
                 }
                 optional = false;
             }
             let stop = self.stop_action(rsc, node, optional);
-            let r = &self.state.rscs[rsc];
             if assigned.is_none() {
-                self.set_reason(stop, "node availability", true);
-            } else if r.restarting && r.stop_unexpected {
-                self.set_reason(stop, "being multiply active", true);
+                self.actions.set_reason(stop, "node availability", true);
+            } else if self.recovery[rsc].restarting && self.recovery[rsc].stop_unexpected {
+                self.actions.set_reason(stop, "being multiply active", true);
             }
-            if !self.state.rscs[rsc].managed {
+            if !self.cluster.rscs[rsc].managed {
                 self.actions[stop].flags &= !flag::RUNNABLE;
             }
-            if self.state.rscs[rsc].needs_unfencing {
+            if self.cluster.rscs[rsc].needs_unfencing {
                 let unfence = self.fence_op(node, Some("on"), true, None, false);
                 self.relate(stop, unfence, rel::THEN_IMPLIES_FIRST);
             }
@@ -107,9 +106,10 @@ impl Scheduler {
     }
 
     fn step_promote(&mut self, rsc: RscIx, node: Option<NodeIx>, optional: bool) {
-        let key = crate::text::op_key(&self.state.rscs[rsc].id, "start", 0);
+        let key = crate::text::op_key(&self.cluster.rscs[rsc].id, "start", 0);
         let startable = self
-            .find_actions(rsc, &key, node)
+            .actions
+            .find(rsc, &key, node)
             .into_iter()
             .all(|start| self.actions[start].is(flag::RUNNABLE));
         if startable {
@@ -119,14 +119,14 @@ impl Scheduler {
             }
             return;
         }
-        let key = crate::text::op_key(&self.state.rscs[rsc].id, "promote", 0);
-        for promote in self.claim_actions(rsc, &key, node) {
+        let key = crate::text::op_key(&self.cluster.rscs[rsc].id, "promote", 0);
+        for promote in self.actions.claim(rsc, &key, node) {
             self.actions[promote].flags &= !flag::RUNNABLE;
         }
     }
 
     fn step_demote(&mut self, rsc: RscIx, optional: bool) {
-        for node in self.state.rscs[rsc].active.clone() {
+        for node in self.cluster.rscs[rsc].active.clone() {
             if !self.is_expected(rsc, Some(node)) {
                 self.task_action(rsc, "demote", Some(node), optional);
             }
@@ -134,13 +134,13 @@ impl Scheduler {
     }
 
     pub(crate) fn create_primitive(&mut self, rsc: RscIx) {
-        let assigned = self.state.rscs[rsc].assigned.map(|placed| placed.node);
-        if self.state.rscs[rsc].next_role == Role::Unknown {
-            self.state.rscs[rsc].next_role =
+        let assigned = self.assignments.node(rsc);
+        if self.cluster.rscs[rsc].next_role == Role::Unknown {
+            self.cluster.rscs[rsc].next_role =
                 if assigned.is_none() { Role::Stopped } else { Role::Started };
         }
-        let (current, all, clean) = self.state.active_choice(rsc);
-        for node in self.state.rscs[rsc].dangling_sources.clone() {
+        let (current, all, clean) = self.cluster.active_choice(rsc);
+        for node in self.cluster.rscs[rsc].dangling_sources.clone() {
             let stop = self.stop_action(rsc, node, false);
             self.actions[stop].flags |= flag::MIGRATION_ABORT;
         }
@@ -149,14 +149,14 @@ impl Scheduler {
         if current.is_some()
             && assigned.is_some()
             && current != assigned
-            && self.state.rscs[rsc].next_role >= Role::Started
+            && self.cluster.rscs[rsc].next_role >= Role::Started
         {
             moving = true;
             need_stop = true;
             migrate = self.can_migrate(rsc, current);
             self.trace_restart(rsc, if migrate { Restart::Migrate } else { Restart::Move });
         }
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         if r.partial_source.is_some()
             && r.partial_target.is_some()
             && migrate
@@ -169,7 +169,7 @@ impl Scheduler {
             need_stop = true;
             migrate = false;
             self.trace_restart(rsc, Restart::PartialMigration);
-            let r = &mut self.state.rscs[rsc];
+            let r = &mut self.cluster.rscs[rsc];
             r.partial_source = None;
             r.partial_target = None;
         } else {
@@ -185,16 +185,16 @@ impl Scheduler {
                     MultipleActive::StopOnly | MultipleActive::Block => {}
                 }
             }
-            self.state.rscs[rsc].stop_unexpected = unexpected;
+            self.recovery[rsc].stop_unexpected = unexpected;
             if multiply_active && need_stop {
                 self.trace_restart(rsc, Restart::MultiplyActive);
             }
         }
-        if self.state.rscs[rsc].start_pending {
+        if self.cluster.rscs[rsc].start_pending {
             let start = self.task_action(rsc, "start", assigned, true);
             self.actions[start].flags |= flag::ALWAYS;
         }
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         if moving {
             // The move restarts it anyway.
         } else if r.failed {
@@ -235,8 +235,8 @@ impl Scheduler {
         need_stop: bool,
         need_promote: bool,
     ) {
-        self.state.rscs[rsc].restarting = true;
-        let mut role = self.state.rscs[rsc].orig_role;
+        self.recovery[rsc].restarting = true;
+        let mut role = self.cluster.rscs[rsc].orig_role;
         while role != Role::Stopped {
             let next = next_step(role, Role::Stopped);
             if !self.step(rsc, role, next, current, !need_stop) {
@@ -244,24 +244,24 @@ impl Scheduler {
             }
             role = next;
         }
-        while self.state.rscs[rsc].orig_role <= self.state.rscs[rsc].next_role
-            && role != self.state.rscs[rsc].orig_role
-            && !self.state.rscs[rsc].blocked
+        while self.cluster.rscs[rsc].orig_role <= self.cluster.rscs[rsc].next_role
+            && role != self.cluster.rscs[rsc].orig_role
+            && !self.cluster.rscs[rsc].blocked
         {
-            let next = next_step(role, self.state.rscs[rsc].orig_role);
+            let next = next_step(role, self.cluster.rscs[rsc].orig_role);
             let required = need_stop || (next == Role::Promoted && need_promote);
             if next == role || !self.step(rsc, role, next, assigned, !required) {
                 break;
             }
             role = next;
         }
-        self.state.rscs[rsc].restarting = false;
+        self.recovery[rsc].restarting = false;
     }
 
     fn role_steps(&mut self, rsc: RscIx, assigned: Option<NodeIx>) {
-        let mut role = self.state.rscs[rsc].orig_role;
-        while role != self.state.rscs[rsc].next_role {
-            let next = next_step(role, self.state.rscs[rsc].next_role);
+        let mut role = self.cluster.rscs[rsc].orig_role;
+        while role != self.cluster.rscs[rsc].next_role {
+            let next = next_step(role, self.cluster.rscs[rsc].next_role);
             if next == role || !self.step(rsc, role, next, assigned, false) {
                 break;
             }

@@ -11,35 +11,35 @@ impl Scheduler {
     pub(crate) fn schedule_probes(&mut self) {
         // Most actions of a large transition are probes, so reserve space for them up front.
         let missing =
-            self.state.node_order.iter().filter(|node| self.state.nodes[**node].online).map(
+            self.cluster.node_order.iter().filter(|node| self.cluster.nodes[**node].online).map(
                 |node| {
                     let unknown = |r: &&Resource| {
                         r.variant == Variant::Primitive && r.probed.get(*node).is_none()
                     };
-                    self.state.rscs.iter().filter(unknown).count()
+                    self.cluster.rscs.iter().filter(unknown).count()
                 },
             );
         let missing = missing.sum();
         self.actions.reserve(missing);
         self.orderings.reserve(2 * missing);
-        for node in self.state.node_order.clone() {
-            if !self.state.nodes[node].online {
-                if self.state.is_remote_kind(node) && self.connection_failed(node) {
+        for node in self.cluster.node_order.clone() {
+            if !self.cluster.nodes[node].online {
+                if self.cluster.is_remote_kind(node) && self.connection_failed(node) {
                     self.fence_node(node, "the connection is unrecoverable", false);
                 }
                 continue;
             }
-            if self.state.nodes[node].unclean || !self.state.nodes[node].probes_allowed {
+            if self.cluster.nodes[node].unclean || !self.cluster.nodes[node].probes_allowed {
                 continue;
             }
-            for rsc in self.state.top.clone() {
+            for rsc in self.cluster.top.clone() {
                 self.probe(rsc, node);
             }
         }
     }
 
     fn probe(&mut self, rsc: RscIx, node: NodeIx) -> bool {
-        match self.state.rscs[rsc].variant {
+        match self.cluster.rscs[rsc].variant {
             Variant::Primitive => self.create_probe(rsc, node),
             Variant::Group => self.probe_all(rsc, node),
             Variant::Clone => self.probe_clone(rsc, node),
@@ -49,39 +49,41 @@ impl Scheduler {
 
     fn probe_all(&mut self, rsc: RscIx, node: NodeIx) -> bool {
         let mut any = false;
-        for child in self.state.rscs[rsc].children.clone() {
+        for child in self.cluster.rscs[rsc].children.clone() {
             any |= self.probe(child, node);
         }
         any
     }
 
     fn probe_clone(&mut self, clone: RscIx, node: NodeIx) -> bool {
-        if self.state.rscs[clone].exclusive_probes {
-            let exclusive = self.state.rscs[clone]
+        if self.cluster.rscs[clone].exclusive_probes {
+            let exclusive = self.cluster.rscs[clone]
                 .allowed
                 .get(node)
                 .is_some_and(|entry| entry.probe_mode == ProbeMode::Exclusive);
             if !exclusive {
-                self.state.rscs[clone].allowed.remove(node);
+                self.cluster.rscs[clone].allowed.remove(node);
                 return false;
             }
         }
         self.sort_children_by_number(clone);
-        if self.state.rscs[clone].unique {
+        if self.cluster.rscs[clone].unique {
             return self.probe_all(clone, node);
         }
-        let children = self.state.rscs[clone].children.clone();
+        let children = self.cluster.rscs[clone].children.clone();
         let known = |child: &RscIx| {
-            self.state.tree(*child).iter().any(|r| {
-                self.state.rscs[*r].variant == Variant::Primitive
-                    && self.state.rscs[*r].probed.get(node).is_some()
+            self.cluster.tree(*child).iter().any(|r| {
+                self.cluster.rscs[*r].variant == Variant::Primitive
+                    && self.cluster.rscs[*r].probed.get(node).is_some()
             })
         };
         let chosen = children
             .iter()
             .find(|child| known(child))
             .or_else(|| {
-                children.iter().find(|c| self.state.single_location(**c, false) == Some(node))
+                children
+                    .iter()
+                    .find(|c| self.assignments.single_node(&self.cluster, **c) == Some(node))
             })
             .or(children.first())
             .copied();
@@ -90,7 +92,7 @@ impl Scheduler {
 
     fn probe_bundle(&mut self, bundle: RscIx, node: NodeIx) -> bool {
         let mut any = false;
-        let replicas = self.state.rscs[bundle].bundle.replicas.clone();
+        let replicas = self.cluster.rscs[bundle].bundle.replicas.clone();
         for replica in &replicas {
             if let Some(ip) = replica.ip {
                 any |= self.probe(ip, node);
@@ -102,7 +104,7 @@ impl Scheduler {
             }
             if self.probe(replica.container, node) {
                 any = true;
-                if self.state.rscs[bundle].bundle.replicas_per_host == 1 {
+                if self.cluster.rscs[bundle].bundle.replicas_per_host == 1 {
                     for other in &replicas {
                         if other.container != replica.container {
                             self.order_tasks(
@@ -120,9 +122,9 @@ impl Scheduler {
                 && self.probe(remote, node)
             {
                 any = true;
-                let key = op_key(&self.state.rscs[remote].id, "monitor", 0);
-                if let Some(probe) = self.newest_action(remote, Some(&key), None, Some(node)) {
-                    let start = op_key(&self.state.rscs[replica.container].id, "start", 0);
+                let key = op_key(&self.cluster.rscs[remote].id, "monitor", 0);
+                if let Some(probe) = self.actions.newest(remote, Some(&key), None, Some(node)) {
+                    let start = op_key(&self.cluster.rscs[replica.container].id, "start", 0);
                     self.order(
                         End::key(replica.container, start),
                         End { action: Some(probe), ..End::default() },
@@ -136,27 +138,28 @@ impl Scheduler {
 
     /// Whether some online cluster node has not been probed for the resource yet.
     pub(crate) fn has_unprobed_node(&self, rsc: RscIx) -> bool {
-        let probed = &self.state.rscs[rsc].probed;
+        let probed = &self.cluster.rscs[rsc].probed;
         let is_probed =
-            |node: NodeIx| self.state.is_remote_kind(node) || probed.get(node).is_some();
-        self.state.nodes.ids().any(|node| self.state.nodes[node].online && !is_probed(node))
+            |node: NodeIx| self.cluster.is_remote_kind(node) || probed.get(node).is_some();
+        self.cluster.nodes.ids().any(|node| self.cluster.nodes[node].online && !is_probed(node))
     }
 
     /// Whether the guest's launcher will be stopped, recovered or moved.
     fn guest_will_stop(&self, node: NodeIx, launcher: RscIx) -> bool {
-        let n = &self.state.nodes[node];
-        let l = &self.state.rscs[launcher];
-        let moving = l.assigned.is_some_and(|placed| !l.active.contains(&placed.node));
+        let n = &self.cluster.nodes[node];
+        let l = &self.cluster.rscs[launcher];
+        let moving =
+            self.assignments.node(launcher).is_some_and(|assigned| !l.active.contains(&assigned));
         n.remote_reset || n.unclean || l.failed || l.next_role == Role::Stopped || moving
     }
 
     fn create_probe(&mut self, rsc: RscIx, node: NodeIx) -> bool {
-        let outer = self.state.top_below_bundle(rsc);
-        let top = if self.state.rscs[outer].variant == Variant::Clone { outer } else { rsc };
-        let r = &self.state.rscs[rsc];
-        if self.state.is_remote_kind(node) {
-            let guest_on_guest = self.state.is_guest(node)
-                && r.launched.iter().any(|l| self.state.rscs[*l].is_connection);
+        let outer = self.cluster.top_below_bundle(rsc);
+        let top = if self.cluster.rscs[outer].variant == Variant::Clone { outer } else { rsc };
+        let r = &self.cluster.rscs[rsc];
+        if self.cluster.is_remote_kind(node) {
+            let guest_on_guest = self.cluster.is_guest(node)
+                && r.launched.iter().any(|l| self.cluster.rscs[*l].is_connection);
             if r.fence_device || guest_on_guest || r.is_connection {
                 return false;
             }
@@ -165,22 +168,22 @@ impl Scheduler {
             return false;
         }
         let entry = r.allowed.get(node).copied();
-        if r.exclusive_probes || self.state.rscs[top].exclusive_probes {
+        if r.exclusive_probes || self.cluster.rscs[top].exclusive_probes {
             let Some(entry) = entry else { return false };
             if entry.probe_mode != ProbeMode::Exclusive {
                 return false;
             }
         }
-        if entry.unwrap_or(self.state.nodes[node].base).probe_mode == ProbeMode::Never {
+        if entry.unwrap_or(self.cluster.nodes[node].base).probe_mode == ProbeMode::Never {
             return false;
         }
-        if let Some(launcher) = self.state.guest_launcher(node) {
-            if self.state.rscs[launcher].orig_role == Role::Stopped {
-                let unprobed = self.state.rscs[launcher]
-                    .assigned
-                    .is_some_and(|p| self.state.rscs[launcher].probed.get(p.node).is_none());
+        if let Some(launcher) = self.cluster.guest_launcher(node) {
+            if self.cluster.rscs[launcher].orig_role == Role::Stopped {
+                let unprobed = self.assignments.node(launcher).is_some_and(|assigned| {
+                    self.cluster.rscs[launcher].probed.get(assigned).is_none()
+                });
                 if unprobed
-                    || (!self.state.is_bundle_node(node) && self.has_unprobed_node(launcher))
+                    || (!self.cluster.is_bundle_node(node) && self.has_unprobed_node(launcher))
                 {
                     self.order_tasks(launcher, "monitor", top, "start", rel::ORDERED);
                 }
@@ -194,7 +197,7 @@ impl Scheduler {
         let probe = self.task_action(rsc, "monitor", Some(node), false);
         self.actions[probe].flags &= !flag::OPTIONAL;
         self.order_after_unfencing(rsc, node, probe, rel::ORDERED);
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         let target = if !r.active.contains(&node) {
             Some("7")
         } else if r.orig_role == Role::Promoted {
@@ -203,37 +206,18 @@ impl Scheduler {
             None
         };
         if let Some(target) = target {
-            self.expect_result(rsc, probe, target);
+            self.actions.expect_result(rsc, probe, target);
         }
         let mut flags = rel::ORDERED;
-        if self.actions[probe].not(flag::RUNNABLE) && self.state.rscs[top].active.is_empty() {
+        if self.actions[probe].not(flag::RUNNABLE) && self.cluster.rscs[top].active.is_empty() {
             flags |= rel::FIRST_BLOCKS_THEN;
         }
-        let start = self.state.rscs[top].task_key("start");
-        let reload = self.state.rscs[rsc].task_key("reload-agent");
+        let start = self.actions.task_key(top, "start");
+        let reload = self.actions.task_key(rsc, "reload-agent");
         let first = End { action: Some(probe), ..End::default() };
         self.order(first.clone(), End::key(top, start), flags);
         self.order(first, End::key(rsc, reload), rel::ORDERED);
         true
-    }
-
-    /// Sets the expected result of a probe. It is the same on most nodes, so the meta attributes
-    /// are shared.
-    fn expect_result(&mut self, rsc: RscIx, probe: ActIx, target: &'static str) {
-        let action = &mut self.actions[probe];
-        let template = self.state.rscs[rsc].with_key_mut(&action.key).template.as_mut();
-        let template = template.filter(|template| template.meta.shares_with(&action.meta));
-        if let Some((known, meta)) =
-            template.as_ref().and_then(|template| template.expecting.as_ref())
-            && *known == target
-        {
-            action.meta = meta.clone();
-            return;
-        }
-        action.meta.insert("op_target_rc".into(), target.into());
-        if let Some(template) = template {
-            template.expecting = Some((target, action.meta.clone()));
-        }
     }
 
     /// Orders unfencing of a node before an action that needs it.
@@ -244,16 +228,16 @@ impl Scheduler {
         action: ActIx,
         flags: u32,
     ) {
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         if !((r.fence_device && self.unfencing_enabled) || r.needs_unfencing) {
             return;
         }
         let unfence = self.fence_op(node, Some("on"), true, None, false);
         self.relate(unfence, action, flags);
-        let fenced = self.state.nodes[node].attrs.get("#node-unfenced").is_none_or(|v| v == "0");
+        let fenced = self.cluster.nodes[node].attrs.get("#node-unfenced").is_none_or(|v| v == "0");
         if fenced {
             let reason =
-                format!("required by {} {}", self.state.rscs[rsc].id, self.actions[action].task);
+                format!("required by {} {}", self.cluster.rscs[rsc].id, self.actions[action].task);
             self.trigger_unfencing(None, node, &reason);
         }
     }

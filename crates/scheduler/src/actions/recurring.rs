@@ -44,7 +44,7 @@ impl Scheduler {
             return None;
         }
         let duplicates = self
-            .state
+            .cluster
             .ops(rsc)
             .iter()
             .filter(|other| {
@@ -63,24 +63,24 @@ impl Scheduler {
                 role => role,
             },
         };
-        self.state.find_op(rsc, name, interval, false)?;
-        let key = op_key(&self.state.rscs[rsc].id, name, interval);
+        self.cluster.find_op(rsc, name, interval, false)?;
+        let key = op_key(&self.cluster.rscs[rsc].id, name, interval);
         Some(Recurring { name: name.to_owned(), interval, key, role })
     }
 
     pub(crate) fn create_recurring(&mut self, rsc: RscIx) {
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         if r.blocked || r.maintenance {
             return;
         }
-        let assigned = r.assigned.map(|placed| placed.node);
+        let assigned = self.assignments.node(rsc);
         let start = match assigned {
             None => None,
-            Some(node) if self.state.nodes[node].maintenance => None,
+            Some(node) if self.cluster.nodes[node].maintenance => None,
             Some(_) if r.next_role == Role::Stopped && r.managed => None,
             Some(node) => Some(self.task_action(rsc, "start", Some(node), true)),
         };
-        for op in self.state.ops(rsc) {
+        for op in self.cluster.ops(rsc) {
             let Some(op) = self.recurring_op(rsc, &op) else { continue };
             if op.role == Role::Stopped {
                 self.recurring_inactive(rsc, assigned, &op);
@@ -100,8 +100,8 @@ impl Scheduler {
     }
 
     fn exact_actions(&self, rsc: RscIx, key: &str, node: NodeIx) -> Vec<ActIx> {
-        self.state.rscs[rsc]
-            .actions
+        self.actions
+            .of(rsc)
             .iter()
             .copied()
             .filter(|a| {
@@ -112,7 +112,7 @@ impl Scheduler {
     }
 
     fn recurring_active(&mut self, rsc: RscIx, start: ActIx, node: Option<NodeIx>, op: &Recurring) {
-        let next_role = self.state.rscs[rsc].next_role;
+        let next_role = self.cluster.rscs[rsc].next_role;
         let optional = self.keep_optional(rsc, node, &op.key, start);
         let role_fits = match op.role {
             Role::Unknown => next_role != Role::Promoted,
@@ -125,15 +125,16 @@ impl Scheduler {
             return;
         }
         let monitor = self.action(Some(rsc), &op.key, &op.name, node, optional);
-        let lost = node.is_none_or(|n| !self.state.nodes[n].online || self.state.nodes[n].unclean);
+        let lost =
+            node.is_none_or(|n| !self.cluster.nodes[n].online || self.cluster.nodes[n].unclean);
         if self.actions[start].not(flag::RUNNABLE) || lost {
             self.actions[monitor].flags &= !flag::RUNNABLE;
         }
         if next_role == Role::Promoted {
             self.actions[monitor].meta.insert("op_target_rc".into(), "8".into());
         }
-        if node.is_none() || self.state.rscs[rsc].managed {
-            let id = self.state.rscs[rsc].id.clone();
+        if node.is_none() || self.cluster.rscs[rsc].managed {
+            let id = self.cluster.rscs[rsc].id.clone();
             let then = End { rsc: Some(rsc), key: None, action: Some(monitor) };
             let after = |sched: &mut Scheduler, task: &str, flags: u32| {
                 sched.order(End::key(rsc, op_key(&id, task, 0)), then.clone(), flags);
@@ -142,7 +143,7 @@ impl Scheduler {
             after(self, "reload-agent", rel::FIRST_IMPLIES_THEN | rel::FIRST_BLOCKS_THEN);
             if next_role == Role::Promoted {
                 after(self, "promote", rel::ORDERED | rel::FIRST_BLOCKS_THEN);
-            } else if self.state.rscs[rsc].orig_role == Role::Promoted {
+            } else if self.cluster.rscs[rsc].orig_role == Role::Promoted {
                 after(self, "demote", rel::ORDERED | rel::FIRST_BLOCKS_THEN);
             }
         }
@@ -150,7 +151,7 @@ impl Scheduler {
 
     fn cancel_for_role(&mut self, rsc: RscIx, node: NodeIx, op: &Recurring) {
         let cancel = self.cancel_action(rsc, &op.name, op.interval, node);
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         let after = match (r.orig_role, r.next_role) {
             (Role::Unpromoted | Role::Started, Role::Promoted) => "promote",
             (_, Role::Stopped) => "stop",
@@ -164,17 +165,17 @@ impl Scheduler {
     }
 
     fn recurring_inactive(&mut self, rsc: RscIx, assigned: Option<NodeIx>, op: &Recurring) {
-        if !self.state.rscs[rsc].unique {
+        if !self.cluster.rscs[rsc].unique {
             return;
         }
-        let next_role = self.state.rscs[rsc].next_role;
-        for node in self.state.node_order.clone() {
+        let next_role = self.cluster.rscs[rsc].next_role;
+        for node in self.cluster.node_order.clone() {
             let known = !self.exact_actions(rsc, &op.key, node).is_empty();
             if assigned == Some(node) {
                 if known {
                     let cancel = self.cancel_action(rsc, &op.name, op.interval, node);
                     if matches!(next_role, Role::Started | Role::Unpromoted) {
-                        let start = End::key(rsc, op_key(&self.state.rscs[rsc].id, "start", 0));
+                        let start = End::key(rsc, op_key(&self.cluster.rscs[rsc].id, "start", 0));
                         self.order(
                             End { action: Some(cancel), ..End::default() },
                             start,
@@ -191,16 +192,16 @@ impl Scheduler {
     fn inactive_monitor(&mut self, rsc: RscIx, node: NodeIx, op: &Recurring, optional: bool) {
         let monitor = self.action(Some(rsc), &op.key, &op.name, Some(node), optional);
         self.actions[monitor].meta.insert("op_target_rc".into(), "7".into());
-        let managed = self.state.rscs[rsc].managed;
+        let managed = self.cluster.rscs[rsc].managed;
         if managed {
-            let key = op_key(&self.state.rscs[rsc].id, "monitor", 0);
-            for probe in self.find_actions(rsc, &key, Some(node)) {
+            let key = op_key(&self.cluster.rscs[rsc].id, "monitor", 0);
+            for probe in self.actions.find(rsc, &key, Some(node)) {
                 self.relate(probe, monitor, rel::FIRST_BLOCKS_THEN);
             }
         }
         let mut runnable = true;
-        let key = op_key(&self.state.rscs[rsc].id, "stop", 0);
-        for stop in self.find_actions(rsc, &key, Some(node)) {
+        let key = op_key(&self.cluster.rscs[rsc].id, "stop", 0);
+        for stop in self.actions.find(rsc, &key, Some(node)) {
             if self.actions[stop].not(flag::OPTIONAL | flag::RUNNABLE) {
                 runnable = false;
             }
@@ -212,7 +213,7 @@ impl Scheduler {
                 );
             }
         }
-        let n = &self.state.nodes[node];
+        let n = &self.cluster.nodes[node];
         if !runnable || !n.online || n.unclean {
             self.actions[monitor].flags &= !flag::RUNNABLE;
         }

@@ -21,19 +21,19 @@ enum ConnectionState {
 
 impl Scheduler {
     fn connection_state(&self, node: NodeIx) -> ConnectionState {
-        let Some(connection) = self.state.nodes[node].connection else {
+        let Some(connection) = self.cluster.nodes[node].connection else {
             return ConnectionState::Unknown;
         };
-        let c = &self.state.rscs[connection];
-        let (current, count, _) = self.state.active_choice(connection);
-        if c.next_role == Role::Stopped || c.assigned.is_none() {
-            if current.is_some_and(|host| self.state.nodes[host].unclean) {
+        let c = &self.cluster.rscs[connection];
+        let (current, count, _) = self.cluster.active_choice(connection);
+        if c.next_role == Role::Stopped || self.assignments.node(connection).is_none() {
+            if current.is_some_and(|host| self.cluster.nodes[host].unclean) {
                 return ConnectionState::Failed;
             }
             if !c.failed {
                 return ConnectionState::Stopped;
             }
-            let n = &self.state.nodes[node];
+            let n = &self.cluster.nodes[node];
             if c.next_role == Role::Stopped
                 && c.remote_reconnect_ms != 0
                 && n.remote_fenced
@@ -44,7 +44,7 @@ impl Scheduler {
             return ConnectionState::Failed;
         }
         let Some(host) = current else { return ConnectionState::Unknown };
-        let host = &self.state.nodes[host];
+        let host = &self.cluster.nodes[host];
         if host.unclean || !host.online {
             return ConnectionState::Moving;
         }
@@ -64,23 +64,25 @@ impl Scheduler {
     /// stopped therefore start elsewhere only after the node is connected and can be probed.
     fn order_after_reconnecting(&mut self) {
         let primitives: Vec<RscIx> =
-            self.state.top.iter().flat_map(|top| self.state.leaves(*top)).collect();
-        for node in self.state.node_order.clone() {
-            let Some(connection) = self.state.nodes[node].connection else { continue };
-            let (n, c) = (&self.state.nodes[node], &self.state.rscs[connection]);
+            self.cluster.top.iter().flat_map(|top| self.cluster.leaves(*top)).collect();
+        for node in self.cluster.node_order.clone() {
+            let Some(connection) = self.cluster.nodes[node].connection else { continue };
+            let (n, c) = (&self.cluster.nodes[node], &self.cluster.rscs[connection]);
             let was_used = |state: &Element| {
                 MembershipAttr::Ring.is_member(state) && state.child("lrm").is_some()
             };
             let was_up = n.state.as_deref().is_some_and(was_used);
             let is_lost = c.active.is_empty() && !c.failed && c.next_role == Role::Started;
-            if self.state.is_guest(node) || !was_up || n.remote_fenced || !is_lost {
+            if self.cluster.is_guest(node) || !was_up || n.remote_fenced || !is_lost {
                 continue;
             }
             for rsc in primitives.iter().copied() {
-                let r = &self.state.rscs[rsc];
+                let r = &self.cluster.rscs[rsc];
                 let may_be_there = r.allowed.get(node).is_some_and(|entry| entry.score >= 0)
-                    && self.state.rscs[self.state.top_below_bundle(rsc)].variant < Variant::Clone;
-                let is_elsewhere = r.assigned.is_some_and(|placed| placed.node != node);
+                    && self.cluster.rscs[self.cluster.top_below_bundle(rsc)].variant
+                        < Variant::Clone;
+                let is_elsewhere =
+                    self.assignments.node(rsc).is_some_and(|assigned| assigned != node);
                 if may_be_there && is_elsewhere && r.active.is_empty() && !r.is_connection {
                     self.order_tasks(connection, "start", rsc, "start", rel::ORDERED);
                 }
@@ -97,10 +99,10 @@ impl Scheduler {
         for ix in all {
             let action = &self.actions[ix];
             let Some(rsc) = action.rsc else { continue };
-            if self.state.rscs[rsc].is_connection && action.task == "clear_failcount" {
-                let id = self.state.rscs[rsc].id.clone();
+            if self.cluster.rscs[rsc].is_connection && action.task == "clear_failcount" {
+                let id = self.cluster.rscs[rsc].id.clone();
                 let clear = End { action: Some(ix), ..End::default() };
-                if self.state.rscs[rsc].failed && self.state.rscs[rsc].launcher.is_some() {
+                if self.cluster.rscs[rsc].failed && self.cluster.rscs[rsc].launcher.is_some() {
                     // Clear the failure after the stop. Otherwise, if the transition is aborted in
                     // between, the lost connection would appear to be up.
                     self.order(End::key(rsc, op_key(&id, "stop", 0)), clear.clone(), rel::ORDERED);
@@ -109,14 +111,14 @@ impl Scheduler {
                 continue;
             }
             let Some(node) = action.node else { continue };
-            if !self.state.is_remote_kind(node) || action.is(flag::PSEUDO) {
+            if !self.cluster.is_remote_kind(node) || action.is(flag::PSEUDO) {
                 continue;
             }
-            let Some(connection) = self.state.nodes[node].connection else { continue };
+            let Some(connection) = self.cluster.nodes[node].connection else { continue };
             if action.task == "start" {
                 self.order_start_before_other_stops(rsc, node, connection);
             }
-            if self.state.is_guest(node) {
+            if self.cluster.is_guest(node) {
                 self.order_on_guest(ix, node, connection);
             } else {
                 self.order_on_remote(ix, node, connection);
@@ -127,12 +129,12 @@ impl Scheduler {
     /// When a resource moves to a remote node, connects that node before stopping the resource
     /// elsewhere.
     fn order_start_before_other_stops(&mut self, rsc: RscIx, node: NodeIx, connection: RscIx) {
-        for other in self.state.rscs[rsc].actions.clone() {
+        for other in self.actions.of(rsc).to_vec() {
             let action = &self.actions[other];
             if action.node.is_none() || action.node == Some(node) || action.task != "stop" {
                 continue;
             }
-            let start = End::key(connection, op_key(&self.state.rscs[connection].id, "start", 0));
+            let start = End::key(connection, op_key(&self.cluster.rscs[connection].id, "start", 0));
             self.order(start, End { action: Some(other), ..End::default() }, rel::ORDERED);
         }
     }
@@ -142,7 +144,7 @@ impl Scheduler {
     }
 
     fn connection_start_first(&mut self, connection: RscIx, ix: ActIx, flags: u32) {
-        let start = End::key(connection, op_key(&self.state.rscs[connection].id, "start", 0));
+        let start = End::key(connection, op_key(&self.cluster.rscs[connection].id, "start", 0));
         self.order(
             start,
             End { action: Some(ix), ..End::default() },
@@ -151,31 +153,32 @@ impl Scheduler {
     }
 
     fn connection_stop_last(&mut self, connection: RscIx, ix: ActIx, flags: u32) {
-        let stop = End::key(connection, op_key(&self.state.rscs[connection].id, "stop", 0));
+        let stop = End::key(connection, op_key(&self.cluster.rscs[connection].id, "stop", 0));
         self.order(End { action: Some(ix), ..End::default() }, stop, flags | rel::ORDERED);
     }
 
     fn order_on_guest(&mut self, ix: ActIx, node: NodeIx, connection: RscIx) {
-        let Some(launcher) = self.state.rscs[connection].launcher else { return };
-        let launcher_failed = self.state.rscs[launcher].failed;
+        let Some(launcher) = self.cluster.rscs[connection].launcher else { return };
+        let launcher_failed = self.cluster.rscs[launcher].failed;
         if launcher_failed {
             self.fence_node(node, "container failed", false);
         }
         let task = self.actions[ix].task.clone();
         let as_stop = matches!(task.as_str(), "stop" | "demote" | "migrate_to" | "migrate_from");
         if matches!(task.as_str(), "start" | "promote") {
-            let start = End::key(launcher, op_key(&self.state.rscs[launcher].id, "start", 0));
+            let start = End::key(launcher, op_key(&self.cluster.rscs[launcher].id, "start", 0));
             let then = End { action: Some(ix), ..End::default() };
             self.order(
                 start,
                 then.clone(),
                 rel::FIRST_IMPLIES_THEN | rel::FIRST_BLOCKS_THEN | rel::GUEST_ALLOWED,
             );
-            let start = End::key(connection, op_key(&self.state.rscs[connection].id, "start", 0));
+            let start = End::key(connection, op_key(&self.cluster.rscs[connection].id, "start", 0));
             self.order(start, then, rel::FIRST_BLOCKS_THEN | rel::GUEST_ALLOWED);
         } else if as_stop {
             if !launcher_failed {
-                let stop = End::key(connection, op_key(&self.state.rscs[connection].id, "stop", 0));
+                let stop =
+                    End::key(connection, op_key(&self.cluster.rscs[connection].id, "stop", 0));
                 let first = End { action: Some(ix), ..End::default() };
                 self.order(first, stop, rel::GUEST_ALLOWED);
             }
@@ -207,9 +210,9 @@ impl Scheduler {
             }
             "stop" => {
                 if state == ConnectionState::Alive
-                    && self.state.rscs[connection].failed
-                    && self.state.nodes[node].unclean
-                    && !self.state.options.fencing
+                    && self.cluster.rscs[connection].failed
+                    && self.cluster.nodes[node].unclean
+                    && !self.cluster.options.fencing
                 {
                     // The resource cannot be stopped, and without fencing it is never assumed to
                     // be. Pacemaker waits for the stop indefinitely. Omitting the ordering lets the
@@ -222,7 +225,7 @@ impl Scheduler {
                         "resources are active but connection is unrecoverable",
                         false,
                     );
-                } else if self.state.rscs[connection].next_role == Role::Stopped {
+                } else if self.cluster.rscs[connection].next_role == Role::Stopped {
                     self.connection_stop_last(connection, ix, rel::THEN_IMPLIES_FIRST);
                 } else {
                     self.connection_start_first(connection, ix, rel::NONE);
@@ -244,7 +247,7 @@ impl Scheduler {
                         false,
                     );
                 }
-                let host = self.state.current_node(connection);
+                let host = self.cluster.current_node(connection);
                 if host.is_some() && state == ConnectionState::Stopped {
                     self.connection_stop_last(connection, ix, rel::FIRST_BLOCKS_THEN);
                 } else {

@@ -1,14 +1,12 @@
 //! Colocation constraints. Source: `spec/scheduler-constraints.md` §4.
 
-use std::cmp::Ordering;
-
 use ecow::EcoString;
 use xml::Element;
 
 use super::{Colocation, Target, constraint_role};
 use crate::Scheduler;
 use crate::action::{End, rel};
-use crate::ids::{ColIx, RscIx};
+use crate::ids::RscIx;
 use crate::model::{Role, Severity};
 use crate::score::{self, INFINITY};
 use crate::text::{op_key, parse_bool};
@@ -20,46 +18,11 @@ impl Scheduler {
             return;
         }
         let Colocation { dependent, primary, score, dependent_role, primary_role, .. } = colocation;
-        let ix = self.colocations.push(colocation);
-        let mut list = std::mem::take(&mut self.state.rscs[dependent].this_with);
-        self.insert_this_with(&mut list, ix);
-        self.state.rscs[dependent].this_with = list;
-        let mut list = std::mem::take(&mut self.state.rscs[primary].with_this);
-        self.insert_with_this(&mut list, ix);
-        self.state.rscs[primary].with_this = list;
+        self.constraints.add_colocation(&self.cluster, colocation);
         if score <= -INFINITY {
             self.anti_colocation_order(dependent, dependent_role, primary, primary_role);
             self.anti_colocation_order(primary, primary_role, dependent, dependent_role);
         }
-    }
-
-    /// Inserts into a list that is sorted by primary.
-    pub(crate) fn insert_this_with(&self, list: &mut Vec<ColIx>, ix: ColIx) {
-        let key = |c: ColIx| self.colocations[c].primary;
-        let at = list.iter().position(|c| self.cmp_colocated(key(ix), key(*c)).is_le());
-        list.insert(at.unwrap_or(list.len()), ix);
-    }
-
-    /// Inserts into a list that is sorted by dependent.
-    pub(crate) fn insert_with_this(&self, list: &mut Vec<ColIx>, ix: ColIx) {
-        let key = |c: ColIx| self.colocations[c].dependent;
-        let at = list.iter().position(|c| self.cmp_colocated(key(ix), key(*c)).is_le());
-        list.insert(at.unwrap_or(list.len()), ix);
-    }
-
-    fn cmp_colocated(&self, a: RscIx, b: RscIx) -> Ordering {
-        let (a, b) = (&self.state.rscs[a], &self.state.rscs[b]);
-        b.priority
-            .cmp(&a.priority)
-            .then(b.variant.cmp(&a.variant))
-            .then_with(|| {
-                if a.variant == crate::model::Variant::Clone {
-                    b.promotable.cmp(&a.promotable)
-                } else {
-                    Ordering::Equal
-                }
-            })
-            .then_with(|| a.id.as_bytes().cmp(b.id.as_bytes()))
     }
 
     fn anti_colocation_order(
@@ -82,8 +45,8 @@ impl Scheduler {
         for first_task in firsts {
             for then_task in thens {
                 self.order(
-                    End::key(first, op_key(&self.state.rscs[first].id, first_task, 0)),
-                    End::key(then, op_key(&self.state.rscs[then].id, then_task, 0)),
+                    End::key(first, op_key(&self.cluster.rscs[first].id, first_task, 0)),
+                    End::key(then, op_key(&self.cluster.rscs[then].id, then_task, 0)),
                     rel::IF_REQUIRED_ON_SAME_NODE,
                 );
             }
@@ -121,7 +84,7 @@ impl Scheduler {
             }
             (Target::Several(_), Target::Several(_)) => {}
             (Target::Missing, _) | (_, Target::Missing) => {
-                let missing = if self.state.constraint_rsc(dependent).is_some() {
+                let missing = if self.cluster.constraint_rsc(dependent).is_some() {
                     primary
                 } else {
                     dependent
@@ -129,7 +92,7 @@ impl Scheduler {
                 let text = format!(
                     "Ignoring constraint '{id}' because resource '{missing}' does not exist"
                 );
-                self.add_message(Severity::ConfigWarning, "unpack_simple_colocation", text);
+                self.cluster.add_message(Severity::ConfigWarning, "unpack_simple_colocation", text);
             }
         }
     }
@@ -159,12 +122,12 @@ impl Scheduler {
     fn constraint_score(&self, text: Option<&str>) -> Option<i32> {
         match text {
             None => Some(0),
-            Some(text) => score::parse(text, self.state.options.health),
+            Some(text) => score::parse(text, self.cluster.options.health),
         }
     }
 
     fn influence(&self, explicit: Option<&str>, rsc: RscIx) -> bool {
-        explicit.and_then(parse_bool).unwrap_or(self.state.rscs[rsc].critical)
+        explicit.and_then(parse_bool).unwrap_or(self.cluster.rscs[rsc].critical)
     }
 
     fn colocation_sets(&mut self, xml: &Element, sets: &[Element]) {
@@ -203,7 +166,7 @@ impl Scheduler {
 
     fn colocate_set(&mut self, id: &str, set: &Element, score: i32, influence: Option<&str>) {
         let score = match set.get("score") {
-            Some(text) => match score::parse(text, self.state.options.health) {
+            Some(text) => match score::parse(text, self.cluster.options.health) {
                 Some(score) => score,
                 None => return,
             },
@@ -281,20 +244,6 @@ impl Scheduler {
                 );
             }
         }
-    }
-
-    /// Whether the dependent's preferences may move `rsc`, which defaults to the primary.
-    pub(crate) fn has_influence(&self, ix: ColIx, rsc: Option<RscIx>) -> bool {
-        let colocation = &self.colocations[ix];
-        let rsc = rsc.unwrap_or(colocation.primary);
-        let dependent = &self.state.rscs[colocation.dependent];
-        if dependent.remote_nesting_allowed
-            && !self.state.rscs[rsc].failed
-            && self.state.rscs[rsc].active.len() == 1
-        {
-            return false;
-        }
-        colocation.influence || self.state.rscs[rsc].active.is_empty()
     }
 }
 

@@ -16,7 +16,7 @@ use crate::trace::{Origin, Source};
 impl Scheduler {
     /// Creates the implicit constraints of a resource and its descendants, depth first.
     pub(crate) fn internal_constraints(&mut self, rsc: RscIx) {
-        match self.state.rscs[rsc].variant {
+        match self.cluster.rscs[rsc].variant {
             Variant::Primitive => {
                 self.with_reason(|| Origin::Own(rsc), |s| s.primitive_internal(rsc))
             }
@@ -31,22 +31,23 @@ impl Scheduler {
     }
 
     fn primitive_internal(&mut self, rsc: RscIx) {
-        if !self.state.rscs[rsc].managed {
+        if !self.cluster.rscs[rsc].managed {
             return;
         }
-        let check_unfencing = !self.state.rscs[rsc].fence_device
+        let check_unfencing = !self.cluster.rscs[rsc].fence_device
             && self.unfencing_enabled
-            && self.state.rscs[rsc].needs_unfencing;
-        let check_utilization = !self.state.rscs[rsc].utilization.is_empty()
-            && self.state.options.placement != Placement::Default;
+            && self.cluster.rscs[rsc].needs_unfencing;
+        let check_utilization = !self.cluster.rscs[rsc].utilization.is_empty()
+            && self.cluster.options.placement != Placement::Default;
         self.order_own_tasks(
             rsc,
             "stop",
             "start",
             rel::ORDERED | rel::FIRST_IMPLIES_THEN | rel::INTERMEDIATE_STOP,
         );
-        let top = self.state.top_below_bundle(rsc);
-        if self.state.rscs[top].promotable || self.state.rscs[rsc].orig_role > Role::Unpromoted {
+        let top = self.cluster.top_below_bundle(rsc);
+        if self.cluster.rscs[top].promotable || self.cluster.rscs[rsc].orig_role > Role::Unpromoted
+        {
             self.order_own_tasks(rsc, "demote", "stop", rel::PROMOTED_THEN_IMPLIES_FIRST);
             self.order_own_tasks(rsc, "start", "promote", rel::FIRST_BLOCKS_THEN);
         }
@@ -56,28 +57,28 @@ impl Scheduler {
             "monitor",
             rel::IF_ON_SAME_NODE | rel::THEN_CANCELS_FIRST,
         );
-        let allowed = self.state.in_order(&self.state.rscs[rsc].allowed);
+        let allowed = self.cluster.in_order(&self.cluster.rscs[rsc].allowed);
         if check_unfencing {
             self.order_unfencing(rsc, &allowed);
         }
         if check_utilization {
             self.order_load(rsc, &allowed);
         }
-        if let Some(launcher) = self.state.rscs[rsc].launcher {
+        if let Some(launcher) = self.cluster.rscs[rsc].launcher {
             self.launched_internal(rsc, launcher);
         }
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         if r.is_connection || r.fence_device {
-            for node in self.state.in_order(&self.state.rscs[rsc].allowed) {
-                if self.state.nodes[node].connection.is_some()
-                    && let Some(entry) = self.state.rscs[rsc].allowed.get_mut(node)
+            for node in self.cluster.in_order(&self.cluster.rscs[rsc].allowed) {
+                if self.cluster.nodes[node].connection.is_some()
+                    && let Some(entry) = self.cluster.rscs[rsc].allowed.get_mut(node)
                 {
                     entry.score = -INFINITY;
                 }
             }
             self.trace_scores(rsc, |_| Source::NotOnRemote);
         }
-        if self.state.rscs[rsc].is_connection {
+        if self.cluster.rscs[rsc].is_connection {
             self.ban_unsupported_hosts(rsc);
         }
     }
@@ -86,10 +87,10 @@ impl Scheduler {
     /// on probes would be too late: until all nodes were probed, a virtual machine would be moved
     /// from node to node in search of one that can run its guest connection.
     fn ban_unsupported_hosts(&mut self, rsc: RscIx) {
-        for node in self.state.in_order(&self.state.rscs[rsc].allowed) {
-            let support = self.state.nodes[node].attrs.get(connections::ATTRIBUTE);
+        for node in self.cluster.in_order(&self.cluster.rscs[rsc].allowed) {
+            let support = self.cluster.nodes[node].attrs.get(connections::ATTRIBUTE);
             if support.is_some_and(|support| support == connections::NONE)
-                && let Some(entry) = self.state.rscs[rsc].allowed.get_mut(node)
+                && let Some(entry) = self.cluster.rscs[rsc].allowed.get_mut(node)
             {
                 entry.score = -INFINITY;
             }
@@ -100,8 +101,8 @@ impl Scheduler {
     fn order_unfencing(&mut self, rsc: RscIx, allowed: &[NodeIx]) {
         for node in allowed {
             let unfence = self.fence_op(*node, Some("on"), true, None, false);
-            let stop = End::key(rsc, op_key(&self.state.rscs[rsc].id, "stop", 0));
-            let start = End::key(rsc, op_key(&self.state.rscs[rsc].id, "start", 0));
+            let stop = End::key(rsc, op_key(&self.cluster.rscs[rsc].id, "stop", 0));
+            let start = End::key(rsc, op_key(&self.cluster.rscs[rsc].id, "start", 0));
             let end = End { action: Some(unfence), ..End::default() };
             self.order(stop, end.clone(), rel::ORDERED | rel::IF_ON_SAME_NODE);
             self.order(end, start, rel::FIRST_IMPLIES_SAME_NODE_THEN | rel::IF_ON_SAME_NODE);
@@ -109,7 +110,7 @@ impl Scheduler {
     }
 
     fn load_stopped(&mut self, node: NodeIx) -> crate::ids::ActIx {
-        let name = format!("load_stopped_{}", self.state.nodes[node].name);
+        let name = format!("load_stopped_{}", self.cluster.nodes[node].name);
         let ix = self.pseudo_op(&name);
         if self.actions[ix].node.is_none() {
             self.actions[ix].node = Some(node);
@@ -120,33 +121,33 @@ impl Scheduler {
 
     fn order_load(&mut self, rsc: RscIx, allowed: &[NodeIx]) {
         let flags = rel::IF_ON_SAME_NODE_OR_TARGET;
-        for node in self.state.rscs[rsc].active.clone() {
+        for node in self.cluster.rscs[rsc].active.clone() {
             let load = self.load_stopped(node);
-            let stop = End::key(rsc, op_key(&self.state.rscs[rsc].id, "stop", 0));
+            let stop = End::key(rsc, op_key(&self.cluster.rscs[rsc].id, "stop", 0));
             self.order(stop, End { action: Some(load), ..End::default() }, flags);
         }
         for node in allowed {
             let load = self.load_stopped(*node);
             for task in ["start", "migrate_to"] {
-                let then = End::key(rsc, op_key(&self.state.rscs[rsc].id, task, 0));
+                let then = End::key(rsc, op_key(&self.cluster.rscs[rsc].id, task, 0));
                 self.order(End { action: Some(load), ..End::default() }, then, flags);
             }
         }
     }
 
     fn launched_internal(&mut self, rsc: RscIx, launcher: RscIx) {
-        let nesting = self.state.rscs[rsc].remote_nesting_allowed;
-        let is_connection = self.state.rscs[rsc].is_connection;
+        let nesting = self.cluster.rscs[rsc].remote_nesting_allowed;
+        let is_connection = self.cluster.rscs[rsc].is_connection;
         if is_connection {
             if !nesting {
                 let remotes: Vec<NodeIx> = self
-                    .state
-                    .in_order(&self.state.rscs[launcher].allowed)
+                    .cluster
+                    .in_order(&self.cluster.rscs[launcher].allowed)
                     .into_iter()
-                    .filter(|n| self.state.is_remote_kind(*n))
+                    .filter(|n| self.cluster.is_remote_kind(*n))
                     .collect();
                 for node in remotes {
-                    if let Some(entry) = self.state.rscs[launcher].allowed.get_mut(node) {
+                    if let Some(entry) = self.cluster.rscs[launcher].allowed.get_mut(node) {
                         entry.score = -INFINITY;
                     }
                 }
@@ -156,19 +157,19 @@ impl Scheduler {
         }
         let remote = if is_connection {
             None
-        } else if self.state.rscs[launcher].is_connection {
+        } else if self.cluster.rscs[launcher].is_connection {
             Some(launcher)
         } else {
-            self.state.rscs[launcher]
+            self.cluster.rscs[launcher]
                 .launched
                 .iter()
                 .copied()
-                .find(|r| self.state.rscs[*r].is_connection)
+                .find(|r| self.cluster.rscs[*r].is_connection)
         };
         if let Some(remote) = remote {
-            for node in self.state.in_order(&self.state.rscs[rsc].allowed) {
-                if self.state.nodes[node].connection != Some(remote)
-                    && let Some(entry) = self.state.rscs[rsc].allowed.get_mut(node)
+            for node in self.cluster.in_order(&self.cluster.rscs[rsc].allowed) {
+                if self.cluster.nodes[node].connection != Some(remote)
+                    && let Some(entry) = self.cluster.rscs[rsc].allowed.get_mut(node)
                 {
                     entry.score = -INFINITY;
                 }
@@ -202,11 +203,11 @@ impl Scheduler {
         self.order_own_tasks(group, "stopped", "start", rel::ORDERED);
         self.order_own_tasks(group, "start", "running", rel::FIRST_BLOCKS_THEN);
         let (ordered, colocated) =
-            (self.state.rscs[group].ordered, self.state.rscs[group].colocated);
-        let promotable = self.state.rscs[self.state.top_below_bundle(group)].promotable;
+            (self.cluster.rscs[group].ordered, self.cluster.rscs[group].colocated);
+        let promotable = self.cluster.rscs[self.cluster.top_below_bundle(group)].promotable;
         let mut previous: Option<RscIx> = None;
         let mut last_active: Option<RscIx> = None;
-        for member in self.state.rscs[group].children.clone() {
+        for member in self.cluster.rscs[group].children.clone() {
             self.internal_constraints(member);
             if let Some(previous) = previous.filter(|_| colocated) {
                 self.new_colocation(Colocation {
@@ -218,7 +219,7 @@ impl Scheduler {
                     primary_role: Role::Unknown,
                     node_attribute: "#uname".into(),
                     explicit: false,
-                    influence: self.state.rscs[member].critical,
+                    influence: self.cluster.rscs[member].critical,
                 });
             }
             let (mut down, mut post_down) = (rel::THEN_GRAPHS_FIRST, rel::FIRST_GRAPHS_THEN);
@@ -247,11 +248,11 @@ impl Scheduler {
             } else if let Some(previous) = previous {
                 self.order_member(previous, member, promotable);
             }
-            let active = !self.state.rscs[member].active.is_empty();
+            let active = !self.cluster.rscs[member].active.is_empty();
             if active
                 && ordered
                 && let Some(previous) = previous
-                && self.state.rscs[previous].active.is_empty()
+                && self.cluster.rscs[previous].active.is_empty()
                 && let Some(last) = last_active
             {
                 self.order_tasks(member, "stop", last, "stop", rel::ORDERED);
@@ -272,7 +273,8 @@ impl Scheduler {
             rel::FIRST_IMPLIES_THEN | rel::FIRST_BLOCKS_THEN,
         );
         self.order_tasks(member, "stop", previous, "stop", rel::ORDERED | rel::INTERMEDIATE_STOP);
-        if !self.state.rscs[member].active.is_empty() && self.state.rscs[previous].active.is_empty()
+        if !self.cluster.rscs[member].active.is_empty()
+            && self.cluster.rscs[previous].active.is_empty()
         {
             self.order_tasks(
                 member,
@@ -298,8 +300,8 @@ impl Scheduler {
         self.order_own_tasks(clone, "stopped", "start", rel::ORDERED);
         self.order_own_tasks(clone, "start", "running", rel::FIRST_BLOCKS_THEN);
         self.order_own_tasks(clone, "stop", "stopped", rel::FIRST_BLOCKS_THEN);
-        let promotable = self.state.rscs[clone].promotable;
-        let ordered = self.state.rscs[clone].clone.ordered;
+        let promotable = self.cluster.rscs[clone].promotable;
+        let ordered = self.cluster.rscs[clone].clone.ordered;
         if promotable {
             self.order_own_tasks(clone, "demoted", "stop", rel::ORDERED);
             self.order_own_tasks(clone, "running", "promote", rel::FIRST_BLOCKS_THEN);
@@ -307,7 +309,7 @@ impl Scheduler {
         if ordered {
             self.sort_children_by_number(clone);
         }
-        let children = self.state.rscs[clone].children.clone();
+        let children = self.cluster.rscs[clone].children.clone();
         for (n, child) in children.iter().copied().enumerate() {
             self.internal_constraints(child);
             self.order_tasks(
@@ -367,7 +369,7 @@ impl Scheduler {
     }
 
     fn bundle_internal(&mut self, bundle: RscIx) {
-        for replica in self.state.rscs[bundle].bundle.replicas.clone() {
+        for replica in self.cluster.rscs[bundle].bundle.replicas.clone() {
             let container = replica.container;
             self.internal_constraints(container);
             self.order_tasks(
@@ -415,13 +417,13 @@ impl Scheduler {
                 self.internal_constraints(remote);
             }
         }
-        let Some(inner) = self.state.rscs[bundle].bundle.inner else { return };
+        let Some(inner) = self.cluster.rscs[bundle].bundle.inner else { return };
         self.order_tasks(bundle, "start", inner, "start", rel::THEN_GRAPHS_FIRST);
         self.order_tasks(inner, "running", bundle, "running", rel::FIRST_GRAPHS_THEN);
         self.order_tasks(bundle, "stop", inner, "stop", rel::THEN_GRAPHS_FIRST);
         self.order_tasks(inner, "stopped", bundle, "stopped", rel::FIRST_GRAPHS_THEN);
         self.internal_constraints(inner);
-        if self.state.rscs[inner].promotable {
+        if self.cluster.rscs[inner].promotable {
             self.order_promotable_phases(bundle);
             self.order_tasks(bundle, "demote", inner, "demote", rel::THEN_GRAPHS_FIRST);
             self.order_tasks(inner, "demoted", bundle, "demoted", rel::FIRST_GRAPHS_THEN);

@@ -15,33 +15,33 @@ impl Scheduler {
     /// Turns node health into location constraints. Runs before the configured constraints are
     /// unpacked.
     pub(crate) fn apply_node_health(&mut self) {
-        let strategy = self.state.options.health_strategy.clone();
+        let strategy = self.cluster.options.health_strategy.clone();
         if strategy == "none" {
             return;
         }
-        let base = if strategy == "progressive" { self.state.options.health_base } else { 0 };
-        for node in self.state.node_order.clone() {
-            let sum = self.state.nodes[node]
+        let base = if strategy == "progressive" { self.cluster.options.health_base } else { 0 };
+        for node in self.cluster.node_order.clone() {
+            let sum = self.cluster.nodes[node]
                 .attrs
                 .iter()
                 .filter(|(name, _)| name.starts_with("#health"))
-                .filter_map(|(_, value)| score::parse(value, self.state.options.health))
+                .filter_map(|(_, value)| score::parse(value, self.cluster.options.health))
                 .fold(base, score::add);
             if sum == 0 {
                 continue;
             }
-            for rsc in self.state.top.clone() {
+            for rsc in self.cluster.top.clone() {
                 if sum < 0 && self.meta_is_true(rsc, "allow-unhealthy-nodes") {
                     continue;
                 }
-                let ix = self.new_location(
-                    &strategy,
+                self.constraints.add_location(Location {
+                    id: strategy.clone(),
                     rsc,
-                    vec![(node, sum)],
-                    Role::Unknown,
-                    ProbeMode::Always,
-                );
-                self.locations[ix].health = true;
+                    nodes: vec![(node, sum)],
+                    role: Role::Unknown,
+                    probe_mode: ProbeMode::Always,
+                    health: true,
+                });
             }
         }
     }
@@ -53,11 +53,11 @@ impl Scheduler {
         nodes: Vec<(NodeIx, i32)>,
         role: Role,
         probe_mode: ProbeMode,
-    ) -> LocIx {
+    ) {
         if probe_mode == ProbeMode::Exclusive {
-            self.state.rscs[rsc].exclusive_probes = true;
+            self.cluster.rscs[rsc].exclusive_probes = true;
         }
-        let ix = self.locations.push(Location {
+        self.constraints.add_location(Location {
             id: id.into(),
             rsc,
             nodes,
@@ -65,8 +65,6 @@ impl Scheduler {
             probe_mode,
             health: false,
         });
-        self.state.rscs[rsc].locations.push(ix);
-        ix
     }
 
     pub(super) fn unpack_location(&mut self, xml: &Element) {
@@ -76,7 +74,7 @@ impl Scheduler {
                 Target::Resource(rsc) => self.location_of(xml, rsc, None, None, &[]),
                 Target::Several(members) => {
                     for member in members {
-                        if let Some(rsc) = self.state.constraint_rsc(&member) {
+                        if let Some(rsc) = self.cluster.constraint_rsc(&member) {
                             self.location_of(xml, rsc, None, None, &[]);
                         }
                     }
@@ -85,7 +83,11 @@ impl Scheduler {
                     let text = format!(
                         "Ignoring constraint '{id}' because resource '{rsc}' does not exist"
                     );
-                    self.add_message(Severity::ConfigWarning, "unpack_simple_location", text);
+                    self.cluster.add_message(
+                        Severity::ConfigWarning,
+                        "unpack_simple_location",
+                        text,
+                    );
                 }
             }
         }
@@ -111,11 +113,11 @@ impl Scheduler {
                 "Ignoring constraint '{}' because rsc-pattern has invalid value '{pattern}'",
                 xml.id().unwrap_or("")
             );
-            self.add_message(Severity::ConfigError, "unpack_rsc_location", text);
+            self.cluster.add_message(Severity::ConfigError, "unpack_rsc_location", text);
             return;
         };
-        for rsc in self.state.top.clone() {
-            let id = self.state.rscs[rsc].id.clone();
+        for rsc in self.cluster.top.clone() {
+            let id = self.cluster.rscs[rsc].id.clone();
             let captures = regex.captures(&id);
             if captures.is_some() == invert {
                 continue;
@@ -153,13 +155,17 @@ impl Scheduler {
         let node_name = xml.get("node");
         let score_text = score_text.or_else(|| xml.get("score"));
         if let (Some(node), Some(score)) = (node_name, score_text) {
-            let Some(score) = score::parse(score, self.state.options.health) else {
+            let Some(score) = score::parse(score, self.cluster.options.health) else {
                 let text = format!(
                     "Ignoring location constraint {id} because '{score}' is not a valid score"
                 );
-                return self.add_message(Severity::ConfigError, "unpack_rsc_location", text);
+                return self.cluster.add_message(
+                    Severity::ConfigError,
+                    "unpack_rsc_location",
+                    text,
+                );
             };
-            let Some(node) = self.state.find_node(Some(node), Some(node)) else { return };
+            let Some(node) = self.cluster.find_node(Some(node), Some(node)) else { return };
             let Some(role) = read_role(role.or_else(|| xml.get("role"))) else { return };
             self.new_location(id, rsc, vec![(node, score)], role, probe_mode);
             return;
@@ -181,21 +187,21 @@ impl Scheduler {
         submatches: &[EcoString],
     ) -> Vec<(NodeIx, i32)> {
         let (fixed, attribute) = match (rule.get("score"), rule.get("score-attribute")) {
-            (Some(text), _) => (score::parse(text, self.state.options.health).or(Some(0)), None),
+            (Some(text), _) => (score::parse(text, self.cluster.options.health).or(Some(0)), None),
             (None, Some(name)) => (None, Some(expand_submatches(name, submatches))),
             (None, None) => (Some(0), None),
         };
         let mut nodes = Vec::new();
         let mut change = 0;
-        for node in self.state.node_order.clone() {
-            let params = self.state.params(rsc, Some(node));
+        for node in self.cluster.node_order.clone() {
+            let params = self.cluster.params(rsc, Some(node));
             let input = RuleInput {
-                node_attrs: Some(&self.state.nodes[node].attrs),
-                agent: Some(self.state.agent(rsc)),
+                node_attrs: Some(&self.cluster.nodes[node].attrs),
+                agent: Some(self.cluster.agent(rsc)),
                 params: Some(&params),
-                meta: Some(&self.state.rscs[rsc].meta),
+                meta: Some(&self.cluster.rscs[rsc].meta),
                 submatches,
-                ..self.state.rule_input()
+                ..self.cluster.rule_input()
             };
             let passed = passes(rule, &input);
             let next = input.next_change.get();
@@ -208,11 +214,17 @@ impl Scheduler {
             let score = match (&attribute, fixed) {
                 (Some(name), _) => {
                     let target =
-                        self.state.rscs[rsc].meta.get("container-attribute-target").cloned();
-                    match self.node_attr(node, name, target.as_deref(), false) {
-                        Some(value) => score::parse(value, self.state.options.health),
+                        self.cluster.rscs[rsc].meta.get("container-attribute-target").cloned();
+                    match self.assignments.node_attr(
+                        &self.cluster,
+                        node,
+                        name,
+                        target.as_deref(),
+                        false,
+                    ) {
+                        Some(value) => score::parse(value, self.cluster.options.health),
                         // Pacemaker 2 bans a node without the attribute; 3 skips the rule.
-                        None => self.state.is_pacemaker_2().then_some(-score::INFINITY),
+                        None => self.cluster.is_pacemaker_2().then_some(-score::INFINITY),
                     }
                 }
                 (None, fixed) => fixed,
@@ -221,65 +233,64 @@ impl Scheduler {
                 nodes.insert(0, (node, score));
             }
         }
-        self.state.recheck_at(change);
+        self.cluster.recheck_at(change);
         nodes
     }
 
     /// Applies all location constraints, the newest first.
     pub(crate) fn apply_locations(&mut self) {
-        let all: Vec<LocIx> = self.locations.ids().rev().collect();
-        for location in all {
-            let rsc = self.locations[location].rsc;
+        for location in self.constraints.locations().rev() {
+            let rsc = self.constraints[location].rsc;
             self.apply_location(rsc, location);
         }
     }
 
     /// Applies a location constraint to a resource and its descendants.
     pub(crate) fn apply_location(&mut self, rsc: RscIx, location: LocIx) {
-        match self.state.rscs[rsc].variant {
+        match self.cluster.rscs[rsc].variant {
             Variant::Primitive => self.apply_location_to(rsc, location, false),
             Variant::Group => {
                 self.apply_location_to(rsc, location, false);
-                let colocated = self.state.rscs[rsc].colocated;
-                for (i, member) in self.state.rscs[rsc].children.clone().into_iter().enumerate() {
+                let colocated = self.cluster.rscs[rsc].colocated;
+                for (i, member) in self.cluster.rscs[rsc].children.clone().into_iter().enumerate() {
                     self.apply_location_to(member, location, colocated && i > 0);
                 }
             }
             Variant::Clone => {
                 self.apply_location_to(rsc, location, false);
-                for child in self.state.rscs[rsc].children.clone() {
+                for child in self.cluster.rscs[rsc].children.clone() {
                     self.apply_location(child, location);
                 }
             }
             Variant::Bundle => {
                 self.apply_location_to(rsc, location, false);
-                for replica in self.state.rscs[rsc].bundle.replicas.clone() {
+                for replica in self.cluster.rscs[rsc].bundle.replicas.clone() {
                     self.apply_location(replica.container, location);
                     if let Some(ip) = replica.ip {
                         self.apply_location(ip, location);
                     }
                 }
-                let role = self.locations[location].role;
+                let role = self.constraints[location].role;
                 if matches!(role, Role::Promoted | Role::Unpromoted)
-                    && let Some(inner) = self.state.rscs[rsc].bundle.inner
+                    && let Some(inner) = self.cluster.rscs[rsc].bundle.inner
                 {
                     self.apply_location(inner, location);
-                    self.state.rscs[inner].locations.push(location);
+                    self.constraints.share_location(inner, location);
                 }
             }
         }
     }
 
     fn apply_location_to(&mut self, rsc: RscIx, location: LocIx, without_score: bool) {
-        let Location { role, probe_mode, nodes, .. } = self.locations[location].clone();
-        if role != Role::Unknown && role != self.state.rscs[rsc].next_role {
+        let Location { role, probe_mode, nodes, .. } = self.constraints[location].clone();
+        if role != Role::Unknown && role != self.cluster.rscs[rsc].next_role {
             return;
         }
         for (node, score) in nodes {
             let score = if without_score { 0 } else { score };
             let mut exclusive = false;
-            let base = self.state.nodes[node].base;
-            let table = &mut self.state.rscs[rsc].allowed;
+            let base = self.cluster.nodes[node].base;
+            let table = &mut self.cluster.rscs[rsc].allowed;
             match table.get_mut(node) {
                 Some(entry) => entry.score = score::add(entry.score, score),
                 None => table.insert(node, Allowed { score, count: 0, ..base }),
@@ -291,7 +302,7 @@ impl Scheduler {
                 exclusive = probe_mode == ProbeMode::Exclusive;
             }
             if exclusive {
-                self.state.rscs[rsc].exclusive_probes = true;
+                self.cluster.rscs[rsc].exclusive_probes = true;
             }
             self.trace_addition(rsc, node, score, |_| Source::Location(location));
         }

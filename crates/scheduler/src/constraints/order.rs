@@ -74,9 +74,9 @@ impl Scheduler {
         let moving = match (first_rsc, then_rsc) {
             (Some(a), Some(b))
                 if a != b
-                    && (self.state.rscs[a].migratable || self.state.rscs[b].migratable)
-                    && !self.state.is_ancestor(a, b)
-                    && !self.state.is_ancestor(b, a) =>
+                    && (self.cluster.rscs[a].migratable || self.cluster.rscs[b].migratable)
+                    && !self.cluster.is_ancestor(a, b)
+                    && !self.cluster.is_ancestor(b, a) =>
             {
                 self.task_of(&first).zip(self.task_of(&then)).map(|tasks| (a, b, tasks))
             }
@@ -101,10 +101,10 @@ impl Scheduler {
     /// Source: §8.
     fn order_migration(&mut self, a: RscIx, b: RscIx, first_task: &str, then_task: &str) {
         let (first_moves, then_moves) =
-            (self.state.rscs[a].migratable, self.state.rscs[b].migratable);
+            (self.cluster.rscs[a].migratable, self.cluster.rscs[b].migratable);
         let optional =
             if first_moves { rel::ORDERED | rel::IF_FIRST_UNMIGRATABLE } else { rel::ORDERED };
-        let partial = self.state.rscs[b].partial_target.is_some();
+        let partial = self.cluster.rscs[b].partial_target.is_some();
         match (first_task, then_task) {
             ("start", "start") => {
                 if first_moves && then_moves {
@@ -142,19 +142,19 @@ impl Scheduler {
         then_task: &str,
         flags: u32,
     ) {
-        let first_key = self.state.rscs[first].task_key(first_task);
-        let then_key = self.state.rscs[then].task_key(then_task);
+        let first_key = self.actions.task_key(first, first_task);
+        let then_key = self.actions.task_key(then, then_task);
         self.order(End::key(first, first_key), End::key(then, then_key), flags);
     }
 
     fn order_action_to_task(&mut self, first: ActIx, then: RscIx, task: &str, flags: u32) {
-        let key = self.state.rscs[then].task_key(task);
+        let key = self.actions.task_key(then, task);
         let end = End { action: Some(first), ..End::default() };
         self.order(end, End::key(then, key), flags);
     }
 
     fn order_task_to_action(&mut self, first: RscIx, task: &str, then: ActIx, flags: u32) {
-        let key = self.state.rscs[first].task_key(task);
+        let key = self.actions.task_key(first, task);
         let end = End { action: Some(then), ..End::default() };
         self.order(End::key(first, key), end, flags);
     }
@@ -164,11 +164,12 @@ impl Scheduler {
             Some("Optional") => Kind::Optional,
             Some("Serialize") => Kind::Serialize,
             Some(_) => Kind::Mandatory,
-            None => match xml.get("score").and_then(|s| score::parse(s, self.state.options.health))
-            {
-                Some(0) => Kind::Optional,
-                _ => Kind::Mandatory,
-            },
+            None => {
+                match xml.get("score").and_then(|s| score::parse(s, self.cluster.options.health)) {
+                    Some(0) => Kind::Optional,
+                    _ => Kind::Mandatory,
+                }
+            }
         }
     }
 
@@ -197,11 +198,12 @@ impl Scheduler {
                 return;
             }
             (Target::Missing, _) | (_, Target::Missing) => {
-                let missing = if self.state.constraint_rsc(first).is_some() { then } else { first };
+                let missing =
+                    if self.cluster.constraint_rsc(first).is_some() { then } else { first };
                 let text = format!(
                     "Ignoring constraint '{id}' because resource '{missing}' does not exist"
                 );
-                self.add_message(Severity::ConfigWarning, "get_ordering_resource", text);
+                self.cluster.add_message(Severity::ConfigWarning, "get_ordering_resource", text);
                 return;
             }
             (a, b) => (a, b),
@@ -257,7 +259,7 @@ impl Scheduler {
     fn inverse_of(&mut self, task: &str) -> Option<&'static str> {
         let found = inverse(task);
         if found.is_none() {
-            self.add_message(
+            self.cluster.add_message(
                 Severity::ConfigWarning,
                 "invert_action",
                 format!("Unknown action '{task}' specified in order constraint"),
@@ -267,7 +269,7 @@ impl Scheduler {
     }
 
     fn clone_min(&self, rsc: RscIx, xml: &Element) -> i32 {
-        if self.state.rscs[rsc].variant != Variant::Clone {
+        if self.cluster.rscs[rsc].variant != Variant::Clone {
             return 0;
         }
         if let Some(min) = self.meta_int(rsc, "clone-min") {
@@ -288,7 +290,7 @@ impl Scheduler {
     ) {
         let gate = self.pseudo_op(&format!("clone-one-or-more:{id}"));
         self.actions[gate].required_runnable_before = min;
-        for child in self.state.rscs[first].children.clone() {
+        for child in self.cluster.rscs[first].children.clone() {
             self.order_task_to_action(
                 child,
                 first_task,

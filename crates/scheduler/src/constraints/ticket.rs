@@ -13,7 +13,7 @@ use crate::trace::Source;
 impl Scheduler {
     pub(super) fn unpack_ticket(&mut self, xml: &Element) {
         let Some(ticket) = xml.get("ticket").map(EcoString::from) else { return };
-        self.state.tickets.entry(ticket.clone()).or_default();
+        self.cluster.tickets.entry(ticket.clone()).or_default();
         let loss = xml.get("loss-policy");
         if let Some(rsc) = xml.get("rsc") {
             let Some(role) = constraint_role(xml.get("rsc-role")) else { return };
@@ -21,7 +21,7 @@ impl Scheduler {
                 Target::Resource(rsc) => self.new_ticket(rsc, &ticket, role, loss),
                 Target::Several(members) => {
                     for member in members {
-                        if let Some(rsc) = self.state.constraint_rsc(&member) {
+                        if let Some(rsc) = self.cluster.constraint_rsc(&member) {
                             self.new_ticket(rsc, &ticket, role, loss);
                         }
                     }
@@ -40,7 +40,7 @@ impl Scheduler {
 
     fn new_ticket(&mut self, rsc: RscIx, ticket: &EcoString, role: Role, loss: Option<&str>) {
         let loss = match loss.map(str::to_ascii_lowercase).as_deref() {
-            Some("fence") if self.state.options.fencing => LossPolicy::Fence,
+            Some("fence") if self.cluster.options.fencing => LossPolicy::Fence,
             Some("fence") => LossPolicy::Stop,
             Some("freeze") => LossPolicy::Freeze,
             Some("demote") => LossPolicy::Demote,
@@ -49,9 +49,9 @@ impl Scheduler {
             _ => LossPolicy::Stop,
         };
         let constraint = TicketConstraint { ticket: ticket.clone(), role, loss };
-        self.state.rscs[rsc].tickets.push(constraint.clone());
+        self.constraints.add_ticket(rsc, constraint.clone());
         let (granted, standby) = self
-            .state
+            .cluster
             .tickets
             .get(ticket)
             .map_or((false, false), |ticket| (ticket.granted, ticket.standby));
@@ -67,16 +67,16 @@ impl Scheduler {
         granted: bool,
         standby: bool,
     ) {
-        if self.state.rscs[rsc].variant != Variant::Primitive {
-            for child in self.state.rscs[rsc].children.clone() {
+        if self.cluster.rscs[rsc].variant != Variant::Primitive {
+            for child in self.cluster.rscs[rsc].children.clone() {
                 self.apply_ticket(child, constraint, granted, standby);
             }
             return;
         }
         let source = Source::Ticket(constraint.ticket.clone());
         let role_fits =
-            constraint.role == Role::Unknown || constraint.role == self.state.rscs[rsc].orig_role;
-        let active = !self.state.rscs[rsc].active.is_empty();
+            constraint.role == Role::Unknown || constraint.role == self.cluster.rscs[rsc].orig_role;
+        let active = !self.cluster.rscs[rsc].active.is_empty();
         if !granted && active {
             match constraint.loss {
                 LossPolicy::Stop => self.ban_everywhere(rsc, &source),
@@ -90,14 +90,14 @@ impl Scheduler {
                         return;
                     }
                     self.ban_everywhere(rsc, &source);
-                    for node in self.state.rscs[rsc].active.clone() {
+                    for node in self.cluster.rscs[rsc].active.clone() {
                         self.fence_node(node, "deadman ticket was lost", false);
                     }
                 }
                 LossPolicy::Freeze => {
                     if role_fits {
-                        self.state.rscs[rsc].managed = false;
-                        self.state.rscs[rsc].blocked = true;
+                        self.cluster.rscs[rsc].managed = false;
+                        self.cluster.rscs[rsc].blocked = true;
                     }
                 }
             }

@@ -31,8 +31,8 @@ pub fn explain_action(plan: &Plan, ix: ActIx) -> ActionReport {
         key: action.key.to_string(),
         what: describe_action(plan, ix),
         task: action.task.to_string(),
-        node: action.node.map(|node| plan.state.node_name(node)),
-        resource: action.rsc.map(|rsc| plan.state.rsc_name(rsc)),
+        node: action.node.map(|node| plan.cluster.node_name(node)),
+        resource: action.rsc.map(|rsc| plan.cluster.rsc_name(rsc)),
         state,
         marker: action.is(flag::PSEUDO),
         why,
@@ -46,8 +46,9 @@ pub(super) fn actions_of_resource(
     rsc: RscIx,
     on: Option<NodeIx>,
 ) -> Vec<ActionReport> {
-    let mut all: Vec<ActIx> = plan.state.rscs[rsc]
+    let mut all: Vec<ActIx> = plan
         .actions
+        .of(rsc)
         .iter()
         .copied()
         .filter(|ix| {
@@ -69,13 +70,14 @@ fn is_probe(plan: &Plan, ix: ActIx) -> bool {
 /// Describes an action, for example "start vip on alpha".
 pub(super) fn describe_action(plan: &Plan, ix: ActIx) -> String {
     let action = &plan.actions[ix];
-    let node =
-        action.node.map_or_else(String::new, |node| format!(" on {}", plan.state.nodes[node].name));
+    let node = action
+        .node
+        .map_or_else(String::new, |node| format!(" on {}", plan.cluster.nodes[node].name));
     let Some(rsc) = action.rsc else {
         return match (action.task.as_str(), action.node) {
             ("stonith", Some(target)) => {
                 let op = action.meta.get("stonith_action").map_or("", |op| op.as_str());
-                let target = &plan.state.nodes[target].name;
+                let target = &plan.cluster.nodes[target].name;
                 if op == "on" {
                     format!("unfence {target}")
                 } else {
@@ -83,13 +85,13 @@ pub(super) fn describe_action(plan: &Plan, ix: ActIx) -> String {
                 }
             }
             ("do_shutdown", Some(target)) => {
-                format!("shut down {}", plan.state.nodes[target].name)
+                format!("shut down {}", plan.cluster.nodes[target].name)
             }
             _ => action.key.to_string(),
         };
     };
-    let id = &plan.state.rscs[rsc].id;
-    let collective = plan.state.rscs[rsc].variant != Variant::Primitive;
+    let id = &plan.cluster.rscs[rsc].id;
+    let collective = plan.cluster.rscs[rsc].variant != Variant::Primitive;
     match action.task.as_str() {
         "monitor" if is_probe(plan, ix) => format!("probe {id}{node}"),
         "monitor" => {
@@ -163,12 +165,12 @@ fn direct_cause(plan: &Plan, ix: ActIx) -> String {
             _ => "it marks a point that other actions wait for".into(),
         };
     };
-    if action.is(flag::PSEUDO) && plan.state.rscs[rsc].variant != Variant::Primitive {
-        return format!("something in {} changes", plan.state.rscs[rsc].id);
+    if action.is(flag::PSEUDO) && plan.cluster.rscs[rsc].variant != Variant::Primitive {
+        return format!("something in {} changes", plan.cluster.rscs[rsc].id);
     }
-    let id = &plan.state.rscs[rsc].id;
-    let node = action.node.map_or_else(String::new, |node| plan.state.node_name(node));
-    let stays = action.node.is_none_or(|node| plan.state.rscs[rsc].active.contains(&node));
+    let id = &plan.cluster.rscs[rsc].id;
+    let node = action.node.map_or_else(String::new, |node| plan.cluster.node_name(node));
+    let stays = action.node.is_none_or(|node| plan.cluster.rscs[rsc].active.contains(&node));
     if reason == Some("resource definition change") && stays {
         return format!("the configuration of {id} changed since it was started");
     }
@@ -203,20 +205,23 @@ fn direct_cause(plan: &Plan, ix: ActIx) -> String {
 }
 
 fn stop_cause(plan: &Plan, ix: ActIx, rsc: RscIx) -> String {
-    let r = &plan.state.rscs[rsc];
+    let r = &plan.cluster.rscs[rsc];
     let id = &r.id;
     let here = plan.actions[ix].node;
-    if r.assigned.is_none() {
+    if plan.assignments.node(rsc).is_none() {
         return unassigned_clause(plan, rsc);
     }
-    let unexpected = here.is_some() && r.assigned.map(|p| p.node) != here && r.active.len() > 1;
+    let unexpected = here.is_some() && plan.assignments.node(rsc) != here && r.active.len() > 1;
     if unexpected {
         return format!("{id} is active on more than one node");
     }
     let restart = plan.trace.as_ref().and_then(|trace| trace.restarts.get(&rsc));
     match restart {
         Some(Restart::Move | Restart::Migrate) => {
-            let to = r.assigned.map_or_else(String::new, |p| plan.state.node_name(p.node));
+            let to = plan
+                .assignments
+                .placed(rsc)
+                .map_or_else(String::new, |p| plan.cluster.node_name(p.node));
             format!("{id} moves to {to}")
         }
         Some(Restart::Failed) => format!("{id} failed and is recovered"),
@@ -227,9 +232,9 @@ fn stop_cause(plan: &Plan, ix: ActIx, rsc: RscIx) -> String {
         Some(Restart::PartialMigration) => format!("a migration of {id} was interrupted"),
         Some(Restart::StartAgain) | None => match &plan.actions[ix].reason {
             Some(reason) => format!("{id} is restarted ({reason})"),
-            None if r.next_role == Role::Stopped => why_stopped(&plan.state, rsc),
+            None if r.next_role == Role::Stopped => why_stopped(&plan.cluster, rsc),
             None => {
-                let start = r.actions.iter().copied().find(|a| {
+                let start = plan.actions.of(rsc).iter().copied().find(|a| {
                     let action = &plan.actions[*a];
                     matches!(action.task.as_str(), "start" | "promote") && action.reason.is_some()
                 });
@@ -248,7 +253,7 @@ fn unassigned_clause(plan: &Plan, rsc: RscIx) -> String {
 }
 
 fn start_cause(plan: &Plan, ix: ActIx, rsc: RscIx) -> String {
-    let r = &plan.state.rscs[rsc];
+    let r = &plan.cluster.rscs[rsc];
     let id = &r.id;
     let node = plan.actions[ix].node;
     if r.active.is_empty() {
@@ -323,8 +328,7 @@ fn implied_obstacle(plan: &Plan, ix: ActIx, depth: usize) -> Option<String> {
     let member = || {
         let rsc = action.rsc?;
         let base = crate::orderings::base_task(&action.task);
-        let parts =
-            plan.state.tree(rsc).into_iter().flat_map(|r| plan.state.rscs[r].actions.clone());
+        let parts = plan.cluster.tree(rsc).into_iter().flat_map(|r| plan.actions.of(r).to_vec());
         parts.into_iter().filter(blocked).find(|other| {
             let other = &plan.actions[*other];
             let monitors = action.task == "monitor" && other.task == "start";
@@ -334,8 +338,8 @@ fn implied_obstacle(plan: &Plan, ix: ActIx, depth: usize) -> Option<String> {
     let any = || action.before.iter().map(|relation| relation.action).find(blocked);
     let Some(cause) = first.or_else(member).or_else(any) else {
         let rsc = action.rsc?;
-        let r = &plan.state.rscs[rsc];
-        let nowhere = r.variant == Variant::Primitive && r.assigned.is_none();
+        let r = &plan.cluster.rscs[rsc];
+        let nowhere = r.variant == Variant::Primitive && plan.assignments.node(rsc).is_none();
         return nowhere.then(|| unassigned_clause(plan, rsc));
     };
     let words = describe_action(plan, cause);
@@ -359,29 +363,30 @@ fn obstacle(plan: &Plan, ix: ActIx) -> Option<String> {
         _ => {}
     }
     if let Some(rsc) = action.rsc
-        && !plan.state.rscs[rsc].managed
+        && !plan.cluster.rscs[rsc].managed
     {
-        let id = &plan.state.rscs[rsc].id;
-        return Some(format!("{id} is left alone: {}", why_unmanaged(&plan.state, rsc)));
+        let id = &plan.cluster.rscs[rsc].id;
+        return Some(format!("{id} is left alone: {}", why_unmanaged(&plan.cluster, rsc)));
     }
     let Some(node) = action.node else {
         let rsc = action.rsc?;
-        let nowhere = plan.state.rscs[rsc].variant == Variant::Primitive
-            && plan.state.rscs[rsc].assigned.is_none();
+        let nowhere = plan.cluster.rscs[rsc].variant == Variant::Primitive
+            && plan.assignments.node(rsc).is_none();
         return nowhere
-            .then(|| format!("{}: {}", plan.state.rscs[rsc].id, unassigned_clause(plan, rsc)));
+            .then(|| format!("{}: {}", plan.cluster.rscs[rsc].id, unassigned_clause(plan, rsc)));
     };
-    let n = &plan.state.nodes[node];
-    if n.unclean && !plan.state.can_fence(Some(node)) {
+    let n = &plan.cluster.nodes[node];
+    if n.unclean && !plan.cluster.can_fence(Some(node)) {
         return Some(format!("node {} must be fenced and cannot be", n.name));
     }
     if !n.online || n.pending || n.unclean {
-        return unusable_reason(&plan.state, node).map(|state| format!("node {} {state}", n.name));
+        return unusable_reason(&plan.cluster, node)
+            .map(|state| format!("node {} {state}", n.name));
     }
     let rsc = action.rsc?;
     let given_up = matches!(action.task.as_str(), "start" | "promote")
-        && plan.state.rscs[rsc].variant == Variant::Primitive
-        && plan.state.rscs[rsc].assigned.is_none();
+        && plan.cluster.rscs[rsc].variant == Variant::Primitive
+        && plan.assignments.node(rsc).is_none();
     given_up.then(|| unassigned_clause(plan, rsc))
 }
 
@@ -407,7 +412,7 @@ fn dependencies(plan: &Plan, ix: ActIx) -> Vec<Wait> {
         .map(|first| Wait {
             number: first.index() + 1,
             key: plan.actions[first].key.to_string(),
-            node: plan.actions[first].node.map(|node| plan.state.node_name(node)),
+            node: plan.actions[first].node.map(|node| plan.cluster.node_name(node)),
             because: reasons_to_wait(plan, first, ix),
         })
         .collect()
@@ -416,7 +421,7 @@ fn dependencies(plan: &Plan, ix: ActIx) -> Vec<Wait> {
 fn reasons_to_wait(plan: &Plan, first: ActIx, then: ActIx) -> Vec<WaitReason> {
     let known = plan.trace.as_ref().and_then(|trace| trace.relations.get(&(first, then)));
     if let Some(known) = known {
-        return known.iter().map(|origin| origin_reason(&plan.state, origin)).collect();
+        return known.iter().map(|origin| origin_reason(&plan.cluster, origin)).collect();
     }
     let (a, b) = (&plan.actions[first], &plan.actions[then]);
     let implied = if a.task == "stonith" || b.task == "stonith" {
@@ -427,8 +432,8 @@ fn reasons_to_wait(plan: &Plan, first: ActIx, then: ActIx) -> Vec<WaitReason> {
         Origin::Probe
     } else if let Some(rsc) = b.rsc.or(a.rsc) {
         let notify = a.key.contains("notify") || b.key.contains("notify");
-        let outer = plan.state.top_below_bundle(rsc);
-        match plan.state.rscs[outer].variant {
+        let outer = plan.cluster.top_below_bundle(rsc);
+        match plan.cluster.rscs[outer].variant {
             _ if notify => Origin::Notify(outer),
             Variant::Group => Origin::Group(outer),
             Variant::Clone => Origin::Clone(outer),
@@ -438,5 +443,5 @@ fn reasons_to_wait(plan: &Plan, first: ActIx, then: ActIx) -> Vec<WaitReason> {
     } else {
         return Vec::new();
     };
-    vec![origin_reason(&plan.state, &implied)]
+    vec![origin_reason(&plan.cluster, &implied)]
 }

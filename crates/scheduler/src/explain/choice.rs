@@ -5,7 +5,7 @@ use super::{NodeView, PromotionView, Term};
 use crate::ids::{NodeIx, RscIx};
 use crate::score::{self, INFINITY};
 use crate::trace::{Candidate, Decision, DecisionKind, PromotionSource, Source, TieBreak, Verdict};
-use crate::{ClusterState, Plan};
+use crate::{Cluster, Plan};
 
 /// If all nodes are rejected for the same reason, at most this many are listed by name.
 const MANY_NODES: usize = 3;
@@ -20,7 +20,7 @@ pub(super) fn node_views(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<Nod
     {
         order[..=at].rotate_right(1);
     }
-    for node in &plan.state.node_order {
+    for node in &plan.cluster.node_order {
         if !order.contains(node) {
             order.push(*node);
         }
@@ -31,8 +31,11 @@ pub(super) fn node_views(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<Nod
             Some(on) => on == *node,
             // Most resources cannot run on remote or guest nodes, so list only real candidates.
             None => {
-                !plan.state.is_remote_kind(*node)
-                    || plan.state.rscs[rsc].allowed.get(*node).is_some_and(|e| e.score > -INFINITY)
+                !plan.cluster.is_remote_kind(*node)
+                    || plan.cluster.rscs[rsc]
+                        .allowed
+                        .get(*node)
+                        .is_some_and(|e| e.score > -INFINITY)
             }
         })
         .map(|node| node_view(plan, rsc, node, decision))
@@ -41,21 +44,21 @@ pub(super) fn node_views(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<Nod
 
 fn node_view(plan: &Plan, rsc: RscIx, node: NodeIx, decision: Option<&Decision>) -> NodeView {
     let candidate = decision.and_then(|d| d.candidates.iter().find(|c| c.node == node)).cloned();
-    let chosen = plan.state.rscs[rsc].assigned.map(|placed| placed.node);
-    let table = plan.state.rscs[rsc].allowed.get(node).map(|entry| entry.score);
+    let chosen = plan.assignments.node(rsc);
+    let table = plan.cluster.rscs[rsc].allowed.get(node).map(|entry| entry.score);
     let candidate = candidate.or_else(|| {
         table.map(|score| Candidate {
             node,
             score,
-            unusable: plan.state.nodes[node].unusable(),
-            load: plan.state.nodes[node].num_resources,
+            unusable: plan.cluster.nodes[node].unusable(),
+            load: plan.assignments.load(node),
             lost_by: None,
         })
     });
     let terms = score_terms(plan, rsc, node);
     let (verdict, text) = match &candidate {
         _ if chosen == Some(node) => ("chosen", "chosen".to_owned()),
-        None if plan.state.options.symmetric => {
+        None if plan.cluster.options.symmetric => {
             ("not-considered", "not considered for this resource".to_owned())
         }
         None => (
@@ -69,10 +72,10 @@ fn node_view(plan: &Plan, rsc: RscIx, node: NodeIx, decision: Option<&Decision>)
         Some(candidate) if candidate.score < 0 => {
             ("banned", "not allowed, because the score is negative".to_owned())
         }
-        Some(candidate) => ("possible", why_not_chosen(&plan.state, candidate, chosen, decision)),
+        Some(candidate) => ("possible", why_not_chosen(&plan.cluster, candidate, chosen, decision)),
     };
     NodeView {
-        node: plan.state.node_name(node),
+        node: plan.cluster.node_name(node),
         score: candidate.map(|c| c.score),
         verdict,
         text,
@@ -81,7 +84,7 @@ fn node_view(plan: &Plan, rsc: RscIx, node: NodeIx, decision: Option<&Decision>)
 }
 
 fn why_not_chosen(
-    state: &ClusterState,
+    state: &Cluster,
     candidate: &Candidate,
     chosen: Option<NodeIx>,
     decision: Option<&Decision>,
@@ -127,8 +130,8 @@ fn score_terms(plan: &Plan, rsc: RscIx, node: NodeIx) -> Vec<Term> {
 pub(super) fn promotion_view(plan: &Plan, rsc: RscIx) -> Option<PromotionView> {
     let trace = plan.trace.as_ref()?;
     let outcome = trace.promoted.iter().rev().find(|p| p.rsc == rsc)?;
-    let clone = plan.state.rscs[rsc].parent?;
-    let clone_id = &plan.state.rscs[clone].id;
+    let clone = plan.cluster.rscs[rsc].parent?;
+    let clone_id = &plan.cluster.rscs[clone].id;
     let text = match outcome.verdict {
         Verdict::Promoted if outcome.max == 1 => "it is the best candidate".into(),
         Verdict::Promoted => format!("it is one of the {} best", outcome.max),
@@ -158,12 +161,12 @@ pub(super) fn promotion_view(plan: &Plan, rsc: RscIx) -> Option<PromotionView> {
                     ("target-role", None, "it is not to be promoted (target-role)".into())
                 }
                 PromotionSource::Location(ix) => {
-                    let id = plan.locations[*ix].id.to_string();
+                    let id = plan.constraints[*ix].id.to_string();
                     let text = format!("location constraint {id} for the promoted role");
                     ("location", Some(id), text)
                 }
                 PromotionSource::Colocation(ix) => {
-                    let id = plan.colocations[*ix].id.to_string();
+                    let id = plan.constraints[*ix].id.to_string();
                     let text = format!("colocation constraint {id} for the promoted role");
                     ("colocation", Some(id), text)
                 }
@@ -186,7 +189,7 @@ pub(super) fn promotion_view(plan: &Plan, rsc: RscIx) -> Option<PromotionView> {
     })
 }
 
-pub(crate) fn why_unmanaged(state: &ClusterState, rsc: RscIx) -> String {
+pub(crate) fn why_unmanaged(state: &Cluster, rsc: RscIx) -> String {
     let r = &state.rscs[rsc];
     if state.options.maintenance {
         return "the cluster is in maintenance mode".into();
@@ -226,30 +229,30 @@ pub(crate) fn why_unmanaged(state: &ClusterState, rsc: RscIx) -> String {
 
 /// Explains in one sentence why a resource was not assigned to any node.
 pub(crate) fn why_unassigned(plan: &Plan, rsc: RscIx) -> String {
-    let r = &plan.state.rscs[rsc];
-    if plan.state.options.stop_all {
+    let r = &plan.cluster.rscs[rsc];
+    if plan.cluster.options.stop_all {
         return "It is stopped, as all resources (stop-all-resources=true).".into();
     }
     let decision = plan.trace.as_ref().and_then(|trace| trace.decision(rsc));
     match decision.map(|d| d.how) {
         Some(DecisionKind::NoColocatedInstance(ix)) => {
-            let c = &plan.colocations[ix];
+            let c = &plan.constraints[ix];
             return format!(
                 "It must run with an instance of {} (colocation constraint {}), and none is \
                  left for it.",
-                plan.state.rscs[c.primary].id, c.id
+                plan.cluster.rscs[c.primary].id, c.id
             );
         }
         Some(DecisionKind::NoInterleavedInstance(first)) => {
             return format!(
                 "It has to follow an instance of {} on the same node, and there is none.",
-                plan.state.rscs[first].id
+                plan.cluster.rscs[first].id
             );
         }
         _ => {}
     }
-    if plan.state.is_disabled_above(rsc) {
-        return format!("It is stopped: {}.", why_stopped(&plan.state, rsc));
+    if plan.cluster.is_disabled_above(rsc) {
+        return format!("It is stopped: {}.", why_stopped(&plan.cluster, rsc));
     }
     if r.removed {
         return "It is stopped: it is no longer configured.".into();

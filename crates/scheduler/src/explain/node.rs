@@ -11,10 +11,10 @@ use crate::ids::{ActIx, NodeIx, RscIx};
 use crate::model::{NodeKind, Role};
 
 pub fn explain_node(plan: &Plan, node: NodeIx) -> NodeReport {
-    let n = &plan.state.nodes[node];
+    let n = &plan.cluster.nodes[node];
     let kind = match n.kind {
         NodeKind::Cluster => "member",
-        NodeKind::Remote if plan.state.is_guest(node) => "guest",
+        NodeKind::Remote if plan.cluster.is_guest(node) => "guest",
         NodeKind::Remote => "remote",
     };
     let own = |ix: &ActIx| {
@@ -26,18 +26,19 @@ pub fn explain_node(plan: &Plan, node: NodeIx) -> NodeReport {
     };
     let actions = plan.actions.ids().filter(own).map(|ix| explain_action(plan, ix)).collect();
     let arriving: Vec<String> = plan
-        .state
+        .cluster
         .primitives()
         .filter(|rsc| {
-            let r = &plan.state.rscs[*rsc];
-            r.assigned.is_some_and(|placed| placed.node == node) && !r.active.contains(&node)
+            let r = &plan.cluster.rscs[*rsc];
+            plan.assignments.node(*rsc).is_some_and(|assigned| assigned == node)
+                && !r.active.contains(&node)
         })
-        .map(|rsc| plan.state.rsc_name(rsc))
+        .map(|rsc| plan.cluster.rsc_name(rsc))
         .collect();
     NodeReport {
         name: n.name.to_string(),
         kind,
-        status: plan.state.node_status(node).to_owned(),
+        status: plan.cluster.node_status(node).to_owned(),
         usable: n.unusable().is_none(),
         summary: node_summary(plan, node),
         resources: n.running.iter().map(|rsc| hosted_resource(plan, *rsc, node)).collect(),
@@ -47,7 +48,7 @@ pub fn explain_node(plan: &Plan, node: NodeIx) -> NodeReport {
 }
 
 fn node_summary(plan: &Plan, node: NodeIx) -> Vec<String> {
-    let n = &plan.state.nodes[node];
+    let n = &plan.cluster.nodes[node];
     let mut summary = Vec::new();
     match n.unusable() {
         None => summary.push(format!("{} is online and can run resources.", n.name)),
@@ -62,10 +63,10 @@ fn node_summary(plan: &Plan, node: NodeIx) -> Vec<String> {
         if let Some(reason) = reason {
             summary.push(format!("It must be fenced: {reason}."));
         }
-        if !plan.state.can_fence(Some(node)) {
-            let why = if !plan.state.options.fencing {
+        if !plan.cluster.can_fence(Some(node)) {
+            let why = if !plan.cluster.options.fencing {
                 "fencing is disabled (stonith-enabled=false)"
-            } else if !plan.state.have_fencing {
+            } else if !plan.cluster.have_fencing {
                 "no fence device is configured"
             } else {
                 "the partition has no quorum"
@@ -77,7 +78,7 @@ fn node_summary(plan: &Plan, node: NodeIx) -> Vec<String> {
         }
     }
     let failed: Vec<String> = plan
-        .state
+        .cluster
         .failed_ops
         .iter()
         .filter(|op| op.node == n.name)
@@ -91,8 +92,8 @@ fn node_summary(plan: &Plan, node: NodeIx) -> Vec<String> {
         summary.push(format!("Failed there: {}.", list(&failed)));
     }
     if let Some(connection) = n.connection {
-        let id = &plan.state.rscs[connection].id;
-        let places = plan.state.names(&plan.state.locations_of(connection, true));
+        let id = &plan.cluster.rscs[connection].id;
+        let places = plan.cluster.names(&plan.cluster.active_nodes(connection));
         summary.push(if places.is_empty() {
             format!("Its connection, resource {id}, does not run.")
         } else {
@@ -105,10 +106,10 @@ fn node_summary(plan: &Plan, node: NodeIx) -> Vec<String> {
         .filter(|(name, _)| name.starts_with("#health"))
         .map(|(name, value)| format!("{name}={value}"))
         .collect();
-    if !scores.is_empty() && plan.state.options.health_strategy != "none" {
+    if !scores.is_empty() && plan.cluster.options.health_strategy != "none" {
         summary.push(format!(
             "Its health counts (node-health-strategy={}): {}.",
-            plan.state.options.health_strategy,
+            plan.cluster.options.health_strategy,
             list(&scores)
         ));
     }
@@ -116,13 +117,13 @@ fn node_summary(plan: &Plan, node: NodeIx) -> Vec<String> {
 }
 
 fn hosted_resource(plan: &Plan, rsc: RscIx, node: NodeIx) -> HostedResource {
-    let r = &plan.state.rscs[rsc];
+    let r = &plan.cluster.rscs[rsc];
     let outcome = if !r.managed {
-        format!("is left alone: {}", why_unmanaged(&plan.state, rsc))
+        format!("is left alone: {}", why_unmanaged(&plan.cluster, rsc))
     } else {
-        match r.assigned.map(|placed| placed.node) {
+        match plan.assignments.node(rsc) {
             None => "is stopped".to_owned(),
-            Some(to) if to != node => format!("goes to {}", plan.state.nodes[to].name),
+            Some(to) if to != node => format!("goes to {}", plan.cluster.nodes[to].name),
             Some(_) if r.next_role == Role::Stopped => "is stopped".to_owned(),
             Some(_) if required_action(plan, rsc, "stop", node).is_some() => {
                 "is restarted".to_owned()
@@ -134,5 +135,5 @@ fn hosted_resource(plan: &Plan, rsc: RscIx, node: NodeIx) -> HostedResource {
             },
         }
     };
-    HostedResource { resource: plan.state.rsc_name(rsc), role: r.orig_role.name(), outcome }
+    HostedResource { resource: plan.cluster.rsc_name(rsc), role: r.orig_role.name(), outcome }
 }

@@ -10,14 +10,14 @@ use crate::action::flag;
 use crate::ids::{NodeIx, RscIx};
 use crate::model::{Role, Variant};
 use crate::trace::{Restart, TieBreak};
-use crate::{ClusterState, Plan, score};
+use crate::{Plan, score};
 
 /// Explains a resource and its descendants. `on` limits the report to one node.
 pub fn explain_resource(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> ResourceReport {
-    let r = &plan.state.rscs[rsc];
+    let r = &plan.cluster.rscs[rsc];
     let (kind, agent) = match r.variant {
         Variant::Primitive => {
-            let (class, provider, kind) = plan.state.agent(rsc);
+            let (class, provider, kind) = plan.cluster.agent(rsc);
             let provider = provider.map_or_else(String::new, |p| format!("{p}:"));
             ("primitive", Some(format!("{class}:{provider}{kind}")))
         }
@@ -26,22 +26,23 @@ pub fn explain_resource(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Resource
         Variant::Bundle => ("bundle", None),
     };
     let primitive = r.variant == Variant::Primitive;
-    let next_node = plan.state.single_location(rsc, false).map(|node| plan.state.node_name(node));
-    let mut running = plan.state.locations_of(rsc, true);
-    running.sort_by(|a, b| plan.state.nodes[*a].name.cmp(&plan.state.nodes[*b].name));
+    let next_node =
+        plan.assignments.single_node(&plan.cluster, rsc).map(|node| plan.cluster.node_name(node));
+    let mut running = plan.cluster.active_nodes(rsc);
+    running.sort_by(|a, b| plan.cluster.nodes[*a].name.cmp(&plan.cluster.nodes[*b].name));
     ResourceReport {
-        id: plan.state.rsc_name(rsc),
+        id: plan.cluster.rsc_name(rsc),
         kind,
         agent,
-        running_on: plan.state.names(&running),
-        role: plan.state.role(rsc, true).name(),
+        running_on: plan.cluster.names(&running),
+        role: plan.cluster.role(rsc, true).name(),
         next_node,
-        next_role: plan.state.next_role(rsc).name(),
+        next_role: plan.next_role(rsc).name(),
         managed: r.managed,
         summary: if primitive {
             primitive_summary(plan, rsc, on)
         } else {
-            collective_summary(&plan.state, rsc)
+            collective_summary(plan, rsc)
         },
         nodes: if primitive { node_views(plan, rsc, on) } else { Vec::new() },
         promotion: promotion_view(plan, rsc),
@@ -51,7 +52,7 @@ pub fn explain_resource(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Resource
 }
 
 fn member_reports(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<ResourceReport> {
-    let r = &plan.state.rscs[rsc];
+    let r = &plan.cluster.rscs[rsc];
     let members: EcoVec<RscIx> = match r.variant {
         Variant::Bundle => {
             let replica = |x: &crate::model::Replica| {
@@ -67,64 +68,74 @@ fn member_reports(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<ResourceRe
         .filter(|member| {
             r.variant != Variant::Clone
                 || on.is_some()
-                || !plan.state.locations_of(*member, true).is_empty()
-                || !plan.state.locations_of(*member, false).is_empty()
-                || !is_spare(&plan.state, *member)
+                || !plan.cluster.active_nodes(*member).is_empty()
+                || !plan.assigned_nodes(*member).is_empty()
+                || !is_spare(plan, *member)
         })
         .map(|member| explain_resource(plan, member, on))
         .collect()
 }
 
 /// Whether the instance is unassigned because the clone already has as many as it can run.
-pub(crate) fn is_spare(state: &ClusterState, instance: RscIx) -> bool {
-    let Some(clone) = state.rscs[instance].parent else { return false };
-    let siblings = &state.rscs[clone].children;
-    let placed = |rsc: &RscIx| !state.locations_of(*rsc, false).is_empty();
-    let usable = state.nodes.ids().filter(|node| state.nodes[*node].unusable().is_none()).count();
-    let per_node = usize::try_from(state.rscs[clone].clone.clone_node_max).unwrap_or(0);
-    let max = usize::try_from(state.rscs[clone].clone.clone_max).unwrap_or(0);
+pub(crate) fn is_spare(plan: &Plan, instance: RscIx) -> bool {
+    let Some(clone) = plan.cluster.rscs[instance].parent else { return false };
+    let siblings = &plan.cluster.rscs[clone].children;
+    let placed = |rsc: &RscIx| !plan.assigned_nodes(*rsc).is_empty();
+    let usable = plan
+        .cluster
+        .nodes
+        .ids()
+        .filter(|node| plan.cluster.nodes[*node].unusable().is_none())
+        .count();
+    let per_node = usize::try_from(plan.cluster.rscs[clone].clone.clone_node_max).unwrap_or(0);
+    let max = usize::try_from(plan.cluster.rscs[clone].clone.clone_max).unwrap_or(0);
     !placed(&instance)
         && siblings.iter().filter(|s| placed(s)).count() >= max.min(usable * per_node)
 }
 
 // --- summaries -------------------------------------------------------------------------------
 
-fn collective_summary(state: &ClusterState, rsc: RscIx) -> Vec<String> {
-    let leaves = state.leaves(rsc);
-    let id = &state.rscs[rsc].id;
-    let running = leaves.iter().filter(|leaf| !state.rscs[**leaf].active.is_empty()).count();
-    let next = leaves.iter().filter(|leaf| state.rscs[**leaf].assigned.is_some()).count();
-    let what = match state.rscs[rsc].variant {
+fn collective_summary(plan: &Plan, rsc: RscIx) -> Vec<String> {
+    let leaves = plan.cluster.leaves(rsc);
+    let id = &plan.cluster.rscs[rsc].id;
+    let running = leaves.iter().filter(|leaf| !plan.cluster.rscs[**leaf].active.is_empty()).count();
+    let next = leaves.iter().filter(|leaf| plan.assignments.node(**leaf).is_some()).count();
+    let what = match plan.cluster.rscs[rsc].variant {
         Variant::Group => "members",
         Variant::Clone => "instances",
         _ => "parts",
     };
-    let total = leaves.iter().filter(|leaf| !is_spare_leaf(state, **leaf)).count();
-    let places = |current: bool| {
-        let mut nodes = state.locations_of(rsc, current);
-        nodes.sort_by(|a, b| state.nodes[*a].name.cmp(&state.nodes[*b].name));
-        list(&state.names(&nodes))
+    let total = leaves.iter().filter(|leaf| !is_spare_leaf(plan, **leaf)).count();
+    let places = |mut nodes: Vec<NodeIx>| {
+        nodes.sort_by(|a, b| plan.cluster.nodes[*a].name.cmp(&plan.cluster.nodes[*b].name));
+        list(&plan.cluster.names(&nodes))
     };
     let mut summary = vec![match running {
         0 => format!("{id} does not run."),
-        _ => format!("Of {id}, {running} of {total} {what} run, on {}.", places(true)),
+        _ => format!(
+            "Of {id}, {running} of {total} {what} run, on {}.",
+            places(plan.cluster.active_nodes(rsc))
+        ),
     }];
     if next == 0 {
         summary.push("None of it may run anywhere; see below.".into());
-    } else if next != running || state.locations_of(rsc, true) != state.locations_of(rsc, false) {
-        summary.push(format!("{next} of {total} {what} should run, on {}.", places(false)));
+    } else if next != running || plan.cluster.active_nodes(rsc) != plan.assigned_nodes(rsc) {
+        summary.push(format!(
+            "{next} of {total} {what} should run, on {}.",
+            places(plan.assigned_nodes(rsc))
+        ));
     }
-    if state.is_disabled(rsc) {
-        summary.push(format!("{}.", capitalize(&why_stopped(state, rsc))));
+    if plan.cluster.is_disabled(rsc) {
+        summary.push(format!("{}.", capitalize(&why_stopped(&plan.cluster, rsc))));
     }
     summary
 }
 
-fn is_spare_leaf(state: &ClusterState, leaf: RscIx) -> bool {
+fn is_spare_leaf(plan: &Plan, leaf: RscIx) -> bool {
     let mut at = leaf;
-    while let Some(parent) = state.rscs[at].parent {
-        if state.rscs[parent].variant == Variant::Clone {
-            return state.rscs[at].active.is_empty() && is_spare(state, at);
+    while let Some(parent) = plan.cluster.rscs[at].parent {
+        if plan.cluster.rscs[parent].variant == Variant::Clone {
+            return plan.cluster.rscs[at].active.is_empty() && is_spare(plan, at);
         }
         at = parent;
     }
@@ -132,7 +143,7 @@ fn is_spare_leaf(state: &ClusterState, leaf: RscIx) -> bool {
 }
 
 fn primitive_summary(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<String> {
-    let r = &plan.state.rscs[rsc];
+    let r = &plan.cluster.rscs[rsc];
     let id = &r.id;
     let mut summary = Vec::new();
     let role = if r.orig_role > Role::Started {
@@ -142,25 +153,26 @@ fn primitive_summary(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<String>
     };
     summary.push(match r.active.as_slice() {
         [] => format!("{id} does not run."),
-        [one] if r.failed => format!("{id} has failed on {}{role}.", plan.state.nodes[*one].name),
-        [one] => format!("{id} runs on {}{role}.", plan.state.nodes[*one].name),
+        [one] if r.failed => format!("{id} has failed on {}{role}.", plan.cluster.nodes[*one].name),
+        [one] => format!("{id} runs on {}{role}.", plan.cluster.nodes[*one].name),
         several => {
             format!(
                 "{id} runs on {}, although it should run once.",
-                list(&plan.state.names(several))
+                list(&plan.cluster.names(several))
             )
         }
     });
     if !r.managed {
-        summary.push(format!("The cluster leaves it alone: {}.", why_unmanaged(&plan.state, rsc)));
+        summary
+            .push(format!("The cluster leaves it alone: {}.", why_unmanaged(&plan.cluster, rsc)));
         return summary;
     }
-    let assigned = r.assigned.map(|placed| placed.node);
-    let current = plan.state.current_node(rsc);
+    let assigned = plan.assignments.node(rsc);
+    let current = plan.cluster.current_node(rsc);
     match (current, assigned) {
         (_, None) => summary.push(why_unassigned(plan, rsc)),
         (None, Some(node)) => {
-            let name = &plan.state.nodes[node].name;
+            let name = &plan.cluster.nodes[node].name;
             match blocked_start(plan, rsc, node) {
                 Some(why) => {
                     summary.push(format!("It should start on {name}, but cannot: {why}."));
@@ -169,7 +181,7 @@ fn primitive_summary(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<String>
             }
         }
         (Some(from), Some(to)) if from != to => {
-            let (a, b) = (&plan.state.nodes[from].name, &plan.state.nodes[to].name);
+            let (a, b) = (&plan.cluster.nodes[from].name, &plan.cluster.nodes[to].name);
             let how = match plan.trace.as_ref().and_then(|t| t.restarts.get(&rsc)) {
                 Some(Restart::Migrate) => "migrates (without a stop)",
                 _ => "moves",
@@ -195,11 +207,11 @@ fn primitive_summary(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<String>
 }
 
 fn summary_without_move(plan: &Plan, rsc: RscIx, node: NodeIx) -> Vec<String> {
-    let name = &plan.state.nodes[node].name;
-    let r = &plan.state.rscs[rsc];
+    let name = &plan.cluster.nodes[node].name;
+    let r = &plan.cluster.rscs[rsc];
     let stop = required_action(plan, rsc, "stop", node);
     if r.next_role == Role::Stopped {
-        return vec![format!("It will be stopped: {}.", why_stopped(&plan.state, rsc))];
+        return vec![format!("It will be stopped: {}.", why_stopped(&plan.cluster, rsc))];
     }
     let Some(stop) = stop else {
         return vec![match (r.orig_role, r.next_role) {
@@ -207,7 +219,9 @@ fn summary_without_move(plan: &Plan, rsc: RscIx, node: NodeIx) -> Vec<String> {
             (a, Role::Promoted) if a != Role::Promoted => {
                 format!("It will be promoted on {name}.")
             }
-            _ if r.reload => format!("Its changed parameters are reloaded on {name}."),
+            _ if plan.recovery[rsc].reload => {
+                format!("Its changed parameters are reloaded on {name}.")
+            }
             _ => "It stays there.".to_owned(),
         }];
     };
@@ -227,14 +241,14 @@ pub(super) fn required_action(
     task: &str,
     node: NodeIx,
 ) -> Option<crate::ids::ActIx> {
-    plan.state.rscs[rsc].actions.iter().copied().find(|ix| {
+    plan.actions.of(rsc).iter().copied().find(|ix| {
         let action = &plan.actions[*ix];
         action.task == task && action.node == Some(node) && action.not(flag::OPTIONAL)
     })
 }
 
 pub(crate) fn blocked_start(plan: &Plan, rsc: RscIx, node: NodeIx) -> Option<String> {
-    let start = plan.state.rscs[rsc].actions.iter().copied().find(|ix| {
+    let start = plan.actions.of(rsc).iter().copied().find(|ix| {
         let action = &plan.actions[*ix];
         action.task == "start" && action.node == Some(node)
     })?;
@@ -249,7 +263,7 @@ pub(crate) fn blocked_start(plan: &Plan, rsc: RscIx, node: NodeIx) -> Option<Str
 fn why_chosen(plan: &Plan, rsc: RscIx) -> Option<String> {
     let decision = plan.trace.as_ref()?.decision(rsc)?;
     let chosen = decision.chosen?;
-    let winner = &plan.state.nodes[chosen].name;
+    let winner = &plan.cluster.nodes[chosen].name;
     let runner_up = decision.candidates.iter().find(|c| {
         c.node != chosen && !matches!(c.lost_by, Some(TieBreak::Unusable | TieBreak::Banned))
     });
@@ -259,7 +273,7 @@ fn why_chosen(plan: &Plan, rsc: RscIx) -> Option<String> {
         }
         return Some(format!("{winner} is the only node that may run it."));
     };
-    let name = &plan.state.nodes[other.node].name;
+    let name = &plan.cluster.nodes[other.node].name;
     let own = decision.candidates.iter().find(|c| c.node == chosen)?;
     let score = score::text(own.score);
     Some(match other.lost_by? {
@@ -291,8 +305,8 @@ fn why_chosen(plan: &Plan, rsc: RscIx) -> Option<String> {
 }
 
 fn why_not_on(plan: &Plan, rsc: RscIx, on: NodeIx) -> Vec<String> {
-    let name = &plan.state.nodes[on].name;
-    if let Some(why) = unusable_reason(&plan.state, on) {
+    let name = &plan.cluster.nodes[on].name;
+    if let Some(why) = unusable_reason(&plan.cluster, on) {
         return vec![format!("It cannot run on {name}: the node {why}.")];
     }
     let Some(view) = node_views(plan, rsc, Some(on)).pop() else { return Vec::new() };

@@ -1,11 +1,12 @@
 //! The phrases that describe where scores and orderings come from.
 
 use super::{Term, WaitReason};
+use crate::constraint_table::Side;
 use crate::ids::{ColIx, LocIx, NodeIx, RscIx};
 use crate::model::Role;
 use crate::score::{self, INFINITY};
 use crate::trace::{Contribution, Origin, Source, Unusable};
-use crate::{ClusterState, Plan};
+use crate::{Cluster, Plan};
 
 /// The maximum number of resources visited in the search for a root cause.
 const SEARCH_MAX: usize = 200;
@@ -61,7 +62,7 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
         }
         Source::Threshold { failed, count, limit } => {
             term.source = "failures";
-            term.with = Some(plan.state.rsc_name(*failed));
+            term.with = Some(plan.cluster.rsc_name(*failed));
             let how_often = if *count >= INFINITY {
                 "failed there fatally (fail count INFINITY)".to_owned()
             } else if *count == 1 {
@@ -74,7 +75,8 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
             } else {
                 format!(" and migration-threshold is {limit}")
             };
-            let (rsc, node) = (plan.state.printable_id(*failed), &plan.state.nodes[c.node].name);
+            let (rsc, node) =
+                (plan.cluster.printable_id(*failed), &plan.cluster.nodes[c.node].name);
             term.text = format!(
                 "{rsc} {how_often}{limit}; once the cause is gone: crm_resource --cleanup \
                  -r {rsc} -N {node}"
@@ -111,7 +113,7 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
         Source::Ticket(ticket) => {
             term.source = "ticket";
             term.id = Some(ticket.to_string());
-            let state = match plan.state.tickets.get(ticket) {
+            let state = match plan.cluster.tickets.get(ticket) {
                 Some(ticket) if ticket.granted => "in standby",
                 _ => "not granted to this cluster",
             };
@@ -125,7 +127,7 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
         }
         Source::ShutdownLock(locked) => {
             term.source = "shutdown-lock";
-            let locked = &plan.state.nodes[*locked].name;
+            let locked = &plan.cluster.nodes[*locked].name;
             term.text = format!(
                 "it ran on {locked}, which was shut down cleanly, and waits for it \
                  (shutdown-lock)"
@@ -133,11 +135,11 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
         }
         Source::ShouldStop => {
             term.source = "should-stop";
-            term.text = why_stopped(&plan.state, c.rsc);
+            term.text = why_stopped(&plan.cluster, c.rsc);
         }
         Source::Capacity => {
             term.source = "capacity";
-            let demand: Vec<String> = plan.state.rscs[c.rsc]
+            let demand: Vec<String> = plan.cluster.rscs[c.rsc]
                 .utilization
                 .iter()
                 .map(|(name, value)| format!("{name}={value}"))
@@ -153,7 +155,7 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
         Source::Dependents(ix) => dependents_term(plan, *ix, c, &mut term),
         Source::WithUndone(ix) => {
             term.source = "colocation-undone";
-            term.id = Some(plan.colocations[*ix].id.to_string());
+            term.id = Some(plan.constraints[*ix].id.to_string());
             term.text = format!(
                 "{} would have left no node at all, so it was not applied",
                 colocation_name(plan, *ix)
@@ -161,14 +163,17 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
         }
         Source::Instance => {
             term.source = "instance-limit";
-            let clone = plan.state.top_below_bundle(c.rsc);
-            term.text = format!("{} cannot run another instance there", plan.state.rscs[clone].id);
+            let clone = plan.cluster.top_below_bundle(c.rsc);
+            term.text =
+                format!("{} cannot run another instance there", plan.cluster.rscs[clone].id);
         }
         Source::InstanceMax => {
             term.source = "clone-max";
-            let clone = plan.state.top_below_bundle(c.rsc);
-            term.text =
-                format!("{} has reached its instance limit (clone-max)", plan.state.rscs[clone].id);
+            let clone = plan.cluster.top_below_bundle(c.rsc);
+            term.text = format!(
+                "{} has reached its instance limit (clone-max)",
+                plan.cluster.rscs[clone].id
+            );
         }
         Source::Promotion => {
             term.source = "promotion-score";
@@ -205,7 +210,7 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
 }
 
 /// Why a resource should be stopped.
-pub(super) fn why_stopped(state: &ClusterState, rsc: RscIx) -> String {
+pub(super) fn why_stopped(state: &Cluster, rsc: RscIx) -> String {
     let mut at = Some(rsc);
     while let Some(current) = at {
         let role = state.rscs[current].meta.get("target-role");
@@ -222,7 +227,7 @@ pub(super) fn why_stopped(state: &ClusterState, rsc: RscIx) -> String {
 }
 
 fn location_term(plan: &Plan, ix: LocIx, rsc: RscIx, term: &mut Term) {
-    let location = &plan.locations[ix];
+    let location = &plan.constraints[ix];
     let id = location.id.to_string();
     if location.health {
         term.source = "node-health";
@@ -233,9 +238,9 @@ fn location_term(plan: &Plan, ix: LocIx, rsc: RscIx, term: &mut Term) {
     let of = if location.rsc == rsc {
         String::new()
     } else {
-        format!(" of {}", plan.state.rscs[location.rsc].id)
+        format!(" of {}", plan.cluster.rscs[location.rsc].id)
     };
-    let target = plan.state.printable_id(location.rsc);
+    let target = plan.cluster.printable_id(location.rsc);
     term.text = if id.starts_with("cli-ban-") {
         format!(
             "an administrator banned {target} there: constraint {id}; crm resource clear \
@@ -261,13 +266,14 @@ fn location_term(plan: &Plan, ix: LocIx, rsc: RscIx, term: &mut Term) {
 
 /// The user-facing name of a colocation.
 fn colocation_name(plan: &Plan, ix: ColIx) -> String {
-    let c = &plan.colocations[ix];
-    let (dependent, primary) = (&plan.state.rscs[c.dependent].id, &plan.state.rscs[c.primary].id);
+    let c = &plan.constraints[ix];
+    let (dependent, primary) =
+        (&plan.cluster.rscs[c.dependent].id, &plan.cluster.rscs[c.primary].id);
     match c.id.as_str() {
         "#group-members" => {
-            let group = plan.state.rscs[c.dependent].parent.map_or_else(
+            let group = plan.cluster.rscs[c.dependent].parent.map_or_else(
                 || "the group".to_owned(),
-                |group| format!("group {}", plan.state.rscs[group].id),
+                |group| format!("group {}", plan.cluster.rscs[group].id),
             );
             format!("{dependent} follows {primary} in {group}")
         }
@@ -276,11 +282,11 @@ fn colocation_name(plan: &Plan, ix: ColIx) -> String {
     }
 }
 
-fn primary_place(state: &ClusterState, primary: RscIx, role: Role) -> String {
+fn primary_place(plan: &Plan, primary: RscIx, role: Role) -> String {
     let mut places = Vec::new();
-    for leaf in state.leaves(primary) {
-        if role != Role::Promoted || state.next_role(leaf) == Role::Promoted {
-            let own = state.locations_of(leaf, false);
+    for leaf in plan.cluster.leaves(primary) {
+        if role != Role::Promoted || plan.next_role(leaf) == Role::Promoted {
+            let own = plan.assigned_nodes(leaf);
             places
                 .extend(own.into_iter().filter(|node| !places.contains(node)).collect::<Vec<_>>());
         }
@@ -288,22 +294,22 @@ fn primary_place(state: &ClusterState, primary: RscIx, role: Role) -> String {
     if places.is_empty() {
         "which runs nowhere".into()
     } else {
-        format!("which goes to {}", list(&state.names(&places)))
+        format!("which goes to {}", list(&plan.cluster.names(&places)))
     }
 }
 
 fn colocation_term(plan: &Plan, ix: ColIx, contribution: &Contribution, term: &mut Term) {
-    let c = &plan.colocations[ix];
+    let c = &plan.constraints[ix];
     term.source = "colocation";
     term.id = Some(c.id.to_string());
-    term.with = Some(plan.state.rsc_name(c.primary));
-    let primary = format!("{}{}", plan.state.rscs[c.primary].id, role_suffix(c.primary_role));
-    let subject = if plan.state.is_ancestor(c.dependent, contribution.rsc) {
+    term.with = Some(plan.cluster.rsc_name(c.primary));
+    let primary = format!("{}{}", plan.cluster.rscs[c.primary].id, role_suffix(c.primary_role));
+    let subject = if plan.cluster.is_ancestor(c.dependent, contribution.rsc) {
         "it".to_owned()
     } else {
-        plan.state.rscs[c.dependent].id.to_string()
+        plan.cluster.rscs[c.dependent].id.to_string()
     };
-    let place = primary_place(&plan.state, c.primary, c.primary_role);
+    let place = primary_place(plan, c.primary, c.primary_role);
     let relation = if c.score >= INFINITY {
         format!("{subject} must run with {primary}, {place}")
     } else if c.score <= -INFINITY {
@@ -322,11 +328,11 @@ fn colocation_term(plan: &Plan, ix: ColIx, contribution: &Contribution, term: &m
 }
 
 fn dependents_term(plan: &Plan, ix: ColIx, contribution: &Contribution, term: &mut Term) {
-    let c = &plan.colocations[ix];
+    let c = &plan.constraints[ix];
     term.source = "dependent";
     term.id = Some(c.id.to_string());
-    term.with = Some(plan.state.rsc_name(c.dependent));
-    let dependent = &plan.state.rscs[c.dependent].id;
+    term.with = Some(plan.cluster.rsc_name(c.dependent));
+    let dependent = &plan.cluster.rscs[c.dependent].id;
     let lowered = contribution.after < contribution.before;
     let lost = contribution.after.is_some_and(|score| score <= -INFINITY);
     let preference = match (lowered, c.score < 0) {
@@ -350,7 +356,7 @@ fn root_cause(plan: &Plan, rsc: RscIx, node: NodeIx, seen: &mut Vec<RscIx>) -> O
     }
     seen.push(rsc);
     let trace = plan.trace.as_ref()?;
-    for member in plan.state.tree(rsc) {
+    for member in plan.cluster.tree(rsc) {
         let banned = trace.contributions(member, node).find(|c| {
             c.added.or(c.after).is_some_and(|score| score <= -INFINITY)
                 && !matches!(
@@ -361,25 +367,25 @@ fn root_cause(plan: &Plan, rsc: RscIx, node: NodeIx, seen: &mut Vec<RscIx>) -> O
         if let Some(banned) = banned {
             return Some(format!(
                 "{}: {}",
-                plan.state.rscs[member].id,
+                plan.cluster.rscs[member].id,
                 score_term(plan, banned).text
             ));
         }
     }
     let mut next = Vec::new();
-    for member in plan.state.tree(rsc) {
-        for ix in &plan.state.rscs[member].with_this {
-            next.push(plan.colocations[*ix].dependent);
+    for member in plan.cluster.tree(rsc) {
+        for ix in plan.constraints.colocations_of(member, Side::WithThis) {
+            next.push(plan.constraints[*ix].dependent);
         }
-        for ix in &plan.state.rscs[member].this_with {
-            next.push(plan.colocations[*ix].primary);
+        for ix in plan.constraints.colocations_of(member, Side::ThisWith) {
+            next.push(plan.constraints[*ix].primary);
         }
     }
     next.into_iter().find_map(|other| root_cause(plan, other, node, seen))
 }
 
 /// Why an ordering exists.
-pub(super) fn origin_reason(state: &ClusterState, origin: &Origin) -> WaitReason {
+pub(super) fn origin_reason(state: &Cluster, origin: &Origin) -> WaitReason {
     let id = |rsc: RscIx| Some(state.rsc_name(rsc));
     let (source, id, text) = match origin {
         Origin::Constraint(constraint) => {
@@ -427,6 +433,6 @@ pub(super) fn change_text(change: Option<i32>) -> String {
 }
 
 /// Describes why a node cannot run resources; `None` if it can.
-pub(super) fn unusable_reason(state: &ClusterState, node: NodeIx) -> Option<&'static str> {
+pub(super) fn unusable_reason(state: &Cluster, node: NodeIx) -> Option<&'static str> {
     state.nodes[node].unusable().map(unusable)
 }

@@ -11,13 +11,13 @@ impl Plan {
     fn dot_name(&self, ix: ActIx, verbose: bool) -> String {
         let action = &self.actions[ix];
         let host = match action.node {
-            Some(node) => Some(self.state.nodes[node].name.as_str()),
+            Some(node) => Some(self.cluster.nodes[node].name.as_str()),
             None if action.not(flag::PSEUDO) => Some("<none>"),
             None => None,
         };
         let prefix =
             if action.cancel_task.is_some() && action.task == "cancel" { "Cancel " } else { "" };
-        let history = action.rsc.and_then(|r| self.state.rscs[r].history_id.as_ref());
+        let history = action.rsc.and_then(|r| self.cluster.rscs[r].history_id.as_ref());
         let mut name = if let Some(history) = history {
             let key = if matches!(action.task.as_str(), "notify" | "notified") {
                 let field = |name: &str| action.meta.get(name).map_or("", |v| v.as_str());
@@ -55,7 +55,7 @@ impl Plan {
             let mut font = if action.is(flag::PSEUDO) { "orange" } else { "black" };
             let (style, color) = if action.is(flag::ADDED) {
                 ("bold", "green")
-            } else if action.rsc.is_some_and(|r| !self.state.rscs[r].managed) {
+            } else if action.rsc.is_some_and(|r| !self.cluster.rscs[r].managed) {
                 if !all_actions {
                     continue;
                 }

@@ -16,7 +16,7 @@ impl Plan {
     /// The key that the executor will report, where it differs from the action's own.
     pub(crate) fn history_key(&self, ix: ActIx) -> Option<EcoString> {
         let action = &self.actions[ix];
-        let name = self.state.rscs[action.rsc?].history_id.as_ref()?;
+        let name = self.cluster.rscs[action.rsc?].history_id.as_ref()?;
         let interval =
             self.actions[ix].meta_int("interval").unwrap_or(0).clamp(0, i64::from(u32::MAX));
         let interval = interval as u32;
@@ -33,12 +33,12 @@ impl Plan {
     /// The cluster node that executes an action on a remote or guest node.
     fn router(&self, ix: ActIx, node: NodeIx) -> Option<NodeIx> {
         let action = &self.actions[ix];
-        if !self.state.is_remote_kind(node) || action.task == "stonith" {
+        if !self.cluster.is_remote_kind(node) || action.task == "stonith" {
             return None;
         }
-        let connection = self.state.nodes[node].connection?;
-        let began = self.state.current_node(connection);
-        let ended = self.state.rscs[connection].assigned.map(|placed| placed.node);
+        let connection = self.cluster.nodes[node].connection?;
+        let began = self.cluster.current_node(connection);
+        let ended = self.assignments.node(connection);
         let (began, ended) = match (began, ended) {
             (None, other) | (other, None) => return other,
             (Some(a), Some(b)) if a == b => return Some(a),
@@ -49,10 +49,10 @@ impl Plan {
         } else {
             action.task.as_str()
         };
-        let partial = self.state.rscs[connection].partial_target.is_some();
+        let partial = self.cluster.rscs[connection].partial_target.is_some();
         let before = match task {
             "cancel" | "stop" | "demote" | "migrate_to" | "migrate_from" => {
-                !(partial && self.state.rscs[connection].launcher.is_none())
+                !(partial && self.cluster.rscs[connection].launcher.is_none())
             }
             _ => false,
         };
@@ -83,10 +83,10 @@ impl Plan {
             None => xml.set("operation_key", action.key.clone()),
         }
         if let Some(node) = self.element_node(ix) {
-            xml.set("on_node", self.state.nodes[node].name.clone());
-            xml.set("on_node_uuid", self.state.nodes[node].id.clone());
+            xml.set("on_node", self.cluster.nodes[node].name.clone());
+            xml.set("on_node_uuid", self.cluster.nodes[node].id.clone());
             if let Some(router) = self.router(ix, node) {
-                xml.set("router_node", self.state.nodes[router].name.clone());
+                xml.set("router_node", self.cluster.nodes[router].name.clone());
             }
         }
         if full {
@@ -112,9 +112,9 @@ impl Plan {
         self.add_downed(ix, xml);
         if self.actions[ix].task == "maintenance_nodes" {
             let mut list = Element::new("maintenance");
-            for node in self.state.node_order.iter().copied() {
-                let n = &self.state.nodes[node];
-                if self.state.is_remote_kind(node) && n.maintenance != n.remote_maint {
+            for node in self.cluster.node_order.iter().copied() {
+                let n = &self.cluster.nodes[node];
+                if self.cluster.is_remote_kind(node) && n.maintenance != n.remote_maint {
                     list.push(
                         Element::new("node")
                             .with("id", n.id.clone())
@@ -127,10 +127,10 @@ impl Plan {
     }
 
     fn add_primitive(&self, ix: ActIx, rsc: RscIx, xml: &mut Element) {
-        let (action, r) = (&self.actions[ix], &self.state.rscs[rsc]);
+        let (action, r) = (&self.actions[ix], &self.cluster.rscs[rsc]);
         if let (Some(locked), Some(node)) = (r.lock_node, action.node)
             && locked == node
-            && !(self.state.nodes[node].shutdown && action.task != "stop")
+            && !(self.cluster.nodes[node].shutdown && action.task != "stop")
         {
             xml.set("shutdown-lock", r.lock_time.to_string());
         }
@@ -164,7 +164,7 @@ impl Plan {
         let mut attrs = Attrs::new();
         let mut digits: Vec<(EcoString, EcoString)> = Vec::new();
         let usual = if self.compat_2_1 { FeatureSet::MIN } else { FeatureSet::MAX };
-        let feature_set = self.state.feature_set.unwrap_or(usual);
+        let feature_set = self.cluster.feature_set.unwrap_or(usual);
         attrs.insert("crm_feature_set".into(), eco_format!("{feature_set}"));
         let mut add = |name: &EcoString, value: &EcoString| {
             if name.starts_with(|c: char| c.is_ascii_digit()) {
@@ -177,24 +177,24 @@ impl Plan {
             add(name, value);
         }
         if let Some(rsc) = action.rsc {
-            if self.state.is_uname_connection(rsc)
-                && let Some(host) = self.state.bundle_remote_host(rsc)
+            if self.cluster.is_uname_connection(rsc)
+                && let Some(host) = self.assignments.bundle_remote_host(&self.cluster, rsc)
             {
-                add(&"addr".into(), &self.state.nodes[host].name);
+                add(&"addr".into(), &self.cluster.nodes[host].name);
             }
             if let Some(node) = action.node {
-                for (name, value) in self.state.params(rsc, Some(node)).iter() {
+                for (name, value) in self.cluster.params(rsc, Some(node)).iter() {
                     add(name, value);
                 }
-            } else if self.state.is_primitive(rsc) {
-                for (name, value) in self.state.params(rsc, None).iter() {
+            } else if self.cluster.is_primitive(rsc) {
+                for (name, value) in self.cluster.params(rsc, None).iter() {
                     add(name, value);
                 }
             }
         }
         if let Some(node) = self.element_node(ix) {
-            add(&"CRM_meta_on_node".into(), &self.state.nodes[node].name);
-            add(&"CRM_meta_on_node_uuid".into(), &self.state.nodes[node].id);
+            add(&"CRM_meta_on_node".into(), &self.cluster.nodes[node].name);
+            add(&"CRM_meta_on_node_uuid".into(), &self.cluster.nodes[node].id);
         }
         for (name, value) in action.meta.iter() {
             if name.contains(['#', ':']) {
@@ -206,7 +206,7 @@ impl Plan {
         let mut at = action.rsc;
         while let Some(rsc) = at {
             self.add_environment(rsc, &mut add);
-            at = self.state.rscs[rsc].parent;
+            at = self.cluster.rscs[rsc].parent;
         }
         self.add_host(ix, &mut add);
         let mut element = Element::new("attributes");
@@ -221,7 +221,7 @@ impl Plan {
 
     /// Adds the variables that describe the resource's clone or container to the agent.
     fn add_environment(&self, rsc: RscIx, add: &mut dyn FnMut(&EcoString, &EcoString)) {
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         match r.variant {
             Variant::Primitive => {
                 for (meta, name) in [
@@ -235,10 +235,10 @@ impl Plan {
                 }
                 let mut at = Some(rsc);
                 while let Some(current) = at {
-                    if let Some(launcher) = self.state.rscs[current].launcher {
-                        add(&"CRM_meta_container".into(), &self.state.rscs[launcher].id);
+                    if let Some(launcher) = self.cluster.rscs[current].launcher {
+                        add(&"CRM_meta_container".into(), &self.cluster.rscs[launcher].id);
                     }
-                    at = self.state.rscs[current].parent;
+                    at = self.cluster.rscs[current].parent;
                 }
             }
             Variant::Clone => {
@@ -265,44 +265,45 @@ impl Plan {
     fn add_host(&self, ix: ActIx, add: &mut dyn FnMut(&EcoString, &EcoString)) {
         let action = &self.actions[ix];
         let (Some(rsc), Some(node)) = (action.rsc, action.node) else { return };
-        let Some(launcher) = self.state.guest_launcher(node) else { return };
+        let Some(launcher) = self.cluster.guest_launcher(node) else { return };
         let task = if matches!(action.task.as_str(), "notify" | "notified") {
             action.meta.get("notify_operation").map_or("", |t| t.as_str())
         } else {
             action.task.as_str()
         };
         let host = match base_task(task) {
-            "stop" | "demote" => self.state.current_node(launcher),
-            "start" | "monitor" | "promote" => self.state.rscs[launcher].assigned.map(|p| p.node),
+            "stop" | "demote" => self.cluster.current_node(launcher),
+            "start" | "monitor" | "promote" => self.assignments.node(launcher),
             _ => None,
         };
         let Some(host) = host else { return };
-        if let Some(target) = self.state.rscs[rsc].meta.get("container-attribute-target") {
+        if let Some(target) = self.cluster.rscs[rsc].meta.get("container-attribute-target") {
             add(&"CRM_meta_container_attribute_target".into(), target);
         }
-        add(&"CRM_meta_physical_host".into(), &self.state.nodes[host].name);
+        add(&"CRM_meta_physical_host".into(), &self.cluster.nodes[host].name);
     }
 
     fn add_downed(&self, ix: ActIx, xml: &mut Element) {
         let action = &self.actions[ix];
         let mut downed: Vec<EcoString> = Vec::new();
         match action.task.as_str() {
-            "do_shutdown" => downed.extend(action.node.map(|n| self.state.nodes[n].id.clone())),
+            "do_shutdown" => downed.extend(action.node.map(|n| self.cluster.nodes[n].id.clone())),
             "stonith" => {
                 let op = action.meta.get("stonith_action").map_or("", |op| op.as_str());
                 if matches!(op, "off" | "reboot") {
-                    downed.extend(action.node.map(|n| self.state.nodes[n].id.clone()));
-                    let running = action.node.map(|n| self.state.nodes[n].running.clone());
+                    downed.extend(action.node.map(|n| self.cluster.nodes[n].id.clone()));
+                    let running = action.node.map(|n| self.cluster.nodes[n].running.clone());
                     for rsc in running.into_iter().flatten() {
-                        let guest = self.state.node_order.iter().copied().find(|n| {
-                            self.state.nodes[*n].connection == Some(rsc) && self.state.is_guest(*n)
+                        let guest = self.cluster.node_order.iter().copied().find(|n| {
+                            self.cluster.nodes[*n].connection == Some(rsc)
+                                && self.cluster.is_guest(*n)
                         });
-                        downed.extend(guest.map(|n| self.state.nodes[n].id.clone()));
+                        downed.extend(guest.map(|n| self.cluster.nodes[n].id.clone()));
                     }
                 }
             }
             "stop" if action.not(flag::PSEUDO) => {
-                let Some(rsc) = action.rsc.filter(|r| self.state.rscs[*r].is_connection) else {
+                let Some(rsc) = action.rsc.filter(|r| self.cluster.rscs[*r].is_connection) else {
                     return;
                 };
                 let migrating = action.before.iter().any(|relation| {
@@ -310,7 +311,7 @@ impl Plan {
                     input.rsc == Some(rsc) && input.task == "migrate_from"
                 });
                 if !migrating {
-                    downed.push(self.state.rscs[rsc].id.clone());
+                    downed.push(self.cluster.rscs[rsc].id.clone());
                 }
             }
             _ => {}

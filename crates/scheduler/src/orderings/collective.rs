@@ -12,11 +12,11 @@ use crate::trace::DecisionKind;
 
 impl Scheduler {
     fn collective_instances(&self, rsc: RscIx) -> EcoVec<RscIx> {
-        match self.state.rscs[rsc].variant {
+        match self.cluster.rscs[rsc].variant {
             Variant::Bundle => {
-                self.state.rscs[rsc].bundle.replicas.iter().map(|r| r.container).collect()
+                self.cluster.rscs[rsc].bundle.replicas.iter().map(|r| r.container).collect()
             }
-            _ => self.state.rscs[rsc].children.clone(),
+            _ => self.cluster.rscs[rsc].children.clone(),
         }
     }
 
@@ -25,8 +25,8 @@ impl Scheduler {
             return false;
         };
         if a == b
-            || self.state.rscs[a].variant < Variant::Clone
-            || self.state.rscs[b].variant < Variant::Clone
+            || self.cluster.rscs[a].variant < Variant::Clone
+            || self.cluster.rscs[b].variant < Variant::Clone
         {
             return false;
         }
@@ -50,10 +50,10 @@ impl Scheduler {
         let mut changed = self.update_base(first, then, flags, filter, kind);
         let task = self.actions[then].task.clone();
         for instance in self.collective_instances(rsc) {
-            let Some(action) = self.newest_action(instance, None, Some(&task), node) else {
+            let Some(action) = self.actions.newest(instance, None, Some(&task), node) else {
                 continue;
             };
-            if self.effective_flags(action, node) & flag::RUNNABLE == 0 {
+            if self.actions.effective_flags(&self.cluster, action, node) & flag::RUNNABLE == 0 {
                 continue;
             }
             let change = self.update_pair(instance, first, action, node, flags, filter, kind);
@@ -67,7 +67,7 @@ impl Scheduler {
 
     /// Maps a replica's container to the resource inside it, for tasks that this resource performs.
     fn acting_resource(&self, instance: RscIx, task: &str, is_first: bool) -> RscIx {
-        if !self.state.rscs[instance].replica_container {
+        if !self.cluster.rscs[instance].replica_container {
             return instance;
         }
         let inner = if is_first {
@@ -79,10 +79,10 @@ impl Scheduler {
         if !inner {
             return instance;
         }
-        self.state.rscs[instance]
+        self.cluster.rscs[instance]
             .parent
             .and_then(|bundle| {
-                self.state.rscs[bundle].bundle.replicas.iter().find(|r| r.container == instance)
+                self.cluster.rscs[bundle].bundle.replicas.iter().find(|r| r.container == instance)
             })
             .and_then(|replica| replica.child)
             .unwrap_or(instance)
@@ -97,7 +97,7 @@ impl Scheduler {
         is_first: bool,
     ) -> Option<ActIx> {
         let rsc = self.acting_resource(instance, &self.actions[ix].task, is_first);
-        self.newest_action(rsc, None, Some(task), node)
+        self.actions.newest(rsc, None, Some(task), node)
     }
 
     fn update_interleaved(
@@ -114,7 +114,7 @@ impl Scheduler {
         };
         let key = &self.actions[first].key;
         let current = key.ends_with("_stopped_0") || key.ends_with("_demoted_0");
-        let first_task = self.instance_task(first);
+        let first_task = self.actions.instance_task(&self.cluster, first);
         let then_task = self.actions[then].task.clone();
         let mut changed = 0;
         for then_instance in self.collective_instances(then_rsc) {
@@ -146,7 +146,7 @@ impl Scheduler {
             if self.relate(a, b, kind) {
                 changed |= FIRST | THEN;
             }
-            let seen = self.effective_flags(a, node);
+            let seen = self.actions.effective_flags(&self.cluster, a, node);
             changed |= self.update_pair(then_instance, a, b, node, seen, filter, kind);
         }
         changed

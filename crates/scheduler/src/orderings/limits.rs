@@ -17,7 +17,7 @@ pub(super) struct Exceeded {
     pub is_first: bool,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Limits {
     depth: u32,
     updates: u64,

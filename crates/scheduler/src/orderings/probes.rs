@@ -12,7 +12,7 @@ use crate::text::op_key;
 impl Scheduler {
     pub(crate) fn order_probes(&mut self, orderings: &[Ordering]) {
         let leaves: Vec<RscIx> =
-            self.state.top.iter().flat_map(|top| self.state.leaves(*top)).collect();
+            self.cluster.top.iter().flat_map(|top| self.cluster.leaves(*top)).collect();
         let mut relevant = None;
         for rsc in leaves {
             self.order_then_probes(rsc, &mut relevant);
@@ -26,9 +26,13 @@ impl Scheduler {
     /// before them. Searching only these keeps long chains of stopped resources cheap.
     fn actions_before_restarts(&self) -> Vec<bool> {
         let mut pending = Vec::new();
-        for r in self.state.rscs.iter().filter(|r| r.variant == Variant::Primitive) {
-            if ["stop", "demote"].iter().any(|task| r.with_key(&op_key(&r.id, task, 0)).is_some()) {
-                pending.extend_from_slice(&r.actions);
+        for rsc in self.cluster.rscs.ids().filter(|rsc| self.cluster.is_primitive(*rsc)) {
+            let id = &self.cluster.rscs[rsc].id;
+            if ["stop", "demote"]
+                .iter()
+                .any(|task| self.actions.with_key(rsc, &op_key(id, task, 0)).is_some())
+            {
+                pending.extend_from_slice(self.actions.of(rsc));
             }
         }
         let mut marked = vec![false; self.actions.len()];
@@ -42,9 +46,9 @@ impl Scheduler {
 
     /// `relevant` caches [`Self::actions_before_restarts`], which is only needed if there are probes.
     fn order_then_probes(&mut self, rsc: RscIx, relevant: &mut Option<Vec<bool>>) {
-        let key = self.state.rscs[rsc].task_key("monitor");
+        let key = self.actions.task_key(rsc, "monitor");
         let mut visited = HashSet::new();
-        for probe in self.find_actions(rsc, &key, None) {
+        for probe in self.actions.find(rsc, &key, None) {
             let relevant = relevant.get_or_insert_with(|| self.actions_before_restarts());
             let after = self.actions[probe].after.clone();
             for relation in after.iter().rev() {
@@ -59,7 +63,7 @@ impl Scheduler {
     fn order_instance_starts(&mut self, probe: ActIx, after: ActIx, flags: u32) {
         let action = &self.actions[after];
         let Some(clone) = action.rsc else { return };
-        if self.state.rscs[clone].variant < Variant::Clone
+        if self.cluster.rscs[clone].variant < Variant::Clone
             || action.task != "start"
             || self.actions[probe].is(flag::RUNNABLE)
             || flags & rel::FIRST_BLOCKS_THEN != 0
@@ -69,8 +73,8 @@ impl Scheduler {
         let following: Vec<ActIx> = action.after.iter().rev().map(|r| r.action).collect();
         for then in following {
             let Some(rsc) = self.actions[then].rsc else { continue };
-            if !self.state.rscs[rsc].active.is_empty()
-                || self.state.top_below_bundle(rsc) != clone
+            if !self.cluster.rscs[rsc].active.is_empty()
+                || self.cluster.top_below_bundle(rsc) != clone
                 || self.actions[then].task != "start"
             {
                 continue;
@@ -95,22 +99,22 @@ impl Scheduler {
         let mut compatible = None;
         let mut interleaved = false;
         if let Some(rsc) = rsc {
-            if self.state.rscs[rsc].variant == Variant::Primitive && rsc != probed {
+            if self.cluster.rscs[rsc].variant == Variant::Primitive && rsc != probed {
                 let reverse = match self.actions[after].task.as_str() {
                     "start" => Some("stop"),
                     "promote" => Some("demote"),
                     _ => None,
                 };
                 if let Some(reverse) = reverse {
-                    let key = self.state.rscs[rsc].task_key(reverse);
-                    for then in self.find_actions(rsc, &key, None) {
+                    let key = self.actions.task_key(rsc, reverse);
+                    for then in self.actions.find(rsc, &key, None) {
                         if self.actions[then].not(flag::PSEUDO) {
                             self.relate(probe, then, rel::ORDERED);
                         }
                     }
                 }
             }
-            if self.state.rscs[rsc].variant >= Variant::Clone
+            if self.cluster.rscs[rsc].variant >= Variant::Clone
                 && self.meta_is_true(rsc, "interleave")
             {
                 interleaved = true;
@@ -124,9 +128,9 @@ impl Scheduler {
             let follows = if relation.flags & rel::FIRST_IMPLIES_THEN != 0 {
                 true
             } else if let (Some(rsc), Some(child)) = (rsc, self.actions[next].rsc) {
-                self.state.rscs[rsc].variant > Variant::Primitive
-                    && self.state.rscs[probed].parent != Some(rsc)
-                    && self.state.rscs[child].parent == Some(rsc)
+                self.cluster.rscs[rsc].variant > Variant::Primitive
+                    && self.cluster.rscs[probed].parent != Some(rsc)
+                    && self.cluster.rscs[child].parent == Some(rsc)
                     && (!interleaved || compatible == Some(child))
             } else {
                 false
@@ -145,8 +149,9 @@ impl Scheduler {
             return;
         }
         // Comparing in place avoids building a key for each ordering.
-        let is_stop_of =
-            |key: &str, rsc: RscIx| key.strip_prefix(&*self.state.rscs[rsc].id) == Some("_stop_0");
+        let is_stop_of = |key: &str, rsc: RscIx| {
+            key.strip_prefix(&*self.cluster.rscs[rsc].id) == Some("_stop_0")
+        };
         let is_stop = match (ordering.first.action, &ordering.first.key) {
             (Some(action), _) => self.actions[action].task == "stop",
             (None, Some(key)) => is_stop_of(key, first),
@@ -160,12 +165,12 @@ impl Scheduler {
             (None, Some(rsc), Some(key)) => is_stop_of(key, rsc),
             _ => false,
         };
-        let launcher = self.state.rscs[first].launcher;
+        let launcher = self.cluster.rscs[first].launcher;
         if launcher.is_some() && launcher == ordering.then.rsc && then_stops {
             return;
         }
-        let monitor = self.state.rscs[first].task_key("monitor");
-        let probes = self.find_actions(first, &monitor, None);
+        let monitor = self.actions.task_key(first, "monitor");
+        let probes = self.actions.find(first, &monitor, None);
         if probes.is_empty() {
             return;
         }
@@ -177,7 +182,7 @@ impl Scheduler {
         };
         let thens = match (ordering.then.action, ordering.then.rsc, &ordering.then.key) {
             (Some(action), ..) => vec![action],
-            (None, Some(rsc), Some(key)) => self.find_actions(rsc, key, None),
+            (None, Some(rsc), Some(key)) => self.actions.find(rsc, key, None),
             _ => Vec::new(),
         };
         for probe in &probes {

@@ -27,7 +27,7 @@ impl Scheduler {
                     "Could not apply the orderings of {}: they do not converge. Check the constraints for cycles",
                     self.actions[then].key
                 );
-                self.add_message(Severity::Error, "update_action", text);
+                self.cluster.add_message(Severity::Error, "update_action", text);
             }
             Err(Exceeded { is_first: false }) => {}
         }
@@ -77,9 +77,9 @@ impl Scheduler {
     fn relation_node(&self, ix: ActIx) -> Option<NodeIx> {
         let action = &self.actions[ix];
         if let Some(rsc) = action.rsc
-            && self.state.rscs[rsc].variant == Variant::Group
+            && self.cluster.rscs[rsc].variant == Variant::Group
             && action.task == "start"
-            && let Some(node) = self.state.single_location(rsc, false)
+            && let Some(node) = self.assignments.single_node(&self.cluster, rsc)
         {
             return Some(node);
         }
@@ -104,12 +104,12 @@ impl Scheduler {
             if self.actions[first].task == "reload-agent"
                 && let Some(rsc) = self.actions[first].rsc
             {
-                self.state.rscs[rsc].reload = false;
+                self.recovery[rsc].reload = false;
             }
         }
         if let (Some(a), Some(b)) = (self.actions[first].rsc, self.actions[then].rsc)
             && a != b
-            && !self.state.is_ancestor(a, b)
+            && !self.cluster.is_ancestor(a, b)
         {
             first = self.ordered_as(first);
         }
@@ -121,8 +121,8 @@ impl Scheduler {
             }
             return (first, 0);
         }
-        let first_flags = self.flags_for_relation(first, then_node);
-        let then_flags = self.flags_for_relation(then, first_node);
+        let first_flags = self.actions.flags_for_relation(&self.cluster, first, then_node);
+        let then_flags = self.actions.flags_for_relation(&self.cluster, then, first_node);
         let change = self.apply_relation(first, then, first_flags, then_flags, at);
         (first, change)
     }
@@ -131,18 +131,18 @@ impl Scheduler {
     fn ordered_as(&self, ix: ActIx) -> ActIx {
         let action = &self.actions[ix];
         let Some(rsc) = action.rsc else { return ix };
-        if self.state.rscs[rsc].variant == Variant::Primitive || action.key.contains("notify") {
+        if self.cluster.rscs[rsc].variant == Variant::Primitive || action.key.contains("notify") {
             return ix;
         }
         let Some((_, task, 0)) = parse_op_key(&action.key) else { return ix };
         let Some(completed) = completed_task(task) else { return ix };
-        let id = &self.state.rscs[rsc].id;
+        let id = &self.cluster.rscs[rsc].id;
         let key = if self.notifies(rsc) {
             notify_key(id, "confirmed-post", completed)
         } else {
             op_key(id, completed, 0)
         };
-        self.newest_action(rsc, Some(&key), None, None).unwrap_or(ix)
+        self.actions.newest(rsc, Some(&key), None, None).unwrap_or(ix)
     }
 
     fn apply_relation(
@@ -250,7 +250,7 @@ impl Scheduler {
         if flags & rel::NESTED_REMOTE_PROBE != 0
             && let Some(rsc) = then_rsc
         {
-            let active = first_rsc.is_some_and(|r| !self.state.rscs[r].active.is_empty());
+            let active = first_rsc.is_some_and(|r| !self.cluster.rscs[r].active.is_empty());
             if first_flags & flag::RUNNABLE == 0 && active {
                 self.actions[then].before[at].flags = rel::NONE;
             } else {
@@ -318,7 +318,7 @@ impl Scheduler {
             && self.actions[first].not(flag::RUNNABLE)
             && self.actions[first]
                 .rsc
-                .is_some_and(|r| !self.state.rscs[r].managed && self.state.rscs[r].blocked);
+                .is_some_and(|r| !self.cluster.rscs[r].managed && self.cluster.rscs[r].blocked);
         if flags & (rel::FIRST_IMPLIES_THEN | rel::THEN_IMPLIES_FIRST | rel::INTERMEDIATE_STOP) != 0
             && blocked_stop
             && self.actions[then].is(flag::RUNNABLE)
@@ -341,13 +341,13 @@ impl Scheduler {
         filter: u32,
         kind: u32,
     ) -> u8 {
-        match self.state.rscs[rsc].variant {
+        match self.cluster.rscs[rsc].variant {
             Variant::Primitive => self.update_base(first, then, flags, filter, kind),
             Variant::Group => {
                 let mut changed = self.update_base(first, then, flags, filter, kind);
                 let task = self.actions[then].task.clone();
-                for member in self.state.rscs[rsc].children.clone() {
-                    if let Some(action) = self.newest_action(member, None, Some(&task), node) {
+                for member in self.cluster.rscs[rsc].children.clone() {
+                    if let Some(action) = self.actions.newest(member, None, Some(&task), node) {
                         changed |=
                             self.update_pair(member, first, action, node, flags, filter, kind);
                     }
@@ -377,10 +377,10 @@ impl Scheduler {
         };
         let cause = &self.actions[cause];
         let reason = match cause.rsc {
-            Some(rsc) => format!("{word} {} {}", self.state.rscs[rsc].id, cause.task),
+            Some(rsc) => format!("{word} {} {}", self.cluster.rscs[rsc].id, cause.task),
             None => format!("{word} {}", cause.task),
         };
-        self.set_reason(action, reason, false);
+        self.actions.set_reason(action, reason, false);
     }
 
     /// Source: §11.5, base function.
@@ -415,7 +415,7 @@ impl Scheduler {
             && then_required
             && self.actions[then]
                 .rsc
-                .is_some_and(|r| self.state.rscs[r].orig_role == Role::Promoted)
+                .is_some_and(|r| self.cluster.rscs[r].orig_role == Role::Promoted)
         {
             self.clear_because(first, flag::OPTIONAL, then);
             if first_flags & flag::MIGRATABLE != 0 && !then_migratable {
@@ -460,7 +460,7 @@ impl Scheduler {
         let mut changed = 0;
         if self.actions[then].flags != then_flags {
             changed |= THEN;
-            if self.actions[then].rsc.is_some_and(|r| self.state.rscs[r].parent.is_some()) {
+            if self.actions[then].rsc.is_some_and(|r| self.cluster.rscs[r].parent.is_some()) {
                 self.update_action(then);
             }
         }
@@ -477,15 +477,15 @@ impl Scheduler {
         }
         let action = &self.actions[then];
         if action.is(flag::OPTIONAL) {
-            let role = self.state.role(rsc, true);
+            let role = self.cluster.role(rsc, true);
             if role == Role::Stopped && action.task == "stop" {
                 return;
             }
             if role >= Role::Started
                 && action.task == "start"
                 && action.node.is_some()
-                && self.state.rscs[rsc].active.len() == 1
-                && self.state.rscs[rsc].active.first().copied() == action.node
+                && self.cluster.rscs[rsc].active.len() == 1
+                && self.cluster.rscs[rsc].active.first().copied() == action.node
             {
                 return;
             }
@@ -499,7 +499,7 @@ impl Scheduler {
         let required = filter & flag::OPTIONAL != 0 && t.not(flag::OPTIONAL);
         let impossible = filter & flag::RUNNABLE != 0
             && t.not(flag::RUNNABLE)
-            && t.rsc.is_some_and(|r| self.state.rscs[r].managed)
+            && t.rsc.is_some_and(|r| self.cluster.rscs[r].managed)
             && t.rsc == self.actions[first].rsc;
         if !required && !impossible {
             return;

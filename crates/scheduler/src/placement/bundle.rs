@@ -16,28 +16,28 @@ impl Scheduler {
         stop_if_fail: bool,
     ) -> Option<NodeIx> {
         // A repeated call keeps the assignments, but outputs the scores again.
-        if self.state.rscs[bundle].assigning {
+        if self.assignments.is_assigning(bundle) {
             return None;
         }
-        self.state.rscs[bundle].assigning = true;
+        self.assignments.set_assigning(bundle, true);
         self.show_scores(bundle, "pcmk__bundle_assign");
-        let replicas = self.state.rscs[bundle].bundle.replicas.clone();
+        let replicas = self.cluster.rscs[bundle].bundle.replicas.clone();
         let mut containers: Vec<RscIx> = replicas.iter().map(|r| r.container).collect();
         stable_sort(&mut containers, &mut |a, b| self.cmp_instances(a, b));
         let (max, per_host) = (
-            self.state.rscs[bundle].bundle.replicas_max,
-            self.state.rscs[bundle].bundle.replicas_per_host,
+            self.cluster.rscs[bundle].bundle.replicas_max,
+            self.cluster.rscs[bundle].bundle.replicas_per_host,
         );
         self.assign_instances(bundle, &containers, max, per_host);
         for replica in &replicas {
             if let Some(ip) = replica.ip {
                 self.assign(ip, None, stop_if_fail);
             }
-            let host = self.state.rscs[replica.container].assigned.map(|placed| placed.node);
+            let host = self.assignments.node(replica.container);
             if let Some(remote) = replica.remote {
                 if let Some(host) = host
-                    && self.state.is_remote_kind(host)
-                    && let Some(connection) = self.state.nodes[host].connection
+                    && self.cluster.is_remote_kind(host)
+                    && let Some(connection) = self.cluster.nodes[host].connection
                 {
                     self.new_colocation(Colocation {
                         id: "#replica-remote-with-host-remote".into(),
@@ -57,37 +57,37 @@ impl Scheduler {
                 self.assign_replica_child(child, own, stop_if_fail);
             }
         }
-        if let Some(inner) = self.state.rscs[bundle].bundle.inner {
-            for node in self.state.in_order(&self.state.rscs[inner].allowed) {
+        if let Some(inner) = self.cluster.rscs[bundle].bundle.inner {
+            for node in self.cluster.in_order(&self.cluster.rscs[inner].allowed) {
                 let own = replicas.iter().any(|r| r.node == Some(node));
-                if let Some(entry) = self.state.rscs[inner].allowed.get_mut(node) {
+                if let Some(entry) = self.cluster.rscs[inner].allowed.get_mut(node) {
                     entry.score = if own { 0 } else { -INFINITY };
                 }
             }
             self.trace_scores(inner, |_| Source::Container);
             self.assign(inner, None, stop_if_fail);
         }
-        self.state.rscs[bundle].unassigned = false;
-        self.state.rscs[bundle].assigning = false;
+        self.assignments.set_open(bundle, false);
+        self.assignments.set_assigning(bundle, false);
         None
     }
 
     fn assign_replica_child(&mut self, child: RscIx, own: NodeIx, stop_if_fail: bool) {
-        for node in self.state.in_order(&self.state.rscs[child].allowed) {
+        for node in self.cluster.in_order(&self.cluster.rscs[child].allowed) {
             if node != own {
-                if let Some(entry) = self.state.rscs[child].allowed.get_mut(node) {
+                if let Some(entry) = self.cluster.rscs[child].allowed.get_mut(node) {
                     entry.score = -INFINITY;
                 }
             } else if self.threshold_reached(child, node).is_none()
-                && let Some(entry) = self.state.rscs[child].allowed.get_mut(node)
+                && let Some(entry) = self.cluster.rscs[child].allowed.get_mut(node)
             {
                 entry.score = INFINITY;
             }
         }
         self.trace_scores(child, |_| Source::Container);
-        let Some(inner) = self.state.rscs[child].parent else { return };
-        self.state.rscs[inner].assigning = true;
+        let Some(inner) = self.cluster.rscs[child].parent else { return };
+        self.assignments.set_assigning(inner, true);
         self.assign(child, Some(own), stop_if_fail);
-        self.state.rscs[inner].assigning = false;
+        self.assignments.set_assigning(inner, false);
     }
 }

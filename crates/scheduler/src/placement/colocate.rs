@@ -2,8 +2,9 @@
 //! Source: `spec/scheduler-placement.md` §4 and §7.
 
 use ecow::{EcoString, EcoVec};
+use hashbrown::HashSet;
 
-use super::propagate::same_value;
+use super::propagate::{Mode, same_value};
 use crate::Scheduler;
 use crate::ids::{ColIx, NodeIx, RscIx};
 use crate::model::{Role, Variant};
@@ -28,13 +29,13 @@ impl Scheduler {
         for_dependent: bool,
     ) -> i32 {
         if for_dependent {
-            return match self.state.rscs[dependent].variant {
+            return match self.cluster.rscs[dependent].variant {
                 Variant::Primitive => self.apply_colocation(dependent, primary, ix, false),
                 Variant::Group => self.apply_to_group(dependent, primary, ix),
                 Variant::Clone | Variant::Bundle => 0,
             };
         }
-        match self.state.rscs[primary].variant {
+        match self.cluster.rscs[primary].variant {
             Variant::Primitive => match self.colocation_affects(dependent, primary, ix, false) {
                 Affects::Nothing => 0,
                 Affects::Location => {
@@ -49,37 +50,67 @@ impl Scheduler {
         }
     }
 
+    /// Adds a dependent's node preferences to the primary that is being assigned.
+    pub(crate) fn add_dependent_scores(&mut self, ix: ColIx, primary: RscIx) {
+        if !self.colocations().has_influence(ix, None) {
+            return;
+        }
+        let colocation = &self.constraints[ix];
+        let factor = colocation.score as f32 / INFINITY as f32;
+        let mode = Mode {
+            active: true,
+            nonnegative: self.cluster.rscs[primary].variant == Variant::Clone,
+            this_with: false,
+        };
+        let dependent = colocation.dependent;
+        let mut nodes = std::mem::take(&mut self.cluster.rscs[primary].allowed);
+        // Work on a copy, because propagation may also read the primary's own table.
+        self.cluster.rscs[primary].allowed = nodes.clone();
+        let guard = &mut HashSet::new();
+        self.colocations().add_colocated(
+            dependent,
+            primary,
+            Some(&mut nodes),
+            Some(ix),
+            factor,
+            mode,
+            guard,
+        );
+        self.cluster.rscs[primary].allowed = nodes;
+        self.trace_scores(primary, |_| Source::Dependents(ix));
+    }
+
     fn apply_to_group(&mut self, group: RscIx, primary: RscIx, ix: ColIx) -> i32 {
-        if self.state.rscs[group].colocated {
-            let Some(first) = self.state.rscs[group].children.first().copied() else { return 0 };
+        if self.cluster.rscs[group].colocated {
+            let Some(first) = self.cluster.rscs[group].children.first().copied() else { return 0 };
             let delta = self.apply_colocation(first, primary, ix, true);
             if delta != 0 {
-                self.state.rscs[group].priority =
-                    score::add(self.state.rscs[group].priority, delta);
+                self.cluster.rscs[group].priority =
+                    score::add(self.cluster.rscs[group].priority, delta);
             }
             return delta;
         }
-        if self.colocations[ix].score >= INFINITY {
+        if self.constraints[ix].score >= INFINITY {
             return 0;
         }
         let mut sum = 0;
-        for member in self.state.rscs[group].children.clone() {
+        for member in self.cluster.rscs[group].children.clone() {
             let delta = self.apply_colocation(member, primary, ix, false);
             sum = score::add(sum, delta);
         }
         if sum != 0 {
-            self.state.rscs[group].priority = score::add(self.state.rscs[group].priority, sum);
+            self.cluster.rscs[group].priority = score::add(self.cluster.rscs[group].priority, sum);
         }
         sum
     }
 
     fn apply_group(&mut self, dependent: RscIx, group: RscIx, ix: ColIx) -> i32 {
-        if self.state.rscs[group].unassigned {
+        if self.assignments.is_open(group) {
             return 0;
         }
-        let mandatory = self.colocations[ix].score >= INFINITY;
-        let members = self.state.rscs[group].children.clone();
-        if self.state.rscs[group].colocated {
+        let mandatory = self.constraints[ix].score >= INFINITY;
+        let members = self.cluster.rscs[group].children.clone();
+        if self.cluster.rscs[group].colocated {
             let member = if mandatory { members.last() } else { members.first() };
             return member.map_or(0, |m| self.apply_colocation(dependent, *m, ix, false));
         }
@@ -92,27 +123,27 @@ impl Scheduler {
     }
 
     fn per_node_max(&self, rsc: RscIx) -> i32 {
-        match self.state.rscs[rsc].variant {
-            Variant::Bundle => self.state.rscs[rsc].bundle.replicas_per_host,
-            _ => self.state.rscs[rsc].clone.clone_node_max,
+        match self.cluster.rscs[rsc].variant {
+            Variant::Bundle => self.cluster.rscs[rsc].bundle.replicas_per_host,
+            _ => self.cluster.rscs[rsc].clone.clone_node_max,
         }
     }
 
     fn interleaves(&self, ix: ColIx) -> bool {
-        let colocation = &self.colocations[ix];
+        let colocation = &self.constraints[ix];
         let dependent = colocation.dependent;
-        matches!(self.state.rscs[dependent].variant, Variant::Clone | Variant::Bundle)
+        matches!(self.cluster.rscs[dependent].variant, Variant::Clone | Variant::Bundle)
             && self.meta_is_true(dependent, "interleave")
             && self.per_node_max(dependent) == self.per_node_max(colocation.primary)
     }
 
     fn apply_clone(&mut self, dependent: RscIx, clone: RscIx, ix: ColIx) -> i32 {
-        if self.state.rscs[clone].unassigned {
+        if self.assignments.is_open(clone) {
             return 0;
         }
-        let colocation = self.colocations[ix].clone();
-        if self.state.rscs[clone].promotable && colocation.primary_role != Role::Unknown {
-            if self.state.rscs[dependent].unassigned {
+        let colocation = self.constraints[ix].clone();
+        if self.cluster.rscs[clone].promotable && colocation.primary_role != Role::Unknown {
+            if self.assignments.is_open(dependent) {
                 self.apply_promoted_location(dependent, clone, ix);
                 return 0;
             }
@@ -139,9 +170,9 @@ impl Scheduler {
         }
         if colocation.score >= INFINITY {
             let mut nodes = Vec::new();
-            for instance in self.state.rscs[clone].children.clone() {
-                if let Some(node) = self.state.single_location(instance, false)
-                    && !self.state.any_in(instance, &|r| r.blocked)
+            for instance in self.cluster.rscs[clone].children.clone() {
+                if let Some(node) = self.assignments.single_node(&self.cluster, instance)
+                    && !self.cluster.any_in(instance, &|r| r.blocked)
                 {
                     nodes.push(node);
                 }
@@ -149,7 +180,7 @@ impl Scheduler {
             self.intersect(dependent, &nodes, ix);
             return 0;
         }
-        self.state.rscs[clone]
+        self.cluster.rscs[clone]
             .children
             .clone()
             .into_iter()
@@ -158,17 +189,17 @@ impl Scheduler {
 
     /// Bans the dependent from every node that matches none of `nodes`.
     fn intersect(&mut self, dependent: RscIx, nodes: &[NodeIx], ix: ColIx) {
-        let colocation = self.colocations[ix].clone();
+        let colocation = self.constraints[ix].clone();
         let attribute = colocation.node_attribute.as_str();
-        for node in self.state.in_order(&self.state.rscs[dependent].allowed) {
+        for node in self.cluster.in_order(&self.cluster.rscs[dependent].allowed) {
             // Nodes without the attribute match only themselves. Seen with Pacemaker 2.1.5.
-            let value = self.colocation_attr(node, attribute, dependent);
+            let value = self.colocations().attr(node, attribute, dependent);
             let matches = nodes.iter().any(|other| {
-                let theirs = || self.colocation_attr(*other, attribute, colocation.primary);
+                let theirs = || self.colocations().attr(*other, attribute, colocation.primary);
                 *other == node
                     || (attribute != "#uname" && value.is_some() && same_value(value, theirs()))
             });
-            if !matches && let Some(entry) = self.state.rscs[dependent].allowed.get_mut(node) {
+            if !matches && let Some(entry) = self.cluster.rscs[dependent].allowed.get_mut(node) {
                 entry.score = -INFINITY;
             }
         }
@@ -176,12 +207,14 @@ impl Scheduler {
     }
 
     fn apply_bundle(&mut self, dependent: RscIx, bundle: RscIx, ix: ColIx) -> i32 {
-        if self.state.rscs[bundle].unassigned {
+        if self.assignments.is_open(bundle) {
             return 0;
         }
-        let colocation = self.colocations[ix].clone();
-        if matches!(self.state.rscs[colocation.dependent].variant, Variant::Clone | Variant::Bundle)
-        {
+        let colocation = self.constraints[ix].clone();
+        if matches!(
+            self.cluster.rscs[colocation.dependent].variant,
+            Variant::Clone | Variant::Bundle
+        ) {
             match self.compatible_container(dependent, bundle) {
                 Some(container) => {
                     return self.apply_colocation(dependent, container, ix, true);
@@ -202,17 +235,18 @@ impl Scheduler {
         }
         let mut nodes = Vec::new();
         let mut sum = 0;
-        for replica in self.state.rscs[bundle].bundle.replicas.clone() {
+        for replica in self.cluster.rscs[bundle].bundle.replicas.clone() {
             if colocation.score < INFINITY {
                 let delta = self.apply_colocation(dependent, replica.container, ix, false);
                 sum = score::add(sum, delta);
                 continue;
             }
             let promoted_only = colocation.primary_role == Role::Promoted;
-            let promoted =
-                replica.child.is_some_and(|child| self.state.role(child, false) >= Role::Promoted);
-            if let Some(node) = self.state.single_location(replica.container, false)
-                && !self.state.any_in(replica.container, &|r| r.blocked)
+            let promoted = replica
+                .child
+                .is_some_and(|child| self.cluster.role(child, false) >= Role::Promoted);
+            if let Some(node) = self.assignments.single_node(&self.cluster, replica.container)
+                && !self.cluster.any_in(replica.container, &|r| r.blocked)
                 && (!promoted_only || promoted)
             {
                 nodes.push(node);
@@ -226,22 +260,22 @@ impl Scheduler {
 
     fn compatible_container(&self, dependent: RscIx, bundle: RscIx) -> Option<RscIx> {
         let container_on = |node: NodeIx| {
-            self.state.rscs[bundle]
+            self.cluster.rscs[bundle]
                 .bundle
                 .replicas
                 .iter()
                 .map(|r| r.container)
-                .find(|c| self.state.single_location(*c, false) == Some(node))
+                .find(|c| self.assignments.single_node(&self.cluster, *c) == Some(node))
         };
-        if let Some(node) = self.state.single_location(dependent, false) {
+        if let Some(node) = self.assignments.single_node(&self.cluster, dependent) {
             let host = self
-                .state
+                .cluster
                 .guest_launcher(node)
-                .filter(|_| self.state.is_bundle_node(node))
-                .and_then(|l| self.state.rscs[l].assigned.map(|p| p.node));
+                .filter(|_| self.cluster.is_bundle_node(node))
+                .and_then(|l| self.assignments.node(l));
             return container_on(host.unwrap_or(node));
         }
-        self.sorted_nodes(&self.state.rscs[dependent].allowed, None)
+        self.sorted_nodes(&self.cluster.rscs[dependent].allowed, None)
             .into_iter()
             .find_map(container_on)
     }
@@ -254,20 +288,20 @@ impl Scheduler {
         role: Role,
         current: bool,
     ) -> Option<RscIx> {
-        if let Some(node) = self.state.single_location(match_rsc, current) {
+        if let Some(node) = self.assignments.location(&self.cluster, match_rsc, current) {
             return self.instance_on(collective, node, role, current, None);
         }
-        self.sorted_nodes(&self.state.rscs[match_rsc].allowed, None)
+        self.sorted_nodes(&self.cluster.rscs[match_rsc].allowed, None)
             .into_iter()
             .find_map(|node| self.instance_on(collective, node, role, current, None))
     }
 
     fn instances_of(&self, collective: RscIx) -> EcoVec<RscIx> {
-        match self.state.rscs[collective].variant {
+        match self.cluster.rscs[collective].variant {
             Variant::Bundle => {
-                self.state.rscs[collective].bundle.replicas.iter().map(|r| r.container).collect()
+                self.cluster.rscs[collective].bundle.replicas.iter().map(|r| r.container).collect()
             }
-            _ => self.state.rscs[collective].children.clone(),
+            _ => self.cluster.rscs[collective].children.clone(),
         }
     }
 
@@ -280,19 +314,21 @@ impl Scheduler {
         attribute: Option<&str>,
     ) -> Option<RscIx> {
         self.instances_of(collective).into_iter().find(|instance| {
-            if role != Role::Unknown && self.state.role(*instance, current) != role {
+            if role != Role::Unknown && self.cluster.role(*instance, current) != role {
                 return false;
             }
-            if self.state.any_in(*instance, &|r| r.blocked) {
+            if self.cluster.any_in(*instance, &|r| r.blocked) {
                 return false;
             }
-            let Some(there) = self.state.single_location(*instance, current) else { return false };
+            let Some(there) = self.assignments.location(&self.cluster, *instance, current) else {
+                return false;
+            };
             there == node
                 || attribute.is_some_and(|name| {
                     name != "#uname"
                         && same_value(
-                            self.colocation_attr(there, name, *instance),
-                            self.colocation_attr(node, name, *instance),
+                            self.colocations().attr(there, name, *instance),
+                            self.colocations().attr(node, name, *instance),
                         )
                 })
         })
@@ -308,23 +344,25 @@ impl Scheduler {
         ix: ColIx,
         preview: bool,
     ) -> Affects {
-        let colocation = &self.colocations[ix];
-        if !preview && self.state.rscs[primary].unassigned {
+        let colocation = &self.constraints[ix];
+        if !preview && self.assignments.is_open(primary) {
             return Affects::Nothing;
         }
         let dependent_rsc = self.role_holder(dependent);
         let primary_rsc = self.role_holder(primary);
         if colocation.dependent_role >= Role::Unpromoted
-            && self.state.rscs[dependent_rsc].parent.is_some_and(|p| self.state.rscs[p].promotable)
-            && !self.state.rscs[dependent_rsc].unassigned
+            && self.cluster.rscs[dependent_rsc]
+                .parent
+                .is_some_and(|p| self.cluster.rscs[p].promotable)
+            && !self.assignments.is_open(dependent_rsc)
         {
             return Affects::Role;
         }
-        if !preview && !self.state.rscs[dependent].unassigned {
+        if !preview && !self.assignments.is_open(dependent) {
             return Affects::Nothing;
         }
         let role_fits = |role: Role, rsc: RscIx| {
-            role == Role::Unknown || role == self.state.rscs[rsc].next_role
+            role == Role::Unknown || role == self.cluster.rscs[rsc].next_role
         };
         if !role_fits(colocation.dependent_role, dependent_rsc)
             || !role_fits(colocation.primary_role, primary_rsc)
@@ -336,7 +374,7 @@ impl Scheduler {
 
     /// The resource whose role applies. For a replica's container, this is the resource inside.
     fn role_holder(&self, rsc: RscIx) -> RscIx {
-        if self.state.rscs[rsc].replica_container {
+        if self.cluster.rscs[rsc].replica_container {
             self.child_of_container(rsc).unwrap_or(rsc)
         } else {
             rsc
@@ -344,24 +382,24 @@ impl Scheduler {
     }
 
     fn child_of_container(&self, container: RscIx) -> Option<RscIx> {
-        let bundle = self.state.rscs[container].parent?;
-        self.state.rscs[bundle].bundle.replicas.iter().find(|r| r.container == container)?.child
+        let bundle = self.cluster.rscs[container].parent?;
+        self.cluster.rscs[bundle].bundle.replicas.iter().find(|r| r.container == container)?.child
     }
 
     /// Source: §4.2.
     fn apply_primary_scores(&mut self, dependent: RscIx, primary: RscIx, ix: ColIx) {
-        let colocation = self.colocations[ix].clone();
+        let colocation = self.constraints[ix].clone();
         let attribute = colocation.node_attribute.as_str();
-        let place = self.state.rscs[primary].assigned.map(|placed| placed.node);
+        let place = self.assignments.node(primary);
         if place.is_none() && colocation.score < 0 {
             return;
         }
         let value: Option<EcoString> =
-            place.and_then(|node| self.colocation_attr(node, attribute, primary).cloned());
-        let mut work = self.state.rscs[dependent].allowed.clone();
+            place.and_then(|node| self.colocations().attr(node, attribute, primary).cloned());
+        let mut work = self.cluster.rscs[dependent].allowed.clone();
         let nodes: Vec<NodeIx> = work.keys().collect();
         for node in nodes {
-            let here = self.colocation_attr(node, attribute, dependent);
+            let here = self.colocations().attr(node, attribute, dependent);
             let same = same_value(here, value.as_ref());
             let Some(entry) = work.get_mut(node) else { continue };
             if place.is_none() {
@@ -374,26 +412,26 @@ impl Scheduler {
                 entry.score = score::add(-INFINITY, entry.score);
             }
         }
-        if colocation.score.abs() >= INFINITY || self.any_available(&work) {
-            self.state.rscs[dependent].allowed = work;
+        if colocation.score.abs() >= INFINITY || self.cluster.any_available(&work) {
+            self.cluster.rscs[dependent].allowed = work;
             self.trace_scores(dependent, |_| Source::With(ix));
         }
     }
 
     /// Source: §4.3.
     fn apply_primary_priority(&mut self, dependent: RscIx, primary: RscIx, ix: ColIx) -> i32 {
-        let colocation = self.colocations[ix].clone();
+        let colocation = self.constraints[ix].clone();
         let attribute = colocation.node_attribute.as_str();
-        let Some(here) = self.state.rscs[dependent].assigned.map(|p| p.node) else { return 0 };
-        let there = self.state.rscs[primary].assigned.map(|p| p.node);
+        let Some(here) = self.assignments.node(dependent) else { return 0 };
+        let there = self.assignments.node(primary);
         if there.is_some()
             && colocation.primary_role != Role::Unknown
-            && colocation.primary_role != self.state.rscs[self.role_holder(primary)].next_role
+            && colocation.primary_role != self.cluster.rscs[self.role_holder(primary)].next_role
         {
             return 0;
         }
-        let own = self.colocation_attr(here, attribute, dependent);
-        let other = there.and_then(|node| self.colocation_attr(node, attribute, primary));
+        let own = self.colocations().attr(here, attribute, dependent);
+        let other = there.and_then(|node| self.colocations().attr(node, attribute, primary));
         let delta = if there.is_some() && same_value(own, other) {
             if colocation.dependent_role == Role::Unpromoted {
                 -colocation.score
@@ -405,8 +443,8 @@ impl Scheduler {
         } else {
             return 0;
         };
-        self.state.rscs[dependent].priority =
-            score::add(delta, self.state.rscs[dependent].priority);
+        self.cluster.rscs[dependent].priority =
+            score::add(delta, self.cluster.rscs[dependent].priority);
         delta
     }
 
@@ -414,31 +452,34 @@ impl Scheduler {
 
     /// Source: §4.4.
     fn apply_promoted_location(&mut self, dependent: RscIx, clone: RscIx, ix: ColIx) {
-        let colocation = self.colocations[ix].clone();
+        let colocation = self.constraints[ix].clone();
         let attribute = colocation.node_attribute.as_str();
         let mut collected: Vec<(NodeIx, i32)> = Vec::new();
-        for instance in self.state.rscs[clone].children.clone() {
-            let Some(node) = self.state.single_location(instance, false) else { continue };
-            if self.state.role(instance, false) != colocation.primary_role {
+        for instance in self.cluster.rscs[clone].children.clone() {
+            let Some(node) = self.assignments.single_node(&self.cluster, instance) else {
+                continue;
+            };
+            if self.cluster.role(instance, false) != colocation.primary_role {
                 continue;
             }
             if colocation.score < INFINITY {
-                let value = self.colocation_attr(node, attribute, colocation.primary).cloned();
-                for other in self.state.in_order(&self.state.rscs[dependent].allowed) {
+                let value = self.colocations().attr(node, attribute, colocation.primary).cloned();
+                for other in self.cluster.in_order(&self.cluster.rscs[dependent].allowed) {
                     let same = same_value(
-                        self.colocation_attr(other, attribute, dependent),
+                        self.colocations().attr(other, attribute, dependent),
                         value.as_ref(),
                     );
-                    if same && let Some(entry) = self.state.rscs[dependent].allowed.get_mut(other) {
+                    if same && let Some(entry) = self.cluster.rscs[dependent].allowed.get_mut(other)
+                    {
                         entry.score = score::add(entry.score, colocation.score);
                     }
                 }
             }
             let entry = self
-                .state
+                .cluster
                 .leaves(instance)
                 .first()
-                .and_then(|leaf| self.state.rscs[*leaf].assigned);
+                .and_then(|leaf| self.assignments.placed(*leaf));
             self.trace_scores(dependent, |_| Source::With(ix));
             collected.push((node, entry.map_or(0, |placed| placed.entry.score)));
         }
@@ -448,17 +489,17 @@ impl Scheduler {
         {
             return;
         }
-        for node in self.state.in_order(&self.state.rscs[dependent].allowed) {
+        for node in self.cluster.in_order(&self.cluster.rscs[dependent].allowed) {
             let found = collected.iter().find(|(other, _)| {
                 *other == node
                     || (attribute != "#uname"
                         && same_value(
-                            self.colocation_attr(*other, attribute, colocation.primary),
-                            self.colocation_attr(node, attribute, dependent),
+                            self.colocations().attr(*other, attribute, colocation.primary),
+                            self.colocations().attr(node, attribute, dependent),
                         ))
             });
             let found = found.copied();
-            if let Some(entry) = self.state.rscs[dependent].allowed.get_mut(node) {
+            if let Some(entry) = self.cluster.rscs[dependent].allowed.get_mut(node) {
                 entry.score = match found {
                     Some((_, score)) => score::add(entry.score, score),
                     None => -INFINITY,
@@ -470,13 +511,13 @@ impl Scheduler {
 
     /// Source: §4.5.
     fn apply_promoted_priority(&mut self, dependent: RscIx, clone: RscIx, ix: ColIx) -> i32 {
-        let colocation = self.colocations[ix].clone();
+        let colocation = self.constraints[ix].clone();
         let attribute = colocation.node_attribute.as_str();
         let role = colocation.primary_role;
-        let found = match self.state.single_location(dependent, false) {
+        let found = match self.assignments.single_node(&self.cluster, dependent) {
             Some(node) => self.instance_on(clone, node, role, false, Some(attribute)),
             None => self
-                .sorted_nodes(&self.state.rscs[dependent].allowed, None)
+                .sorted_nodes(&self.cluster.rscs[dependent].allowed, None)
                 .into_iter()
                 .find_map(|node| self.instance_on(clone, node, role, false, Some(attribute))),
         };
@@ -487,8 +528,8 @@ impl Scheduler {
         } else {
             return 0;
         };
-        self.state.rscs[dependent].priority =
-            score::add(self.state.rscs[dependent].priority, delta);
+        self.cluster.rscs[dependent].priority =
+            score::add(self.cluster.rscs[dependent].priority, delta);
         delta
     }
 }

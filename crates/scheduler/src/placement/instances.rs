@@ -20,32 +20,34 @@ impl Scheduler {
         prefer: Option<NodeIx>,
         _stop_if_fail: bool,
     ) -> Option<NodeIx> {
-        if !self.state.rscs[clone].unassigned || self.state.rscs[clone].assigning {
+        if !self.assignments.is_open(clone) || self.assignments.is_assigning(clone) {
             return None;
         }
-        self.state.rscs[clone].assigning = true;
-        if self.state.rscs[clone].promotable {
+        self.assignments.set_assigning(clone, true);
+        if self.cluster.rscs[clone].promotable {
             self.add_promotion_scores(clone);
         }
-        for ix in self.this_with(clone) {
-            let primary = self.colocations[ix].primary;
+        for ix in self.colocations().this_with(clone) {
+            let primary = self.constraints[ix].primary;
             self.assign(primary, prefer, true);
         }
-        for ix in self.with_this(clone) {
+        for ix in self.colocations().with_this(clone) {
             self.add_dependent_scores(ix, clone);
         }
         self.show_scores(clone, "pcmk__clone_assign");
-        let mut children = self.state.rscs[clone].children.clone();
+        let mut children = self.cluster.rscs[clone].children.clone();
         stable_sort(children.make_mut(), &mut |a, b| self.cmp_instances(a, b));
-        self.state.rscs[clone].children = children.clone();
-        let (max, per_node) =
-            (self.state.rscs[clone].clone.clone_max, self.state.rscs[clone].clone.clone_node_max);
+        self.cluster.rscs[clone].children = children.clone();
+        let (max, per_node) = (
+            self.cluster.rscs[clone].clone.clone_max,
+            self.cluster.rscs[clone].clone.clone_node_max,
+        );
         self.assign_instances(clone, &children, max, per_node);
-        if self.state.rscs[clone].promotable {
+        if self.cluster.rscs[clone].promotable {
             self.set_instance_roles(clone);
         }
-        self.state.rscs[clone].unassigned = false;
-        self.state.rscs[clone].assigning = false;
+        self.assignments.set_open(clone, false);
+        self.assignments.set_assigning(clone, false);
         None
     }
 
@@ -58,9 +60,9 @@ impl Scheduler {
         max_per_node: i32,
     ) {
         let mut usable = 0;
-        for node in self.state.in_order(&self.state.rscs[collective].allowed) {
-            usable += i32::from(self.state.available(node, None, false));
-            if let Some(entry) = self.state.rscs[collective].allowed.get_mut(node) {
+        for node in self.cluster.in_order(&self.cluster.rscs[collective].allowed) {
+            usable += i32::from(self.cluster.available(node, None));
+            if let Some(entry) = self.cluster.rscs[collective].allowed.get_mut(node) {
                 entry.count = 0;
             }
         }
@@ -70,7 +72,7 @@ impl Scheduler {
             if assigned >= max_total {
                 break;
             }
-            if !self.state.rscs[instance].unassigned {
+            if !self.assignments.is_open(instance) {
                 continue;
             }
             if let Some(node) = self.preferred_node(collective, instance, optimal)
@@ -80,7 +82,7 @@ impl Scheduler {
             }
         }
         for instance in instances.iter().copied() {
-            if !self.state.rscs[instance].unassigned {
+            if !self.assignments.is_open(instance) {
                 continue;
             }
             if assigned >= max_total {
@@ -92,15 +94,15 @@ impl Scheduler {
     }
 
     fn preferred_node(&self, collective: RscIx, instance: RscIx, optimal: i32) -> Option<NodeIx> {
-        let r = &self.state.rscs[instance];
+        let r = &self.cluster.rscs[instance];
         if r.active.is_empty() || r.failed {
             return None;
         }
-        let node = self.state.current_node(instance)?;
-        if !self.state.available(node, Some(self.state.nodes[node].base.score), false) {
+        let node = self.cluster.current_node(instance)?;
+        if !self.cluster.available(node, Some(self.cluster.nodes[node].base.score)) {
             return None;
         }
-        let count = self.state.rscs[collective].allowed.get(node)?.count;
+        let count = self.cluster.rscs[collective].allowed.get(node)?.count;
         (count < optimal).then_some(node)
     }
 
@@ -111,10 +113,10 @@ impl Scheduler {
         node: NodeIx,
         max_per_node: i32,
     ) -> bool {
-        if self.state.rscs[instance].removed || !self.state.available(node, None, false) {
+        if self.cluster.rscs[instance].removed || !self.cluster.available(node, None) {
             return true;
         }
-        match self.state.rscs[collective].allowed.get(node) {
+        match self.cluster.rscs[collective].allowed.get(node) {
             None => true,
             Some(entry) => entry.score < 0 || entry.count >= max_per_node,
         }
@@ -127,23 +129,23 @@ impl Scheduler {
         prefer: Option<NodeIx>,
         max_per_node: i32,
     ) -> Option<NodeIx> {
-        if self.state.rscs[instance].assigning {
+        if self.assignments.is_assigning(instance) {
             return None;
         }
-        for node in self.state.in_order(&self.state.rscs[instance].allowed) {
+        for node in self.cluster.in_order(&self.cluster.rscs[instance].allowed) {
             if !self.cannot_run(collective, instance, node, max_per_node) {
                 continue;
             }
-            let members = self.state.rscs[instance].children.clone();
+            let members = self.cluster.rscs[instance].children.clone();
             for r in std::iter::once(instance).chain(members) {
-                if let Some(entry) = self.state.rscs[r].allowed.get_mut(node) {
+                if let Some(entry) = self.cluster.rscs[r].allowed.get_mut(node) {
                     entry.score = -INFINITY;
                     self.trace_scores(r, |_| Source::Instance);
                 }
             }
         }
         let chosen = self.assign(instance, prefer, prefer.is_none())?;
-        if let Some(entry) = self.state.rscs[collective].allowed.get_mut(chosen) {
+        if let Some(entry) = self.cluster.rscs[collective].allowed.get_mut(chosen) {
             entry.count += 1;
         }
         Some(chosen)
@@ -159,17 +161,17 @@ impl Scheduler {
         available: i32,
         max_per_node: i32,
     ) -> bool {
-        let usable = self.state.rscs[instance]
+        let usable = self.cluster.rscs[instance]
             .allowed
             .get(current)
-            .is_some_and(|entry| self.state.available(current, Some(entry.score), false));
+            .is_some_and(|entry| self.cluster.available(current, Some(entry.score)));
         if !usable {
             return false;
         }
-        let tree = self.state.tree(instance);
+        let tree = self.cluster.tree(instance);
         let saved: Vec<NodeTable> =
-            tree.iter().map(|r| self.state.rscs[*r].allowed.clone()).collect();
-        let saved_counts = self.state.rscs[collective].allowed.clone();
+            tree.iter().map(|r| self.cluster.rscs[*r].allowed.clone()).collect();
+        let saved_counts = self.cluster.rscs[collective].allowed.clone();
         let checkpoint = self.trace_checkpoint(&tree);
         let mut reserved = 0;
         let mut kept = false;
@@ -180,19 +182,19 @@ impl Scheduler {
                 break;
             }
             for (r, table) in tree.iter().zip(&saved) {
-                self.state.rscs[*r].allowed = table.clone();
+                self.cluster.rscs[*r].allowed = table.clone();
             }
             self.trace_rollback(&checkpoint, &tree);
             if chosen.is_none() {
                 // Its members, if any, stay as they are.
-                self.state.rscs[instance].unassigned = true;
+                self.assignments.set_open(instance, true);
                 break;
             }
             reserved += 1;
             self.unassign(instance);
         }
-        self.state.rscs[collective].allowed = saved_counts;
-        if kept && let Some(entry) = self.state.rscs[collective].allowed.get_mut(current) {
+        self.cluster.rscs[collective].allowed = saved_counts;
+        if kept && let Some(entry) = self.cluster.rscs[collective].allowed.get_mut(current) {
             entry.count += 1;
         }
         kept
@@ -200,14 +202,14 @@ impl Scheduler {
 
     /// Source: §6.3.
     pub(crate) fn cmp_instances(&self, a: RscIx, b: RscIx) -> Ordering {
-        let active = |rsc: RscIx| self.state.active_choice(rsc);
+        let active = |rsc: RscIx| self.cluster.active_choice(rsc);
         let ((node_a, count_a, _), (node_b, count_b, _)) = (active(a), active(b));
         if count_a > 0 && count_b > 0 && count_a != count_b {
             return count_a.cmp(&count_b);
         }
         let allowed = |rsc: RscIx, node: Option<NodeIx>| {
             node.is_none_or(|n| {
-                self.state.rscs[rsc].allowed.get(n).is_some_and(|entry| entry.score >= 0)
+                self.cluster.rscs[rsc].allowed.get(n).is_some_and(|entry| entry.score >= 0)
             })
         };
         let (can_a, can_b) = (allowed(a, node_a), allowed(b, node_b));
@@ -216,7 +218,7 @@ impl Scheduler {
         }
         let node_a = node_a.filter(|_| can_a);
         let node_b = node_b.filter(|_| can_b);
-        let by_priority = self.state.rscs[b].priority.cmp(&self.state.rscs[a].priority);
+        let by_priority = self.cluster.rscs[b].priority.cmp(&self.cluster.rscs[a].priority);
         if by_priority.is_ne() {
             return by_priority;
         }
@@ -226,13 +228,15 @@ impl Scheduler {
             (None, Some(_)) => return Ordering::Greater,
             (Some(a), Some(b)) => (a, b),
         };
-        let usable = |node: NodeIx| self.state.available(node, None, false);
+        let usable = |node: NodeIx| self.cluster.available(node, None);
         let by_use = usable(node_b).cmp(&usable(node_a));
         if by_use.is_ne() {
             return by_use;
         }
         let in_parent = |rsc: RscIx, node: NodeIx| {
-            self.state.rscs[rsc].parent.and_then(|p| self.state.rscs[p].allowed.get(node).copied())
+            self.cluster.rscs[rsc]
+                .parent
+                .and_then(|p| self.cluster.rscs[p].allowed.get(node).copied())
         };
         let (entry_a, entry_b) = (in_parent(a, node_a), in_parent(b, node_b));
         let by_presence = entry_b.is_some().cmp(&entry_a.is_some());
@@ -244,37 +248,45 @@ impl Scheduler {
         if by_count.is_ne() {
             return by_count;
         }
-        let failed = |rsc: RscIx| self.state.any_in(rsc, &|r| r.failed);
+        let failed = |rsc: RscIx| self.cluster.any_in(rsc, &|r| r.failed);
         failed(a)
             .cmp(&failed(b))
             .then_with(|| self.colocated_score(b, node_b).cmp(&self.colocated_score(a, node_a)))
             .then_with(|| {
-                instance_number(&self.state.rscs[a].id)
-                    .cmp(&instance_number(&self.state.rscs[b].id))
+                instance_number(&self.cluster.rscs[a].id)
+                    .cmp(&instance_number(&self.cluster.rscs[b].id))
             })
     }
 
     /// The combined preference of colocated resources for an instance's node.
     fn colocated_score(&self, instance: RscIx, node: NodeIx) -> i32 {
         let mut nodes = NodeTable::default();
-        nodes.insert(node, self.state.nodes[node].base);
+        nodes.insert(node, self.cluster.nodes[node].base);
         let factor = |score: i32| score as f32 / INFINITY as f32;
-        for ix in self.this_with(instance) {
-            let colocation = &self.colocations[ix];
+        for ix in self.colocations().this_with(instance) {
+            let colocation = &self.constraints[ix];
             let (primary, factor) = (colocation.primary, factor(colocation.score));
             let mode = Mode::default();
             let guard = &mut HashSet::new();
-            self.add_colocated(primary, instance, Some(&mut nodes), Some(ix), factor, mode, guard);
+            self.colocations().add_colocated(
+                primary,
+                instance,
+                Some(&mut nodes),
+                Some(ix),
+                factor,
+                mode,
+                guard,
+            );
         }
-        for ix in self.with_this(instance) {
-            if !self.has_influence(ix, Some(instance)) {
+        for ix in self.colocations().with_this(instance) {
+            if !self.colocations().has_influence(ix, Some(instance)) {
                 continue;
             }
-            let colocation = &self.colocations[ix];
+            let colocation = &self.constraints[ix];
             let (dependent, factor) = (colocation.dependent, factor(colocation.score));
             let mode = Mode { nonnegative: true, ..Mode::default() };
             let guard = &mut HashSet::new();
-            self.add_colocated(
+            self.colocations().add_colocated(
                 dependent,
                 instance,
                 Some(&mut nodes),

@@ -1,21 +1,36 @@
 //! Collects the colocations that apply to a resource, including inherited ones.
 //! Source: `spec/scheduler-placement.md` §5.1 and §5.2.
 
-use crate::Scheduler;
+use crate::Cluster;
+use crate::assignments::Assignments;
+use crate::constraint_table::{Constraints, Side};
 use crate::ids::{ColIx, RscIx};
 use crate::model::Variant;
 use crate::score::INFINITY;
 
-/// Which side of a colocation the resource is on.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Side {
-    /// It is the dependent.
-    ThisWith,
-    /// It is the primary.
-    WithThis,
+/// Answers questions about colocations without changing anything.
+#[derive(Clone, Copy)]
+pub(super) struct Colocations<'a> {
+    pub(super) cluster: &'a Cluster,
+    pub(super) constraints: &'a Constraints,
+    pub(super) assignments: &'a Assignments,
 }
 
-impl Scheduler {
+impl Colocations<'_> {
+    /// Whether the dependent's preferences may move `rsc`, which defaults to the primary.
+    pub(crate) fn has_influence(&self, ix: ColIx, rsc: Option<RscIx>) -> bool {
+        let colocation = &self.constraints[ix];
+        let rsc = rsc.unwrap_or(colocation.primary);
+        let dependent = &self.cluster.rscs[colocation.dependent];
+        if dependent.remote_nesting_allowed
+            && !self.cluster.rscs[rsc].failed
+            && self.cluster.rscs[rsc].active.len() == 1
+        {
+            return false;
+        }
+        colocation.influence || self.cluster.rscs[rsc].active.is_empty()
+    }
+
     /// Colocations in which the resource is the dependent.
     pub(crate) fn this_with(&self, rsc: RscIx) -> Vec<ColIx> {
         let mut list = Vec::new();
@@ -30,18 +45,8 @@ impl Scheduler {
         list
     }
 
-    fn own_colocations(&self, rsc: RscIx, side: Side) -> &[ColIx] {
-        match side {
-            Side::ThisWith => &self.state.rscs[rsc].this_with,
-            Side::WithThis => &self.state.rscs[rsc].with_this,
-        }
-    }
-
     fn insert_one(&self, list: &mut Vec<ColIx>, ix: ColIx, side: Side) {
-        match side {
-            Side::ThisWith => self.insert_this_with(list, ix),
-            Side::WithThis => self.insert_with_this(list, ix),
-        }
+        list.insert(self.constraints.position(self.cluster, list, ix, side), ix);
     }
 
     /// Copies `addition` into an empty list. For a non-empty list, Pacemaker instead inserts the
@@ -57,8 +62,8 @@ impl Scheduler {
     }
 
     fn collect_colocations(&self, rsc: RscIx, orig: RscIx, side: Side, list: &mut Vec<ColIx>) {
-        let r = &self.state.rscs[rsc];
-        let own = self.own_colocations(rsc, side);
+        let r = &self.cluster.rscs[rsc];
+        let own = self.constraints.colocations_of(rsc, side);
         let parents = |list: &mut Vec<ColIx>| {
             if let Some(parent) = r.parent {
                 self.collect_colocations(parent, orig, side, list);
@@ -71,7 +76,7 @@ impl Scheduler {
                     parents(list);
                 } else {
                     for ix in own {
-                        if self.colocations[*ix].explicit {
+                        if self.constraints[*ix].explicit {
                             self.insert_one(list, *ix, side);
                         }
                     }
@@ -91,8 +96,8 @@ impl Scheduler {
     }
 
     fn collect_of_group(&self, group: RscIx, orig: RscIx, side: Side, list: &mut Vec<ColIx>) {
-        let r = &self.state.rscs[group];
-        let own = self.own_colocations(group, side);
+        let r = &self.cluster.rscs[group];
+        let own = self.constraints.colocations_of(group, side);
         let end = match side {
             Side::ThisWith => r.children.first(),
             Side::WithThis => r.children.last(),
@@ -119,9 +124,9 @@ impl Scheduler {
             if *member == orig {
                 break;
             }
-            if !self.state.rscs[*member].managed {
+            if !self.cluster.rscs[*member].managed {
                 for ix in own {
-                    if self.colocations[*ix].score >= INFINITY {
+                    if self.constraints[*ix].score >= INFINITY {
                         self.insert_one(list, *ix, side);
                     }
                 }
@@ -131,18 +136,18 @@ impl Scheduler {
     }
 
     fn bundle_colocations_apply(&self, bundle: RscIx, orig: RscIx) -> bool {
-        let data = &self.state.rscs[bundle].bundle;
+        let data = &self.cluster.rscs[bundle].bundle;
         if orig == bundle || data.replicas.iter().any(|r| r.container == orig) {
             return true;
         }
-        let outer = self.state.top_below_bundle(orig);
-        if data.inner != Some(outer) || !self.state.rscs[outer].promotable {
+        let outer = self.cluster.top_below_bundle(orig);
+        if data.inner != Some(outer) || !self.cluster.rscs[outer].promotable {
             return false;
         }
         if orig == outer {
-            self.state.rscs[outer].clone.promotion_constrained
+            self.assignments.has_promotion_order(outer)
         } else {
-            !self.state.rscs[orig].unassigned
+            !self.assignments.is_open(orig)
         }
     }
 }

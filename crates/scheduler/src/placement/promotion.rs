@@ -19,22 +19,21 @@ use crate::trace::{PromotionSource, Source};
 impl Scheduler {
     /// Source: §8.1.
     pub(crate) fn add_promotion_scores(&mut self, clone: RscIx) {
-        if self.state.rscs[clone].clone.promotion_scores_added {
+        if !self.assignments.begin_promotion_scores(clone) {
             return;
         }
-        self.state.rscs[clone].clone.promotion_scores_added = true;
-        for child in self.state.rscs[clone].children.clone() {
-            for node in self.state.in_order(&self.state.rscs[child].allowed) {
-                if !self.state.available(node, None, false) {
+        for child in self.cluster.rscs[clone].children.clone() {
+            for node in self.cluster.in_order(&self.cluster.rscs[child].allowed) {
+                if !self.cluster.available(node, None) {
                     continue;
                 }
                 let (value, _) = self.promotion_score(child, node);
                 if value > 0 {
-                    if let Some(entry) = self.state.rscs[child].allowed.get_mut(node) {
+                    if let Some(entry) = self.cluster.rscs[child].allowed.get_mut(node) {
                         entry.score = score::add(entry.score, value);
                     }
                     self.trace_addition(child, node, value, |_| Source::Promotion);
-                    let r = &mut self.state.rscs[child];
+                    let r = &mut self.cluster.rscs[child];
                     r.priority = r.priority.max(value);
                 }
             }
@@ -44,7 +43,7 @@ impl Scheduler {
     /// The promotion score of an instance on a node, and whether that is only the default.
     /// Source: §8.3.
     pub(crate) fn promotion_score(&self, rsc: RscIx, node: NodeIx) -> (i32, bool) {
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         if r.variant != Variant::Primitive {
             let mut sum = 0;
             let mut is_default = true;
@@ -58,7 +57,7 @@ impl Scheduler {
         if !self.promotion_score_applies(rsc, node) {
             return (0, true);
         }
-        let value = self.promotion_attr(rsc, node, self.state.history_name(rsc)).or_else(|| {
+        let value = self.promotion_attr(rsc, node, self.cluster.history_name(rsc)).or_else(|| {
             (!r.unique).then(|| self.promotion_attr(rsc, node, base_id(&r.id))).flatten()
         });
         match value {
@@ -68,33 +67,34 @@ impl Scheduler {
     }
 
     fn promotion_attr(&self, rsc: RscIx, node: NodeIx, name: &str) -> Option<i32> {
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         let target = r.meta.get("container-attribute-target");
-        let assigned = !r.unassigned;
-        let value = self.node_attr(
+        let assigned = !self.assignments.is_open(rsc);
+        let value = self.assignments.node_attr(
+            &self.cluster,
             node,
             &eco_format!("master-{name}"),
             target.map(|t| t.as_str()),
             assigned,
         )?;
-        Some(score::parse(value, self.state.options.health).unwrap_or(0))
+        Some(score::parse(value, self.cluster.options.health).unwrap_or(0))
     }
 
     fn promotion_score_applies(&self, rsc: RscIx, node: NodeIx) -> bool {
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         let applies = || {
             if !r.unique {
                 let instances: Vec<RscIx> = self
-                    .state
-                    .leaves(self.state.top_below_bundle(rsc))
+                    .cluster
+                    .leaves(self.cluster.top_below_bundle(rsc))
                     .into_iter()
-                    .filter(|t| self.state.rscs[*t].xml.id() == r.xml.id())
+                    .filter(|t| self.cluster.rscs[*t].xml.id() == r.xml.id())
                     .collect();
-                match instances.iter().find(|t| self.state.rscs[**t].active.contains(&node)) {
+                match instances.iter().find(|t| self.cluster.rscs[**t].active.contains(&node)) {
                     Some(active) if *active == rsc => return true,
                     None if instances
                         .iter()
-                        .any(|t| self.state.rscs[*t].probed.get(node).is_some()) =>
+                        .any(|t| self.cluster.rscs[*t].probed.get(node).is_some()) =>
                     {
                         return true;
                     }
@@ -111,10 +111,10 @@ impl Scheduler {
 
     /// Source: §8.2.
     pub(crate) fn set_instance_roles(&mut self, clone: RscIx) {
-        for entry in self.state.rscs[clone].allowed.values_mut() {
+        for entry in self.cluster.rscs[clone].allowed.values_mut() {
             entry.count = 0;
         }
-        for child in self.state.rscs[clone].children.clone() {
+        for child in self.cluster.rscs[clone].children.clone() {
             self.set_promotion_priority(clone, child);
         }
         self.sort_for_promotion(clone);
@@ -124,84 +124,85 @@ impl Scheduler {
     fn set_promotion_priority(&mut self, clone: RscIx, child: RscIx) {
         // A group has the highest role of its members, so if one is already unpromoted, the others
         // are left unchanged.
-        if self.state.role(child, true) == Role::Started {
-            for r in self.state.tree(child) {
-                if self.state.rscs[r].orig_role == Role::Started {
-                    self.state.rscs[r].orig_role = Role::Unpromoted;
+        if self.cluster.role(child, true) == Role::Started {
+            for r in self.cluster.tree(child) {
+                if self.cluster.rscs[r].orig_role == Role::Started {
+                    self.cluster.rscs[r].orig_role = Role::Unpromoted;
                 }
             }
         }
-        let Some(node) = self.state.single_location(child, false) else {
-            self.state.rscs[child].promotion_priority = self.state.rscs[child].priority;
+        let Some(node) = self.assignments.single_node(&self.cluster, child) else {
+            self.assignments.set_promotion_priority(child, self.cluster.rscs[child].priority);
             return;
         };
-        match self.state.role(child, false) {
+        match self.cluster.role(child, false) {
             Role::Started | Role::Unknown => {
                 let (value, is_default) = self.promotion_score(child, node);
-                self.state.rscs[child].priority = if is_default { -1 } else { value };
+                self.cluster.rscs[child].priority = if is_default { -1 } else { value };
                 let source = if is_default {
                     PromotionSource::NoAttribute
                 } else {
                     PromotionSource::Attribute
                 };
-                self.trace_promotion(child, source, self.state.rscs[child].priority);
+                self.trace_promotion(child, source, self.cluster.rscs[child].priority);
             }
             Role::Unpromoted | Role::Stopped => {
-                self.state.rscs[child].priority = -INFINITY;
+                self.cluster.rscs[child].priority = -INFINITY;
                 self.trace_promotion(child, PromotionSource::Role, -INFINITY);
             }
             Role::Promoted => {}
         }
-        let own = self.state.rscs[child].locations.clone();
-        let of_clone = self.state.rscs[clone].locations.clone();
+        let own = self.constraints.locations_of(child).to_vec();
+        let of_clone = self.constraints.locations_of(clone).to_vec();
         for ix in own.into_iter().rev().chain(of_clone.into_iter().rev()) {
-            let location = &self.locations[ix];
+            let location = &self.constraints[ix];
             if location.role != Role::Promoted {
                 continue;
             }
             if let Some((_, value)) = location.nodes.iter().find(|(n, _)| *n == node) {
                 let value = *value;
-                let sum = score::add(self.state.rscs[child].priority, value);
-                self.state.rscs[child].priority = sum;
+                let sum = score::add(self.cluster.rscs[child].priority, value);
+                self.cluster.rscs[child].priority = sum;
                 self.trace_promotion(child, PromotionSource::Location(ix), sum);
             }
         }
-        for ix in self.this_with(child) {
-            let primary = self.colocations[ix].primary;
-            let before = self.state.rscs[child].priority;
+        for ix in self.colocations().this_with(child) {
+            let primary = self.constraints[ix].primary;
+            let before = self.cluster.rscs[child].priority;
             self.apply_colocation(child, primary, ix, true);
-            let after = self.state.rscs[child].priority;
+            let after = self.cluster.rscs[child].priority;
             if after != before {
                 self.trace_promotion(child, PromotionSource::Colocation(ix), after);
             }
         }
-        self.state.rscs[child].promotion_priority = self.state.rscs[child].priority;
-        if self.state.role(child, false) == Role::Promoted {
-            self.state.rscs[child].promotion_priority = INFINITY;
+        self.assignments.set_promotion_priority(child, self.cluster.rscs[child].priority);
+        if self.cluster.role(child, false) == Role::Promoted {
+            self.assignments.set_promotion_priority(child, INFINITY);
         }
     }
 
     fn sort_for_promotion(&mut self, clone: RscIx) {
-        if self.state.rscs[clone].clone.promotion_constrained {
+        if !self.assignments.begin_promotion_order(clone) {
             return;
         }
-        self.state.rscs[clone].clone.promotion_constrained = true;
-        for child in self.state.rscs[clone].children.clone() {
-            let priority = self.state.rscs[child].promotion_priority;
+        for child in self.cluster.rscs[clone].children.clone() {
+            let priority = self.assignments.promotion_priority(child);
             if priority < 0 {
                 continue;
             }
-            if let Some(node) = self.state.single_location(child, false)
-                && let Some(entry) = self.state.rscs[clone].allowed.get_mut(node)
+            if let Some(node) = self.assignments.single_node(&self.cluster, child)
+                && let Some(entry) = self.cluster.rscs[clone].allowed.get_mut(node)
             {
                 entry.score = score::add(entry.score, priority);
             }
         }
         self.trace_scores(clone, |_| Source::Promotion);
-        let mut nodes = self.state.rscs[clone].allowed.clone();
-        for ix in self.with_this(clone) {
-            let colocation = &self.colocations[ix];
-            if colocation.primary_role != Role::Promoted || !self.has_influence(ix, None) {
+        let mut nodes = self.cluster.rscs[clone].allowed.clone();
+        for ix in self.colocations().with_this(clone) {
+            let colocation = &self.constraints[ix];
+            if colocation.primary_role != Role::Promoted
+                || !self.colocations().has_influence(ix, None)
+            {
                 continue;
             }
             let factor = colocation.score as f32 / INFINITY as f32;
@@ -209,14 +210,22 @@ impl Scheduler {
             let dependent = colocation.dependent;
             let mut guard = HashSet::from([clone]);
             let nodes = Some(&mut nodes);
-            self.add_colocated(dependent, clone, nodes, Some(ix), factor, mode, &mut guard);
+            self.colocations().add_colocated(
+                dependent,
+                clone,
+                nodes,
+                Some(ix),
+                factor,
+                mode,
+                &mut guard,
+            );
         }
-        self.state.rscs[clone].allowed = nodes;
+        self.cluster.rscs[clone].allowed = nodes;
         self.trace_scores(clone, |_| Source::Promotion);
-        let no_ticket = self.state.rscs[clone].tickets.iter().find(|constraint| {
+        let no_ticket = self.constraints.tickets_of(clone).iter().find(|constraint| {
             constraint.role == Role::Promoted
                 && self
-                    .state
+                    .cluster
                     .tickets
                     .get(&constraint.ticket)
                     .is_some_and(|ticket| !ticket.granted || ticket.standby)
@@ -225,47 +234,47 @@ impl Scheduler {
             let source = Source::Ticket(constraint.ticket.clone());
             self.ban_everywhere(clone, &source);
         }
-        for child in self.state.rscs[clone].children.clone() {
-            let node = self.state.single_location(child, false);
-            let r = &self.state.rscs[child];
-            let priority = if !r.managed && self.state.role(child, false) == Role::Promoted {
+        for child in self.cluster.rscs[clone].children.clone() {
+            let node = self.assignments.single_node(&self.cluster, child);
+            let r = &self.cluster.rscs[child];
+            let priority = if !r.managed && self.cluster.role(child, false) == Role::Promoted {
                 INFINITY
             } else if let Some(node) = node {
-                if r.promotion_priority < 0 {
+                if self.assignments.promotion_priority(child) < 0 {
                     continue;
                 }
-                self.state.rscs[clone].allowed.get(node).map_or(-INFINITY, |entry| entry.score)
+                self.cluster.rscs[clone].allowed.get(node).map_or(-INFINITY, |entry| entry.score)
             } else {
                 -INFINITY
             };
-            if self.state.rscs[child].promotion_priority != priority {
+            if self.assignments.promotion_priority(child) != priority {
                 self.trace_promotion(child, PromotionSource::Clone, priority);
             }
-            self.state.rscs[child].promotion_priority = priority;
+            self.assignments.set_promotion_priority(child, priority);
         }
-        let mut children = self.state.rscs[clone].children.clone();
+        let mut children = self.cluster.rscs[clone].children.clone();
         stable_sort(children.make_mut(), &mut |a, b| self.cmp_promotion(a, b));
-        self.state.rscs[clone].children = children;
+        self.cluster.rscs[clone].children = children;
     }
 
     fn cmp_promotion(&self, a: RscIx, b: RscIx) -> Ordering {
-        let priority = |rsc: RscIx| self.state.rscs[rsc].promotion_priority;
+        let priority = |rsc: RscIx| self.assignments.promotion_priority(rsc);
         priority(b)
             .cmp(&priority(a))
-            .then_with(|| self.state.role(b, true).cmp(&self.state.role(a, true)))
+            .then_with(|| self.cluster.role(b, true).cmp(&self.cluster.role(a, true)))
             .then_with(|| self.cmp_instances(a, b))
     }
 
     fn promote_instances(&mut self, clone: RscIx) {
         let mut promoted = 0;
-        for child in self.state.rscs[clone].children.clone() {
+        for child in self.cluster.rscs[clone].children.clone() {
             if self.show_scores {
-                let node = self.state.single_location(child, false);
-                let r = &self.state.rscs[child];
+                let node = self.assignments.single_node(&self.cluster, child);
+                let r = &self.cluster.rscs[child];
                 let line = ScoreLine::Promotion {
                     rsc: r.id.clone(),
-                    node: node.map(|node| self.state.nodes[node].name.clone()),
-                    score: r.promotion_priority,
+                    node: node.map(|node| self.cluster.nodes[node].name.clone()),
+                    score: self.assignments.promotion_priority(child),
                 };
                 self.score_lines.push(line);
             }
@@ -276,22 +285,22 @@ impl Scheduler {
     }
 
     fn promote_if_possible(&mut self, clone: RscIx, child: RscIx, promoted: i32) -> bool {
-        let wanted = self.state.rscs[child].promotion_priority >= 0
-            && (promoted < self.state.rscs[clone].clone.promoted_max
-                || !self.state.rscs[clone].managed);
-        let frozen = !self.state.quorate
-            && self.state.options.no_quorum == NoQuorum::Freeze
-            && self.state.role(child, true) < Role::Promoted;
+        let wanted = self.assignments.promotion_priority(child) >= 0
+            && (promoted < self.cluster.rscs[clone].clone.promoted_max
+                || !self.cluster.rscs[clone].managed);
+        let frozen = !self.cluster.quorate
+            && self.cluster.options.no_quorum == NoQuorum::Freeze
+            && self.cluster.role(child, true) < Role::Promoted;
         if wanted
             && !frozen
             && let Some(node) = self.promotable_on(clone, child)
         {
-            if let Some(entry) = self.state.rscs[clone].allowed.get_mut(node) {
+            if let Some(entry) = self.cluster.rscs[clone].allowed.get_mut(node) {
                 entry.count += 1;
             }
-            for r in self.state.tree(child) {
-                if self.state.rscs[r].next_role == Role::Unknown {
-                    self.state.rscs[r].next_role = Role::Promoted;
+            for r in self.cluster.tree(child) {
+                if self.cluster.rscs[r].next_role == Role::Unknown {
+                    self.cluster.rscs[r].next_role = Role::Promoted;
                 }
             }
             return true;
@@ -301,16 +310,17 @@ impl Scheduler {
     }
 
     fn set_unpromoted(&mut self, rsc: RscIx) {
-        for r in self.state.tree(rsc) {
-            let assigned = self.state.rscs[r].assigned.is_some()
-                || (self.state.rscs[r].variant != Variant::Primitive
-                    && !self.state.locations_of(r, false).is_empty());
-            self.state.rscs[r].next_role = if assigned { Role::Unpromoted } else { Role::Stopped };
+        for r in self.cluster.tree(rsc) {
+            let assigned = self.assignments.node(r).is_some()
+                || (self.cluster.rscs[r].variant != Variant::Primitive
+                    && !self.assignments.nodes(&self.cluster, r).is_empty());
+            self.cluster.rscs[r].next_role =
+                if assigned { Role::Unpromoted } else { Role::Stopped };
         }
     }
 
     fn promotable_on(&self, clone: RscIx, child: RscIx) -> Option<NodeIx> {
-        for descendant in self.state.tree(child) {
+        for descendant in self.cluster.tree(child) {
             if descendant != child && self.promotable_here(clone, descendant).is_none() {
                 return None;
             }
@@ -319,24 +329,25 @@ impl Scheduler {
     }
 
     fn promotable_here(&self, clone: RscIx, rsc: RscIx) -> Option<NodeIx> {
-        let node = self.state.single_location(rsc, false)?;
-        let r = &self.state.rscs[rsc];
+        let node = self.assignments.single_node(&self.cluster, rsc)?;
+        let r = &self.cluster.rscs[rsc];
         if !r.managed {
-            if self.state.role(rsc, true) < Role::Promoted {
+            if self.cluster.role(rsc, true) < Role::Promoted {
                 return None;
             }
         } else {
             if r.priority < 0 {
                 return None;
             }
-            let placed =
-                self.state.leaves(rsc).first().and_then(|leaf| self.state.rscs[*leaf].assigned);
-            let score = placed.map(|placed| placed.entry.score);
-            if !self.state.available(node, score.map(|s| s.max(0)), true) {
+            let launcher = self.cluster.guest_launcher(node);
+            if !self.cluster.available(node, None)
+                || launcher.is_some_and(|launcher| self.assignments.node(launcher).is_none())
+            {
                 return None;
             }
         }
-        let entry = self.state.rscs[clone].allowed.get(node)?;
-        (entry.count < self.state.rscs[clone].clone.promoted_node_max || !r.managed).then_some(node)
+        let entry = self.cluster.rscs[clone].allowed.get(node)?;
+        (entry.count < self.cluster.rscs[clone].clone.promoted_node_max || !r.managed)
+            .then_some(node)
     }
 }

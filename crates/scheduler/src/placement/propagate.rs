@@ -6,11 +6,10 @@ use std::borrow::Cow;
 use ecow::EcoString;
 use hashbrown::HashSet;
 
-use crate::Scheduler;
+use super::lists::Colocations;
 use crate::ids::{ColIx, NodeIx, NodeTable, RscIx};
 use crate::model::Variant;
 use crate::score::{self, INFINITY, SENTINEL};
-use crate::trace::Source;
 
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Mode {
@@ -22,46 +21,19 @@ pub(crate) struct Mode {
     pub this_with: bool,
 }
 
-impl Scheduler {
+impl<'a> Colocations<'a> {
     /// The value of a colocation's node attribute for a resource on a node.
-    pub(crate) fn colocation_attr(
-        &self,
-        node: NodeIx,
-        name: &str,
-        rsc: RscIx,
-    ) -> Option<&EcoString> {
+    pub(crate) fn attr(&self, node: NodeIx, name: &str, rsc: RscIx) -> Option<&'a EcoString> {
         // For colocations, a bundled resource is located on the host of its container.
-        let outer = self.state.top_below_bundle(rsc);
-        let inner = self.state.rscs[outer]
+        let outer = self.cluster.top_below_bundle(rsc);
+        let inner = self.cluster.rscs[outer]
             .parent
-            .is_some_and(|bundle| self.state.rscs[bundle].bundle.inner == Some(outer));
-        if inner && self.state.is_bundle_node(node) {
-            return self.node_attr(node, name, Some("host"), true);
+            .is_some_and(|bundle| self.cluster.rscs[bundle].bundle.inner == Some(outer));
+        if inner && self.cluster.is_bundle_node(node) {
+            return self.assignments.node_attr(self.cluster, node, name, Some("host"), true);
         }
-        let target = self.state.rscs[rsc].meta.get("container-attribute-target");
-        self.node_attr(node, name, target.map(EcoString::as_str), true)
-    }
-
-    /// Adds a dependent's node preferences to the primary that is being assigned.
-    pub(crate) fn add_dependent_scores(&mut self, ix: ColIx, primary: RscIx) {
-        if !self.has_influence(ix, None) {
-            return;
-        }
-        let colocation = &self.colocations[ix];
-        let factor = colocation.score as f32 / INFINITY as f32;
-        let mode = Mode {
-            active: true,
-            nonnegative: self.state.rscs[primary].variant == Variant::Clone,
-            this_with: false,
-        };
-        let dependent = colocation.dependent;
-        let mut nodes = std::mem::take(&mut self.state.rscs[primary].allowed);
-        // Work on a copy, because propagation may also read the primary's own table.
-        self.state.rscs[primary].allowed = nodes.clone();
-        let guard = &mut HashSet::new();
-        self.add_colocated(dependent, primary, Some(&mut nodes), Some(ix), factor, mode, guard);
-        self.state.rscs[primary].allowed = nodes;
-        self.trace_scores(primary, |_| Source::Dependents(ix));
+        let target = self.cluster.rscs[rsc].meta.get("container-attribute-target");
+        self.assignments.node_attr(self.cluster, node, name, target.map(EcoString::as_str), true)
     }
 
     /// Adds the preferences of `source` and its colocated resources to `nodes`. If `nodes` is
@@ -77,7 +49,7 @@ impl Scheduler {
         mut mode: Mode,
         guard: &mut HashSet<RscIx>,
     ) -> Option<NodeTable> {
-        let r = &self.state.rscs[source];
+        let r = &self.cluster.rscs[source];
         if r.variant == Variant::Group {
             let member = if nodes.as_ref().is_none_or(|n| n.is_empty()) {
                 r.children.last()
@@ -100,7 +72,7 @@ impl Scheduler {
             }
             _ => r.allowed.clone(),
         };
-        if self.any_available(&work) {
+        if self.cluster.any_available(&work) {
             // The factor shrinks with every optional colocation. Once it has underflowed to zero,
             // the rest of the chain cannot change any score.
             let list = if factor == 0.0 {
@@ -113,14 +85,14 @@ impl Scheduler {
             mode.active = true;
             for ix in list {
                 let other = if mode.this_with {
-                    self.colocations[ix].primary
+                    self.constraints[ix].primary
                 } else {
                     if !self.has_influence(ix, None) {
                         continue;
                     }
-                    self.colocations[ix].dependent
+                    self.constraints[ix].dependent
                 };
-                let nested = factor * self.colocations[ix].score as f32 / INFINITY as f32;
+                let nested = factor * self.constraints[ix].score as f32 / INFINITY as f32;
                 self.add_colocated(other, target, Some(&mut work), Some(ix), nested, mode, guard);
             }
         } else if mode.active {
@@ -153,14 +125,14 @@ impl Scheduler {
         factor: f32,
         only_positive: bool,
     ) {
-        let colocation = &self.colocations[ix];
+        let colocation = &self.constraints[ix];
         let attribute = colocation.node_attribute.as_str();
         let table = self.source_table(source, ix);
         for (node, entry) in work.iter_mut() {
             let current = entry.score;
             let score = self.best_matching(&table, source, target, node, attribute);
             if factor < 0.0 && score < 0 {
-                let primary_sticks = self.state.rscs[colocation.primary].stickiness >= -score;
+                let primary_sticks = self.cluster.rscs[colocation.primary].stickiness >= -score;
                 if primary_sticks
                     || !self.has_influence(ix, None)
                     || !self.allowed_on_one(colocation.dependent)
@@ -188,17 +160,17 @@ impl Scheduler {
     /// The node scores of `source`. Only the first member of a group has the group's location
     /// scores, so they are added here for the other members.
     fn source_table(&self, source: RscIx, ix: ColIx) -> Cow<'_, NodeTable> {
-        let r = &self.state.rscs[source];
-        let colocation = &self.colocations[ix];
+        let r = &self.cluster.rscs[source];
+        let colocation = &self.constraints[ix];
         if let Some(parent) = r.parent
-            && self.state.rscs[parent].variant == Variant::Group
+            && self.cluster.rscs[parent].variant == Variant::Group
             && colocation.dependent == source
             && colocation.explicit
-            && self.state.rscs[parent].children.first() != Some(&source)
+            && self.cluster.rscs[parent].children.first() != Some(&source)
         {
             let mut table = r.allowed.clone();
-            for location in self.state.rscs[parent].locations.iter().rev() {
-                for (node, score) in &self.locations[*location].nodes {
+            for location in self.constraints.locations_of(parent).iter().rev() {
+                for (node, score) in &self.constraints[*location].nodes {
                     if let Some(entry) = table.get_mut(*node) {
                         entry.score = score::add(entry.score, *score);
                     }
@@ -217,18 +189,18 @@ impl Scheduler {
         node: NodeIx,
         attribute: &str,
     ) -> i32 {
-        let bundled = self.state.is_bundled(source) || self.state.is_bundled(target);
-        let named = self.state.nodes[node].attrs.contains_key("#uname");
-        if attribute == "#uname" && named && !bundled && !self.state.is_guest(node) {
-            let own = table.get(node).filter(|_| self.state.available(node, None, false));
+        let bundled = self.cluster.is_bundled(source) || self.cluster.is_bundled(target);
+        let named = self.cluster.nodes[node].attrs.contains_key("#uname");
+        if attribute == "#uname" && named && !bundled && !self.cluster.is_guest(node) {
+            let own = table.get(node).filter(|_| self.cluster.available(node, None));
             return own.map_or(-INFINITY, |entry| entry.score.max(-INFINITY));
         }
-        let value = self.colocation_attr(node, attribute, target);
+        let value = self.attr(node, attribute, target);
         let mut best = -INFINITY;
         for (other, entry) in table.iter() {
             if entry.score > best
-                && self.state.available(other, None, false)
-                && same_value(value, self.colocation_attr(other, attribute, source))
+                && self.cluster.available(other, None)
+                && same_value(value, self.attr(other, attribute, source))
             {
                 best = entry.score;
             }
@@ -237,7 +209,7 @@ impl Scheduler {
     }
 
     fn allowed_on_one(&self, rsc: RscIx) -> bool {
-        self.state.rscs[rsc].allowed.iter().filter(|(_, entry)| entry.score >= 0).count() == 1
+        self.cluster.rscs[rsc].allowed.iter().filter(|(_, entry)| entry.score >= 0).count() == 1
     }
 }
 

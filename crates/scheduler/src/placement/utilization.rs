@@ -21,7 +21,7 @@ type Load = BTreeMap<EcoString, i64>;
 impl Scheduler {
     /// Sorts the node with more free capacity first.
     pub(crate) fn compare_capacity(&self, a: NodeIx, b: NodeIx) -> Ordering {
-        let (of_a, of_b) = (&self.state.nodes[a].utilization, &self.state.nodes[b].utilization);
+        let (of_a, of_b) = (&self.cluster.nodes[a].utilization, &self.cluster.nodes[b].utilization);
         let mut sum = 0;
         for (name, value) in of_a {
             match value.cmp(&of_b.get(name).copied().unwrap_or(0)) {
@@ -51,20 +51,20 @@ impl Scheduler {
     }
 
     fn change_capacity(&mut self, rsc: RscIx, node: NodeIx, sign: i64) {
-        if self.state.options.placement == Placement::Default && !self.show_utilization {
+        if self.cluster.options.placement == Placement::Default && !self.show_utilization {
             return;
         }
-        let demand = self.state.rscs[rsc].utilization.clone();
+        let demand = self.cluster.rscs[rsc].utilization.clone();
         for (name, value) in &demand {
-            if let Some(capacity) = self.state.nodes[node].utilization.get_mut(name) {
+            if let Some(capacity) = self.cluster.nodes[node].utilization.get_mut(name) {
                 *capacity = capacity.saturating_add(value.saturating_mul(sign));
             }
         }
         if sign < 0 && self.show_utilization {
             self.score_lines.push(ScoreLine::Utilization {
                 function: "pcmk__assign_resource",
-                rsc: self.state.rscs[rsc].id.clone(),
-                node: self.state.nodes[node].name.clone(),
+                rsc: self.cluster.rscs[rsc].id.clone(),
+                node: self.cluster.nodes[node].name.clone(),
                 values: demand.into_iter().collect(),
             });
         }
@@ -74,12 +74,12 @@ impl Scheduler {
         if !self.show_utilization {
             return;
         }
-        for node in self.state.node_order.clone() {
+        for node in self.cluster.node_order.clone() {
             // Bundle nodes have no capacity of their own.
-            if self.state.is_bundle_node(node) {
+            if self.cluster.is_bundle_node(node) {
                 continue;
             }
-            let n = &self.state.nodes[node];
+            let n = &self.cluster.nodes[node];
             self.score_lines.push(ScoreLine::Capacity {
                 comment,
                 node: n.name.clone(),
@@ -92,21 +92,22 @@ impl Scheduler {
     /// §10.1.
     pub(crate) fn sort_by_placement(&mut self) {
         let mut all = NodeTable::default();
-        for node in self.state.node_order.iter().copied() {
-            all.insert(node, self.state.nodes[node].base);
+        for node in self.cluster.node_order.iter().copied() {
+            all.insert(node, self.cluster.nodes[node].base);
         }
         let nodes = self.sorted_nodes(&all, None);
         let mut keyed: Vec<(RscIx, i32, Option<i32>, Vec<i32>)> = Vec::new();
-        for rsc in self.state.top.iter().copied() {
+        for rsc in self.cluster.top.iter().copied() {
             let mode = Mode { this_with: true, ..Mode::default() };
             let table = self
+                .colocations()
                 .add_colocated(rsc, rsc, None, None, 1.0, mode, &mut HashSet::new())
                 .unwrap_or_default();
             let score = |node: NodeIx| table.get(node).map_or(-INFINITY, |entry| entry.score);
-            let current = self.state.current_node(rsc).map(score);
+            let current = self.cluster.current_node(rsc).map(score);
             keyed.push((
                 rsc,
-                self.state.rscs[rsc].priority,
+                self.cluster.rscs[rsc].priority,
                 current,
                 nodes.iter().map(|n| score(*n)).collect(),
             ));
@@ -118,13 +119,13 @@ impl Scheduler {
                 .then_with(|| b.2.unwrap_or(-INFINITY).cmp(&a.2.unwrap_or(-INFINITY)))
                 .then_with(|| b.3.cmp(&a.3))
         });
-        self.state.top = order.into_iter().map(|at| keyed[at].0).collect();
+        self.cluster.top = order.into_iter().map(|at| keyed[at].0).collect();
     }
 
     /// Bans nodes that lack the capacity for a resource and its mandatory colocations. If no node
     /// can hold them all, returns the node with the most capacity. Source: §10.2.
     pub(crate) fn ban_insufficient_capacity(&mut self, rsc: RscIx) -> Option<NodeIx> {
-        if self.state.options.placement == Placement::Default {
+        if self.cluster.options.placement == Placement::Default {
             return None;
         }
         let mut set = Vec::new();
@@ -134,13 +135,13 @@ impl Scheduler {
         }
         let mut together = Load::new();
         self.sum_unassigned(&set, &mut together);
-        let alone = self.state.rscs[rsc].utilization.clone();
+        let alone = self.cluster.rscs[rsc].utilization.clone();
         let mut any_capable = false;
         let (mut most_capable, mut incapable) = (None, Vec::new());
         let mut cannot_alone = Vec::new();
-        for node in self.state.in_order(&self.state.rscs[rsc].allowed) {
-            let Some(entry) = self.state.rscs[rsc].allowed.get(node) else { continue };
-            if !self.state.available(node, Some(entry.score), false) {
+        for node in self.cluster.in_order(&self.cluster.rscs[rsc].allowed) {
+            let Some(entry) = self.cluster.rscs[rsc].allowed.get(node) else { continue };
+            if !self.cluster.available(node, Some(entry.score)) {
                 continue;
             }
             if self.has_capacity(node, &together) {
@@ -165,7 +166,7 @@ impl Scheduler {
     fn has_capacity(&self, node: NodeIx, demand: &Load) -> bool {
         // An unspecified capacity is zero.
         demand.iter().all(|(name, value)| {
-            *value <= self.state.nodes[node].utilization.get(name).copied().unwrap_or(0)
+            *value <= self.cluster.nodes[node].utilization.get(name).copied().unwrap_or(0)
         })
     }
 
@@ -174,8 +175,8 @@ impl Scheduler {
             return;
         }
         set.push(rsc);
-        for ix in self.this_with(rsc) {
-            let colocation = &self.colocations[ix];
+        for ix in self.colocations().this_with(rsc) {
+            let colocation = &self.constraints[ix];
             if colocation.score < INFINITY || set.contains(&colocation.primary) {
                 continue;
             }
@@ -183,14 +184,14 @@ impl Scheduler {
                 self.collect_mandatory(colocation.primary, set);
             }
         }
-        for ix in self.with_this(rsc) {
-            let colocation = &self.colocations[ix];
+        for ix in self.colocations().with_this(rsc) {
+            let colocation = &self.constraints[ix];
             let dependent = colocation.dependent;
             if colocation.score < INFINITY || set.contains(&dependent) {
                 continue;
             }
-            if self.state.rscs[rsc].variant == Variant::Clone
-                && self.state.rscs[dependent].variant != Variant::Clone
+            if self.cluster.rscs[rsc].variant == Variant::Clone
+                && self.cluster.rscs[dependent].variant != Variant::Clone
             {
                 continue;
             }
@@ -202,7 +203,7 @@ impl Scheduler {
 
     fn sum_unassigned(&self, set: &[RscIx], total: &mut Load) {
         for rsc in set.iter().copied() {
-            if !self.state.rscs[rsc].unassigned {
+            if !self.assignments.is_open(rsc) {
                 continue;
             }
             self.add_demand(rsc, set, total);
@@ -210,7 +211,7 @@ impl Scheduler {
     }
 
     fn add_demand(&self, rsc: RscIx, set: &[RscIx], total: &mut Load) {
-        let r = &self.state.rscs[rsc];
+        let r = &self.cluster.rscs[rsc];
         match r.variant {
             Variant::Primitive => {
                 for (name, value) in &r.utilization {
@@ -220,7 +221,7 @@ impl Scheduler {
             }
             Variant::Group => {
                 for member in &r.children {
-                    if self.state.rscs[*member].unassigned && !set.contains(member) {
+                    if self.assignments.is_open(*member) && !set.contains(member) {
                         self.add_demand(*member, set, total);
                     }
                 }
@@ -228,7 +229,7 @@ impl Scheduler {
             Variant::Clone => {
                 let counted = r.children.iter().any(|child| {
                     set.contains(child)
-                        || self.state.rscs[*child].children.iter().any(|m| set.contains(m))
+                        || self.cluster.rscs[*child].children.iter().any(|m| set.contains(m))
                 });
                 if !counted && let Some(first) = r.children.first() {
                     self.add_demand(*first, set, total);

@@ -6,7 +6,7 @@ use ecow::EcoString;
 use xml::Element;
 
 use super::{HistoryIndex, OpSpec, Record, Step, count_change, node_state, record_op};
-use crate::ClusterState;
+use crate::Cluster;
 use crate::text::parse_bool;
 
 /// The events to inject, named after the options of `crm_simulate`.
@@ -100,7 +100,7 @@ pub(crate) fn add_failcount(
 pub fn inject(
     cib: &mut Arc<Element>,
     injections: &Injections,
-    cluster: &ClusterState,
+    cluster: &Cluster,
     now: i64,
 ) -> Vec<Step> {
     let mut steps = Vec::new();
@@ -175,7 +175,7 @@ fn set_option(cib: &mut Arc<Element>, name: &str, value: &str) {
     }
 }
 
-fn node_id(cib: &Element, cluster: &ClusterState, name: &str) -> Option<EcoString> {
+fn node_id(cib: &Element, cluster: &Cluster, name: &str) -> Option<EcoString> {
     if let Some(node) = cluster.node_by_name(name) {
         return Some(cluster.nodes[node].id.clone());
     }
@@ -187,7 +187,7 @@ fn node_id(cib: &Element, cluster: &ClusterState, name: &str) -> Option<EcoStrin
 /// Sets a node's membership. Returns false if the node is unknown and is not being brought online.
 fn set_node(
     cib: &mut Arc<Element>,
-    cluster: &ClusterState,
+    cluster: &Cluster,
     name: &str,
     (member, online): (bool, bool),
 ) -> bool {
@@ -252,7 +252,7 @@ fn set_ticket(cib: &mut Arc<Element>, ticket: &str, name: &str, value: &str) {
     }
 }
 
-fn inject_op(cib: &mut Arc<Element>, spec: &OpSpec, cluster: &ClusterState, now: i64) -> Vec<Step> {
+fn inject_op(cib: &mut Arc<Element>, spec: &OpSpec, cluster: &Cluster, now: i64) -> Vec<Step> {
     let Some(rsc) = cluster.find_resource(&spec.rsc).or_else(|| cluster.constraint_rsc(&spec.rsc))
     else {
         return vec![Step::Invalid(format!("Invalid resource name: {}", spec.rsc))];

@@ -292,7 +292,6 @@ mod tests {
         let input = crate::Input { now: 1_700_000_100, ..Default::default() };
         let plan = crate::schedule(&cib, crate::PlanOptions { input, ..Default::default() });
         let wrong: Vec<_> = plan
-            .state
             .messages
             .iter()
             .filter(|m| m.severity == crate::model::Severity::ConfigError)

@@ -22,13 +22,13 @@ impl Scheduler {
 
     fn trace_changes(&mut self, rsc: RscIx, source: &Source) {
         let Some(trace) = self.trace.as_deref_mut() else { return };
-        let table = &self.state.rscs[rsc].allowed;
+        let table = &self.cluster.rscs[rsc].allowed;
         if trace.shadow.len() <= rsc.index() {
             trace.shadow.resize_with(rsc.index() + 1, NodeTable::default);
             trace.scores.resize_with(rsc.index() + 1, Vec::new);
         }
         let shadow = &mut trace.shadow[rsc.index()];
-        for node in self.state.nodes.ids() {
+        for node in self.cluster.nodes.ids() {
             let before = shadow.get(node).map(|entry| entry.score);
             let after = table.get(node).map(|entry| entry.score);
             if before != after {
@@ -61,7 +61,7 @@ impl Scheduler {
         let noted = |trace: &Trace| trace.scores.get(rsc.index()).map_or(0, Vec::len);
         let from = self.trace.as_deref().map_or(0, noted);
         self.trace_changes(rsc, &source);
-        let score = self.state.rscs[rsc].allowed.get(node).map(|entry| entry.score);
+        let score = self.cluster.rscs[rsc].allowed.get(node).map(|entry| entry.score);
         let Some(trace) = self.trace.as_deref_mut() else { return };
         let Some(scores) = trace.scores.get_mut(rsc.index()) else { return };
         match scores.get_mut(from) {
@@ -93,7 +93,7 @@ impl Scheduler {
                 scores.truncate(*checkpoint);
             }
             if let Some(shadow) = trace.shadow.get_mut(rsc.index()) {
-                *shadow = self.state.rscs[*rsc].allowed.clone();
+                *shadow = self.cluster.rscs[*rsc].allowed.clone();
             }
         }
     }
@@ -113,14 +113,14 @@ impl Scheduler {
             return;
         }
         self.trace_changes(rsc, &Source::Unknown);
-        let table = &self.state.rscs[rsc].allowed;
+        let table = &self.cluster.rscs[rsc].allowed;
         let candidates = nodes
             .iter()
             .map(|node| Candidate {
                 node: *node,
                 score: table.get(*node).map_or(-crate::score::INFINITY, |entry| entry.score),
-                unusable: self.state.nodes[*node].unusable(),
-                load: self.state.nodes[*node].num_resources,
+                unusable: self.cluster.nodes[*node].unusable(),
+                load: self.assignments.load(*node),
                 lost_by: chosen
                     .filter(|winner| winner != node)
                     .map(|winner| self.lost_by(table, winner, *node, active, how)),
@@ -142,7 +142,7 @@ impl Scheduler {
     ) -> TieBreak {
         use crate::options::Placement;
         let score = |node| table.get(node).map_or(-crate::score::INFINITY, |entry| entry.score);
-        if self.state.nodes[other].unusable().is_some_and(|why| why != Unusable::Pending) {
+        if self.cluster.nodes[other].unusable().is_some_and(|why| why != Unusable::Pending) {
             return TieBreak::Unusable;
         }
         if score(other) < 0 {
@@ -156,12 +156,12 @@ impl Scheduler {
             DecisionKind::Stays => return TieBreak::Running,
             _ => {}
         }
-        let strategy = self.state.options.placement;
+        let strategy = self.cluster.options.placement;
         if strategy == Placement::Balanced && self.compare_capacity(winner, other).is_ne() {
             return TieBreak::Capacity;
         }
         if strategy != Placement::Minimal
-            && self.state.nodes[winner].num_resources != self.state.nodes[other].num_resources
+            && self.assignments.load(winner) != self.assignments.load(other)
         {
             return TieBreak::Load;
         }
@@ -189,17 +189,17 @@ impl Scheduler {
         if self.trace.is_none() {
             return;
         }
-        let score = self.state.rscs[rsc].promotion_priority;
-        let max = self.state.rscs[clone].clone.promoted_max;
+        let score = self.assignments.promotion_priority(rsc);
+        let max = self.cluster.rscs[clone].clone.promoted_max;
         let verdict = if done {
             Verdict::Promoted
         } else if score < 0 {
             Verdict::Negative
         } else if promoted >= max {
             Verdict::Max
-        } else if !self.state.quorate
-            && self.state.options.no_quorum == crate::options::NoQuorum::Freeze
-            && self.state.role(rsc, true) < Role::Promoted
+        } else if !self.cluster.quorate
+            && self.cluster.options.no_quorum == crate::options::NoQuorum::Freeze
+            && self.cluster.role(rsc, true) < Role::Promoted
         {
             Verdict::Frozen
         } else {

@@ -118,7 +118,7 @@ fn damaged_clusters_are_planned_without_panic() {
         assert!(plan.to_dot(true, true).ends_with("}\n"), "seed {seed}");
         let injections = Injections { node_down: vec!["n1".into()], ..Injections::default() };
         execute(&mut cib, &plan, &[], 1_700_000_001);
-        inject(&mut cib, &injections, &plan.state, 1_700_000_002);
+        inject(&mut cib, &injections, plan.cluster(), 1_700_000_002);
         drop(scheduler::schedule(&cib, options));
     }
 }
@@ -135,7 +135,7 @@ fn damaged_clusters_are_explained_without_panic() {
         let cib = Arc::new(cib);
         let input = Input { now: 1_700_000_000, trace: true, ..Input::default() };
         let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
-        let state = &plan.state;
+        let state = plan.cluster();
         for rsc in &state.top {
             let report = explain::explain_resource(&plan, *rsc, None);
             drop(explain::text::resource(&report, true));

@@ -26,13 +26,15 @@ fn non_colocated_group_uses_no_clone_slot() {
     let cib = Arc::new(xml::parse(&document()).expect("well-formed"));
     let input = Input { now: 1_700_000_000, ..Input::default() };
     let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
-    let state = scheduler::schedule(&cib, options).state;
+    let plan = scheduler::schedule(&cib, options);
+    let cluster = plan.cluster();
     for member in ["a:", "b:"] {
-        let mut nodes: Vec<&str> = state
+        let mut nodes: Vec<&str> = cluster
             .rscs
-            .iter()
-            .filter(|rsc| rsc.id.starts_with(member))
-            .filter_map(|rsc| rsc.assigned.map(|placed| state.nodes[placed.node].name.as_str()))
+            .ids()
+            .filter(|rsc| cluster.rscs[*rsc].id.starts_with(member))
+            .filter_map(|rsc| plan.assigned_node(rsc))
+            .map(|node| cluster.nodes[node].name.as_str())
             .collect();
         nodes.sort_unstable();
         assert_eq!(nodes, ["n1", "n2", "n3"], "{member}");

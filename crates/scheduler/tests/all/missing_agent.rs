@@ -25,7 +25,7 @@ fn explanation_has_result_and_exit_reason() {
     let cib = Arc::new(xml::parse(&document).unwrap());
     let input = Input { now: 1_700_000_000, trace: true, ..Input::default() };
     let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
-    let rsc = plan.state.find_resource("a").unwrap();
+    let rsc = plan.cluster().find_resource("a").unwrap();
     let text = explain::text::resource(&explain::explain_resource(&plan, rsc, None), true);
     assert!(
         text.contains("failed there with 5 (Not installed): there is no such script"),

@@ -128,10 +128,9 @@ fn instance_lists_show_inner_target_role() {
     ] {
         let cib = cluster("", &clone(own, inner), &[("", "", &[("s", task, 0)])]);
         let cib = Arc::new(xml::parse(&cib).expect("valid XML"));
-        let cluster_state =
-            scheduler::status(&cib, Input { now: 1_700_000_000, ..Input::default() });
+        let cluster = scheduler::status(&cib, Input { now: 1_700_000_000, ..Input::default() });
         let style = Style { inactive: true, ..Style::default() };
-        let text = cluster_state.status_block("Now", style);
+        let text = cluster.status_block("Now", style);
         assert!(text.contains(expected), "{own:?} {inner:?}: {text}");
     }
 }
@@ -143,12 +142,13 @@ const REMOTES: &str = r#"<primitive id="r1" class="ocf" provider="pacemaker" typ
 
 /// A resource's scores on its allowed nodes, sorted by node name.
 fn scores(cib: &str, rsc: &str) -> Vec<(String, i32)> {
-    let cluster_state = plan(cib).state;
-    let rsc = cluster_state.find_resource(rsc).expect("a resource");
-    let table = &cluster_state.rscs[rsc].allowed;
+    let plan = plan(cib);
+    let cluster = plan.cluster();
+    let rsc = cluster.find_resource(rsc).expect("a resource");
+    let table = &cluster.rscs[rsc].allowed;
     let mut all: Vec<(String, i32)> = table
         .iter()
-        .map(|(node, entry)| (cluster_state.nodes[node].name.to_string(), entry.score))
+        .map(|(node, entry)| (cluster.nodes[node].name.to_string(), entry.score))
         .collect();
     all.sort();
     all
@@ -221,17 +221,15 @@ fn a_removed_guest_is_unclean_until_its_status_was_read() {
         )
         .replace(r#"name="stonith-enabled" value="false""#, r#"name="x" value="x""#);
     let parsed = Arc::new(xml::parse(&cib).expect("valid XML"));
-    let cluster_state =
-        scheduler::status(&parsed, Input { now: 1_700_000_000, ..Input::default() });
-    let text = cluster_state.status_block("Now", Style::default());
+    let cluster = scheduler::status(&parsed, Input { now: 1_700_000_000, ..Input::default() });
+    let text = cluster.status_block("Now", Style::default());
     assert!(text.contains("GuestNode g: UNCLEAN"), "{text}");
     let seen = cib.replace(
         "</status>",
         r#"<node_state id="g" uname="g" remote_node="true"><lrm id="g"/></node_state></status>"#,
     );
     let parsed = Arc::new(xml::parse(&seen).expect("valid XML"));
-    let cluster_state =
-        scheduler::status(&parsed, Input { now: 1_700_000_000, ..Input::default() });
-    let text = cluster_state.status_block("Now", Style::default());
+    let cluster = scheduler::status(&parsed, Input { now: 1_700_000_000, ..Input::default() });
+    let text = cluster.status_block("Now", Style::default());
     assert!(!text.contains("UNCLEAN"), "{text}");
 }

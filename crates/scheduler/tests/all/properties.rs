@@ -69,13 +69,14 @@ fn a_plan_is_a_function_of_its_input() {
 
 /// Where resources end up: every primitive with its node and role.
 fn placement(cib: &Arc<Element>) -> Vec<String> {
-    let state = plan(cib, false).state;
-    let mut all: Vec<String> = state
+    let plan = plan(cib, false);
+    let cluster = plan.cluster();
+    let mut all: Vec<String> = cluster
         .rscs
-        .iter()
+        .ids()
         .map(|rsc| {
-            let node = rsc.assigned.map(|placed| state.nodes[placed.node].name.clone());
-            format!("{} {node:?} {:?}", rsc.id, rsc.next_role)
+            let node = plan.assigned_node(rsc).map(|node| cluster.nodes[node].name.clone());
+            format!("{} {node:?} {:?}", cluster.rscs[rsc].id, plan.next_role(rsc))
         })
         .collect();
     all.sort();
@@ -226,4 +227,19 @@ fn plans_converge() {
         }
         panic!("seed {seed}: {before:?}");
     });
+}
+
+#[test]
+fn a_state_gives_the_same_plan_every_time() {
+    let input = Input { now: 1_700_000_100, ..Input::default() };
+    let options = PlanOptions { input, ..PlanOptions::default() };
+    for seed in 0..40 {
+        let cib = Arc::new(random(&mut Dice::new(seed)));
+        let state = scheduler::status(&cib, input);
+        let wanted = scheduler::schedule(&cib, options).graph_text();
+        for _ in 0..2 {
+            let graph = scheduler::schedule_status(&state, options).graph_text();
+            assert_eq!(graph, wanted, "seed {seed}");
+        }
+    }
 }

@@ -13,13 +13,13 @@ use xml::Element;
 
 /// Asserts that every resource, node and action has an explanation.
 fn everything_can_be_explained(plan: &Plan, name: &str) {
-    for rsc in &plan.state.top {
+    for rsc in &plan.cluster().top {
         let report = explain::explain_resource(plan, *rsc, None);
         assert!(!report.summary.is_empty(), "{name}: no summary for {}", report.id);
         assert!(!explain::text::resource(&report, true).is_empty());
         assert!(!Json::from(&report).to_string().is_empty());
     }
-    for node in plan.state.nodes.ids() {
+    for node in plan.cluster().nodes.ids() {
         let report = explain::explain_node(plan, node);
         assert!(!report.summary.is_empty(), "{name}: no summary for {}", report.name);
         assert!(!explain::text::node(&report).is_empty());
@@ -54,7 +54,7 @@ fn check(cib: Element, name: &str) -> Vec<String> {
         .all_scores()
         .filter(|c| c.source == Source::Unknown)
         .map(|c| {
-            let (rsc, node) = (&on.state.rscs[c.rsc].id, &on.state.nodes[c.node].name);
+            let (rsc, node) = (&on.cluster().rscs[c.rsc].id, &on.cluster().nodes[c.node].name);
             format!("{name}: {rsc} on {node} {:?} -> {:?}", c.before, c.after)
         })
         .collect()

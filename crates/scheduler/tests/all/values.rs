@@ -134,7 +134,7 @@ fn invalid_values_match_pacemaker_and_are_reported() {
         let lines = plan.summary.iter().map(|line| line.text.as_str());
         let started = lines.filter(|line| line.contains("Start")).any(is_about);
         let messages: Vec<&str> =
-            plan.state.messages.iter().map(|m| m.text.as_str()).filter(|t| is_about(t)).collect();
+            plan.messages.iter().map(|m| m.text.as_str()).filter(|t| is_about(t)).collect();
         if (started, !messages.is_empty()) != (starts, warns) {
             wrong.push(format!("{what}: starts: {started}, says {messages:?}"));
         }

@@ -56,8 +56,8 @@ fn examine(view: &View, plan: &Plan, service: &Service) -> Option<Problem> {
     let (resource, runs) = (service.id.as_str(), service.runs(sched));
     let planned = service.instances.iter();
     let planned: Vec<RscIx> =
-        planned.filter_map(|rsc| plan.state.find_resource(&sched.rscs[*rsc].id)).collect();
-    if lacks_ticket(&plan.state, *planned.first()?, runs) {
+        planned.filter_map(|rsc| plan.cluster().find_resource(&sched.rscs[*rsc].id)).collect();
+    if lacks_ticket(plan, *planned.first()?, runs) {
         return None;
     }
     let pending = |task: &str| {
@@ -76,7 +76,7 @@ fn examine(view: &View, plan: &Plan, service: &Service) -> Option<Problem> {
     } else if runs {
         // An agent sets its promotion score when it starts, so a later plan may promote.
         let is_starting = |rsc: &RscIx| {
-            let r = &plan.state.rscs[*rsc];
+            let r = &plan.cluster().rscs[*rsc];
             (r.active.is_empty() || r.failed) && target(plan, &[*rsc], "start").is_some()
         };
         match (next("promote"), pending("start").is_some() || planned.iter().any(is_starting)) {
@@ -97,17 +97,18 @@ fn examine(view: &View, plan: &Plan, service: &Service) -> Option<Problem> {
 
 /// The node on which the plan runs `task` for one of the instances.
 fn target<'a>(plan: &'a Plan, instances: &[RscIx], task: &str) -> Option<&'a str> {
-    let actions = instances.iter().flat_map(|rsc| &plan.state.rscs[*rsc].actions);
+    let actions = instances.iter().flat_map(|rsc| plan.actions.of(*rsc));
     actions
         .map(|action| &plan.actions[*action])
         .filter(|a| a.task == task && a.is(flag::RUNNABLE) && a.not(flag::OPTIONAL))
         .find_map(|action| action.node)
-        .map(|node| plan.state.nodes[node].name.as_str())
+        .map(|node| plan.cluster().nodes[node].name.as_str())
 }
 
 /// Whether the service is meant to run, or to be promoted, at another site.
-fn lacks_ticket(planned: &ClusterState, rsc: RscIx, runs: bool) -> bool {
-    lineage(planned, rsc).flat_map(|rsc| &planned.rscs[rsc].tickets).any(|needed| {
+fn lacks_ticket(plan: &Plan, rsc: RscIx, runs: bool) -> bool {
+    let planned = plan.cluster();
+    lineage(planned, rsc).flat_map(|rsc| plan.tickets_of(rsc)).any(|needed| {
         let ticket = planned.tickets.get(&needed.ticket);
         (runs || needed.role != Role::Promoted)
             && ticket.is_none_or(|ticket| !ticket.granted || ticket.standby)

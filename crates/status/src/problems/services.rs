@@ -3,10 +3,10 @@
 
 use std::collections::HashMap;
 
-use scheduler::ClusterState;
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{Role, Variant};
 use scheduler::text::base_id;
+use scheduler::{Cluster, ClusterState};
 
 use crate::facts::Failure;
 use crate::{Show, View};
@@ -67,7 +67,7 @@ pub fn is_serving(sched: &ClusterState, rsc: RscIx, node: NodeIx) -> bool {
 }
 
 /// A resource and its ancestors.
-pub(super) fn lineage(sched: &ClusterState, rsc: RscIx) -> impl Iterator<Item = RscIx> {
+pub(super) fn lineage(sched: &Cluster, rsc: RscIx) -> impl Iterator<Item = RscIx> {
     std::iter::successors(Some(rsc), |rsc| sched.rscs[*rsc].parent)
 }
 

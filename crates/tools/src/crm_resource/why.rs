@@ -78,7 +78,7 @@ fn print_reasons(job: &mut Job<'_>, rsc: RscIx, node: Option<NodeIx>) -> Element
 
 /// Whether any instance or member is active.
 fn runs(job: &Job<'_>, rsc: RscIx) -> bool {
-    !job.cluster.view.sched.locations_of(rsc, true).is_empty()
+    !job.cluster.view.sched.active_nodes(rsc).is_empty()
 }
 
 fn runs_on(job: &Job<'_>, rsc: RscIx, node: NodeIx) -> bool {

@@ -187,8 +187,8 @@ impl Run {
         input.show_utilization = parsed.has("show-utilization");
         let known = state.messages.len();
         let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
-        let plan = scheduler::schedule_status(state, options);
-        for message in plan.state.messages.iter().skip(known) {
+        let plan = scheduler::schedule_status(&state, options);
+        for message in plan.messages.iter().skip(known) {
             admin::log::scheduler_message(message);
         }
         self.show_scores(out, &plan.score_lines, input);

@@ -44,7 +44,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     let state = State::read(location, "explain", parsed)?;
     let input = Input { trace: true, ..state.input() };
     let plan = scheduler::schedule(&state.cib, PlanOptions { input, ..PlanOptions::default() });
-    let sched = &plan.state;
+    let sched = plan.cluster();
     let on = parsed.value("on").map(|word| node_named(sched, word)).transpose()?;
     let detail = parsed.has("verbose");
     let notes = sched.cluster_notes();

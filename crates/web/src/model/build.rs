@@ -101,7 +101,7 @@ fn is_at_rest(plan: &Plan) -> bool {
     use scheduler::action::flag;
     let is_real = |it: &scheduler::action::Action| it.is(flag::ADDED) && it.not(flag::PSEUDO);
     !plan.actions.iter().any(is_real)
-        && plan.state.rscs.iter().all(|rsc| rsc.pending_action.is_none())
+        && plan.cluster().rscs.iter().all(|rsc| rsc.pending_action.is_none())
 }
 
 fn counted<'a>(

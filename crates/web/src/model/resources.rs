@@ -6,7 +6,7 @@ use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{Role, Variant};
 use scheduler::summary::Item;
 use scheduler::text::{base_id, scan_int};
-use scheduler::{ClusterState, Plan};
+use scheduler::{Cluster, ClusterState, Plan};
 use status::{Show, View};
 use xml::Element;
 
@@ -20,7 +20,7 @@ use super::time::Time;
 pub fn all(view: &View, plan: &Plan, secrets: &Secrets) -> Vec<Resource> {
     let builder = Builder {
         view,
-        planned: &plan.state,
+        planned: plan.cluster(),
         secrets,
         next: next_locations(plan),
         failures: failures(view, secrets),
@@ -52,7 +52,7 @@ pub fn role_of(role: Role) -> ResourceRole {
 
 struct Builder<'a> {
     view: &'a View,
-    planned: &'a ClusterState,
+    planned: &'a Cluster,
     secrets: &'a Secrets,
     /// By configured id, like `failures`.
     next: HashMap<&'a str, Vec<Location>>,

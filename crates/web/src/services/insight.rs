@@ -70,7 +70,7 @@ pub async fn explain(
         let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
         let model = &visible.model;
         let node = |name: String| {
-            let found = plan.state.node_by_name(&name);
+            let found = plan.cluster().node_by_name(&name);
             found.ok_or_else(|| Error::unknown("node", &name, model.node_names()).at("on"))
         };
         let on = on.map(node).transpose()?;
@@ -85,7 +85,7 @@ pub async fn explain(
                 return Err(Error::unknown("resource, node or action", &what, known));
             }
         };
-        Ok(Explanation { notes: plan.state.cluster_notes(), report })
+        Ok(Explanation { notes: plan.cluster().cluster_notes(), report })
     };
     state.compute(work).await
 }
