@@ -74,6 +74,7 @@ use crate::assignments::Assignments;
 use crate::constraint_table::Constraints;
 use crate::ids::{Arena, RscIx};
 use crate::model::{Resource, Severity};
+use crate::plan::Eligible;
 use crate::trace::Origin;
 
 pub use action_table::Actions;
@@ -196,8 +197,9 @@ impl Scheduler {
         self.count_instances();
     }
 
-    /// Assigns all resources: stages C to H of the pipeline (`spec/scheduler.md` §3).
-    fn place(&mut self) {
+    /// Assigns all resources: stages C to H of the pipeline (`spec/scheduler.md` §3). Returns the
+    /// nodes on which each could run before the others were assigned.
+    fn place(&mut self) -> Eligible {
         self.apply_node_health();
         self.unpack_constraints();
         self.apply_node_criteria();
@@ -205,12 +207,14 @@ impl Scheduler {
             self.internal_constraints(rsc);
         }
         self.with_reason(|| Origin::Config, Scheduler::handle_config_changes);
+        let eligible = Eligible::of(&self.cluster);
         self.assign_resources();
+        eligible
     }
 
     /// Runs all stages after unpacking.
     fn plan(mut self, options: PlanOptions) -> Plan {
-        self.place();
+        let eligible = self.place();
         self.create_all_actions();
         self.with_reason(|| Origin::Remote, Scheduler::order_remote_connections);
         self.with_reason(|| Origin::Fencing, Scheduler::schedule_fencing_and_shutdowns);
@@ -231,6 +235,7 @@ impl Scheduler {
             assignments: self.assignments,
             constraints: self.constraints,
             recovery: self.recovery,
+            eligible,
             compat_2_1: options.compat_2_1,
         }
     }

@@ -31,7 +31,23 @@ pub struct Plan {
     pub(crate) assignments: Assignments,
     pub(crate) constraints: Constraints,
     pub(crate) recovery: Arena<RscIx, Recovery>,
+    pub(crate) eligible: Eligible,
     pub(crate) compat_2_1: bool,
+}
+
+/// For each resource, the nodes that do not have a negative score.
+#[derive(Default)]
+pub(crate) struct Eligible(Arena<RscIx, Vec<NodeIx>>);
+
+impl Eligible {
+    pub(crate) fn of(cluster: &Cluster) -> Eligible {
+        let mut all = Eligible::default();
+        for rsc in cluster.rscs.iter() {
+            let nodes = rsc.allowed.iter().filter(|(_, allowed)| allowed.score >= 0);
+            all.0.push(nodes.map(|(node, _)| node).collect());
+        }
+        all
+    }
 }
 
 impl Plan {
@@ -39,6 +55,12 @@ impl Plan {
     /// and the resources that it blocked. Its ids are those of the unpacked state.
     pub fn cluster(&self) -> &Cluster {
         &self.cluster
+    }
+
+    /// The nodes from which no location constraint and no failure excludes a resource. Unlike the
+    /// final scores, this does not depend on where other resources are assigned.
+    pub fn eligible_nodes(&self, rsc: RscIx) -> &[NodeIx] {
+        &self.eligible.0[rsc]
     }
 
     /// The node to which a primitive is assigned.

@@ -226,7 +226,7 @@ pub struct Resource {
     pub instances: Vec<Instance>,
     /// Where the next transition starts, promotes or demotes it.
     pub next: Vec<Location>,
-    /// The online nodes that no constraint or failure excludes.
+    /// The online nodes that no location constraint or failure excludes.
     pub may_run: Vec<String>,
     pub failures: Vec<Failure>,
     /// The parameters of `agent`. Secrets are `******`.

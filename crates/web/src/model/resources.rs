@@ -6,7 +6,7 @@ use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{Role, Variant};
 use scheduler::summary::Item;
 use scheduler::text::{base_id, scan_int};
-use scheduler::{Cluster, ClusterState, Plan};
+use scheduler::{ClusterState, Plan};
 use status::{Show, View};
 use xml::Element;
 
@@ -20,7 +20,7 @@ use super::time::Time;
 pub fn all(view: &View, plan: &Plan, secrets: &Secrets) -> Vec<Resource> {
     let builder = Builder {
         view,
-        planned: plan.cluster(),
+        plan,
         secrets,
         next: next_locations(plan),
         failures: failures(view, secrets),
@@ -52,7 +52,7 @@ pub fn role_of(role: Role) -> ResourceRole {
 
 struct Builder<'a> {
     view: &'a View,
-    planned: &'a Cluster,
+    plan: &'a Plan,
     secrets: &'a Secrets,
     /// By configured id, like `failures`.
     next: HashMap<&'a str, Vec<Location>>,
@@ -202,24 +202,22 @@ impl Builder<'_> {
 
     fn may_run(&self, copies: &[RscIx], instances: &[Instance]) -> Vec<String> {
         let sched = &self.view.sched;
-        // The scheduler bans each instance from the nodes of the others, so ask the whole clone.
+        // A failure bans the whole clone from a node, not only one instance.
         let whole = copies.first().map(|first| match copies.len() {
             1 => *first,
             _ => sched.top_below_bundle(*first),
         });
-        let planned = whole.and_then(|rsc| self.planned.find_resource(&sched.rscs[rsc].id));
-        let Some(planned) = planned else { return Vec::new() };
-        let allowed = &self.planned.rscs[planned].allowed;
+        let planned = self.plan.cluster();
+        let whole = whole.and_then(|rsc| planned.find_resource(&sched.rscs[rsc].id));
+        let eligible = whole.map_or(&[][..], |rsc| self.plan.eligible_nodes(rsc));
         let is_possible = |node: &NodeIx| {
-            let n = &self.planned.nodes[*node];
+            let n = &planned.nodes[*node];
             let is_usable = n.online && !n.unclean && !n.standby && !n.shutdown;
             let runs = |it: &Instance| it.node == n.name && it.state == ResourceState::Running;
-            is_usable
-                && (allowed.get(*node).is_some_and(|it| it.score >= 0)
-                    || instances.iter().any(runs))
+            is_usable && (eligible.contains(node) || instances.iter().any(runs))
         };
-        let nodes = self.planned.node_order.iter().copied().filter(is_possible);
-        nodes.map(|node| self.planned.nodes[node].name.to_string()).collect()
+        let nodes = planned.node_order.iter().copied().filter(is_possible);
+        nodes.map(|node| planned.nodes[node].name.to_string()).collect()
     }
 }
 

@@ -43,6 +43,7 @@ async fn nodes_and_resources_are_described() {
     assert_eq!((&clone["agent"], &clone["state"]), (&json!("ocf:test:Dummy"), &json!("running")));
     assert_eq!(clone["instances"].as_array().unwrap().len(), 3);
     assert_eq!(cluster.get("/resources/ip").await.json["group"], "web");
+    assert_eq!(cluster.get("/resources/httpd").await.json["may_run"], json!(["n1", "n2", "n3"]));
     cluster.fail_db();
     let db = cluster.get("/resources/db").await.json;
     assert_eq!(db["parameters"], json!({"password": "******", "user": "shop"}));
