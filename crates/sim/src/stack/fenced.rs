@@ -50,6 +50,13 @@ pub(super) struct Report {
     pub(super) begun: Time,
 }
 
+/// The target of a notification that reports a successful fencing.
+fn fenced_host(message: &Element) -> Option<usize> {
+    let result = message.at(&["st_calldata", "st_notify_fence"])?;
+    let is_off = result.get("st_rc") == Some("0") && result.get("st_device_action") != Some("on");
+    power::host_of(result.get("st_target").filter(|_| is_off)?)
+}
+
 impl FencedSide {
     pub(super) fn next_deadline(&self) -> Option<Time> {
         self.core.next_deadline().into_iter().chain(self.group.next_deadline()).min()
@@ -95,6 +102,7 @@ impl Host {
                     self.put(env, Port::FromFencer(ADMIN), Queued::Xml(message));
                 }
                 Output::Notify { client, message } => {
+                    self.fenced_hosts.extend(fenced_host(&message));
                     self.put(env, Port::FromFencer(client), Queued::Xml(message));
                 }
                 Output::Send { to, message } => {

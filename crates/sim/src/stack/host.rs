@@ -168,6 +168,8 @@ pub(super) struct Host {
     /// This field and the following ones hold effects that the cluster collects after each event.
     pub(super) power_actions: Vec<(Time, PowerAction)>,
     pub(super) reports: Vec<Report>,
+    /// The hosts whose fencing the fencer has reported to its clients as successful.
+    pub(super) fenced_hosts: Vec<usize>,
     pub(super) started: Vec<String>,
     pub(super) failed_stops: u64,
     pub(super) acknowledged: Vec<u64>,
@@ -199,6 +201,7 @@ impl Host {
             broken: BTreeSet::new(),
             power_actions: Vec::new(),
             reports: Vec::new(),
+            fenced_hosts: Vec::new(),
             started: Vec::new(),
             failed_stops: 0,
             acknowledged: Vec::new(),

@@ -5,7 +5,7 @@
 //! [`controld`], [`execd`] and optionally [`fenced`], with simulated resource [`agents`] and
 //! [`power`] switches. A [`run`] injects crashes, partitions, freezes, device failures and
 //! configuration changes. The [`invariants`] are checked after every event, and the cluster must be
-//! healthy at the end ([`check`]).
+//! healthy at the end ([`check`]). The application [`services`] undergo the same faults.
 //!
 //! A run is determined by its seed. Scripted tests use [`Scenario`].
 
@@ -26,6 +26,7 @@ mod power;
 mod remotes;
 mod run;
 mod scenario;
+mod services;
 
 pub use document::{Device, Fencing};
 use document::{GUEST, MACHINE, REMOTE};
@@ -47,6 +48,7 @@ use host::{Env, Host, Port, Queued};
 use invariants::{Invariants, Repartition};
 use power::PowerAction;
 use remotes::Remotes;
+use services::Services;
 
 /// The token timeout plus the consensus timeout.
 const TOKEN: Duration = Duration::from_millis(2200);
@@ -114,6 +116,7 @@ struct Cluster {
     has_remote: bool,
     /// Whether there is a virtual machine with a guest node.
     has_guest: bool,
+    services: Services,
 }
 
 impl Cluster {
@@ -171,6 +174,7 @@ impl Cluster {
             remotes: Remotes::default(),
             has_remote: false,
             has_guest: false,
+            services: Services::new(seed, hosts, has_fencing),
         }
     }
 
@@ -216,6 +220,9 @@ impl Cluster {
         for report in std::mem::take(&mut self.hosts[at].reports) {
             self.invariants.reported(&self.partitions(), at, report);
             self.invariants.on_external_event();
+        }
+        for target in std::mem::take(&mut self.hosts[at].fenced_hosts) {
+            self.services.confirm_fencing(self.now, target);
         }
         for _ in 0..std::mem::take(&mut self.hosts[at].failed_stops) {
             self.invariants.allow_fencing(at);
@@ -280,6 +287,7 @@ impl Cluster {
         self.invariants.on_external_event();
         let tracking: Vec<bool> = (0..self.hosts.len()).map(|at| self.tracks(at)).collect();
         let notice = self.engine.repartition(partitions, &tracking);
+        self.services.repartition(self.now, &self.engine);
         self.deliver(notice);
     }
 
@@ -333,6 +341,7 @@ impl Cluster {
         self.remotes.lose_host(self.now, at);
         let tracking: Vec<bool> = (0..self.hosts.len()).map(|at| self.tracks(at)).collect();
         let notice = self.engine.reset(at, &tracking);
+        self.services.reset(self.now, at);
         self.deliver(notice);
         self.with_host(at, |host, env| host.boot(env));
     }
@@ -401,6 +410,7 @@ impl Cluster {
     /// Freezes a host. With fencing, it drops out of the ring if `span` exceeds [`TOKEN`].
     fn freeze(&mut self, at: usize, span: Duration) {
         self.hosts[at].frozen_until = self.now + span;
+        self.services.freeze(self.now, at, span);
         if self.has_fencing && span > TOKEN && self.hosts[at].daemons.is_some() {
             let mut partitions = self.partitions();
             partitions[at] = Some(self.hosts.len() + at);

@@ -523,6 +523,7 @@ pub fn run_stack(run_config: &StackConfig) -> StackOutcome {
         cluster.change_other_things();
     }
     problems.append(&mut cluster.changes_missing());
+    problems.append(&mut cluster.services.finish(cluster.now));
     let broken = cluster.invariants.take();
     problems.splice(0..0, broken.iter().map(ToString::to_string));
     if run_config.verbose

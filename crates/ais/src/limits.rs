@@ -1,0 +1,57 @@
+//! The limits of the services. `docs/services.md` lists them for users.
+//!
+//! The limits for the whole cluster are part of the protocol: all nodes must reject the same
+//! changes.
+
+/// Bytes of a name.
+pub const NAME_LEN: usize = 256;
+/// Bytes of a request. With our headers it still fits into one CPG message.
+pub const REQUEST_LEN: usize = (1 << 20) - 2048;
+/// Bytes of a reply, which can contain a section that was written in pieces.
+pub const REPLY_LEN: usize = CHECKPOINT_BYTES as usize + (1 << 20);
+
+/// Clients of one daemon.
+pub const CLIENTS: usize = 1024;
+/// Open objects of one client, and likewise its subscriptions and its waiting requests.
+pub const HANDLES: usize = 4096;
+/// The default for the locks of one client, granted and waiting.
+pub const CLIENT_LOCKS: usize = 4096;
+/// Notices that wait for one client, not counting events.
+pub const NOTICES: usize = 16_384;
+/// Bytes of data in these notices.
+pub const NOTICE_BYTES: usize = 16 << 20;
+/// Events that wait for one client.
+pub const QUEUED_EVENTS: usize = 1000;
+/// After an overflow, events are queued again once fewer than this many wait.
+pub const QUEUED_EVENTS_RESUME: usize = 500;
+
+/// Locks in the cluster, granted, waiting and orphaned.
+pub const LOCKS: usize = 262_144;
+
+/// Checkpoints in the cluster, and likewise channels.
+pub const OBJECTS: usize = 16_384;
+/// Bytes of a section id.
+pub const SECTION_ID_LEN: usize = 65_535;
+/// Bytes of all checkpoints.
+pub const CHECKPOINT_BYTES: u64 = 128 << 20;
+/// What a section, a retained event or a message adds to such a total, apart from its content.
+pub const OVERHEAD: u64 = 128;
+
+/// Bytes of an event's data, and likewise of its patterns and of a subscription's filters.
+pub const EVENT_LEN: usize = 65_536;
+/// Patterns of an event, and likewise filters of a subscription.
+pub const PATTERNS: usize = 256;
+/// Retained events of one channel.
+pub const RETAINED_EVENTS: usize = 16_384;
+/// Bytes of all retained events.
+pub const RETAINED_BYTES: u64 = 32 << 20;
+
+/// Bytes of a message or a reply to it.
+pub const MESSAGE_LEN: usize = 65_536;
+/// Bytes of one priority in a queue.
+pub const PRIORITY_AREA: u64 = 128_000;
+pub const QUEUES: usize = 1024;
+pub const QUEUE_GROUPS: usize = 256;
+pub const GROUP_QUEUES: usize = 256;
+/// Bytes of the messages in all queues.
+pub const MESSAGE_BYTES: u64 = 64 << 20;

@@ -1,0 +1,316 @@
+//! The core of one daemon: its clients, and its replica of the state.
+
+mod client;
+mod interests;
+mod ledger;
+mod mailbox;
+mod requests;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+
+use base::log::Priority;
+use base::{NodeId, Time};
+
+use crate::ids::{Clock, Process};
+use crate::protocol::events::{Content, Event, RESERVED_IDS};
+use crate::protocol::{Notice, Outcome, Request};
+use crate::replica::{Availability, ClusterInput, Configuration, Replica, Report};
+use crate::state::context::Effect;
+use crate::state::{Operation, State};
+use client::Client;
+use requests::{Handler, Timers};
+
+/// An event for the core. The shell numbers the clients and never reuses a number.
+#[derive(Debug)]
+pub enum Input<'a> {
+    Cluster(ClusterInput<'a>),
+    Connected(u64),
+    Request {
+        client: u64,
+        call: u64,
+        request: Request,
+    },
+    Disconnected(u64),
+    /// An event for the local subscribers of the cluster's own channel.
+    ClusterEvent(Content),
+}
+
+/// What the shell has to do.
+#[derive(Debug)]
+pub enum Output {
+    /// Send this to the CPG group, after all earlier messages.
+    Send(Vec<u8>),
+    Reply {
+        client: u64,
+        call: u64,
+        outcome: Outcome,
+    },
+    /// Whether notices wait for a client. It precedes the reply that depends on it.
+    HasNotices {
+        client: u64,
+        any: bool,
+    },
+    Log(Priority, String),
+    /// Log this and exit.
+    Failed(String),
+}
+
+pub struct Node {
+    now: Clock,
+    replica: Replica,
+    clients: BTreeMap<u64, Client>,
+    max_locks: usize,
+    timers: Timers,
+    /// The clients with postponed requests.
+    postponed: BTreeSet<u64>,
+    cluster_events: u32,
+    /// The nodes whose fencing was last reported as awaited.
+    awaited: BTreeSet<NodeId>,
+    outputs: VecDeque<Output>,
+}
+
+impl Node {
+    /// `max_locks` limits the locks of each client.
+    pub fn new(
+        now: Clock,
+        process: Process,
+        configuration: Configuration,
+        max_locks: usize,
+    ) -> Node {
+        Node {
+            now,
+            replica: Replica::new(now, process, configuration),
+            clients: BTreeMap::new(),
+            max_locks,
+            timers: Timers::default(),
+            postponed: BTreeSet::new(),
+            cluster_events: 0,
+            awaited: BTreeSet::new(),
+            outputs: VecDeque::new(),
+        }
+    }
+
+    pub fn availability(&self) -> Availability {
+        self.replica.availability()
+    }
+
+    /// Whether the shell may pass another request of this client.
+    pub fn is_ready_for(&self, client: u64) -> bool {
+        self.clients.get(&client).is_some_and(Client::is_ready)
+    }
+
+    /// Whether a client has opened the cluster's own channel.
+    pub fn needs_cluster_events(&self) -> bool {
+        self.clients.values().any(|client| !client.ledger.cluster_channels().is_empty())
+    }
+
+    /// The lost nodes that must be fenced before locks are released or granted.
+    pub fn awaited(&self) -> &BTreeSet<NodeId> {
+        &self.awaited
+    }
+
+    pub(crate) fn replica(&self) -> &Replica {
+        &self.replica
+    }
+
+    pub fn handle_input(&mut self, now: Clock, input: Input<'_>) {
+        self.now = now;
+        match input {
+            Input::Cluster(input) => self.replica.handle_input(now, input),
+            Input::Connected(client) => drop(self.clients.insert(client, Client::default())),
+            Input::Request { client, call, request } => {
+                self.on_request(client, call, request, now.mono);
+            }
+            Input::Disconnected(client) => self.on_disconnect(client),
+            Input::ClusterEvent(content) => self.on_cluster_event(content),
+        }
+        self.process_reports();
+    }
+
+    pub fn handle_timeout(&mut self, now: Clock) {
+        self.now = now;
+        self.replica.handle_timeout(now);
+        while let Some((client, ticket)) = self.timers.pop_due(now.mono) {
+            self.replica.submit(now, Operation::Cancel { client, ticket });
+        }
+        self.process_reports();
+    }
+
+    pub fn next_deadline(&self) -> Option<Time> {
+        self.timers.next_deadline().into_iter().chain(self.replica.next_deadline()).min()
+    }
+
+    /// Call this after a batch of inputs: one message then confirms all of them to the group.
+    pub fn poll_output(&mut self) -> Option<Output> {
+        self.outputs.pop_front().or_else(|| self.replica.poll_message().map(Output::Send))
+    }
+
+    fn on_request(&mut self, serial: u64, call: u64, request: Request, arrived: Time) {
+        let Some(client) = self.clients.get_mut(&serial) else { return };
+        if self.replica.availability() == Availability::Changing && requests::needs_round(&request)
+        {
+            client.postponed.push_back((call, request, arrived));
+            self.postponed.insert(serial);
+            return;
+        }
+        let is_watch = matches!(request, Request::Watch(_) | Request::Unwatch(_));
+        let (replica, timers) = (&mut self.replica, &mut self.timers);
+        let (now, max_locks) = (self.now, self.max_locks);
+        let mut handler = Handler { now, arrived, serial, client, replica, timers, max_locks };
+        let reply = handler.handle(call, request);
+        if is_watch {
+            self.update_watches();
+        }
+        self.reply(serial, reply);
+    }
+
+    fn on_disconnect(&mut self, serial: u64) {
+        let Some(mut client) = self.clients.remove(&serial) else { return };
+        for ticket in client.tickets() {
+            self.timers.remove(serial, ticket, &mut client);
+        }
+        if client.count_pending() > 0 || client.ledger.claims().next().is_some() {
+            self.replica.submit(self.now, Operation::Disconnect { client: serial });
+        }
+        if client.interests.watches_sections() {
+            self.update_watches();
+        }
+    }
+
+    fn update_watches(&mut self) {
+        let any = self.clients.values().any(|client| client.interests.watches_sections());
+        self.replica.set_watches_sections(any);
+    }
+
+    fn on_cluster_event(&mut self, content: Content) {
+        self.cluster_events = self.cluster_events.wrapping_add(1).max(RESERVED_IDS + 1);
+        let id = u64::from(self.replica.session().node.0) << 32 | u64::from(self.cluster_events);
+        let now = self.now.wall;
+        let event = Arc::new(Event { id, serial: id, published: now, content });
+        self.for_all(|Client { ledger, interests, .. }| {
+            for handle in ledger.cluster_channels() {
+                interests.offer_event(now, *handle, event.clone());
+            }
+        });
+    }
+
+    fn for_all(&mut self, mut change: impl FnMut(&mut Client)) {
+        for (serial, client) in &mut self.clients {
+            change(client);
+            self.outputs.extend(signal(*serial, client));
+        }
+    }
+
+    /// Signals a change of a client's mailbox, and sends the reply if there is one.
+    fn reply(&mut self, client: u64, reply: Option<(u64, Outcome)>) {
+        self.outputs.extend(self.clients.get_mut(&client).and_then(|entry| signal(client, entry)));
+        self.outputs.extend(reply.map(|(call, outcome)| Output::Reply { client, call, outcome }));
+    }
+
+    fn process_reports(&mut self) {
+        loop {
+            while let Some(report) = self.replica.poll_report() {
+                self.on_report(report);
+            }
+            if self.replica.availability() == Availability::Changing {
+                return;
+            }
+            let Some(serial) = self.postponed.pop_first() else { break };
+            let client = self.clients.get_mut(&serial);
+            let requests = client.map(|client| std::mem::take(&mut client.postponed));
+            for (call, request, arrived) in requests.unwrap_or_default() {
+                self.on_request(serial, call, request, arrived);
+            }
+        }
+        self.log_awaited();
+    }
+
+    fn log_awaited(&mut self) {
+        let state = self.replica.state().filter(|_| self.availability() == Availability::Serving);
+        let awaited = state.map(State::awaited).unwrap_or_default();
+        for node in awaited.difference(&self.awaited) {
+            let text = format!("Locks that node {node} may hold are kept until it is fenced");
+            self.outputs.push_back(Output::Log(Priority::Notice, text));
+        }
+        self.awaited = awaited;
+    }
+
+    fn on_report(&mut self, report: Report) {
+        match report {
+            Report::Effect(effect) => self.on_effect(effect),
+            Report::Log(priority, text) => self.outputs.push_back(Output::Log(priority, text)),
+            Report::Failed(text) => self.outputs.push_back(Output::Failed(text)),
+            Report::NeedsClaims => {
+                let claims = self.clients.iter().flat_map(|(serial, client)| {
+                    client.ledger.claims().map(|(handle, claim)| ((*serial, handle), claim))
+                });
+                self.replica.restore(claims.collect());
+            }
+            Report::Reset => {
+                let mut interrupted = Vec::new();
+                for (serial, client) in &mut self.clients {
+                    for ticket in client.tickets() {
+                        let outcome = client.pending(ticket).map(|it| it.intent.interrupted());
+                        interrupted.extend(outcome.map(|outcome| (*serial, ticket, outcome)));
+                    }
+                }
+                for (serial, ticket, outcome) in interrupted {
+                    self.finish(serial, ticket, outcome);
+                }
+            }
+        }
+    }
+
+    fn finish(&mut self, serial: u64, ticket: u64, outcome: Outcome) {
+        let Some(client) = self.clients.get_mut(&serial) else { return };
+        self.timers.remove(serial, ticket, client);
+        let reply = client.finish(ticket, outcome);
+        self.reply(serial, reply);
+    }
+
+    fn on_effect(&mut self, effect: Effect) {
+        let now = self.now.wall;
+        match effect {
+            Effect::Reply(call, outcome) => self.finish(call.client.serial, call.ticket, outcome),
+            Effect::Waiting(call) => {
+                let client = self.clients.get_mut(&call.client.serial);
+                let reply = client.and_then(|client| client.mark_waiting(call.ticket));
+                self.reply(call.client.serial, reply);
+            }
+            Effect::Notice(id, notice) => {
+                let Some(client) = self.clients.get_mut(&id.serial) else { return };
+                match notice {
+                    Notice::Event { handle, event, .. } => {
+                        client.interests.offer_event(now, handle, event);
+                    }
+                    notice => client.interests.mailbox.push(Arc::new(notice)),
+                }
+                self.reply(id.serial, None);
+            }
+            Effect::Broadcast(notice) => {
+                let notice = Arc::new(notice);
+                self.for_all(|client| client.interests.offer(&notice));
+            }
+            Effect::Restored { lost } => {
+                for (id, lock) in lost {
+                    let Some(client) = self.clients.get_mut(&id.serial) else { continue };
+                    client.ledger.forget_lock(lock);
+                    client.interests.offer(&Arc::new(Notice::LockLost { lock }));
+                }
+                let gap = Arc::new(Notice::SectionsMissed);
+                self.for_all(|Client { ledger, interests, .. }| {
+                    interests.offer(&gap);
+                    ledger.channels().for_each(|handle| interests.report_gap(now, handle));
+                });
+            }
+        }
+    }
+}
+
+/// The output that reports a change between an empty mailbox and one with notices.
+fn signal(serial: u64, client: &mut Client) -> Option<Output> {
+    let any = client.interests.mailbox.len() > 0;
+    let has_changed = std::mem::replace(&mut client.is_signalled, any) != any;
+    has_changed.then_some(Output::HasNotices { client: serial, any })
+}

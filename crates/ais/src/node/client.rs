@@ -1,0 +1,101 @@
+//! One client of this daemon, and its requests in progress.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+use base::Time;
+
+use super::interests::Interests;
+use super::ledger::{Intent, Ledger};
+use crate::protocol::{Notice, Outcome, Reply, Request};
+
+/// A client's requests that are postponed or not yet ordered. At this number the daemon stops
+/// reading from it, so a client that floods the daemon slows down only itself.
+const IN_FLIGHT_MAX: usize = 8;
+
+/// Where the outcome of a request goes.
+#[derive(Clone, Copy)]
+pub(super) enum Recipient {
+    Call(u64),
+    /// The call is answered once the request is ordered. The outcome becomes a notice.
+    Notice {
+        call: u64,
+        tag: u64,
+    },
+}
+
+pub(super) struct Pending {
+    pub recipient: Recipient,
+    pub intent: Intent,
+    pub deadline: Option<Time>,
+    pub is_ordered: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Client {
+    pub ledger: Ledger,
+    pub interests: Interests,
+    /// Requests that wait for the round to begin, with their calls and times of arrival.
+    pub postponed: VecDeque<(u64, Request, Time)>,
+    /// By ticket.
+    pending: BTreeMap<u64, Pending>,
+    unordered: usize,
+    /// The value of the last `Output::HasNotices`.
+    pub is_signalled: bool,
+}
+
+impl Client {
+    pub fn is_ready(&self) -> bool {
+        self.unordered + self.postponed.len() < IN_FLIGHT_MAX
+    }
+
+    pub fn count_pending(&self) -> usize {
+        self.pending.len()
+    }
+
+    pub fn tickets(&self) -> Vec<u64> {
+        self.pending.keys().copied().collect()
+    }
+
+    pub fn add(&mut self, ticket: u64, recipient: Recipient, intent: Intent) {
+        self.unordered += 1;
+        self.pending
+            .insert(ticket, Pending { recipient, intent, deadline: None, is_ordered: false });
+    }
+
+    pub fn pending(&mut self, ticket: u64) -> Option<&mut Pending> {
+        self.pending.get_mut(&ticket)
+    }
+
+    /// Records that a request waits. Returns the reply that is due now.
+    pub fn mark_waiting(&mut self, ticket: u64) -> Option<(u64, Outcome)> {
+        let pending = self.pending.get_mut(&ticket).filter(|pending| !pending.is_ordered)?;
+        pending.is_ordered = true;
+        self.unordered -= 1;
+        match pending.recipient {
+            Recipient::Notice { call, .. } => Some((call, Ok(Reply::Done))),
+            Recipient::Call(_) => None,
+        }
+    }
+
+    /// Ends a request. Returns the reply that is due now.
+    pub fn finish(&mut self, ticket: u64, outcome: Outcome) -> Option<(u64, Outcome)> {
+        let pending = self.pending.remove(&ticket)?;
+        self.unordered -= usize::from(!pending.is_ordered);
+        self.ledger.end(pending.intent, &outcome);
+        let reply = self.answer(pending.recipient, outcome);
+        Some(reply)
+            .filter(|_| !pending.is_ordered || matches!(pending.recipient, Recipient::Call(_)))
+    }
+
+    /// Returns the reply to a call, after queuing the outcome if it belongs into a notice.
+    pub fn answer(&mut self, recipient: Recipient, outcome: Outcome) -> (u64, Outcome) {
+        match recipient {
+            Recipient::Call(call) => (call, outcome),
+            Recipient::Notice { call, tag } => {
+                self.interests.mailbox.push(Arc::new(Notice::Completed { tag, outcome }));
+                (call, Ok(Reply::Done))
+            }
+        }
+    }
+}

@@ -1,0 +1,231 @@
+//! Handles one request of a client.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use base::Time;
+
+use super::client::{Client, Recipient};
+use super::ledger::Intent;
+use crate::error::Error;
+use crate::ids::{Call, ClientId, Clock, Nanos};
+use crate::limits;
+use crate::protocol::checkpoints::CheckpointCommand;
+use crate::protocol::events::{CLUSTER_CHANNEL, EventCommand, Filter};
+use crate::protocol::queues::QueueQuery;
+use crate::protocol::{Command, Notice, Outcome, Query, Reply, Request, Topic};
+use crate::replica::{Availability, Replica};
+use crate::state::Operation;
+use crate::state::context::Effect;
+
+/// Issues the tickets of requests, and keeps their deadlines.
+#[derive(Default)]
+pub(super) struct Timers {
+    last_ticket: u64,
+    /// With the client and the ticket.
+    deadlines: BTreeSet<(Time, u64, u64)>,
+}
+
+impl Timers {
+    pub fn next_deadline(&self) -> Option<Time> {
+        self.deadlines.first().map(|(at, ..)| *at)
+    }
+
+    /// The client and the ticket of a request that has timed out.
+    pub fn pop_due(&mut self, now: Time) -> Option<(u64, u64)> {
+        self.next_deadline().filter(|at| *at <= now)?;
+        self.deadlines.pop_first().map(|(_, client, ticket)| (client, ticket))
+    }
+
+    pub fn remove(&mut self, serial: u64, ticket: u64, client: &mut Client) {
+        if let Some(at) = client.pending(ticket).and_then(|pending| pending.deadline.take()) {
+            self.deadlines.remove(&(at, serial, ticket));
+        }
+    }
+}
+
+/// Whether a request has to wait while the membership changes.
+pub(super) fn needs_round(request: &Request) -> bool {
+    !matches!(request, Request::NextNotice | Request::LockLimit | Request::Unwatch(_))
+}
+
+pub(super) struct Handler<'a> {
+    pub now: Clock,
+    pub arrived: Time,
+    pub serial: u64,
+    pub client: &'a mut Client,
+    pub replica: &'a mut Replica,
+    pub timers: &'a mut Timers,
+    pub max_locks: usize,
+}
+
+impl Handler<'_> {
+    /// Returns the reply, unless it follows later.
+    pub fn handle(&mut self, call: u64, request: Request) -> Option<(u64, Outcome)> {
+        let done = |()| Reply::Done;
+        let outcome = match request {
+            Request::Change { command, timeout } => {
+                return self.change(call, Recipient::Call(call), command, timeout);
+            }
+            Request::Submit { .. } | Request::Echo { .. }
+                if self.client.interests.mailbox.is_full() =>
+            {
+                Err(Error::NoResources)
+            }
+            Request::Submit { command, tag } => {
+                return self.change(call, Recipient::Notice { call, tag }, command, Nanos::MAX);
+            }
+            Request::Echo { tag } => {
+                let notice = Notice::Completed { tag, outcome: Ok(Reply::Done) };
+                self.client.interests.mailbox.push(Arc::new(notice));
+                Ok(Reply::Done)
+            }
+            Request::Query(query) => return self.query(call, &query),
+            Request::View => Ok(self.view()),
+            Request::Watch(topic) => self.watch(topic),
+            Request::Unwatch(topic) => self.client.interests.unwatch(&topic).map(done),
+            Request::Subscribe { handle, id, filters } => {
+                self.subscribe(handle, id, filters).map(done)
+            }
+            Request::Unsubscribe { handle, id } => {
+                self.client.interests.unsubscribe(handle, id).map(done)
+            }
+            Request::NextNotice => {
+                let mailbox = &mut self.client.interests.mailbox;
+                let notice = mailbox.pop();
+                let left = mailbox.len() as u64;
+                Ok(notice.map_or(Reply::Done, |notice| Reply::Notice { notice, left }))
+            }
+            Request::LockLimit => Ok(Reply::Number(self.max_locks as u64)),
+        };
+        Some((call, outcome))
+    }
+
+    fn id(&self) -> ClientId {
+        ClientId { session: self.replica.session(), serial: self.serial }
+    }
+
+    fn view(&self) -> Reply {
+        Reply::View { local: self.replica.session().node, view: self.replica.view().clone() }
+    }
+
+    fn read(&self, query: &Query) -> Outcome {
+        self.replica.state().ok_or(Error::TryAgain)?.query(self.id(), query)
+    }
+
+    fn add_pending(&mut self, recipient: Recipient, intent: Intent) -> u64 {
+        self.timers.last_ticket += 1;
+        self.client.add(self.timers.last_ticket, recipient, intent);
+        self.timers.last_ticket
+    }
+
+    fn query(&mut self, call: u64, query: &Query) -> Option<(u64, Outcome)> {
+        let outcome = self.read(query);
+        if self.replica.availability() != Availability::Serving {
+            return Some((call, outcome));
+        }
+        let ticket = self.add_pending(Recipient::Call(call), Intent::Read);
+        self.replica.hold(Effect::Reply(Call { client: self.id(), ticket }, outcome));
+        None
+    }
+
+    fn watch(&mut self, topic: Topic) -> Outcome {
+        let reply = match &topic {
+            Topic::Members | Topic::Health => self.view(),
+            Topic::Group(name) => {
+                self.read(&Query::Queue(QueueQuery::Group { name: name.clone() }))?
+            }
+            Topic::Sections { .. } => Reply::Done,
+        };
+        self.client.interests.watch(topic).map(|()| reply)
+    }
+
+    fn subscribe(&mut self, handle: u64, id: u32, filters: Vec<Filter>) -> Result<(), Error> {
+        Error::BadHandle.when(!self.client.ledger.is_channel(handle))?;
+        self.client.interests.subscribe(handle, id, filters)?;
+        let state = self.replica.state();
+        for event in
+            state.map(|it| it.retained_events(self.id().handle(handle))).unwrap_or_default()
+        {
+            self.client.interests.offer_event(self.now.wall, handle, event);
+        }
+        Ok(())
+    }
+
+    fn change(
+        &mut self,
+        call: u64,
+        recipient: Recipient,
+        command: Command,
+        timeout: Nanos,
+    ) -> Option<(u64, Outcome)> {
+        let submitted = match self.change_locally(&command) {
+            Ok(Some(reply)) => return Some(self.client.answer(recipient, Ok(reply))),
+            Ok(None) => self.submit(recipient, command, timeout),
+            Err(error) => Err(error),
+        };
+        submitted.err().map(|error| (call, Err(error)))
+    }
+
+    /// Handles what does not involve the group. Returns `None` if the command is to be sent.
+    fn change_locally(&mut self, command: &Command) -> Result<Option<Reply>, Error> {
+        let is_serving = self.replica.availability() == Availability::Serving;
+        let ledger = &mut self.client.ledger;
+        match command {
+            Command::Close { handle } => {
+                let is_replicated = ledger.close(*handle)?;
+                self.client.interests.close(*handle);
+                Ok((!is_replicated || !is_serving).then_some(Reply::Done))
+            }
+            Command::Event(EventCommand::Open { handle, name, .. })
+                if **name == *CLUSTER_CHANNEL.as_bytes() =>
+            {
+                ledger.open_cluster_channel(*handle).map(|()| Some(Reply::Opened(0)))
+            }
+            Command::Event(EventCommand::Unlink { name })
+                if **name == *CLUSTER_CHANNEL.as_bytes() =>
+            {
+                Err(Error::Access)
+            }
+            Command::Event(
+                EventCommand::Publish { handle, .. } | EventCommand::ClearRetention { handle, .. },
+            ) if ledger.cluster_channels().contains(handle) => Err(Error::Access),
+            _ if is_serving => Ok(None),
+            // Reading needs a handle. The group learns of it with the other claims.
+            Command::Checkpoint(CheckpointCommand::Open { name, create, .. }) => {
+                let state = self.replica.state().ok_or(Error::TryAgain)?;
+                let id = state.find_checkpoint(name, *create).map_err(|_| Error::TryAgain)?;
+                let intent = Intent::of(command);
+                ledger.begin(&intent, self.max_locks)?;
+                ledger.end(intent, &Ok(Reply::Opened(id)));
+                Ok(Some(Reply::Opened(id)))
+            }
+            _ => Err(Error::TryAgain),
+        }
+    }
+
+    fn submit(
+        &mut self,
+        recipient: Recipient,
+        command: Command,
+        timeout: Nanos,
+    ) -> Result<(), Error> {
+        let intent = Intent::of(&command);
+        // A client at its limit must still be able to release what it has.
+        let is_release = matches!(intent, Intent::Close | Intent::Unlock { .. });
+        let is_full = self.client.count_pending() >= self.max_locks.saturating_add(limits::HANDLES);
+        Error::NoResources.when(is_full && !is_release)?;
+        self.client.ledger.begin(&intent, self.max_locks)?;
+        let ticket = self.add_pending(recipient, intent);
+        if timeout != Nanos::MAX
+            && let Some(pending) = self.client.pending(ticket)
+        {
+            let at = self.arrived + Duration::from_nanos(timeout.max(0).unsigned_abs());
+            pending.deadline = Some(at);
+            self.timers.deadlines.insert((at, self.serial, ticket));
+        }
+        self.replica.submit(self.now, Operation::Command { client: self.serial, ticket, command });
+        Ok(())
+    }
+}

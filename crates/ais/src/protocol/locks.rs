@@ -1,0 +1,69 @@
+//! Requests and replies of the lock service.
+
+use crate::ids::{Bytes, Id};
+
+wire! {
+    #[derive(Copy)]
+    pub enum Mode {
+        Shared = 1,
+        Exclusive = 2,
+    }
+}
+
+impl Mode {
+    pub fn conflicts_with(self, other: Mode) -> bool {
+        self == Mode::Exclusive || other == Mode::Exclusive
+    }
+}
+
+wire! {
+    /// The properties of a lock.
+    #[derive(Copy)]
+    pub struct Terms {
+        /// The handle of the resource.
+        pub resource: u64,
+        pub mode: Mode,
+        /// The lock remains if its holder ends without unlocking it.
+        pub becomes_orphan: bool,
+        /// The holder gets a notice for each request that waits for the lock.
+        pub reports_waiters: bool,
+    }
+}
+
+wire! {
+    /// What a request does if the lock is not free.
+    #[derive(Copy)]
+    pub enum Queueing {
+        Never = 0,
+        /// It waits, and its client can still release other locks.
+        Asynchronous = 1,
+        /// It waits and blocks its client, so it can be part of a deadlock.
+        Blocking = 2,
+    }
+}
+
+wire! {
+    pub enum LockCommand {
+        Open { handle: u64, name: Bytes, create: bool } = 0,
+        /// The holders receive `signal` if the request has to wait.
+        Acquire { lock: u64, terms: Terms, queueing: Queueing, signal: u64 } = 1,
+        /// Releases a lock, or withdraws the request for it.
+        Release { lock: u64 } = 2,
+        /// Releases the orphans of a resource.
+        Purge { resource: u64 } = 3,
+    }
+}
+
+wire! {
+    #[derive(Copy)]
+    pub enum LockStatus {
+        /// The token is greater than that of every earlier grant.
+        Granted { token: Id } = 1,
+        Deadlock = 2,
+        NotQueued = 3,
+        Orphaned = 4,
+        /// The client released the lock, or closed its resource, while the request waited.
+        Withdrawn = 5,
+        DuplicateExclusive = 6,
+    }
+}

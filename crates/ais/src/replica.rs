@@ -1,0 +1,507 @@
+//! Replicates the state through a CPG group.
+//!
+//! Every change of the group, the ring or quorum begins a *round*. Each daemon sends its status.
+//! Once all have arrived, and all report quorum, the newest state is elected (`election`). Its
+//! lowest holder sends it to the daemons that lack it, while the others continue. From then on all
+//! daemons apply each operation on delivery, and release its results once every member has
+//! confirmed its receipt (`receipts`).
+//!
+//! Quorum takes effect only through the statuses, so all members agree on which operations count.
+//!
+//! Source: `spec/ais.md` §9.
+
+mod election;
+mod group;
+mod message;
+mod outbox;
+mod receipts;
+mod store;
+
+pub use group::Ring;
+pub use message::Version;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+use base::log::Priority;
+use base::{NodeId, Time};
+
+use crate::ids::{Clock, Process, Session};
+use crate::members::{self, Presence};
+use crate::protocol::Notice;
+use crate::protocol::members::{Identity, View};
+use crate::state::context::{Claim, Effect};
+use crate::state::sessions::{Arrival, Fencing};
+use crate::state::{Operation, State};
+use crate::wire;
+use election::Statuses;
+use group::Group;
+use message::{Message, Status, seal};
+use outbox::Outbox;
+use receipts::Receipts;
+use store::Store;
+
+/// How long the group waits for a daemon before it continues without it.
+pub const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The longest wait for an expiration time, which refers to a clock that can be set.
+const CLOCK_CHECK: Duration = Duration::from_secs(60);
+
+/// What the engine's configuration says about this node and the cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Configuration {
+    pub identity: Identity,
+    pub nodes: BTreeSet<NodeId>,
+    pub has_quorum_provider: bool,
+}
+
+/// An event from the engine or the resource manager.
+#[derive(Debug)]
+pub enum ClusterInput<'a> {
+    /// This and the next two must arrive in the order in which CPG delivers them.
+    Message {
+        from: Process,
+        bytes: &'a [u8],
+    },
+    Group(BTreeSet<Process>),
+    Ring(Ring),
+    Quorum {
+        ring: u64,
+        is_quorate: bool,
+    },
+    Configuration(Configuration),
+    Fencing(Fencing),
+}
+
+/// Which requests the replica can serve.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Availability {
+    /// None, until the round has begun and the state has arrived.
+    Changing,
+    /// Reads of the last state, because this partition has no quorum.
+    ReadOnly,
+    Serving,
+}
+
+pub(crate) enum Report {
+    Effect(Effect),
+    /// Results were discarded, so the clients' requests in progress have failed.
+    Reset,
+    /// The state has arrived. The node must call [`Replica::restore`].
+    NeedsClaims,
+    Log(Priority, String),
+    /// This daemon cannot continue.
+    Failed(String),
+}
+
+enum Phase {
+    /// This daemon has not joined the group yet, or has left it.
+    Outside,
+    Exchange {
+        round: u64,
+        statuses: Statuses,
+        has_sent: bool,
+    },
+    Inquorate {
+        round: u64,
+    },
+    Quorate {
+        round: u64,
+        sessions: BTreeMap<Process, Session>,
+        receipts: Receipts,
+    },
+}
+
+/// Whether the state agrees with what this daemon's clients hold.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Agreement {
+    Unknown,
+    Requested,
+    Established,
+}
+
+pub(crate) struct Replica {
+    process: Process,
+    session: Session,
+    now: Clock,
+    configuration: Configuration,
+    fencing: Fencing,
+    /// The engine's last quorum notification, with its ring.
+    quorum: Option<(u64, bool)>,
+    /// The status that this daemon sent in this round, until it requests another round.
+    stated: Option<Status>,
+    group: Group,
+    phase: Phase,
+    agreement: Agreement,
+    view: View,
+    store: Store,
+    outbox: Outbox,
+    /// Since when this daemon waits for the others to reach a position.
+    waiting: Option<(Time, u64)>,
+    is_expiring: bool,
+    reports: VecDeque<Report>,
+}
+
+impl Replica {
+    pub fn new(now: Clock, process: Process, configuration: Configuration) -> Replica {
+        let session = Session { node: process.node, started: now.wall };
+        Replica {
+            process,
+            session,
+            now,
+            configuration,
+            fencing: Fencing::default(),
+            quorum: None,
+            stated: None,
+            group: Group::default(),
+            phase: Phase::Outside,
+            agreement: Agreement::Unknown,
+            view: View::default(),
+            store: Store::new(session),
+            outbox: Outbox::default(),
+            waiting: None,
+            is_expiring: false,
+            reports: VecDeque::new(),
+        }
+    }
+
+    pub fn session(&self) -> Session {
+        self.session
+    }
+
+    pub fn state(&self) -> Option<&State> {
+        self.store.state()
+    }
+
+    pub fn version(&self) -> Option<Version> {
+        self.store.version()
+    }
+
+    pub fn view(&self) -> &View {
+        &self.view
+    }
+
+    pub fn availability(&self) -> Availability {
+        match (&self.phase, self.agreement) {
+            (Phase::Inquorate { .. }, _) => Availability::ReadOnly,
+            (Phase::Quorate { .. }, Agreement::Established) => Availability::Serving,
+            _ => Availability::Changing,
+        }
+    }
+
+    pub fn set_watches_sections(&mut self, watches: bool) {
+        self.store.set_watches_sections(watches);
+    }
+
+    /// Sends an operation, in this round or the next. After a reset, the claims replace it.
+    pub fn submit(&mut self, now: Clock, operation: Operation) {
+        if self.agreement != Agreement::Unknown {
+            self.outbox.send_operation(&Message::Operation { stamp: now.wall, operation });
+        }
+    }
+
+    pub fn restore(&mut self, claims: BTreeMap<(u64, u64), Claim>) {
+        self.agreement = Agreement::Requested;
+        self.submit(self.now, Operation::Restore(claims));
+        // A report since this daemon's status was not sent.
+        self.submit(self.now, Operation::Report(self.fencing_report()));
+    }
+
+    /// Releases a result that was read from the state, once that state cannot be lost.
+    pub fn hold(&mut self, effect: Effect) {
+        self.store.hold(effect);
+    }
+
+    pub fn handle_input(&mut self, now: Clock, input: ClusterInput<'_>) {
+        self.now = now;
+        match input {
+            ClusterInput::Message { from, bytes } => self.on_message(from, bytes),
+            ClusterInput::Group(processes) => {
+                if self.group.set_processes(processes) {
+                    self.begin_round();
+                }
+            }
+            ClusterInput::Ring(ring) => {
+                self.fencing.down.retain(|node| !ring.members.contains(node));
+                if self.group.set_ring(ring) {
+                    self.begin_round();
+                }
+            }
+            ClusterInput::Quorum { ring, is_quorate } => self.quorum = Some((ring, is_quorate)),
+            ClusterInput::Configuration(configuration) => self.configuration = configuration,
+            ClusterInput::Fencing(fencing) => {
+                if std::mem::replace(&mut self.fencing, fencing) != self.fencing {
+                    self.submit(now, Operation::Report(self.fencing_report()));
+                }
+            }
+        }
+        self.send_status();
+    }
+
+    /// A node in the ring is not down, whatever the resource manager has recorded so far.
+    fn fencing_report(&self) -> Fencing {
+        let mut report = self.fencing.clone();
+        for node in self.group.ring_nodes() {
+            report.down.remove(&node);
+        }
+        report
+    }
+
+    fn begin_round(&mut self) {
+        self.outbox.rewind();
+        (self.waiting, self.stated) = (None, None);
+        self.phase = match self.group.round(self.process) {
+            Some(round) => Phase::Exchange { round, statuses: Statuses::new(), has_sent: false },
+            None => Phase::Outside,
+        };
+    }
+
+    /// Sends this daemon's status, or requests another round if the status is out of date.
+    fn send_status(&mut self) {
+        let quorum = self.quorum.filter(|(ring, _)| *ring == self.group.ring_number());
+        let Some((_, is_quorate)) = quorum else { return };
+        let Configuration { identity, nodes, has_quorum_provider } = &self.configuration;
+        match self.phase {
+            Phase::Exchange { round, has_sent: false, .. } => {
+                let status = Status {
+                    started: self.session.started,
+                    now: self.now.wall,
+                    is_quorate,
+                    has_quorum_provider: *has_quorum_provider,
+                    version: self.store.version(),
+                    received: self.store.received(),
+                    is_used: self.state().is_some_and(State::is_used),
+                    was_reset: self.agreement == Agreement::Unknown,
+                    fencing: self.fencing_report(),
+                    configured: nodes.clone(),
+                    presence: Presence::new(self.process.node, identity.clone(), &self.view),
+                };
+                self.outbox.send_control(round, &Message::Status(Box::new(status.clone())));
+                (self.stated, self.waiting) = (Some(status), Some((self.now.mono, 0)));
+                if let Phase::Exchange { has_sent, .. } = &mut self.phase {
+                    *has_sent = true;
+                }
+            }
+            Phase::Inquorate { round } | Phase::Quorate { round, .. } => {
+                let is_outdated = |status: &mut Status| {
+                    (status.is_quorate, &status.configured, status.presence.identity())
+                        != (is_quorate, nodes, identity)
+                };
+                if self.stated.take_if(is_outdated).is_some() {
+                    self.outbox.send_control(round, &Message::Restart);
+                }
+            }
+            Phase::Outside | Phase::Exchange { .. } => {}
+        }
+    }
+
+    fn round(&self) -> Option<u64> {
+        match self.phase {
+            Phase::Outside => None,
+            Phase::Exchange { round, .. }
+            | Phase::Inquorate { round }
+            | Phase::Quorate { round, .. } => Some(round),
+        }
+    }
+
+    fn on_message(&mut self, from: Process, bytes: &[u8]) {
+        let Some((round, message)) = message::open(bytes) else {
+            let text = format!("Ignoring an invalid message from node {}", from.node);
+            return self.reports.push_back(Report::Log(Priority::Warning, text));
+        };
+        if self.round() != Some(round) || !self.group.is_member(from) {
+            return;
+        }
+        match (message, &mut self.phase) {
+            (Message::Status(status), Phase::Exchange { statuses, .. }) => {
+                statuses.insert(from, *status);
+                if self.group.members().all(|member| statuses.contains_key(&member)) {
+                    let statuses = std::mem::take(statuses);
+                    self.conclude(round, &statuses);
+                }
+            }
+            (Message::Restart, _) => self.exclude(Vec::new()),
+            (Message::Exclude { .. }, Phase::Exchange { statuses, .. }) => {
+                let silent = self.group.members().filter(|member| !statuses.contains_key(member));
+                let silent = silent.collect();
+                self.exclude(silent);
+            }
+            (Message::Exclude { position }, Phase::Quorate { receipts, .. }) => {
+                let silent = receipts.missing(position);
+                if !silent.is_empty() {
+                    self.exclude(silent);
+                }
+            }
+            (Message::Received { position }, Phase::Quorate { receipts, .. }) => {
+                receipts.record(from, position);
+            }
+            (Message::Operation { stamp, operation }, Phase::Quorate { sessions, .. }) => {
+                let Some(session) = sessions.get(&from) else { return };
+                self.is_expiring &= from != self.process || operation != Operation::Expire;
+                self.store.apply(stamp, *session, operation);
+                if from == self.process {
+                    self.outbox.delivered(self.store.received().position(), true);
+                }
+            }
+            (Message::Piece { data, is_last }, Phase::Quorate { .. }) => {
+                self.on_piece(from, &data, is_last);
+            }
+            _ => {}
+        }
+    }
+
+    fn on_piece(&mut self, from: Process, data: &[u8], is_last: bool) {
+        let was_current = self.store.is_current();
+        if !self.store.add_piece(data, is_last) {
+            let text = format!("Node {} has sent an invalid state", from.node);
+            self.reports.push_back(Report::Failed(text));
+        } else if from == self.process {
+            self.outbox.delivered(self.store.received().position(), false);
+        } else if is_last && !was_current {
+            let text = format!("Received the state from node {}", from.node);
+            self.reports.extend([Report::Log(Priority::Notice, text), Report::NeedsClaims]);
+        }
+    }
+
+    /// Begins another round without these members.
+    fn exclude(&mut self, silent: Vec<Process>) {
+        let seconds = RESPONSE_TIMEOUT.as_secs();
+        for process in &silent {
+            let text = format!(
+                "The daemon on node {} is excluded because it did not respond for {seconds} s",
+                process.node
+            );
+            self.reports.push_back(match *process == self.process {
+                true => Report::Failed(text),
+                false => Report::Log(Priority::Warning, text),
+            });
+        }
+        self.group.restart(silent);
+        self.begin_round();
+    }
+
+    /// Ends the exchange of statuses.
+    fn conclude(&mut self, round: u64, statuses: &Statuses) {
+        self.waiting = None;
+        let is_quorate = statuses.values().all(|status| status.is_quorate);
+        self.update_view(statuses, is_quorate);
+        let Some(own) = statuses.get(&self.process).filter(|_| is_quorate) else {
+            self.phase = Phase::Inquorate { round };
+            return self.reset();
+        };
+        let sessions = statuses.iter().map(|(at, status)| (*at, election::session(*at, status)));
+        let receipts = Receipts::new(self.process, self.group.members());
+        self.phase = Phase::Quorate { round, sessions: sessions.collect(), receipts };
+
+        let elected = election::elect(statuses);
+        if election::arrival(own, elected) != Arrival::Continues {
+            // Unless it lost quorum before, this daemon's partition may have accepted changes.
+            if own.is_used && !own.was_reset {
+                let text = "Replacing this node's state with that of another partition".to_owned();
+                self.reports.push_back(Report::Log(Priority::Warning, text));
+            }
+            self.reset();
+        }
+        let start = elected.unwrap_or_default().next(round).in_ring(self.group.ring_number());
+        let holders = statuses.iter().filter(|(_, status)| status.version == elected);
+        let holders: Vec<(&Process, &Status)> = holders.collect();
+        let Some((sender, status)) = holders.first().filter(|_| own.version == elected) else {
+            return self.store.await_snapshot(start);
+        };
+        self.store.enter(start, status.now, election::membership(statuses, elected, &self.group));
+        if **sender == self.process
+            && holders.len() < statuses.len()
+            && let Some(state) = self.store.state()
+        {
+            self.outbox.send_snapshot(wire::encode(state));
+        }
+        if self.agreement == Agreement::Unknown {
+            self.reports.push_back(Report::NeedsClaims);
+        }
+    }
+
+    fn update_view(&mut self, statuses: &Statuses, is_quorate: bool) {
+        let nodes = statuses.iter().map(|(process, status)| (process.node, &status.presence));
+        let view = members::next_view(&nodes.collect(), self.group.ring_number(), is_quorate);
+        let changes = members::changes(&self.view, &view);
+        let quorum = (is_quorate != self.view.is_quorate).then_some(Notice::Quorum(is_quorate));
+        if changes.is_some() || quorum.is_some() {
+            let nodes: Vec<String> = statuses.keys().map(|at| at.node.to_string()).collect();
+            let quorum = if is_quorate { "with" } else { "without" };
+            let text = format!("Members: {}, {quorum} quorum", nodes.join(" "));
+            self.reports.push_back(Report::Log(Priority::Notice, text));
+        }
+        let members = changes.map(|changes| Notice::Members { view: view.number, changes });
+        let notices = members.into_iter().chain(quorum);
+        self.reports.extend(notices.map(Effect::Broadcast).map(Report::Effect));
+        self.view = view;
+    }
+
+    fn reset(&mut self) {
+        self.store.discard_results();
+        self.outbox.discard_operations();
+        self.is_expiring = false;
+        if std::mem::replace(&mut self.agreement, Agreement::Unknown) != Agreement::Unknown {
+            self.reports.push_back(Report::Reset);
+        }
+    }
+
+    /// The time until something expires, if this daemon is the one to announce that.
+    fn until_expiry(&self) -> Option<Duration> {
+        let is_first = self.group.members().next() == Some(self.process);
+        if !is_first || self.is_expiring || self.availability() != Availability::Serving {
+            return None;
+        }
+        let left = self.state()?.next_expiry()?.0.saturating_sub(self.now.wall.0);
+        Some(Duration::from_nanos(left.max(0).unsigned_abs()).min(CLOCK_CHECK))
+    }
+
+    pub fn next_deadline(&self) -> Option<Time> {
+        let response = self.waiting.map(|(since, _)| since + RESPONSE_TIMEOUT);
+        response.into_iter().chain(self.until_expiry().map(|left| self.now.mono + left)).min()
+    }
+
+    pub fn handle_timeout(&mut self, now: Clock) {
+        self.now = now;
+        if self.until_expiry() == Some(Duration::ZERO) {
+            self.is_expiring = true;
+            self.submit(now, Operation::Expire);
+        }
+        if let Some((round, (since, position))) = self.round().zip(self.waiting)
+            && since + RESPONSE_TIMEOUT <= now.mono
+        {
+            self.waiting = Some((now.mono, position));
+            self.outbox.send_control(round, &Message::Exclude { position });
+        }
+    }
+
+    pub fn poll_report(&mut self) -> Option<Report> {
+        if let Some(report) = self.reports.pop_front() {
+            return Some(report);
+        }
+        let Phase::Quorate { receipts, .. } = &self.phase else { return None };
+        let received = self.store.received().position();
+        let stable = receipts.stable(received);
+        self.outbox.confirmed(stable);
+        if self.waiting.is_none_or(|(_, position)| position <= stable) {
+            self.waiting = (stable < received).then_some((self.now.mono, received));
+        }
+        let effect = self.store.release(stable)?;
+        if matches!(effect, Effect::Restored { .. }) {
+            self.agreement = Agreement::Established;
+        }
+        Some(Report::Effect(effect))
+    }
+
+    /// The next message for the group. One confirmation covers all inputs since the last call.
+    pub fn poll_message(&mut self) -> Option<Vec<u8>> {
+        if let Some(message) = self.outbox.next_control() {
+            return Some(message);
+        }
+        let Phase::Quorate { round, receipts, .. } = &mut self.phase else { return None };
+        let position = self.store.received().position();
+        match receipts.take_due(position) {
+            true => Some(seal(*round, &wire::encode(&Message::Received { position }))),
+            false => self.outbox.next_data(*round),
+        }
+    }
+}

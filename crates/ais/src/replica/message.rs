@@ -1,0 +1,88 @@
+//! The messages among the daemons.
+
+use std::collections::BTreeSet;
+
+use base::NodeId;
+
+use crate::ids::{Bytes, Stamp};
+use crate::members::Presence;
+use crate::protocol::VERSION;
+use crate::state::Operation;
+use crate::state::sessions::Fencing;
+use crate::wire::{self, Wire};
+
+wire! {
+    /// Identifies a state by the history that produced it. Greater versions are newer.
+    #[derive(Copy, Default, PartialOrd, Ord)]
+    pub struct Version {
+        /// The number of the ring in which it last had quorum.
+        ring: u64,
+        /// The number of rounds and messages.
+        position: u64,
+        /// Distinguishes partitions that have received different messages.
+        history: u64,
+    }
+}
+
+impl Version {
+    pub(super) fn position(self) -> u64 {
+        self.position
+    }
+
+    /// The version after one more step, which `mark` identifies.
+    pub(super) fn next(self, mark: u64) -> Version {
+        let history = wire::hash(self.history, &mark.to_le_bytes());
+        Version { position: self.position.saturating_add(1), history, ..self }
+    }
+
+    pub(super) fn in_ring(self, ring: u64) -> Version {
+        Version { ring, ..self }
+    }
+}
+
+wire! {
+    /// What each daemon sends at the start of a round.
+    pub(super) struct Status {
+        pub started: Stamp,
+        pub now: Stamp,
+        pub is_quorate: bool,
+        pub has_quorum_provider: bool,
+        /// The version of its state, if it has one.
+        pub version: Option<Version>,
+        /// Greater than `version` if a state transfer to it was interrupted.
+        pub received: Version,
+        /// Whether a client has ever changed its state.
+        pub is_used: bool,
+        /// Whether it has discarded results for its clients.
+        pub was_reset: bool,
+        pub fencing: Fencing,
+        pub configured: BTreeSet<NodeId>,
+        pub presence: Presence,
+    }
+}
+
+wire! {
+    pub(super) enum Message {
+        Status(Box<Status>) = 0,
+        /// The sender's quorum or identity has changed, so a new round begins.
+        Restart = 1,
+        Operation { stamp: Stamp, operation: Operation } = 2,
+        /// A part of the state at the start of the round.
+        Piece { data: Bytes, is_last: bool } = 3,
+        /// The sender has received everything up to this position.
+        Received { position: u64 } = 4,
+        /// Excludes the daemons whose status, or confirmation of this position, is missing.
+        Exclude { position: u64 } = 5,
+    }
+}
+
+/// Adds the header to an encoded message.
+pub(super) fn seal(round: u64, message: &[u8]) -> Vec<u8> {
+    [&[VERSION], &round.to_le_bytes()[..], message].concat()
+}
+
+/// Returns a message and its round.
+pub(super) fn open(mut bytes: &[u8]) -> Option<(u64, Message)> {
+    u8::take(&mut bytes).filter(|version| *version == VERSION)?;
+    wire::decode(bytes)
+}

@@ -1,0 +1,107 @@
+//! This daemon's messages on their way to the group, with flow control.
+
+use std::collections::VecDeque;
+
+use super::message::{Message, seal};
+use crate::wire;
+
+/// The bytes that may be sent but not yet confirmed by all members. This bounds what a slow daemon
+/// makes its engine buffer, and leaves most of each token rotation to other groups.
+const WINDOW: usize = 256 << 10;
+/// The bytes of a snapshot in one message.
+const PIECE: usize = 64 << 10;
+/// What a message counts in addition to its length.
+const OVERHEAD: usize = 256;
+
+#[derive(Default)]
+pub(super) struct Outbox {
+    /// Messages that are not subject to flow control.
+    control: VecDeque<Vec<u8>>,
+    /// Operations that have not been applied yet. The first `sent` were sent in this round.
+    operations: VecDeque<Vec<u8>>,
+    sent: usize,
+    /// A snapshot to send, and how much of it is sent.
+    snapshot: Option<(Vec<u8>, usize)>,
+    is_snapshot_next: bool,
+    /// The cost of each unconfirmed message, and its position once it was delivered.
+    unconfirmed: VecDeque<(usize, Option<u64>)>,
+    in_flight: usize,
+}
+
+impl Outbox {
+    pub fn send_control(&mut self, round: u64, message: &Message) {
+        self.control.push_back(seal(round, &wire::encode(message)));
+    }
+
+    pub fn send_operation(&mut self, message: &Message) {
+        self.operations.push_back(wire::encode(message));
+    }
+
+    pub fn send_snapshot(&mut self, snapshot: Vec<u8>) {
+        self.snapshot = Some((snapshot, 0));
+    }
+
+    /// Begins a round. Members ignore messages of earlier rounds, so operations are sent again.
+    pub fn rewind(&mut self) {
+        *self = Outbox { operations: std::mem::take(&mut self.operations), ..Outbox::default() };
+    }
+
+    pub fn discard_operations(&mut self) {
+        self.operations.clear();
+        self.sent = 0;
+    }
+
+    /// Records the delivery of this daemon's next operation or piece.
+    pub fn delivered(&mut self, position: u64, is_operation: bool) {
+        let next = self.unconfirmed.partition_point(|(_, position)| position.is_some());
+        if let Some(entry) = self.unconfirmed.get_mut(next) {
+            entry.1 = Some(position);
+        }
+        if is_operation && self.sent > 0 {
+            self.operations.pop_front();
+            self.sent -= 1;
+        }
+    }
+
+    pub fn confirmed(&mut self, stable: u64) {
+        while let Some((cost, _)) =
+            self.unconfirmed.pop_front_if(|(_, position)| position.is_some_and(|at| at <= stable))
+        {
+            self.in_flight -= cost;
+        }
+    }
+
+    pub fn next_control(&mut self) -> Option<Vec<u8>> {
+        self.control.pop_front()
+    }
+
+    /// The next operation or piece. They alternate, so a transfer does not stop the clients.
+    pub fn next_data(&mut self, round: u64) -> Option<Vec<u8>> {
+        if self.in_flight >= WINDOW {
+            return None;
+        }
+        let operation = self.operations.get(self.sent);
+        let bytes = match operation.filter(|_| !self.is_snapshot_next || self.snapshot.is_none()) {
+            Some(operation) => {
+                self.sent += 1;
+                self.is_snapshot_next = true;
+                seal(round, operation)
+            }
+            None => {
+                self.is_snapshot_next = false;
+                seal(round, &wire::encode(&self.next_piece()?))
+            }
+        };
+        self.in_flight += bytes.len() + OVERHEAD;
+        self.unconfirmed.push_back((bytes.len() + OVERHEAD, None));
+        Some(bytes)
+    }
+
+    fn next_piece(&mut self) -> Option<Message> {
+        let (snapshot, start) = self.snapshot.take()?;
+        let end = snapshot.len().min(start + PIECE);
+        let (data, is_last) = (snapshot[start..end].into(), end == snapshot.len());
+        self.snapshot = (!is_last).then_some((snapshot, end));
+        Some(Message::Piece { data, is_last })
+    }
+}

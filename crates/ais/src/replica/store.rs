@@ -1,0 +1,119 @@
+//! This daemon's copy of the state, and the results that it has not released yet.
+
+use std::collections::VecDeque;
+
+use super::message::Version;
+use crate::ids::{Session, Stamp};
+use crate::state::context::{Effect, Observer};
+use crate::state::sessions::Membership;
+use crate::state::{Operation, State};
+use crate::wire;
+
+/// A snapshot that is arriving, and the operations that follow it.
+#[derive(Default)]
+struct Transfer {
+    snapshot: Vec<u8>,
+    backlog: Vec<(Stamp, Session, Operation)>,
+}
+
+pub(super) struct Store {
+    /// During a transfer this is the previous state, which is needed if all senders are lost.
+    copy: Option<(Version, State)>,
+    received: Version,
+    transfer: Option<Transfer>,
+    observer: Observer,
+    /// Results, each with the position that all members must have received.
+    held: VecDeque<(u64, Effect)>,
+}
+
+impl Store {
+    pub fn new(session: Session) -> Store {
+        let observer = Observer { session, watches_sections: false, effects: Vec::new() };
+        let (copy, received, transfer, held) = Default::default();
+        Store { copy, received, transfer, observer, held }
+    }
+
+    pub fn state(&self) -> Option<&State> {
+        self.copy.as_ref().map(|(_, state)| state)
+    }
+
+    pub fn version(&self) -> Option<Version> {
+        self.copy.as_ref().map(|(version, _)| *version)
+    }
+
+    /// The version that the group has reached.
+    pub fn received(&self) -> Version {
+        self.received
+    }
+
+    pub fn is_current(&self) -> bool {
+        self.version() == Some(self.received)
+    }
+
+    pub fn set_watches_sections(&mut self, watches: bool) {
+        self.observer.watches_sections = watches;
+    }
+
+    /// Begins a quorate round with this daemon's state, or with an empty one if it has none.
+    pub fn enter(&mut self, start: Version, now: Stamp, membership: Membership) {
+        let (version, state) = self.copy.get_or_insert_default();
+        (*version, self.received, self.transfer) = (start, start, None);
+        state.enter(&mut self.observer, now, membership);
+        self.hold_effects();
+    }
+
+    /// Begins a quorate round whose state another daemon sends.
+    pub fn await_snapshot(&mut self, start: Version) {
+        (self.received, self.transfer) = (start, Some(Transfer::default()));
+    }
+
+    pub fn apply(&mut self, stamp: Stamp, from: Session, operation: Operation) {
+        self.received = self.received.next(from.node.0.into());
+        match (&mut self.transfer, &mut self.copy) {
+            (Some(transfer), _) => transfer.backlog.push((stamp, from, operation)),
+            (None, Some((version, state))) => {
+                *version = self.received;
+                state.apply(&mut self.observer, stamp, from, operation);
+                self.hold_effects();
+            }
+            (None, None) => {}
+        }
+    }
+
+    /// Returns false if the snapshot is complete but invalid.
+    pub fn add_piece(&mut self, data: &[u8], is_last: bool) -> bool {
+        self.received = self.received.next(0);
+        match (&mut self.transfer, &mut self.copy) {
+            (Some(transfer), _) => transfer.snapshot.extend_from_slice(data),
+            (None, Some((version, _))) => *version = self.received,
+            (None, None) => {}
+        }
+        let Some(transfer) = self.transfer.take_if(|_| is_last) else { return true };
+        let Some(mut state) = wire::decode::<State>(&transfer.snapshot) else { return false };
+        for (stamp, from, operation) in transfer.backlog {
+            state.apply(&mut self.observer, stamp, from, operation);
+        }
+        // The clients have missed earlier results, too. They are notified of the gap.
+        self.observer.effects.clear();
+        self.copy = Some((self.received, state));
+        true
+    }
+
+    fn hold_effects(&mut self) {
+        let position = self.received.position();
+        self.held.extend(self.observer.effects.drain(..).map(|effect| (position, effect)));
+    }
+
+    /// Holds a result until all members have received what it is based on.
+    pub fn hold(&mut self, effect: Effect) {
+        self.held.push_back((self.received.position(), effect));
+    }
+
+    pub fn release(&mut self, stable: u64) -> Option<Effect> {
+        self.held.pop_front_if(|(position, _)| *position <= stable).map(|(_, effect)| effect)
+    }
+
+    pub fn discard_results(&mut self) {
+        self.held.clear();
+    }
+}

@@ -1,0 +1,124 @@
+//! The invariants of the services.
+
+use std::collections::BTreeMap;
+
+use super::client::{Observation, STORE, key};
+use super::daemon::Daemon;
+use crate::ids::{ClientId, Id};
+use crate::protocol::checkpoints::{CheckpointQuery, Target};
+use crate::protocol::locks::Mode;
+use crate::protocol::{Query, Reply};
+use crate::replica::Version;
+use crate::wire;
+
+/// The value of a node's key in a daemon's copy of the state.
+fn stored(daemon: &Daemon, node: usize) -> u64 {
+    let replica = daemon.core.replica();
+    let target = Target::Name(STORE.into());
+    let query =
+        Query::Checkpoint(CheckpointQuery::Read { target, id: key(node), offset: 0, len: 8 });
+    let client = ClientId { session: replica.session(), serial: 0 };
+    match replica.state().map(|state| state.query(client, &query)) {
+        Some(Ok(Reply::Data(data))) => wire::decode(&data).unwrap_or(0),
+        _ => 0,
+    }
+}
+
+/// A daemon and its host's partition, if that partition has quorum.
+pub(super) struct Seen<'a> {
+    pub daemon: &'a Daemon,
+    pub quorate_in: Option<usize>,
+}
+
+#[derive(Default)]
+pub(super) struct Checker {
+    /// The first violation of each rule.
+    pub violations: BTreeMap<&'static str, String>,
+    /// The encoding of each version that a daemon has had.
+    states: BTreeMap<Version, Vec<u8>>,
+    /// The version and availability with which each node was last checked.
+    checked: BTreeMap<usize, (Option<Version>, bool)>,
+    /// Each node's acknowledged value, while the cluster has to keep it.
+    acknowledged: BTreeMap<usize, u64>,
+    /// The token of each resource's last exclusive grant.
+    tokens: BTreeMap<u64, Id>,
+    pub grants: u64,
+    pub writes: u64,
+}
+
+impl Checker {
+    pub fn report(&mut self, rule: &'static str, what: String) {
+        self.violations.entry(rule).or_insert(what);
+    }
+
+    /// Records a reply. One from a daemon that is behind belongs to an earlier membership.
+    pub fn observe(
+        &mut self,
+        node: usize,
+        is_up_to_date: bool,
+        observed: Result<Observation, String>,
+    ) {
+        match observed {
+            Err(what) => self.report("WrongReply", format!("n{}: {what}", node + 1)),
+            Ok(_) if !is_up_to_date => {}
+            Ok(Observation::Stored(value)) => {
+                self.writes += 1;
+                self.acknowledged.insert(node, value);
+            }
+            Ok(Observation::Granted { mode: Mode::Shared, .. }) => {}
+            Ok(Observation::Granted { resource, token, .. }) => {
+                self.grants += 1;
+                if self.tokens.insert(resource, token).is_some_and(|last| last >= token) {
+                    let what = format!("n{} gets an old token for lock {resource}", node + 1);
+                    self.report("TokenFell", what);
+                }
+            }
+        }
+    }
+
+    /// Stops tracking the values that a quorate partition has no copy of.
+    pub fn review(&mut self, quorate: &[usize], daemons: &[Seen<'_>]) {
+        self.acknowledged.retain(|node, value| {
+            let has_copy = |partition: &usize| {
+                let mut members = daemons.iter().filter(|seen| seen.quorate_in == Some(*partition));
+                members.any(|seen| stored(seen.daemon, *node) >= *value)
+            };
+            !quorate.is_empty() && quorate.iter().all(has_copy)
+        });
+    }
+
+    /// Checks a daemon's state after an event.
+    pub fn check_state(&mut self, at: usize, daemon: &Daemon) {
+        let replica = daemon.core.replica();
+        let now = (replica.version(), daemon.is_up_to_date());
+        if self.checked.insert(at, now) == Some(now) {
+            return;
+        }
+        let Some((version, state)) = replica.version().zip(replica.state()) else { return };
+        let encoded = wire::encode(state);
+        if *self.states.entry(version).or_insert_with(|| encoded.clone()) != encoded {
+            self.report("StatesDiffer", format!("n{} has another state at {version:?}", at + 1));
+        }
+        let mut values = self.acknowledged.iter().filter(|_| daemon.is_up_to_date());
+        if let Some((node, value)) = values.find(|(node, value)| stored(daemon, **node) < **value) {
+            let what = format!("n{} lacks the acknowledged value {value} of n{}", at + 1, node + 1);
+            self.report("WriteLost", what);
+        }
+    }
+
+    /// Checks the locks of the clients that can act.
+    pub fn check_locks<'a>(&mut self, daemons: impl Iterator<Item = &'a Daemon>) {
+        let mut held = [None; super::client::RESOURCES as usize];
+        for daemon in daemons {
+            let node = daemon.process.node;
+            for terms in daemon.clients.iter().flat_map(|client| client.locks.values()) {
+                let other = held[terms.resource as usize].replace((node, terms.mode));
+                if let Some((other, _)) = other.filter(|(_, mode)| terms.mode.conflicts_with(*mode))
+                {
+                    let what = format!("n{other} and n{node} hold lock {}", terms.resource);
+                    self.report("LockedTwice", what);
+                }
+            }
+        }
+    }
+}

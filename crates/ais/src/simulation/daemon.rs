@@ -1,0 +1,154 @@
+//! A simulated daemon with its queues and its clients.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::rc::Rc;
+
+use base::{NodeId, Time};
+
+use super::client::{Client, Observation};
+use super::random::Random;
+use crate::ids::{Clock, Process};
+use crate::limits;
+use crate::node::{Input, Node, Output};
+use crate::protocol::Request;
+use crate::protocol::members::Identity;
+use crate::replica::{Availability, ClusterInput, Configuration, Ring};
+
+/// An event of the CPG connection.
+#[derive(Clone)]
+pub(super) enum Delivery {
+    Message(Process, Rc<[u8]>),
+    Group(BTreeSet<Process>),
+    Ring(Ring),
+}
+
+pub(super) fn node_id(at: usize) -> NodeId {
+    NodeId(at as u32 + 1)
+}
+
+/// A queue in which each entry has its own delay.
+pub(super) struct Delayed<T>(VecDeque<(Time, T)>);
+
+impl<T> Delayed<T> {
+    pub fn push(&mut self, now: Time, random: &mut Random, entry: T) {
+        let bound = if random.one_in(30) { 50_000 } else { 500 };
+        self.0.push_back((now + random.micros(bound), entry));
+    }
+
+    pub fn next(&self) -> Option<Time> {
+        self.0.front().map(|(at, _)| *at)
+    }
+
+    pub fn pop(&mut self, until: Time) -> Option<T> {
+        self.0.pop_front_if(|(at, _)| *at <= until).map(|(_, entry)| entry)
+    }
+}
+
+pub(super) struct Daemon {
+    pub process: Process,
+    pub core: Node,
+    pub inbox: Delayed<Delivery>,
+    /// Quorum has its own connection, so it is not ordered with the inbox.
+    pub quorum: Delayed<(u64, bool)>,
+    pub sent: Delayed<Rc<[u8]>>,
+    /// The group members that it was last sent. Empty until it has joined.
+    pub group: BTreeSet<Process>,
+    /// The membership changes in its inbox.
+    pub unseen_changes: usize,
+    pub clients: [Client; 2],
+    pub observations: Vec<Result<Observation, String>>,
+    pub has_failed: bool,
+    /// The core's deadline, which is costly to ask for after every event of every node.
+    pub deadline: Option<Time>,
+}
+
+impl Daemon {
+    pub fn new(now: Clock, process: Process, nodes: usize) -> Daemon {
+        let configuration = Configuration {
+            identity: Identity::default(),
+            nodes: (0..nodes).map(node_id).collect(),
+            has_quorum_provider: true,
+        };
+        let mut core = Node::new(now, process, configuration, limits::CLIENT_LOCKS);
+        let clients = [0, 1].map(Client::new);
+        clients.iter().for_each(|client| core.handle_input(now, Input::Connected(client.serial)));
+        Daemon {
+            process,
+            core,
+            inbox: Delayed(VecDeque::new()),
+            quorum: Delayed(VecDeque::new()),
+            sent: Delayed(VecDeque::new()),
+            group: BTreeSet::new(),
+            unseen_changes: 0,
+            clients,
+            observations: Vec::new(),
+            has_failed: false,
+            deadline: None,
+        }
+    }
+
+    /// Whether it serves its clients in the current membership.
+    pub fn is_up_to_date(&self) -> bool {
+        self.unseen_changes == 0 && self.core.availability() == Availability::Serving
+    }
+
+    /// Handles the inputs that are due by `until`, as one batch.
+    pub fn run(&mut self, now: Clock, until: Time, random: &mut Random) {
+        while let Some((ring, is_quorate)) = self.quorum.pop(until) {
+            self.input(now, ClusterInput::Quorum { ring, is_quorate });
+        }
+        while let Some(delivery) = self.inbox.pop(until) {
+            self.unseen_changes -= usize::from(!matches!(delivery, Delivery::Message(..)));
+            match delivery {
+                Delivery::Message(from, bytes) => {
+                    self.input(now, ClusterInput::Message { from, bytes: &bytes });
+                }
+                Delivery::Group(members) => self.input(now, ClusterInput::Group(members)),
+                Delivery::Ring(ring) => self.input(now, ClusterInput::Ring(ring)),
+            }
+        }
+        if self.deadline.is_some_and(|at| at <= now.mono) {
+            self.core.handle_timeout(now);
+        }
+        self.drain(now, random);
+    }
+
+    pub fn input(&mut self, now: Clock, input: ClusterInput<'_>) {
+        self.core.handle_input(now, Input::Cluster(input));
+    }
+
+    pub fn request(&mut self, now: Clock, client: usize, (call, request): (u64, Request)) {
+        let client = self.clients[client].serial;
+        self.core.handle_input(now, Input::Request { client, call, request });
+    }
+
+    /// Ends a client and starts another in its place.
+    pub fn replace_client(&mut self, now: Clock, at: usize) {
+        let serial = self.clients[at].serial;
+        self.core.handle_input(now, Input::Disconnected(serial));
+        self.clients[at] = Client::new(serial + 2);
+        self.core.handle_input(now, Input::Connected(serial + 2));
+    }
+
+    pub fn drain(&mut self, now: Clock, random: &mut Random) {
+        let mut has_notices = [false; 2];
+        loop {
+            while let Some(output) = self.core.poll_output() {
+                match output {
+                    Output::Send(bytes) => self.sent.push(now.mono, random, bytes.into()),
+                    Output::Reply { client, call, outcome } => {
+                        let observed = self.clients[client as usize % 2].on_reply(call, outcome);
+                        self.observations.extend(observed.transpose());
+                    }
+                    Output::HasNotices { client, any } => has_notices[client as usize % 2] = any,
+                    Output::Failed(_) => self.has_failed = true,
+                    Output::Log(..) => {}
+                }
+            }
+            let Some(at) = has_notices.iter().position(|any| *any) else { break };
+            let request = self.clients[at].request(Request::NextNotice);
+            self.request(now, at, request);
+        }
+        self.deadline = self.core.next_deadline();
+    }
+}

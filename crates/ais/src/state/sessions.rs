@@ -1,0 +1,147 @@
+//! Decides when the locks of a lost daemon are released, and when granting locks is safe.
+//!
+//! Source: `spec/ais.md` §9.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use base::NodeId;
+
+use crate::ids::{Nanos, Session, Stamp};
+
+/// The time that the clients of a lost daemon get to stop using their locks.
+const GRACE: Nanos = 1_000_000_000;
+
+wire! {
+    /// What the resource manager on one node reports about fencing.
+    #[derive(Default)]
+    pub struct Fencing {
+        pub is_enabled: bool,
+        /// The nodes that are fenced or were shut down.
+        pub down: BTreeSet<NodeId>,
+    }
+}
+
+/// How a daemon enters a new membership.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Arrival {
+    /// It has the state and has missed no result.
+    Continues,
+    /// It has missed results, and will report what its clients hold.
+    Returns,
+    /// It has never had a state, so its clients hold nothing.
+    New,
+}
+
+/// A quorate membership.
+#[derive(Debug)]
+pub(crate) struct Membership {
+    pub daemons: BTreeMap<Session, (Arrival, Fencing)>,
+    /// The nodes in the ring on which no daemon runs.
+    pub vacant: BTreeSet<NodeId>,
+    /// The nodes whose daemon was excluded because it does not respond.
+    pub silent: BTreeSet<NodeId>,
+    pub configured: BTreeSet<NodeId>,
+    /// A daemon has received changes that are missing from the state.
+    pub is_state_outdated: bool,
+}
+
+wire! {
+    #[derive(Default)]
+    pub(crate) struct Sessions {
+        present: BTreeMap<Session, Fencing>,
+        /// Lost daemons, with the time at which their locks are released.
+        absent: BTreeMap<Session, Option<Stamp>>,
+        /// Nodes that may hold locks which are missing from the state.
+        suspects: BTreeSet<NodeId>,
+        vacant: BTreeSet<NodeId>,
+        silent: BTreeSet<NodeId>,
+    }
+}
+
+impl Sessions {
+    /// Returns the sessions whose waiting requests are void.
+    pub fn enter(&mut self, now: Stamp, membership: Membership) -> Vec<Session> {
+        let Membership { daemons, vacant, silent, configured, is_state_outdated } = membership;
+        let arrival = |session: &Session| daemons.get(session).map(|(arrival, _)| *arrival);
+        // A majority of daemons that ran all the time would have taken part in any other quorate
+        // partition. Without it, such a partition may have granted locks, or may do so now.
+        let witnesses = self.present.keys().filter(|session| daemons.contains_key(session)).count();
+        if is_state_outdated || witnesses * 2 <= configured.len() {
+            let continues = |node: &NodeId| {
+                let mut sessions = daemons.keys().filter(|session| session.node == *node);
+                sessions.any(|session| arrival(session) == Some(Arrival::Continues))
+            };
+            self.suspects.extend(configured.into_iter().filter(|node| !continues(node)));
+        }
+        let void = |session: &Session| arrival(session) != Some(Arrival::Continues);
+        let interrupted: Vec<Session> = self.present.keys().copied().filter(void).collect();
+        self.absent.extend(interrupted.iter().map(|session| (*session, None)));
+        self.absent.retain(|session, _| !daemons.contains_key(session));
+        for (session, _) in daemons.iter().filter(|(_, (arrival, _))| *arrival == Arrival::New) {
+            self.suspects.remove(&session.node);
+        }
+        self.present =
+            daemons.into_iter().map(|(session, (_, report))| (session, report)).collect();
+        (self.vacant, self.silent) = (vacant, silent);
+        self.review(now);
+        interrupted
+    }
+
+    pub fn report(&mut self, now: Stamp, session: Session, fencing: Fencing) {
+        self.present.insert(session, fencing);
+        self.review(now);
+    }
+
+    /// Records that a daemon has reported its clients' locks. Returns true if no lock was granted
+    /// while that report was outstanding.
+    pub fn restored(&mut self, session: Session) -> bool {
+        self.suspects.remove(&session.node)
+    }
+
+    pub fn may_grant(&self) -> bool {
+        self.suspects.is_empty()
+    }
+
+    /// The nodes whose fencing delays locks.
+    pub fn awaited(&self) -> BTreeSet<NodeId> {
+        let unsettled = self.absent.iter().filter(|(_, at)| at.is_none());
+        let nodes = unsettled.map(|(session, _)| session.node).chain(self.suspects.iter().copied());
+        nodes.filter(|node| !self.has_daemon(*node)).collect()
+    }
+
+    pub fn next_expiry(&self) -> Option<Stamp> {
+        self.absent.values().flatten().min().copied()
+    }
+
+    /// Removes the lost sessions whose locks are due for release.
+    pub fn expire(&mut self, now: Stamp) -> Vec<Session> {
+        let due = self.absent.extract_if(.., |_, at| at.is_some_and(|at| at <= now));
+        due.map(|(session, _)| session).collect()
+    }
+
+    fn has_daemon(&self, node: NodeId) -> bool {
+        self.present.keys().any(|session| session.node == node)
+    }
+
+    /// Whether a node without a daemon in the membership can no longer use its locks.
+    fn is_settled(&self, node: NodeId) -> bool {
+        let reports = || self.present.values().filter(|report| report.is_enabled);
+        !self.silent.contains(&node)
+            && (self.vacant.contains(&node)
+                || reports().next().is_none()
+                || reports().any(|report| report.down.contains(&node)))
+    }
+
+    fn review(&mut self, now: Stamp) {
+        let mut suspects = std::mem::take(&mut self.suspects);
+        suspects.retain(|node| !self.is_settled(*node));
+        self.suspects = suspects;
+        let mut absent = std::mem::take(&mut self.absent);
+        for (session, at) in &mut absent {
+            if at.is_none() && (self.has_daemon(session.node) || self.is_settled(session.node)) {
+                *at = Some(now.after(GRACE));
+            }
+        }
+        self.absent = absent;
+    }
+}
