@@ -160,6 +160,23 @@ impl Link {
         Some(self.pinged_at.map_or(Time::ZERO, |at| at + self.heartbeat.interval))
     }
 
+    /// Changes the timers. A shorter timeout starts now, with a ping: the last pong may be as old
+    /// as the previous interval.
+    pub(crate) fn set_heartbeat(&mut self, now: Time, heartbeat: Heartbeat) {
+        if heartbeat.timeout < self.heartbeat.timeout {
+            self.ponged_at = self.ponged_at.map(|_| now);
+            self.pinged_at = None;
+        }
+        self.heartbeat = heartbeat;
+    }
+
+    /// Whether a pong arrived here after `other` had missed one. A peer that stops or pauses falls
+    /// silent on all links within one ping interval. The margin allows for jitter.
+    pub(crate) fn has_outlived(&self, other: &Link) -> bool {
+        let times = self.ponged_at.zip(other.ponged_at);
+        times.is_some_and(|(own, last)| own.since(last) >= other.heartbeat.interval * 7 / 8)
+    }
+
     pub(crate) fn pinged(&mut self, now: Time) {
         self.pinged_at = Some(now);
     }
@@ -305,6 +322,17 @@ mod tests {
             let before = Time::from_nanos(deadline.as_nanos() - 1);
             assert!(!link.has_timed_out(before), "{deadline:?}");
         }
+    }
+
+    #[test]
+    fn a_shorter_timeout_starts_when_it_is_set() {
+        let mut link = link();
+        link.pinged(ms(20_000));
+        link.pong(ms(20_000), Some(ms(20_000)));
+        let (interval, timeout) = (Duration::from_millis(250), Duration::from_millis(500));
+        link.set_heartbeat(ms(20_700), Heartbeat { interval, timeout, ..link.heartbeat });
+        assert_eq!(link.ping_deadline(), Some(Time::ZERO));
+        assert_eq!(link.pong_deadline(), Some(ms(21_200)));
     }
 
     #[test]

@@ -101,6 +101,20 @@ fn traffic_fails_over_and_back() {
 }
 
 #[test]
+fn a_failed_link_is_distinguished_from_a_failed_peer() {
+    for (cut, silent, expected) in [(vec![0], vec![], true), (vec![], vec![2], false)] {
+        let mut world = World::new(2, 2, 3, |_| {});
+        world.run(ms(12_000));
+        (world.cut, world.silent) = (cut, silent);
+        world.run(ms(3000));
+        let first = world.nodes.get_mut(&1).unwrap();
+        assert!(!first.link(2, 0).unwrap().connected);
+        assert_eq!(first.take_link_failure(), expected);
+        assert!(!first.take_link_failure());
+    }
+}
+
+#[test]
 fn icmp_unreachable_takes_the_link_down() {
     let mut world = World::new(2, 1, 4, |_| {});
     world.run(ms(3000));

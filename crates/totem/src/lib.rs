@@ -29,4 +29,6 @@ pub use bytes::Bytes;
 pub use config::Config;
 pub use pg::{Admission, QueueLevel};
 pub use ring_id::RingId;
-pub use srp::{ConfigChange, ConfigKind, Delivery, Event, Guarantee, Output, Srp, State, Stats};
+pub use srp::{
+    ConfigChange, ConfigKind, Delays, Delivery, Event, Guarantee, Output, Srp, State, Stats,
+};

@@ -196,6 +196,7 @@ impl Daemon {
             ipc: &self.ipc,
             send_failures: self.send_failures,
             sched_misses: &self.sched_misses,
+            is_memory_locked: self.is_memory_locked,
             cleared: RefCell::new(Vec::new()),
         };
         act(&mut self.engine, &view);

@@ -47,6 +47,7 @@ pub(super) struct Parts {
     pub(super) state_dir: PathBuf,
     pub(super) config_path: PathBuf,
     pub(super) logger: Logger,
+    pub(super) is_memory_locked: bool,
 }
 
 pub(super) struct Daemon {
@@ -81,12 +82,21 @@ pub(super) struct Daemon {
     pub(super) nozzle: Nozzle,
     /// The last times the process was not scheduled: when (ms since 1970), how long (ms).
     pub(super) sched_misses: VecDeque<(u64, f32)>,
+    pub(super) is_memory_locked: bool,
 }
 
 impl Daemon {
     /// Opens the sockets. The error is a message and an exit status.
     pub(super) fn new(parts: Parts) -> Result<Daemon, (String, i32)> {
-        let Parts { map, config, stored_ring_seq, state_dir, config_path, logger } = parts;
+        let Parts {
+            map,
+            config,
+            stored_ring_seq,
+            state_dir,
+            config_path,
+            logger,
+            is_memory_locked,
+        } = parts;
         let fatal = |what: &str, error: std::io::Error| {
             (format!("{what}: {}", strerror(&error)), status::FATAL)
         };
@@ -144,6 +154,7 @@ impl Daemon {
             watchdog: Watchdog::default(),
             nozzle,
             sched_misses: VecDeque::new(),
+            is_memory_locked,
         };
         daemon.watch_ring();
         daemon.configure_nozzle();
@@ -169,6 +180,7 @@ impl Daemon {
             }
             let woken = now();
             self.watch_schedule(deadline, woken);
+            self.srp.note_wakeup(woken, deadline.unwrap_or(woken));
             // Read requests first, so that their messages can leave with a token that has just
             // arrived.
             let ring_waits = events.iter().any(|event| event.token == RING);
@@ -209,8 +221,8 @@ impl Daemon {
         let downcheck = self.wants_downcheck().then_some(self.downcheck_at);
         let (ring, engine) = (self.srp.next_deadline(), self.engine.next_deadline());
         let links = self.transport.next_deadline();
-        let clients = self.ipc.recheck_at;
-        [links, ring, engine, clients, self.watchdog.next_deadline(), downcheck]
+        let (clients, probe) = (self.ipc.recheck_at, self.srp.probe_deadline());
+        [links, ring, engine, clients, self.watchdog.next_deadline(), downcheck, probe]
             .into_iter()
             .flatten()
             .min()
@@ -279,6 +291,9 @@ impl Daemon {
         let now = now();
         if self.transport.next_deadline().is_some_and(|at| at <= now) {
             self.transport.handle_timeout(now);
+            if self.transport.knet_mut().is_some_and(|knet| knet.core_mut().take_link_failure()) {
+                self.srp.note_link_failure();
+            }
         }
         if self.srp.next_deadline().is_some_and(|at| at <= now) {
             self.srp.handle_timeout(now);
@@ -424,6 +439,7 @@ impl Daemon {
         while self.srp.has_unsent() && now() < until {
             let deadline = self.next_deadline().map_or(until, |at| at.min(until));
             self.wait_for_ring(deadline.since(now()));
+            self.srp.note_wakeup(now(), deadline);
             self.receive();
             self.run_timers();
         }

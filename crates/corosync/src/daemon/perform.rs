@@ -288,7 +288,7 @@ impl Daemon {
             self.config.timing = timing;
             let block = self.config.timing.block_unlisted_ips;
             self.transport.set_members(&members(&self.config), block);
-            self.srp.set_config(self.config.timing.ring_config(self.config.net_mtu));
+            self.srp.set_config(now, self.config.timing.ring_config(self.config.net_mtu));
             self.tune_links(now);
         }
         if let Some(votes) = self.engine.tracking_barrier()
@@ -340,7 +340,7 @@ impl Daemon {
             self.config.timing = new.timing;
             let block = self.config.timing.block_unlisted_ips;
             self.transport.set_members(&members(&self.config), block);
-            self.srp.set_config(self.config.timing.ring_config(self.config.net_mtu));
+            self.srp.set_config(now, self.config.timing.ring_config(self.config.net_mtu));
             if let Some(knet) = new.knet {
                 self.change_links(now, knet);
                 self.configure_nozzle();

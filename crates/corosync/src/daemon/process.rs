@@ -89,6 +89,11 @@ fn round_robin() -> Result<(), (i32, io::Error)> {
     }
 }
 
+pub(super) fn is_real_time() -> bool {
+    // SAFETY: the call takes no pointers.
+    matches!(unsafe { libc::sched_getscheduler(0) }, libc::SCHED_RR | libc::SCHED_FIFO)
+}
+
 /// Resets a child to normal scheduling; only the ring needs real-time priority.
 pub(super) fn reset_scheduling(child: u32) {
     let Ok(child) = libc::pid_t::try_from(child) else { return };
@@ -141,28 +146,49 @@ fn move_to_root_cgroup() {
 }
 
 /// Keeps the process in memory: a page fault at the wrong time costs the token. Pages are locked
-/// when they are first touched, so that untouched buffers cost nothing.
-pub(super) fn lock_memory() {
+/// when they are first touched, so that untouched buffers cost nothing. Returns whether they are.
+pub(super) fn lock_memory() -> bool {
     let unlimited = rustix::process::Rlimit { current: None, maximum: None };
     if let Err(error) = rustix::process::setrlimit(rustix::process::Resource::Memlock, unlimited) {
+        if lock_beyond_limit() {
+            return true;
+        }
         let error = io::Error::from(error);
         base::warning!(
             sub: "MAIN",
             "Could not increase RLIMIT_MEMLOCK, not locking memory: {} ({})",
             strerror(&error), error.raw_os_error().unwrap_or(0)
         );
-        return;
+        return false;
     }
-    use rustix::mm::MlockAllFlags;
-    let flags = MlockAllFlags::CURRENT | MlockAllFlags::FUTURE | MlockAllFlags::ONFAULT;
-    if let Err(error) = rustix::mm::mlockall(flags) {
+    if let Err(error) = lock_all() {
         let error = io::Error::from(error);
         base::warning!(
             sub: "MAIN",
             "Could not lock memory of service to avoid page faults: {} ({})",
             strerror(&error), error.raw_os_error().unwrap_or(0)
         );
+        return false;
     }
+    true
+}
+
+fn lock_all() -> rustix::io::Result<()> {
+    use rustix::mm::MlockAllFlags;
+    rustix::mm::mlockall(MlockAllFlags::CURRENT | MlockAllFlags::FUTURE | MlockAllFlags::ONFAULT)
+}
+
+/// Locks the memory if `CAP_IPC_LOCK` exempts this process from the limit, as in containers that
+/// may not raise limits. Without it, allocations would fail at the limit. With a limit of 0, the
+/// kernel accepts the call only from an exempt process.
+fn lock_beyond_limit() -> bool {
+    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+    let limit = getrlimit(Resource::Memlock);
+    let locked = setrlimit(Resource::Memlock, Rlimit { current: Some(0), ..limit })
+        .and_then(|()| lock_all());
+    // Returning to the previous soft limit needs no privilege.
+    let _ = setrlimit(Resource::Memlock, limit);
+    locked.is_ok()
 }
 
 /// Raises the limit of open files to the maximum, since each client needs several.

@@ -119,7 +119,7 @@ fn start(options: &command_line::Options) -> Result<i32, i32> {
         })?;
     }
     crash::prepare(&logger, &state_dir);
-    process::lock_memory();
+    let is_memory_locked = process::lock_memory();
     process::keep_memory();
     process::raise_file_limit();
     log_timing(&config);
@@ -131,7 +131,15 @@ fn start(options: &command_line::Options) -> Result<i32, i32> {
         base::error!(sub: "TOTEM", "Couldn't create {}/ringid_{}: {}", state_dir.display(), config.node_id, strerror(&error));
         log_exit(status::RING_ID, line!())
     })?;
-    let parts = Parts { map, config, stored_ring_seq: stored, state_dir, config_path, logger };
+    let parts = Parts {
+        map,
+        config,
+        stored_ring_seq: stored,
+        state_dir,
+        config_path,
+        logger,
+        is_memory_locked,
+    };
     let mut daemon = Daemon::new(parts).map_err(|(text, code)| {
         base::error!(sub: "MAIN", "{text}");
         log_exit(code, line!())

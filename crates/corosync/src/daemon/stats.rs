@@ -5,6 +5,7 @@
 use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::net::IpAddr;
+use std::time::Duration;
 
 use base::{NodeId, Time};
 use totem::Srp;
@@ -13,6 +14,7 @@ use super::ipc::Ipc;
 use crate::cmap::Value;
 use crate::config::totem::TotemConfig;
 use crate::engine::{ConnId, Environment, LinkStatus, NodeStatus};
+use crate::evidence::Evidence;
 use crate::transport::{Link, Transport};
 
 /// A read-only view of the daemon.
@@ -25,6 +27,7 @@ pub(super) struct View<'a> {
     pub(super) send_failures: u32,
     /// When the process was not scheduled, newest first.
     pub(super) sched_misses: &'a VecDeque<(u64, f32)>,
+    pub(super) is_memory_locked: bool,
     /// Statistics to reset when the request is done.
     pub(super) cleared: RefCell<Vec<String>>,
 }
@@ -46,6 +49,8 @@ impl Environment for View<'_> {
     fn stats(&self) -> Vec<(String, Value)> {
         let mut all = self.ring_stats();
         self.client_stats(&mut all);
+        let evidence = self.evidence().to_keys();
+        all.extend(evidence.into_iter().map(|(key, value)| (key, Value::U64(value))));
         for (nth, (epoch, delay)) in self.sched_misses.iter().enumerate() {
             let base = format!("stats.schedmiss.{nth}");
             all.push((format!("{base}.timestamp"), Value::U64(*epoch)));
@@ -103,6 +108,26 @@ impl Environment for View<'_> {
 }
 
 impl View<'_> {
+    fn evidence(&self) -> Evidence {
+        let ms = |span: Duration| u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
+        let delays = self.srp.delays(self.now);
+        let links = self.transport.knet().into_iter().flat_map(|knet| knet.core().links());
+        let slowest_link = links.map(|(_, _, link)| link.stats.latency_ave).max();
+        Evidence {
+            timeout_ms: ms(self.srp.config().token),
+            consensus_ms: ms(self.srp.config().consensus),
+            observed_ms: ms(delays.observed),
+            silence_max_ms: ms(delays.silence_max),
+            pause_max_ms: ms(delays.pause_max),
+            false_losses: delays.false_losses,
+            round_trip_mean_us: delays.round_trip_mean.as_micros().try_into().unwrap_or(u64::MAX),
+            round_trips: delays.round_trips,
+            link_round_trip_us: slowest_link.unwrap_or(0).into(),
+            is_real_time: super::process::is_real_time(),
+            is_memory_locked: self.is_memory_locked,
+        }
+    }
+
     fn ring_stats(&self) -> Vec<(String, Value)> {
         let stats = self.srp.stats(self.now);
         let firewall = stats.continuous_gather > 3 || self.send_failures > 30;

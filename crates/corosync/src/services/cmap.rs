@@ -13,6 +13,7 @@ use base::{NodeId, Time};
 
 use crate::cmap::{Change, Map, Value, is_for_root};
 use crate::engine::{ConnId, Ctx, Environment, Output, ServiceId, exec_id};
+use crate::evidence;
 use crate::wire::{CsError, Fields, Message};
 
 const SUBSYS: &str = "CMAP";
@@ -42,6 +43,19 @@ struct Iterator {
     map: MapKind,
     prefix: String,
     last: Option<String>,
+}
+
+impl Iterator {
+    /// Skips the statistics below [`evidence::PREFIX`] unless the client asked for them.
+    fn next_in<'a>(&self, map: &'a Map) -> Option<(&'a str, &'a Value)> {
+        let is_requested = self.prefix.starts_with(evidence::PREFIX.trim_end_matches('.'));
+        let skips = self.map == MapKind::Stats && !is_requested;
+        let mut next = map.next_after(&self.prefix, self.last.as_deref())?;
+        while skips && next.0.starts_with(evidence::PREFIX) {
+            next = map.next_after(&self.prefix, Some(next.0))?;
+        }
+        Some(next)
+    }
 }
 
 #[derive(Debug)]
@@ -343,7 +357,7 @@ impl Cmap {
             return Some(Message::response(5, 304, CsError::BadHandle));
         };
         let map: &Map = if iterator.map == MapKind::Stats { &self.stats } else { ctx.map };
-        let Some((key, value)) = map.next_after(&iterator.prefix, iterator.last.as_deref()) else {
+        let Some((key, value)) = iterator.next_in(map) else {
             return Some(Message::response(5, 304, CsError::NoSections));
         };
         let mut answer = Message::response(5, 304, CsError::Ok);

@@ -235,3 +235,20 @@ fn a_deleted_version_is_remembered() {
     assert_eq!(error(&cluster.ask(1, 9, delete.into_bytes())), 1);
     assert_eq!(version(&mut cluster), Some(7));
 }
+
+#[test]
+fn our_statistics_are_listed_only_on_request() {
+    let mut map = Map::new();
+    for key in ["stats.pg.a", "stats.quorate.a", "stats.quorate.b", "stats.srp.a"] {
+        map.put(key, Value::U8(0));
+    }
+    let next = |prefix: &str, last: Option<&str>| {
+        let (prefix, last) = (prefix.to_owned(), last.map(str::to_owned));
+        let iterator = Iterator { conn: NOT_ROOT, map: MapKind::Stats, prefix, last };
+        iterator.next_in(&map).map(|(key, _)| key)
+    };
+    assert_eq!(next("", Some("stats.pg.a")), Some("stats.srp.a"));
+    assert_eq!(next("stats.q", None), None);
+    assert_eq!(next("stats.quorate", None), Some("stats.quorate.a"));
+    assert_eq!(next("stats.quorate.", Some("stats.quorate.a")), Some("stats.quorate.b"));
+}

@@ -179,7 +179,7 @@ impl Knet {
             for (host, config) in &link.peers {
                 match self.core.link(*host, link.number) {
                     Some(status) if status.remote == Some(config.remote) => {
-                        self.core.set_heartbeat(*host, link.number, config.heartbeat);
+                        self.core.set_heartbeat(now, *host, link.number, config.heartbeat);
                         self.core.set_priority(*host, link.number, config.priority);
                     }
                     _ => self.core.add_link(now, *host, link.number, config),

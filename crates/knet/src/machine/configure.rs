@@ -49,9 +49,9 @@ impl Knet {
     }
 
     /// Sets a link's timers.
-    pub fn set_heartbeat(&mut self, host: u16, number: u8, heartbeat: Heartbeat) {
+    pub fn set_heartbeat(&mut self, now: Time, host: u16, number: u8, heartbeat: Heartbeat) {
         if let Some(link) = self.peers.get_mut(&host).and_then(|peer| peer.link_mut(number)) {
-            link.heartbeat = heartbeat;
+            link.set_heartbeat(now, heartbeat);
         }
     }
 

@@ -4,7 +4,7 @@
 
 use super::{Knet, LINKS, Output, Policy};
 use crate::event::Event;
-use crate::link::Pong;
+use crate::link::{Link, Pong};
 use crate::wire::{self, PingBody};
 use base::Time;
 use std::net::SocketAddr;
@@ -34,6 +34,7 @@ impl Knet {
                 };
                 let (silent, ping) = (link.has_timed_out(now), link.ping_deadline());
                 if silent {
+                    self.has_link_failed |= link.connected && self.responds_elsewhere(host, link);
                     self.take_down(now, host, number);
                 }
                 if ping.is_some_and(|at| at <= now) {
@@ -42,6 +43,16 @@ impl Knet {
             }
         }
         self.run_pmtud(now);
+    }
+
+    fn responds_elsewhere(&self, host: u16, silent: &Link) -> bool {
+        let peer = self.peers.get(&host);
+        peer.is_some_and(|peer| peer.each_link().any(|(_, link)| link.has_outlived(silent)))
+    }
+
+    /// Whether, since the last call, a link timed out while its peer responded on another link.
+    pub fn take_link_failure(&mut self) -> bool {
+        std::mem::take(&mut self.has_link_failed)
     }
 
     /// Takes a link down after an ICMP "unreachable" error, without waiting for the timeout.

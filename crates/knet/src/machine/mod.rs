@@ -172,6 +172,8 @@ pub struct Knet {
     out: VecDeque<Output>,
     stats: HandleStats,
     bad_packet_logged_at: Option<Time>,
+    /// See [`Knet::take_link_failure`].
+    has_link_failed: bool,
     /// The last packet decrypted.
     clear: Vec<u8>,
     /// The last reassembled or decompressed message.
@@ -194,6 +196,7 @@ impl Knet {
             out: VecDeque::new(),
             stats: HandleStats::default(),
             bad_packet_logged_at: None,
+            has_link_failed: false,
             clear: Vec::new(),
             assembled: Vec::new(),
             config,

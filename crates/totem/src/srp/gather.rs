@@ -14,6 +14,7 @@ const FLUSH_AFTER_PAUSE: Duration = Duration::from_millis(10);
 
 impl Srp {
     pub(super) fn enter_gather(&mut self, now: Time, reason: GatherReason) {
+        self.delays.ring_ended(now, self.config.token);
         self.discard_tokens = true;
         self.self_token = None;
         self.hold.discard_token();

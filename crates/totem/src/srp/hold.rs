@@ -61,6 +61,22 @@ pub(super) struct RingView<'a> {
     pub(super) idle_rotations: u32,
 }
 
+impl RingView<'_> {
+    /// How long the representative may hold the token before it returns to this node. The
+    /// representative's count of idle rotations can be up to two ahead of this node's.
+    pub(super) fn longest_hold_elsewhere(&self) -> Duration {
+        if self.is_rep {
+            Duration::ZERO
+        } else if self.idle_rotations.saturating_add(2) > self.config.seqno_unchanged_const {
+            self.config.hold
+        } else if self.idle_rotations > 0 {
+            BACK_OFF_MAX.min(self.config.hold)
+        } else {
+            Duration::ZERO
+        }
+    }
+}
+
 impl Hold {
     pub(super) fn is_flooded(&self, now: Time) -> bool {
         now < self.flooded_until

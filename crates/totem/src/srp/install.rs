@@ -225,6 +225,7 @@ impl Srp {
         };
         let left = minus(&self.memb, &self.trans_memb);
         let joined = minus(&self.new_memb, &self.trans_memb);
+        self.delays.ring_formed(now, left.is_empty());
         self.memb = self.new_memb.clone();
         self.delivery.push(Item::Config(ConfigChange {
             kind: ConfigKind::Transitional,

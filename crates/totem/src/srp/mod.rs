@@ -15,6 +15,7 @@
 //!
 //! Source: `spec/totem.md` §3 to §8.
 
+mod delays;
 mod deliver;
 mod event;
 mod gather;
@@ -35,6 +36,7 @@ mod token;
 #[cfg(test)]
 mod tests;
 
+pub use delays::Delays;
 pub use event::{Event, GatherReason};
 pub use output::{ConfigChange, ConfigKind, Delivery, Guarantee, Output};
 pub use stats::Stats;
@@ -42,6 +44,7 @@ pub use stats::Stats;
 use crate::wire::{self, DecodeError, Header, Kind, Message};
 use crate::{Bytes, Config, RingId};
 use base::{NodeId, Time};
+use delays::DelayRecorder;
 use deliver::DeliveryQueue;
 use gathering::Gathering;
 use hold::Hold;
@@ -119,6 +122,7 @@ pub struct Srp {
     self_token: Option<Bytes>,
     stats: Stats,
     token_times: TokenTimes,
+    delays: DelayRecorder,
 }
 
 impl Srp {
@@ -160,6 +164,7 @@ impl Srp {
             self_token: None,
             stats: Stats::default(),
             token_times: TokenTimes::default(),
+            delays: DelayRecorder::default(),
         };
         srp.event(Event::LoadedRingId(ring_id));
         srp
@@ -306,10 +311,15 @@ impl Srp {
         self.loopback.clear();
     }
 
-    /// Applies new settings, except for the frame size. Running timers keep their deadline.
-    pub fn set_config(&mut self, config: Config) {
+    /// Applies new settings, except for the frame size. Protocol timers keep their deadline.
+    pub fn set_config(&mut self, now: Time, config: Config) {
+        let is_shorter = config.token < self.config.token;
         let net_mtu = self.config.net_mtu;
         self.config = Config { net_mtu, ..config };
+        // The interval of the old tick would count as a pause.
+        if is_shorter && self.timers.is_running(Timer::Pause) {
+            self.restart_pause(now);
+        }
     }
 
     /// The current settings.
@@ -362,10 +372,32 @@ impl Srp {
         }
     }
 
-    /// Sets the counters back to 0 (`stats.clear.totem`).
+    /// The delays that the token timeout must cover.
+    pub fn delays(&self, now: Time) -> Delays {
+        self.delays.delays(now)
+    }
+
+    /// When to wake up at the latest, so that [`note_wakeup`](Self::note_wakeup) detects pauses.
+    pub fn probe_deadline(&self) -> Option<Time> {
+        self.delays.probe_deadline()
+    }
+
+    /// Measures pauses of the process. Call it after each wait, with that wait's deadline.
+    pub fn note_wakeup(&mut self, now: Time, deadline: Time) {
+        self.delays.woken(now, deadline);
+    }
+
+    /// Reports that one of several links to a node has failed. The transport needs a fixed share of
+    /// the token timeout to detect that, so the silence does not show which timeout is needed.
+    pub fn note_link_failure(&mut self) {
+        self.delays.link_failed();
+    }
+
+    /// Sets the counters and the delays back to 0 (`stats.clear.totem`).
     pub fn clear_stats(&mut self) {
         self.stats = Stats::default();
         self.token_times = TokenTimes::default();
+        self.delays = DelayRecorder::default();
     }
 
     fn event(&mut self, event: Event) {

@@ -5,6 +5,7 @@ use crate::Config;
 use crate::pg::{Admission, QueueLevel};
 use std::time::Duration;
 
+mod delays;
 mod forged;
 
 /// Several nodes on a lossless network with a virtual clock.
@@ -358,7 +359,7 @@ fn idle_is_reported_once_per_busy_period() {
 fn a_node_that_cannot_receive_leaves_and_rejoins() {
     let mut bench = TestRing::new(2);
     for node in &mut bench.nodes {
-        node.set_config(Config { fail_recv_const: 20, ..Config::with_token(1000) });
+        node.set_config(bench.now, Config { fail_recv_const: 20, ..Config::with_token(1000) });
     }
     bench.run(1000);
     bench.deaf = Some(2);
@@ -381,7 +382,7 @@ fn heartbeats_find_a_loss_before_the_token_timeout() {
     let config = Config { heartbeat_failures_allowed: 2, ..Config::with_token(1000) };
     assert_eq!(config.heartbeat(), Some(Duration::from_millis(2 * 238 + 50)));
     for node in &mut bench.nodes {
-        node.set_config(config.clone());
+        node.set_config(bench.now, config.clone());
     }
     bench.run(1000);
     // The representative dies. As upstream, a node that holds the token runs no heartbeat timer.

@@ -35,6 +35,9 @@ impl Srp {
         if self.state == State::Operational {
             self.merge_guard.count_round();
         }
+        if self.is_measuring() {
+            self.delays.token_received(now, self.config.hold, self.config.token);
+        }
         self.count_idle_rotation(now, &token);
         self.hold(now, token);
     }
@@ -85,6 +88,9 @@ impl Srp {
             self.enter_operational(now);
         }
         self.send_stored_token();
+        if self.is_measuring() {
+            self.delays.token_forwarded(now, self.ring_view().longest_hold_elsewhere());
+        }
         self.hold.must_request_token =
             !self.is_rep() && self.rotation.seq_unchanged > 0 && sent == 0;
         if self.state == State::Operational {
@@ -94,6 +100,10 @@ impl Srp {
             Some(timeout) => self.timers.set(Timer::Heartbeat, now + timeout),
             None => self.timers.cancel(Timer::Heartbeat),
         }
+    }
+
+    fn is_measuring(&self) -> bool {
+        self.state == State::Operational && self.memb.len() > 1
     }
 
     /// Whether members of this ring could have written the token. Members never send more than the
