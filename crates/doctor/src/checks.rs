@@ -12,6 +12,7 @@ mod peers;
 mod problems;
 mod remote;
 mod running;
+pub(crate) mod token;
 pub(crate) mod version;
 mod votes;
 
@@ -32,6 +33,7 @@ pub fn all(facts: &Facts) -> Vec<Finding> {
         clock::check,
         disk::check,
         running::check,
+        token::check,
         version::check,
         peers::check,
         fencing::check,

@@ -1,9 +1,13 @@
 //! The `quorate doctor` command: options and output.
 
-use crate::finding::{self, Level};
+use crate::apply::{self, Nodes};
+use crate::facts::Facts;
+use crate::finding::{self, Finding, Level};
 use crate::probe::Probe;
+use crate::token::{self, Advice, Evidence};
 use crate::{checks, gather, problems};
 use admin::source::CibLocation;
+use base::json::Json;
 use base::options::{self, Opt, flag, value};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -14,7 +18,10 @@ Usage: quorate doctor [OPTIONS]
 
 Finds common causes of cluster failures and suggests fixes. Checks corosync.conf, name resolution,
 interfaces, the key, votes, the clock, the ring and fencing, and lists the problems of a running
-cluster. Changes nothing.
+cluster. Changes nothing without --apply.
+
+The token timeout decides how soon a failed node is detected. The doctor compares it with the
+longest delay that the engine has measured, and recommends four times that delay, at least 1000 ms.
 
 To test the network between nodes, run `quorate doctor --answer` on the other nodes, then
 `quorate doctor --peers` here. This detects blocked or one-way traffic, MTU and multicast problems,
@@ -24,25 +31,30 @@ that the ring's own port is tested.
   -p, --peers           also check the other nodes
   -a, --answer          reply to checks from other nodes (until interrupted, or for --seconds)
   -s, --seconds S       how long to check (default 5) or to reply (default 3600)
+      --apply           instead of checking, set the recommended token timeout on all nodes
+      --token MS        with --apply: set this timeout, in milliseconds
   -c, --config FILE     configuration file (default /etc/corosync/corosync.conf)
   -v, --verbose         also show checks that passed
       --json            print the findings as JSON
   -h, --help            show this help
 
-Exit status: 0 no problems (warnings are possible), 1 problems found, 64 invalid command line,
-71 socket error.
+Exit status: 0 no problems (warnings are possible), 1 problems found or --apply failed, 64 invalid
+command line, 71 socket error, 77 --apply without root.
 ";
 
 const OK: i32 = 0;
 const PROBLEMS: i32 = 1;
 const USAGE_ERROR: i32 = 64;
 const OS_ERROR: i32 = 71;
+const NOT_ALLOWED: i32 = 77;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 struct Args {
     peers: bool,
     answer: bool,
     seconds: Option<u64>,
+    apply: bool,
+    token: Option<u32>,
     config: Option<PathBuf>,
     verbose: bool,
     json: bool,
@@ -54,6 +66,8 @@ const OPTIONS: &[Opt] = &[
     flag("peers", 'p', "", ""),
     flag("answer", 'a', "", ""),
     value("seconds", 's', "S", "", ""),
+    flag("apply", ' ', "", ""),
+    value("token", ' ', "MS", "", ""),
     value("config", 'c', "FILE", "", ""),
     flag("verbose", 'v', "", ""),
     flag("json", ' ', "", ""),
@@ -76,6 +90,8 @@ fn parse(argv: &[String]) -> Result<Args, String> {
         peers: parsed.has("peers"),
         answer: parsed.has("answer"),
         seconds,
+        apply: parsed.has("apply"),
+        token: parsed.value("token").map(token::parse_timeout).transpose()?,
         config: parsed.value("config").map(PathBuf::from),
         verbose: parsed.has("verbose"),
         json: parsed.has("json"),
@@ -84,10 +100,17 @@ fn parse(argv: &[String]) -> Result<Args, String> {
     if args.peers && args.answer {
         return Err("--peers and --answer cannot be combined; run them on different nodes".into());
     }
+    if args.apply && (args.peers || args.answer || args.config.is_some()) {
+        return Err("--apply cannot be combined with --peers, --answer or --config".into());
+    }
+    if args.token.is_some() && !args.apply {
+        return Err("--token can only be used with --apply".into());
+    }
     Ok(args)
 }
 
-pub(crate) fn run(argv: &[String]) -> i32 {
+/// Runs `quorate doctor` and returns its exit status. Only `--apply` uses `nodes`.
+pub fn run(argv: &[String], nodes: &mut dyn Nodes) -> i32 {
     let args = match parse(argv.get(1..).unwrap_or_default()) {
         Ok(args) => args,
         Err(error) => {
@@ -101,6 +124,9 @@ pub(crate) fn run(argv: &[String]) -> i32 {
     }
     let default = || base::paths::COROSYNC_CONF.path().to_owned();
     let mut facts = gather::facts(&args.config.clone().unwrap_or_else(default));
+    if args.apply {
+        return run_apply(&args, &facts, nodes);
+    }
     if facts.cluster.as_ref().is_some_and(|cluster| cluster.is_live) {
         let read = problems::read(&CibLocation::local(), "doctor");
         facts.problems = read.map(|(_, found)| found).unwrap_or_default();
@@ -139,10 +165,52 @@ pub(crate) fn run(argv: &[String]) -> i32 {
     }
     let findings = checks::all(&facts);
     if args.json {
-        println!("{}", finding::json(&facts.node, &findings));
+        let evidence = facts.engine.as_ref().and_then(|engine| engine.evidence);
+        let token = evidence.map(|evidence| token_json(&evidence, facts.node_count(), None));
+        println!("{}", finding::json(&facts.node, &findings, token));
     } else {
         print!("{}", finding::text(&findings, args.verbose));
     }
+    exit_status(&findings)
+}
+
+fn run_apply(args: &Args, facts: &Facts, nodes: &mut dyn Nodes) -> i32 {
+    if !rustix::process::geteuid().is_root() {
+        eprintln!("quorate doctor: permission denied; run --apply as root");
+        return NOT_ALLOWED;
+    }
+    let apply::Outcome { findings, evidence, applied_ms } = apply::apply(facts, args.token, nodes);
+    if args.json {
+        let token = evidence.map(|evidence| token_json(&evidence, facts.node_count(), applied_ms));
+        println!("{}", finding::json(&facts.node, &findings, token));
+    } else {
+        print!("{}", finding::lines(&findings, true));
+    }
+    exit_status(&findings)
+}
+
+fn token_json(evidence: &Evidence, nodes: usize, applied_ms: Option<u32>) -> Json {
+    let number = |value: u64| Json::Int(i64::try_from(value).unwrap_or(i64::MAX));
+    let advice = token::advise(evidence, nodes);
+    let word = match advice {
+        Advice::TooLittleEvidence => "too-little-evidence",
+        Advice::Keep => "keep",
+        Advice::Shorten(_) => "shorten",
+        Advice::Raise(_) => "raise",
+        Advice::FixDelay => "fix-delay",
+    };
+    let optional = |ms: Option<u32>| ms.map_or(Json::Null, |ms| number(ms.into()));
+    Json::Object(vec![
+        ("timeout_ms", number(evidence.timeout_ms)),
+        ("observed_ms", number(evidence.observed_ms)),
+        ("longest_delay_ms", number(token::longest_delay_ms(evidence, nodes))),
+        ("advice", word.into()),
+        ("recommended_ms", optional(advice.timeout())),
+        ("applied_ms", optional(applied_ms)),
+    ])
+}
+
+fn exit_status(findings: &[Finding]) -> i32 {
     let has_problems = findings.iter().any(|finding| finding.level == Level::Problem);
     if has_problems { PROBLEMS } else { OK }
 }
@@ -161,5 +229,22 @@ mod tests {
         for bad in ["-s", "-s 0", "-s x", "--peers --answer", "more"] {
             assert!(parse(bad).is_err(), "{bad}");
         }
+        let expected = Args { apply: true, token: Some(2000), ..Args::default() };
+        assert_eq!(parse("--apply --token 2000"), Ok(expected));
+        for bad in ["--token 2000", "--apply --token 2s", "--apply --peers", "--apply -c x"] {
+            assert!(parse(bad).is_err(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn the_token_in_json() {
+        let json = token_json(&token::tests::evidence(3650, 12), 3, None);
+        assert_eq!(
+            json.to_string().replace([' ', '\n'], ""),
+            concat!(
+                r#"{"timeout_ms":3650,"observed_ms":3600000,"longest_delay_ms":12,"#,
+                r#""advice":"shorten","recommended_ms":1000,"applied_ms":null}"#
+            )
+        );
     }
 }

@@ -6,6 +6,7 @@ use cib::connections::Connection;
 use cib::settings::{
     FENCING_ENABLED, HAVE_WATCHDOG, MAINTENANCE_MODE, NO_QUORUM_POLICY, NoQuorum, Values,
 };
+use corosync::evidence::Evidence;
 use corosync_conf::cmap::Map;
 use corosync_conf::host::LocalAddress;
 use std::collections::BTreeMap;
@@ -34,6 +35,10 @@ pub struct Facts {
     /// `None` if the configuration needs no key.
     pub key: Option<KeyFile>,
     pub clock_synchronised: Option<bool>,
+    /// Whether the host is a virtual machine.
+    pub is_virtual: bool,
+    /// `SBD_WATCHDOG_TIMEOUT` in seconds, if the cluster uses sbd.
+    pub sbd_watchdog_s: Option<u64>,
     pub disks: Vec<Disk>,
     /// Firewall rules that may drop the ring's packets.
     pub firewall: Vec<String>,
@@ -86,6 +91,8 @@ pub struct Engine {
     pub addresses: Vec<(NodeId, IpAddr)>,
     /// Links as `corosync-cfgtool -s` shows them: name and status.
     pub links: Vec<(String, String)>,
+    /// `None` if the engine is Corosync's or that of an earlier release.
+    pub evidence: Option<Evidence>,
 }
 
 /// The relevant parts of the CIB.
@@ -188,6 +195,11 @@ impl Facts {
             }
         }
         nodes
+    }
+
+    /// The size of the ring when all nodes are up.
+    pub fn node_count(&self) -> usize {
+        self.listed().len().max(self.engine.as_ref().map_or(0, |engine| engine.members.len()))
     }
 
     /// `totem.transport`, or its default.

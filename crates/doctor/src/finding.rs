@@ -68,8 +68,8 @@ fn count(findings: &[Finding], level: Level) -> usize {
     findings.iter().filter(|finding| finding.level == level).count()
 }
 
-/// Formats one line per finding with its advice below, followed by a summary.
-pub fn text(findings: &[Finding], verbose: bool) -> String {
+/// Formats one line per finding with its advice below.
+pub fn lines(findings: &[Finding], verbose: bool) -> String {
     let mut out = String::new();
     for finding in findings.iter().filter(|finding| verbose || finding.level > Level::Good) {
         // Writing to a string does not fail.
@@ -78,6 +78,12 @@ pub fn text(findings: &[Finding], verbose: bool) -> String {
             let _ = writeln!(out, "         -> {}", finding.advice);
         }
     }
+    out
+}
+
+/// Formats the [`lines`], followed by a summary.
+pub fn text(findings: &[Finding], verbose: bool) -> String {
+    let mut out = lines(findings, verbose);
     let plural = |number: usize, word: &str| {
         format!("{number} {word}{}", if number == 1 { "" } else { "s" })
     };
@@ -92,8 +98,8 @@ pub fn text(findings: &[Finding], verbose: bool) -> String {
 }
 
 /// Builds the `--json` output: `{"format": "quorate-doctor", "version": 1, "node", "findings":
-/// [{"level", "check", "what", "advice"}]}`.
-pub fn json(node: &str, findings: &[Finding]) -> Json {
+/// [{"level", "check", "what", "advice"}], "token"}`.
+pub fn json(node: &str, findings: &[Finding], token: Option<Json>) -> Json {
     let text = |text: &str| Json::from(text);
     let one = |finding: &Finding| {
         Json::Object(vec![
@@ -103,12 +109,14 @@ pub fn json(node: &str, findings: &[Finding]) -> Json {
             ("advice", text(&finding.advice)),
         ])
     };
-    Json::Object(vec![
+    let mut members = vec![
         ("format", text("quorate-doctor")),
         ("version", Json::from(1)),
         ("node", text(node)),
         ("findings", Json::List(findings.iter().map(one).collect())),
-    ])
+    ];
+    members.extend(token.map(|token| ("token", token)));
+    Json::Object(members)
 }
 
 #[cfg(test)]

@@ -10,15 +10,19 @@ use admin::source::{CibLocation, OpenMode};
 use base::{NodeId, paths};
 use cib::settings::Values;
 use corosync::daemon::Machine;
+use corosync::evidence::{self, Evidence};
 use corosync_client::CsError;
 use corosync_conf::cmap::Map;
 use corosync_conf::host::Host as _;
 use corosync_conf::totem;
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 use xml::Element;
 
 const MAX_RULES_SHOWN: usize = 5;
+/// The default of `SBD_WATCHDOG_TIMEOUT`.
+const SBD_WATCHDOG_S: u64 = 5;
 
 /// Collects everything except the results of probing peers.
 pub(crate) fn facts(config: &Path) -> Facts {
@@ -28,6 +32,7 @@ pub(crate) fn facts(config: &Path) -> Facts {
         config_path: config.display().to_string(),
         addresses: Machine.addresses(),
         clock_synchronised: sys::clock_synchronised(),
+        is_virtual: is_virtual(),
         disks: disks(),
         firewall: firewall(),
         ..Facts::default()
@@ -56,7 +61,41 @@ pub(crate) fn facts(config: &Path) -> Facts {
         facts.start_blockers = start_blockers(&facts);
     }
     facts.cluster = cluster(facts.engine.is_some() || facts.engine_access_denied);
+    if facts.cluster.as_ref().is_some_and(|cluster| cluster.options.watchdog) {
+        let read = |file: &paths::HostPath| std::fs::read_to_string(file.path()).ok();
+        let settings = read(&paths::SBD_DEFAULT).or_else(|| read(&paths::SBD_SYSCONFIG));
+        facts.sbd_watchdog_s = Some(sbd_watchdog_s(&settings.unwrap_or_default()));
+    }
     facts
+}
+
+/// Reads `SBD_WATCHDOG_TIMEOUT` from sbd's settings. The last assignment wins.
+fn sbd_watchdog_s(settings: &str) -> u64 {
+    let value = |line: &str| {
+        let text = line.trim().strip_prefix("SBD_WATCHDOG_TIMEOUT=")?.split_whitespace().next()?;
+        text.trim_matches(['"', '\'']).parse().ok()
+    };
+    settings.lines().rev().find_map(value).unwrap_or(SBD_WATCHDOG_S)
+}
+
+/// Only x86 processors have the flag; systemd also detects the hypervisors of other architectures.
+fn is_virtual() -> bool {
+    let cpus = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
+    let flags = cpus.lines().find(|line| line.starts_with("flags"));
+    match flags {
+        Some(flags) => flags.split_whitespace().any(|flag| flag == "hypervisor"),
+        None => output("systemd-detect-virt", &["--vm"]).is_some(),
+    }
+}
+
+/// Reads the local engine's measurements by key. Empty if it has none or cannot be reached.
+pub fn evidence_keys() -> BTreeMap<String, u64> {
+    use corosync_client::cmap::{self, Cmap};
+    let entries =
+        Cmap::connect_to(cmap::Map::Stats).and_then(|mut stats| stats.entries(evidence::PREFIX));
+    let number =
+        |(key, value): (String, cmap::Value)| Some((key, u64::try_from(value.as_i128()?).ok()?));
+    entries.unwrap_or_default().into_iter().filter_map(number).collect()
 }
 
 fn read_config(config: &Path, facts: &mut Facts) {
@@ -203,7 +242,13 @@ fn engine() -> Result<Engine, CsError> {
         .filter(|(id, _)| members.contains(id))
         .collect();
     let links = links.into_iter().map(|link| (link.name, link.status)).collect();
-    Ok(Engine { quorate, members, addresses, links })
+    Ok(Engine {
+        quorate,
+        members,
+        addresses,
+        links,
+        evidence: Evidence::from_keys(&evidence_keys()),
+    })
 }
 
 /// Parses `r(0) ip(192.168.100.10) …`.
@@ -274,6 +319,12 @@ mod tests {
             Some([10, 0, 0, 1].into())
         );
         assert_eq!(first_address("r(0) ip()"), None);
+    }
+
+    #[test]
+    fn the_watchdog_timeout_of_sbd() {
+        assert_eq!(sbd_watchdog_s("#SBD_WATCHDOG_TIMEOUT=9\nSBD_WATCHDOG_TIMEOUT=\n"), 5);
+        assert_eq!(sbd_watchdog_s("SBD_WATCHDOG_TIMEOUT=9\nSBD_WATCHDOG_TIMEOUT=\"15\" # s"), 15);
     }
 
     #[test]

@@ -6,7 +6,9 @@
 //! * [`probe`] exchanges [`packet`]s with the doctors on other nodes. [`session`] is its state
 //!   machine.
 //! * [`checks`] turns the facts into [`finding`]s, without any I/O.
+//! * [`token`] chooses a token timeout from the engine's measurements, and [`apply`] sets it.
 
+pub mod apply;
 pub mod checks;
 mod command;
 pub mod facts;
@@ -19,13 +21,16 @@ pub mod problems;
 mod recorded_tests;
 pub mod session;
 mod sys;
+pub mod token;
 
-use base::Applet;
+pub use command::run;
+pub use gather::evidence_keys;
+
 use std::path::Path;
 
-/// The commands this crate contributes to the `quorate` executable.
-pub fn applets() -> Vec<Applet> {
-    vec![Applet { name: "doctor", dir: "", run: command::run }]
+/// Checks the token timeout of the engine that runs on this host.
+pub fn token_findings() -> Vec<finding::Finding> {
+    checks::token::check(&gather::facts(base::paths::COROSYNC_CONF.path()))
 }
 
 /// Checks names, network, clock and disk space for a host that is to run with this `corosync.conf`.

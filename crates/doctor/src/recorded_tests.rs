@@ -53,7 +53,7 @@ fn json_output() {
         Finding::problem("names", "e", "f"),
     ];
     assert_eq!(
-        finding::json("n1", &findings).to_string().replace([' ', '\n'], ""),
+        finding::json("n1", &findings, None).to_string().replace([' ', '\n'], ""),
         concat!(
             r#"{"format":"quorate-doctor","version":1,"node":"n1","findings":["#,
             r#"{"level":"ok","check":"key","what":"a","advice":""},"#,

@@ -20,7 +20,6 @@ fn applets() -> Vec<Applet> {
         install::applets(),
         lab::applets(),
         sim::applets(),
-        doctor::applets(),
         setup::applets(),
         import::applets(),
         web::applets(),

@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 
 use base::options::{self, Arg, Opt, UsageError, flag, value};
 use doctor::finding::{self, Finding, Level};
+use doctor::token;
 
 use crate::code::{self, JoinCode};
 use crate::message::Role;
@@ -30,6 +31,8 @@ Usage: quorate cluster COMMAND
   -l, --link ADDRESS     with create and join: local address or interface for cluster traffic;
                          repeat for redundant links (default: one link per network)
       --from DIR         with create: a folder with corosync.conf and cluster.crm
+      --token MS         with create NAME: the token timeout in milliseconds (default 1000, for a
+                         LAN); a failed node is detected after 2.2 times this time
       --remote           with join: join as a remote node, which runs resources but has no vote
   -n, --node NODE[=NAME] with add-fence: a node that the device can fence, and its name on the
                          device; repeat for each node
@@ -63,6 +66,7 @@ struct Args {
     name: Option<String>,
     remote: bool,
     from: Option<String>,
+    token: Option<String>,
     help: bool,
 }
 
@@ -70,6 +74,7 @@ struct Args {
 const OPTIONS: &[Opt] = &[
     value("link", 'l', "ADDRESS", "", ""),
     value("from", ' ', "DIR", "", ""),
+    value("token", ' ', "MS", "", ""),
     flag("remote", ' ', "", ""),
     value("node", 'n', "NODE", "", ""),
     value("name", ' ', "ID", "", ""),
@@ -106,6 +111,7 @@ fn parse(argv: &[String]) -> Result<Args, UsageError> {
         name: parsed.value("name").map(str::to_owned),
         remote: parsed.has("remote"),
         from: parsed.value("from").map(str::to_owned),
+        token: parsed.value("token").map(str::to_owned),
         help: parsed.has("help"),
     })
 }
@@ -139,6 +145,12 @@ pub(crate) fn run(argv: &[String]) -> i32 {
         return usage_error(
             "`create` needs a cluster name, or --from with a folder written by `quorate import`",
         );
+    }
+    if args.token.is_some() && (args.command != "create" || args.from.is_some()) {
+        return usage_error("`--token` can only be used with `create NAME`, without `--from`");
+    }
+    if let Err(reason) = token_timeout(&args) {
+        return usage_error(&reason);
     }
     if args.remote && args.command != "join" {
         return usage_error("`--remote` can only be used with `join`");
@@ -278,14 +290,28 @@ fn clear_unfinished() -> Result<(), String> {
     Ok(())
 }
 
+fn token_timeout(args: &Args) -> Result<u32, String> {
+    args.token.as_deref().map_or(Ok(token::LAN_MS), token::parse_timeout)
+}
+
+/// Prints the findings about the token timeout that the administrator can act on.
+fn print_token_advice() {
+    let mut findings = doctor::token_findings();
+    findings.retain(|finding| !finding.advice.is_empty());
+    print!("{}", finding::lines(&findings, false));
+}
+
 fn create_cluster(name: &str, args: &Args) -> Result<(), String> {
     clear_unfinished()?;
-    let draft = draft(name, args)?;
+    let timeout_ms = token_timeout(args)?;
+    let draft = draft(name, args)?.with_token(timeout_ms).map_err(|error| error.to_string())?;
     review_findings(&create::preflight(&draft.conf)?, args.yes)?;
     for (link, (ip, interface)) in draft.links.iter().enumerate() {
         println!("link {link}: {ip} ({interface})");
     }
     create::create(&draft)?;
+    println!("token timeout: {timeout_ms} ms; not measured yet, `quorate doctor` checks it later");
+    print_token_advice();
     println!("the cluster {name} runs, with this machine as its first node\n");
     print_join_command(&create::new_code()?);
     Ok(())
@@ -353,6 +379,9 @@ fn join_cluster(host: &str, code: &[String], args: &Args) -> Result<(), String> 
         false => (Role::Node, "a node", ""),
     };
     let next = join::join(host, &code, role, &args.links, &|text| println!("{text}"))?;
+    if role == Role::Node {
+        print_token_advice();
+    }
     println!("{} is {what} of the cluster\n", machine::name());
     println!(
         "One more machine? Within ten minutes:\n\n    quorate cluster join {option}{host} {next}\n"

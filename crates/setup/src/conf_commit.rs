@@ -61,6 +61,10 @@ pub enum CommitMessage {
     LeaveFailed(u32, String),
     /// Asks the node `by` to remove the node `name`.
     Remove { by: u32, name: String },
+    /// Asks all nodes for their engine's measurements.
+    RequestEvidence,
+    /// The reply to `RequestEvidence`: the keys of [`corosync::evidence`].
+    Evidence(BTreeMap<String, u64>),
 }
 
 /// An input of a [`Participant`].

@@ -37,6 +37,14 @@ pub struct Draft {
     pub sbd: Option<Vec<u8>>,
 }
 
+impl Draft {
+    /// Sets the token timeout, in milliseconds.
+    pub(crate) fn with_token(self, timeout_ms: u32) -> Result<Draft, LayoutError> {
+        let conf = layout::with_token(self.conf.as_bytes(), timeout_ms)?;
+        Ok(Draft { conf: String::from_utf8_lossy(&conf).into_owned(), ..self })
+    }
+}
+
 /// Builds the configuration. Fails on an invalid name or address.
 pub fn draft(request: &CreateOptions) -> Result<Draft, LayoutError> {
     let mut links = machine::links(&request.links, request.v6)?;

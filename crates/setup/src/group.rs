@@ -130,7 +130,7 @@ impl Group {
         self.ring.contains(&node)
     }
 
-    fn has_participant(&self, node: NodeId) -> bool {
+    pub(crate) fn has_participant(&self, node: NodeId) -> bool {
         self.peers.iter().any(|peer| peer.node == node && *peer != self.own)
     }
 

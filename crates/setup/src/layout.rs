@@ -371,6 +371,16 @@ pub fn with_own_addresses(
     Ok((conf.text(), found))
 }
 
+/// Sets a token timeout that does not grow with the number of nodes. Removes explicit values of the
+/// timers that are derived from it, since they were chosen for the old timeout.
+pub fn with_token(conf: &[u8], timeout_ms: u32) -> Result<Vec<u8>, LayoutError> {
+    let mut conf = Conf::parse(conf).map_err(EditError::from)?;
+    conf.set("totem.token", &timeout_ms.to_string())?;
+    conf.set("totem.token_coefficient", "0")?;
+    doctor::token::DERIVED_KEYS.iter().try_for_each(|key| conf.remove(key))?;
+    Ok(conf.text())
+}
+
 /// Changes the cluster name.
 pub fn renamed(conf: &[u8], cluster: &str) -> Result<Vec<u8>, LayoutError> {
     if !is_valid_name(cluster) {

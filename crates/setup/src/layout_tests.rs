@@ -198,3 +198,17 @@ fn an_imported_file_begins_with_one_node() {
     assert!(with_own_addresses(text.as_bytes(), &[], false).is_err());
     assert!(only_own_node(text.as_bytes(), "db3", &[]).unwrap_err().contains("db1, db2"));
 }
+
+#[test]
+fn a_new_token_timeout_replaces_the_timers_derived_from_it() {
+    let link = |timer: &str| format!("  interface {{\n    knet_link_priority: 2\n{timer}  }}\n");
+    let old = format!(
+        "totem {{\n  token: 5000 # ours\n  consensus: 6000\n{}{}}}\n",
+        link("    knet_ping_timeout: 2500\n"),
+        link("    knet_ping_timeout: 900\n")
+    );
+    let new = String::from_utf8(with_token(old.as_bytes(), 1000).unwrap()).unwrap();
+    let links = link("").repeat(2);
+    assert_eq!(new, format!("totem {{\n  token: 1000 # ours\n  token_coefficient: 0\n{links}}}\n"));
+    assert!(with_token(b"quorum {\n}\n", 1000).is_err());
+}

@@ -38,12 +38,17 @@ pub mod remove;
 pub mod rename;
 pub mod sbd;
 mod tls;
+mod token;
 mod unfinished;
 mod units;
 
 use base::Applet;
 
-/// The commands this crate contributes to the `quorate` executable.
+/// The commands this crate contributes to the `quorate` executable. `doctor` is among them because
+/// its `--apply` changes `corosync.conf` on all nodes.
 pub fn applets() -> Vec<Applet> {
-    vec![Applet { name: "cluster", dir: "", run: command::run }]
+    vec![
+        Applet { name: "doctor", dir: "", run: token::run_doctor },
+        Applet { name: "cluster", dir: "", run: command::run },
+    ]
 }

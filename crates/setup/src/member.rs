@@ -1,5 +1,6 @@
 //! `quorate cluster member`, which `quorate-member.service` runs on every node. Does the I/O for
-//! [`crate::conf_commit::Participant`] and carries out requests to leave or to remove a node.
+//! [`crate::conf_commit::Participant`] and carries out requests to leave, to remove a node or to
+//! send the engine's measurements.
 
 use std::process::{Command, Stdio};
 use std::sync::mpsc::{Receiver, Sender, channel};
@@ -125,6 +126,9 @@ pub(crate) fn run() -> Result<(), String> {
                 if NodeId(by) == own =>
             {
                 spawn_removal(name, failed.clone());
+            }
+            Some(GroupEvent::Message(_, CommitMessage::RequestEvidence)) => {
+                group.send(&CommitMessage::Evidence(doctor::evidence_keys()))?;
             }
             Some(GroupEvent::Message(from, message)) => {
                 let input = Input::Message(from, message);

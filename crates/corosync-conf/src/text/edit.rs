@@ -87,6 +87,17 @@ impl Conf {
         self.splice(at, vec![line])
     }
 
+    /// Removes all values at a path.
+    ///
+    /// # Errors
+    /// The path is invalid.
+    pub fn remove(&mut self, path: &str) -> Result<(), EditError> {
+        let (names, key) = split(path)?;
+        let pairs = self.root.below(&names).into_iter().flat_map(|section| &section.pairs);
+        let lines: Vec<usize> = pairs.filter(|pair| pair.key == key).map(|p| p.line).collect();
+        lines.into_iter().rev().try_for_each(|at| self.splice(at..at + 1, Vec::new()))
+    }
+
     /// Appends a node with one link. It gets the next free id, which is returned.
     ///
     /// # Errors

@@ -1,0 +1,235 @@
+//! `quorate doctor --apply`: decides on a token timeout from the measurements of all nodes. The
+//! I/O is behind [`Nodes`], which the crate `setup` implements.
+
+use crate::checks::token::{CHECK, measured, reserve, scheduling, virtualization};
+use crate::facts::Facts;
+use crate::finding::Finding;
+use crate::token::{self, Advice, Evidence, LAN_MS, seconds};
+
+/// What is known about one node.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum NodeReport {
+    Measured(Evidence),
+    /// It is not a member of the ring.
+    Offline,
+    /// Its engine is Corosync's, or that of an earlier release.
+    OtherEngine,
+    /// Its `quorate-member` is not running, or is of an earlier release.
+    NoReply,
+}
+
+/// The nodes of the local cluster.
+pub trait Nodes {
+    /// Returns the name and the report of each node in `corosync.conf`.
+    fn reports(&mut self) -> Result<Vec<(String, NodeReport)>, String>;
+    /// Writes the timeout to `corosync.conf` on all nodes, and waits until all engines use it.
+    fn set_timeout(&mut self, timeout_ms: u32) -> Result<(), String>;
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Outcome {
+    pub(crate) findings: Vec<Finding>,
+    /// The measurements of all nodes before the change.
+    pub(crate) evidence: Option<Evidence>,
+    pub(crate) applied_ms: Option<u32>,
+}
+
+/// Sets the `chosen` timeout, or else the recommended one.
+pub(crate) fn apply(facts: &Facts, chosen: Option<u32>, nodes: &mut dyn Nodes) -> Outcome {
+    let evidence = match collect(facts, chosen, nodes) {
+        Ok(evidence) => evidence,
+        Err(problem) => return Outcome { findings: vec![problem], ..Outcome::default() },
+    };
+    let (findings, applied_ms) = match change(facts, chosen, &evidence, nodes) {
+        Ok(Some(ms)) => (changed(facts, &evidence, ms), Some(ms)),
+        Ok(None) => (vec![reserve(facts, &evidence)], None),
+        Err(problem) => (vec![problem], None),
+    };
+    Outcome { findings, evidence: Some(evidence), applied_ms }
+}
+
+fn unchanged(why: &str, advice: impl Into<String>) -> Finding {
+    Finding::problem(CHECK, format!("the timeout was not changed: {why}"), advice)
+}
+
+/// Combines the measurements of all nodes. Fails unless every node has some.
+fn collect(facts: &Facts, chosen: Option<u32>, nodes: &mut dyn Nodes) -> Result<Evidence, Finding> {
+    let local = facts.engine.as_ref().and_then(|engine| engine.evidence);
+    let by_hand = by_hand(facts, chosen, local);
+    let reports = nodes.reports().map_err(|why| unchanged(&why, ""))?;
+    let names = |wanted: NodeReport| {
+        let found = reports.iter().filter(|(_, report)| *report == wanted);
+        let names: Vec<&str> = found.map(|(name, _)| name.as_str()).collect();
+        (!names.is_empty()).then(|| names.join(", "))
+    };
+    if let Some(names) = names(NodeReport::Offline) {
+        let advice = "start the missing nodes, or remove them with `quorate cluster remove`";
+        return Err(unchanged(&format!("not in the ring: {names}"), advice));
+    }
+    if let Some(names) = names(NodeReport::OtherEngine) {
+        let why = format!("the engine on {names} is Corosync's or that of an earlier release");
+        return Err(unchanged(&why, format!("upgrade all nodes first, or {by_hand}")));
+    }
+    if let Some(names) = names(NodeReport::NoReply) {
+        let advice = format!(
+            "on nodes with this release of Quorate, run `systemctl enable --now quorate-member`. \
+             If a node runs Corosync or an earlier release, {by_hand}"
+        );
+        return Err(unchanged(&format!("no reply from quorate-member on {names}"), advice));
+    }
+    let all = reports.iter().filter_map(|(_, report)| match report {
+        NodeReport::Measured(evidence) => Some(*evidence),
+        NodeReport::Offline | NodeReport::OtherEngine | NodeReport::NoReply => None,
+    });
+    all.reduce(token::worst).ok_or_else(|| unchanged("corosync.conf has no node list", by_hand))
+}
+
+/// The steps for a cluster in which not all nodes can take part in the change.
+fn by_hand(facts: &Facts, chosen: Option<u32>, local: Option<Evidence>) -> String {
+    let recommended = local.and_then(|local| token::advise(&local, facts.node_count()).timeout());
+    let value = match chosen.or(recommended) {
+        Some(ms) => format!("`token: {ms}`"),
+        None => format!("`token` ({LAN_MS} on a quiet LAN)"),
+    };
+    let remove = match token::overridden_keys(facts).join(", ") {
+        keys if keys.is_empty() => keys,
+        keys => format!(" remove {keys},"),
+    };
+    format!(
+        "change it by hand in maintenance-mode: set {value} and `token_coefficient: 0` in \
+         corosync.conf on all nodes,{remove} then run `corosync-cfgtool -R`"
+    )
+}
+
+/// Returns the new timeout, or `None` if the one in use fits.
+fn change(
+    facts: &Facts,
+    chosen: Option<u32>,
+    evidence: &Evidence,
+    nodes: &mut dyn Nodes,
+) -> Result<Option<u32>, Finding> {
+    let timeout_ms = match (chosen, token::advise(evidence, facts.node_count())) {
+        (Some(ms), _) | (None, Advice::Shorten(ms) | Advice::Raise(ms)) => ms,
+        (None, Advice::Keep) => return Ok(None),
+        (None, Advice::TooLittleEvidence) => {
+            let advice = "repeat this later, or choose a timeout with --token";
+            return Err(unchanged(&reserve(facts, evidence).what, advice));
+        }
+        (None, Advice::FixDelay) => {
+            let finding = reserve(facts, evidence);
+            return Err(unchanged(&finding.what, finding.advice));
+        }
+    };
+    // A shorter timeout is never closer to a limit than the one in use.
+    if u64::from(timeout_ms) > evidence.timeout_ms
+        && let Some(limit) = token::blocking_limit(facts, timeout_ms)
+    {
+        let why = format!("with {timeout_ms} ms, a new membership would take too long to form");
+        return Err(unchanged(&why, limit));
+    }
+    nodes.set_timeout(timeout_ms).map_err(|why| {
+        Finding::problem(CHECK, format!("setting the timeout to {timeout_ms} ms failed: {why}"), "")
+    })?;
+    Ok(Some(timeout_ms))
+}
+
+fn changed(facts: &Facts, before: &Evidence, timeout_ms: u32) -> Vec<Finding> {
+    let after = Evidence { timeout_ms: timeout_ms.into(), ..*before };
+    let mut found = vec![Finding::good(
+        CHECK,
+        format!(
+            "all nodes now use {timeout_ms} ms instead of {} ms; a failed node is detected after {}",
+            before.timeout_ms,
+            seconds(token::detection_ms(timeout_ms))
+        ),
+    )];
+    let removed = token::overridden_keys(facts).join(", ");
+    if !removed.is_empty() {
+        let what = format!("removed from corosync.conf, and now derived from it: {removed}");
+        found.push(Finding::note(CHECK, what));
+    }
+    found.push(match token::advise(&after, facts.node_count()) {
+        Advice::Keep | Advice::Shorten(_) => {
+            Finding::good(CHECK, measured(&after, facts.node_count()))
+        }
+        Advice::TooLittleEvidence | Advice::Raise(_) | Advice::FixDelay => reserve(facts, &after),
+    });
+    found.extend(scheduling(&after));
+    found.extend(virtualization(facts.is_virtual, after.timeout_ms));
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::checks::tests::{conf, facts};
+    use crate::finding::{self, Level};
+    use crate::token::tests::evidence;
+
+    struct FakeNodes {
+        reports: Vec<NodeReport>,
+        set: Vec<u32>,
+    }
+
+    impl Nodes for FakeNodes {
+        fn reports(&mut self) -> Result<Vec<(String, NodeReport)>, String> {
+            Ok((1..).map(|n| format!("n{n}")).zip(self.reports.iter().copied()).collect())
+        }
+
+        fn set_timeout(&mut self, timeout_ms: u32) -> Result<(), String> {
+            self.set.push(timeout_ms);
+            Ok(())
+        }
+    }
+
+    /// Applies with a quiet first node. Returns the timeouts that were set, and the output.
+    fn run(facts: &Facts, chosen: Option<u32>, second: NodeReport) -> (Vec<u32>, Level, String) {
+        let reports = vec![NodeReport::Measured(evidence(3000, 10)), second];
+        let mut nodes = FakeNodes { reports, set: Vec::new() };
+        let outcome = apply(facts, chosen, &mut nodes);
+        assert_eq!(outcome.applied_ms, nodes.set.first().copied());
+        let worst = outcome.findings.iter().map(|finding| finding.level).max().unwrap();
+        (nodes.set, worst, finding::text(&outcome.findings, true))
+    }
+
+    #[test]
+    fn the_slowest_node_decides() {
+        let facts = facts(&conf(2, ""));
+        for (silence, chosen, set, level) in [
+            (10, None, vec![1000], Level::Good),
+            (400, None, vec![2000], Level::Good),
+            (700, None, vec![], Level::Note),
+            (900, None, vec![4000], Level::Good),
+            (60_000, None, vec![], Level::Problem),
+            (900, Some(1000), vec![1000], Level::Warning),
+        ] {
+            let (found, worst, text) =
+                run(&facts, chosen, NodeReport::Measured(evidence(3000, silence)));
+            assert_eq!((found, worst), (set, level), "{text}");
+        }
+    }
+
+    #[test]
+    fn nothing_changes_unless_all_nodes_have_evidence() {
+        let young = NodeReport::Measured(Evidence { observed_ms: 9000, ..evidence(3000, 1) });
+        for (second, chosen, expected) in [
+            (young, None, "too little evidence"),
+            (NodeReport::Offline, Some(1000), "not in the ring: n2"),
+            (NodeReport::OtherEngine, Some(1500), "set `token: 1500` and `token_coefficient: 0`"),
+            (NodeReport::NoReply, None, "systemctl enable --now quorate-member"),
+        ] {
+            let (set, worst, text) = run(&facts(&conf(2, "")), chosen, second);
+            assert_eq!((set, worst), (vec![], Level::Problem));
+            assert!(text.contains(expected), "{text}");
+        }
+    }
+
+    #[test]
+    fn the_watchdog_blocks_only_a_longer_timeout() {
+        let facts = Facts { sbd_watchdog_s: Some(5), ..facts(&conf(2, "")) };
+        let second = NodeReport::Measured(evidence(3000, 10));
+        assert_eq!(run(&facts, Some(2500), second).0, [2500]);
+        let (set, _, text) = run(&facts, Some(4000), second);
+        assert!(set.is_empty() && text.contains("SBD_WATCHDOG_TIMEOUT"), "{text}");
+    }
+}

@@ -1,0 +1,212 @@
+//! Chooses a token timeout from the engine's measurements. No I/O.
+
+pub use corosync::evidence::Evidence;
+
+use crate::facts::Facts;
+
+/// The timeout for a LAN, and the shortest that is recommended.
+pub const LAN_MS: u32 = 1000;
+/// The timeouts that `--token` accepts. Below them, the engine's derived timers are too short.
+const ACCEPTED_MS: std::ops::RangeInclusive<u32> = 200..=300_000;
+/// A delay that needs a longer timeout is a fault to fix.
+const RECOMMENDED_MAX_MS: u32 = 30_000;
+/// The timeout must be this many times the longest delay. knet pings every quarter of the timeout
+/// and takes a link down after half of it, so a delay of more than a quarter can cost the links.
+pub(crate) const RESERVE: u64 = 4;
+/// Recommendations are rounded up to this, so that a slightly longer delay does not change them.
+const STEP_MS: u64 = 500;
+/// A timeout is not shortened before the token was observed for this time.
+pub(crate) const OBSERVED_MIN_MS: u64 = 60_000;
+/// The default of `quorum.device.sync_timeout`.
+const SYNC_TIMEOUT_MS: u32 = 30_000;
+
+/// Settings that override a timer which is otherwise derived from the token timeout.
+pub const DERIVED_KEYS: [&str; 5] = [
+    "totem.consensus",
+    "totem.token_retransmit",
+    "totem.hold",
+    "totem.interface.knet_ping_interval",
+    "totem.interface.knet_ping_timeout",
+];
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Advice {
+    TooLittleEvidence,
+    Keep,
+    Shorten(u32),
+    Raise(u32),
+    /// No reasonable timeout covers the longest delay.
+    FixDelay,
+}
+
+impl Advice {
+    /// The timeout to change to.
+    pub(crate) fn timeout(self) -> Option<u32> {
+        match self {
+            Advice::Shorten(ms) | Advice::Raise(ms) => Some(ms),
+            Advice::TooLittleEvidence | Advice::Keep | Advice::FixDelay => None,
+        }
+    }
+}
+
+/// Parses the value of `--token`.
+pub fn parse_timeout(text: &str) -> Result<u32, String> {
+    text.parse().ok().filter(|ms| ACCEPTED_MS.contains(ms)).ok_or_else(|| {
+        let (min, max) = ACCEPTED_MS.into_inner();
+        format!("invalid --token `{text}`: expected milliseconds from {min} to {max}")
+    })
+}
+
+/// The longest delay that the timeout must cover, at least 1 ms. It includes a rotation over the
+/// slowest link, which may be a spare one that has not carried the token yet.
+pub(crate) fn longest_delay_ms(evidence: &Evidence, nodes: usize) -> u64 {
+    let rotation = evidence.link_round_trip_us.saturating_mul(nodes as u64) / 2000;
+    evidence.silence_max_ms.max(evidence.pause_max_ms).max(rotation).max(1)
+}
+
+pub(crate) fn advise(evidence: &Evidence, nodes: usize) -> Advice {
+    let needed = longest_delay_ms(evidence, nodes).saturating_mul(RESERVE);
+    let rounded = needed.div_ceil(STEP_MS).saturating_mul(STEP_MS);
+    let recommended = u32::try_from(rounded).unwrap_or(u32::MAX).max(LAN_MS);
+    if needed > evidence.timeout_ms {
+        if recommended > RECOMMENDED_MAX_MS { Advice::FixDelay } else { Advice::Raise(recommended) }
+    } else if evidence.observed_ms < OBSERVED_MIN_MS {
+        Advice::TooLittleEvidence
+    } else if u64::from(recommended) < evidence.timeout_ms {
+        Advice::Shorten(recommended)
+    } else {
+        Advice::Keep
+    }
+}
+
+/// Combines the measurements of two nodes into the less favourable ones.
+pub(crate) fn worst(a: Evidence, b: Evidence) -> Evidence {
+    Evidence {
+        timeout_ms: a.timeout_ms.min(b.timeout_ms),
+        consensus_ms: a.consensus_ms.min(b.consensus_ms),
+        observed_ms: a.observed_ms.min(b.observed_ms),
+        silence_max_ms: a.silence_max_ms.max(b.silence_max_ms),
+        pause_max_ms: a.pause_max_ms.max(b.pause_max_ms),
+        false_losses: a.false_losses.max(b.false_losses),
+        round_trip_mean_us: a.round_trip_mean_us.max(b.round_trip_mean_us),
+        round_trips: a.round_trips.min(b.round_trips),
+        link_round_trip_us: a.link_round_trip_us.max(b.link_round_trip_us),
+        is_real_time: a.is_real_time && b.is_real_time,
+        is_memory_locked: a.is_memory_locked && b.is_memory_locked,
+    }
+}
+
+/// The time from a failure to the new membership: the timeout and the default `consensus`.
+pub(crate) fn detection_ms(timeout_ms: u32) -> u64 {
+    u64::from(timeout_ms) * 11 / 5
+}
+
+/// Names the setting that must be raised before this timeout is safe. sbd and the quorum device
+/// get no answer while a membership forms, and must not give up before it has formed.
+pub(crate) fn blocking_limit(facts: &Facts, timeout_ms: u32) -> Option<String> {
+    let detection = detection_ms(timeout_ms);
+    let sbd = facts.sbd_watchdog_s.map(|s| ("SBD_WATCHDOG_TIMEOUT", s.saturating_mul(1000)));
+    let device = facts.text("quorum.device.model").and(facts.map()).map(|map| {
+        let key = "quorum.device.sync_timeout";
+        (key, u64::from(map.get_u32(key).unwrap_or(SYNC_TIMEOUT_MS)))
+    });
+    let (name, limit) = [sbd, device].into_iter().flatten().find(|(_, ms)| *ms <= detection)?;
+    Some(format!(
+        "first raise {name} from {} to more than {} on all nodes",
+        seconds(limit),
+        seconds(detection)
+    ))
+}
+
+/// The [`DERIVED_KEYS`] that the configuration sets.
+pub(crate) fn overridden_keys(facts: &Facts) -> Vec<&'static str> {
+    let is_set = |path: &&str| match path.strip_prefix("totem.interface.") {
+        Some(name) => {
+            (0..8).any(|link| facts.text(&format!("totem.interface.{link}.{name}")).is_some())
+        }
+        None => facts.text(path).is_some(),
+    };
+    DERIVED_KEYS.into_iter().filter(is_set).collect()
+}
+
+/// Formats milliseconds as `2.2 s`.
+pub(crate) fn seconds(ms: u64) -> String {
+    format!("{}.{} s", ms / 1000, ms % 1000 / 100)
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+    use crate::checks::tests::{conf, facts};
+
+    /// An hour on a LAN.
+    pub(crate) fn evidence(timeout_ms: u64, silence_max_ms: u64) -> Evidence {
+        Evidence {
+            timeout_ms,
+            consensus_ms: timeout_ms * 6 / 5,
+            observed_ms: 3_600_000,
+            silence_max_ms,
+            round_trip_mean_us: 400,
+            round_trips: 1000,
+            link_round_trip_us: 200,
+            is_real_time: true,
+            is_memory_locked: true,
+            ..Evidence::default()
+        }
+    }
+
+    #[test]
+    fn the_timeout_is_four_times_the_longest_delay() {
+        let young = |evidence| Evidence { observed_ms: 59_999, ..evidence };
+        for (evidence, nodes, advice) in [
+            (evidence(3650, 12), 3, Advice::Shorten(1000)),
+            (evidence(22_500, 40), 32, Advice::Shorten(1000)),
+            (evidence(3650, 400), 3, Advice::Shorten(2000)),
+            (evidence(1000, 250), 3, Advice::Keep),
+            (evidence(1200, 260), 3, Advice::Keep),
+            (evidence(500, 10), 3, Advice::Keep),
+            (evidence(1000, 251), 3, Advice::Raise(1500)),
+            (Evidence { pause_max_ms: 700, ..evidence(1000, 5) }, 3, Advice::Raise(3000)),
+            (Evidence { link_round_trip_us: 100_000, ..evidence(1000, 5) }, 8, Advice::Raise(2000)),
+            (young(evidence(3650, 12)), 3, Advice::TooLittleEvidence),
+            (young(evidence(1000, 300)), 3, Advice::Raise(1500)),
+            (evidence(1000, 7501), 3, Advice::FixDelay),
+            (evidence(1000, u64::MAX), usize::MAX, Advice::FixDelay),
+        ] {
+            assert_eq!(advise(&evidence, nodes), advice, "{evidence:?}");
+        }
+    }
+
+    #[test]
+    fn sbd_and_the_quorum_device_limit_the_timeout() {
+        let mut sbd = facts(&conf(3, ""));
+        assert_eq!(blocking_limit(&sbd, 30_000), None);
+        sbd.sbd_watchdog_s = Some(5);
+        assert_eq!(blocking_limit(&sbd, 2000), None);
+        assert_eq!(
+            blocking_limit(&sbd, 2500).unwrap(),
+            "first raise SBD_WATCHDOG_TIMEOUT from 5.0 s to more than 5.5 s on all nodes"
+        );
+        let device = facts(&conf(2, "quorum {\ndevice {\nmodel: net\n}\n}\n"));
+        assert_eq!(blocking_limit(&device, 13_500), None);
+        assert!(blocking_limit(&device, 14_000).unwrap().contains("sync_timeout from 30.0 s"));
+    }
+
+    #[test]
+    fn explicit_timers_are_found() {
+        let conf =
+            "totem {\nconsensus: 9000\ninterface {\nlinknumber: 1\nknet_ping_timeout: 9\n}\n}\n";
+        assert_eq!(
+            overridden_keys(&facts(conf)),
+            ["totem.consensus", "totem.interface.knet_ping_timeout"]
+        );
+    }
+
+    #[test]
+    fn invalid_timeouts_are_rejected() {
+        assert_eq!(parse_timeout("1500"), Ok(1500));
+        for text in ["", "1", "1s", "-5", "300001"] {
+            assert!(parse_timeout(text).is_err(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! Collects the engines' measurements and changes the token timeout on all nodes, for `quorate
+//! doctor --apply`.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use base::NodeId;
+use corosync::evidence::Evidence;
+use corosync_conf::file;
+use doctor::apply::{NodeReport, Nodes};
+
+use crate::conf_commit::CommitMessage;
+use crate::group::{Group, GroupEvent};
+use crate::{layout, nodes, remove};
+
+/// Earlier releases ignore the request, so this is also how long it takes to recognize them.
+const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long the engines may take to report the new timeout.
+const RELOAD_TIMEOUT: Duration = Duration::from_secs(10);
+/// An engine refreshes its statistics at most this often.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Runs `quorate doctor`.
+pub(crate) fn run_doctor(argv: &[String]) -> i32 {
+    doctor::run(argv, &mut LiveNodes::default())
+}
+
+/// Joins the group at the first use, since the doctor must work without a running engine.
+#[derive(Default)]
+struct LiveNodes(Option<Group>);
+
+impl LiveNodes {
+    fn group(&mut self) -> Result<&mut Group, String> {
+        let group = self.0.take().map_or_else(Group::join, Ok)?;
+        Ok(self.0.insert(group))
+    }
+}
+
+impl Nodes for LiveNodes {
+    fn reports(&mut self) -> Result<Vec<(String, NodeReport)>, String> {
+        let listed = nodes::from_conf(&file::read()?, None)?;
+        let group = self.group()?;
+        let replies = request_evidence(group, &listed)?;
+        let report = |id: NodeId| match replies.get(&id) {
+            Some(Some(evidence)) => NodeReport::Measured(*evidence),
+            Some(None) => NodeReport::OtherEngine,
+            None if group.has_node(id) => NodeReport::NoReply,
+            None => NodeReport::Offline,
+        };
+        Ok(listed.into_iter().map(|(id, name)| (name, report(id))).collect())
+    }
+
+    fn set_timeout(&mut self, timeout_ms: u32) -> Result<(), String> {
+        let old = file::read()?;
+        let new = layout::with_token(&old, timeout_ms).map_err(|error| error.to_string())?;
+        remove::change_and_reload(self.group()?, &old, &new, None, &mut |_| Ok(()))?;
+        // A reload reports only the local engine's result.
+        let until = Instant::now() + RELOAD_TIMEOUT;
+        let uses_it = |report: &NodeReport| matches!(report, NodeReport::Measured(new) if new.timeout_ms == u64::from(timeout_ms));
+        loop {
+            let behind = self.reports()?.into_iter().filter(|(_, report)| !uses_it(report));
+            let behind: Vec<String> = behind.map(|(name, _)| name).collect();
+            if behind.is_empty() {
+                return Ok(());
+            }
+            if Instant::now() > until {
+                return Err(format!(
+                    "all nodes have the new corosync.conf, but it is not in use on {}. See \
+                     `journalctl -u corosync` there, then run `corosync-cfgtool -R`",
+                    behind.join(", ")
+                ));
+            }
+            std::thread::sleep(POLL_INTERVAL);
+        }
+    }
+}
+
+/// Returns the replies that arrive in time. An engine that measures nothing has `None`.
+fn request_evidence(
+    group: &mut Group,
+    listed: &BTreeMap<NodeId, String>,
+) -> Result<BTreeMap<NodeId, Option<Evidence>>, String> {
+    group.send(&CommitMessage::RequestEvidence)?;
+    let until = Instant::now() + REPLY_TIMEOUT;
+    let mut replies = BTreeMap::new();
+    while listed.keys().any(|id| group.has_participant(*id) && !replies.contains_key(id)) {
+        match group.next(Some(until))? {
+            Some(GroupEvent::Message(from, CommitMessage::Evidence(keys))) => {
+                replies.insert(from.node, Evidence::from_keys(&keys));
+            }
+            Some(_) => {}
+            None => break,
+        }
+    }
+    Ok(replies)
+}
