@@ -1,15 +1,21 @@
-//! Tests the network checks of `quorate doctor`, both before the engine starts and while it runs.
+//! Tests the network checks of `quorate doctor`, both before the engine starts and while it runs,
+//! and its advice on the token timeout.
 
 use std::io;
 
-use super::{HANDBOOK_CONF, MODERN_CONF, Runner};
+use super::{HANDBOOK_CONF, KNET_CONF, MODERN_CONF, Runner, knet, mixed};
 
 const ASK: &str = "quorate doctor --peers --verbose";
 
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     before_the_start(runner)?;
     different_nodes(runner)?;
-    while_the_engine_runs(runner)
+    while_the_engine_runs(runner)?;
+    too_little_evidence(runner)?;
+    a_failed_link_is_not_a_delay(runner)?;
+    the_timeout_is_changed(runner);
+    a_failed_node_is_not_a_delay(runner)?;
+    with_another_engine(runner)
 }
 
 fn answer_on(runner: &Runner, hosts: &[usize]) -> io::Result<()> {
@@ -96,5 +102,162 @@ fn while_the_engine_runs(runner: &mut Runner) -> io::Result<()> {
         .fails()
         .has(&["\"format\": \"quorate-doctor\"", "\"level\": \"problem\""])
         .check();
+    Ok(())
+}
+
+/// A shell test of a key below `stats.quorate.`, such as `-lt 700`. It prints all of these keys.
+fn measured(key: &str, test: &str) -> String {
+    format!(
+        "corosync-cmapctl -m stats stats.quorate. && \
+         [ \"$(corosync-cmapctl -m stats -q -g stats.quorate.{key})\" {test} ]"
+    )
+}
+
+fn await_members(runner: &mut Runner, count: usize) {
+    runner
+        .step(&format!("the ring has {count} members"), 1, "corosync-quorumtool -s")
+        .has(&[&format!("Nodes:*{count}")])
+        .within(30)
+        .check();
+}
+
+fn await_links(runner: &mut Runner) {
+    for n in 1..=3 {
+        let step = runner.step("all links are up", n, "corosync-cfgtool -s");
+        step.lacks(&["disconnected"]).within(20).check();
+    }
+}
+
+fn start_member_service(runner: &Runner, n: usize) -> io::Result<()> {
+    runner.lab.start(n, &["quorate", "cluster", "member"], "/var/log/member.log")
+}
+
+/// Starts three engines with two links, a timeout of 3000 ms and an explicit `consensus`.
+fn too_little_evidence(runner: &mut Runner) -> io::Result<()> {
+    for n in 1..=3 {
+        runner.lab.power_off(n)?;
+        runner.lab.reset(n, KNET_CONF)?;
+        knet::power_on(runner, n, &knet::KEY)?;
+        runner.lab.start_engine(n)?;
+    }
+    await_members(runner, 3);
+    runner
+        .step("a new ring has too little evidence", 1, "quorate doctor")
+        .any_status()
+        .has(&["token: too little evidence to judge the timeout of 3000 ms"])
+        .check();
+    runner
+        .step("the measurements are listed only on request", 1, "corosync-cmapctl -m stats")
+        .has(&["stats.srp.orf_token_rx"])
+        .lacks(&["stats.quorate"])
+        .check();
+    (1..=2).try_for_each(|n| start_member_service(runner, n))?;
+    runner
+        .step("--apply needs the service on all nodes", 1, "quorate doctor --apply --token 1000")
+        .fails()
+        .has(&["no reply from quorate-member on pacemaker03", "`token: 1000`"])
+        .within(20)
+        .check();
+    start_member_service(runner, 3)?;
+    runner
+        .step("--apply changes nothing without evidence", 1, "quorate doctor --apply")
+        .fails()
+        .has(&["the timeout was not changed: too little evidence"])
+        .within(20)
+        .check();
+    Ok(())
+}
+
+/// The token is silent for at least 750 ms, until knet switches to the other link.
+fn a_failed_link_is_not_a_delay(runner: &mut Runner) -> io::Result<()> {
+    // A new link has a longer timeout for nine seconds.
+    runner
+        .step("the token is observed", 3, &measured("token.observed_ms", "-gt 8000"))
+        .within(30)
+        .check();
+    runner.lab.plug_link(3, 0, false)?;
+    for n in 1..=3 {
+        let step = runner.step("the link is down", n, "corosync-cfgtool -s");
+        step.any_status().has(&["disconnected"]).within(20).check();
+    }
+    runner.lab.plug_link(3, 0, true)?;
+    await_links(runner);
+    for n in 1..=3 {
+        let line = measured("token.silence_max_ms", "-lt 700");
+        runner.step("a failed link is not recorded as a silence", n, &line).check();
+    }
+    Ok(())
+}
+
+fn the_timeout_is_changed(runner: &mut Runner) {
+    let pause = "pid=$(pidof corosync) && kill -STOP $pid && sleep 1.4 && kill -CONT $pid";
+    runner.step("an engine is paused", 2, pause).check();
+    let line = measured("process.pause_max_ms", "-ge 1200");
+    runner.step("it records the pause", 2, &line).within(5).check();
+    runner
+        .step("another node warns about the silence", 1, "quorate doctor")
+        .any_status()
+        .has(&["warning*token: the timeout of 3000 ms is", "--apply*and removes totem.consensus"])
+        .within(10)
+        .check();
+    await_links(runner);
+    runner
+        .step("--apply raises the timeout", 1, "quorate doctor --apply --json")
+        .has(&["all nodes now use * ms instead of 3000 ms", "\"advice\": \"raise\""])
+        .lacks(&["\"applied_ms\": null"])
+        .check();
+    for n in 1..=3 {
+        runner.step("the measurements are reset", n, "corosync-cmapctl -C all").check();
+    }
+    runner
+        .step("--token shortens it", 3, "quorate doctor --apply --token 1000")
+        .has(&["all nodes now use 1000 ms"])
+        .check();
+    let line = format!(
+        "{} && corosync-cmapctl -m stats && corosync-cmapctl runtime.config. && \
+         grep token /etc/corosync/corosync.conf",
+        measured("token.observed_ms", "-gt 1500")
+    );
+    for n in 1..=3 {
+        runner
+            .step("the timers follow, and neither a link nor the token was lost", n, &line)
+            .has(&["token: 1000", "totem.consensus (u32) = 1200", "knet_ping_timeout (u32) = 500"])
+            .has(&["stats.srp.gather_entered (u64) = 0"])
+            .lacks(&["down_count (u32) = 1"])
+            .within(10)
+            .check();
+    }
+}
+
+fn a_failed_node_is_not_a_delay(runner: &mut Runner) -> io::Result<()> {
+    runner.lab.power_off(3)?;
+    await_members(runner, 2);
+    let line = measured("token.silence_max_ms", "-lt 700");
+    runner.step("a failed node is not recorded as a silence", 1, &line).check();
+    runner
+        .step("--apply needs all nodes", 1, "quorate doctor --apply --token 2000")
+        .fails()
+        .has(&["not in the ring: pacemaker03"])
+        .check();
+    Ok(())
+}
+
+fn with_another_engine(runner: &mut Runner) -> io::Result<()> {
+    let Some(debian) = mixed::debian_tree(runner)? else { return Ok(()) };
+    let ours = runner.lab.tree(3).to_owned();
+    runner.lab.set_tree(3, &debian, false);
+    knet::power_on(runner, 3, &knet::KEY)?;
+    runner.lab.start_engine(3)?;
+    await_members(runner, 3);
+    start_member_service(runner, 3)?;
+    let line = "! quorate doctor --apply --token 2000 && grep token: /etc/corosync/corosync.conf";
+    runner
+        .step("with Debian's engine in the ring, --apply lists the manual steps", 1, line)
+        .has(&["the engine on pacemaker03 is Corosync's", "set `token: 2000`*cfgtool -R"])
+        .has(&["  token: 1000"])
+        .within(20)
+        .check();
+    runner.lab.power_off(3)?;
+    runner.lab.set_tree(3, &ours, true);
     Ok(())
 }
