@@ -138,7 +138,8 @@ fn changed(facts: &Facts, before: &Evidence, timeout_ms: u32) -> Vec<Finding> {
     let mut found = vec![Finding::good(
         CHECK,
         format!(
-            "all nodes now use {timeout_ms} ms instead of {} ms; a failed node is detected after {}",
+            "all nodes now use {timeout_ms} ms instead of {} ms; a failed node is detected \
+             after {}",
             before.timeout_ms,
             seconds(token::detection_ms(timeout_ms))
         ),

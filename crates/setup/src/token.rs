@@ -56,7 +56,10 @@ impl Nodes for LiveNodes {
         remove::change_and_reload(self.group()?, &old, &new, None, &mut |_| Ok(()))?;
         // A reload reports only the local engine's result.
         let until = Instant::now() + RELOAD_TIMEOUT;
-        let uses_it = |report: &NodeReport| matches!(report, NodeReport::Measured(new) if new.timeout_ms == u64::from(timeout_ms));
+        let uses_it = |report: &NodeReport| match report {
+            NodeReport::Measured(new) => new.timeout_ms == u64::from(timeout_ms),
+            NodeReport::Offline | NodeReport::OtherEngine | NodeReport::NoReply => false,
+        };
         loop {
             let behind = self.reports()?.into_iter().filter(|(_, report)| !uses_it(report));
             let behind: Vec<String> = behind.map(|(name, _)| name).collect();
