@@ -1,4 +1,4 @@
-//! The errors of all services (`spec/ais.md` §1.2).
+//! The errors of all services (`spec/ais.md` §1.3).
 
 use std::fmt;
 

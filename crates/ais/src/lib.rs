@@ -1,4 +1,5 @@
-//! The cores of the application services: members, locks, checkpoints, events and queues.
+//! The cores of the application services: members, locks, checkpoints, events, queues and
+//! components.
 //!
 //! A [`node::Node`] is the core of one `quorate-ais` daemon. It answers its clients' requests
 //! ([`protocol`]) and passes changes to its [`replica`]. The replicas of all nodes apply the same
@@ -11,6 +12,7 @@
 #[macro_use]
 pub mod wire;
 
+mod components;
 mod error;
 pub mod ids;
 pub mod limits;
@@ -20,6 +22,8 @@ pub mod protocol;
 pub mod replica;
 pub mod simulation;
 mod state;
+#[cfg(test)]
+mod tests;
 
 pub use error::Error;
 pub use ids::{Bytes, Clock, Id, Stamp};

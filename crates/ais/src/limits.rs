@@ -55,3 +55,8 @@ pub const QUEUE_GROUPS: usize = 256;
 pub const GROUP_QUEUES: usize = 256;
 /// Bytes of the messages in all queues.
 pub const MESSAGE_BYTES: u64 = 64 << 20;
+
+/// Components on one node.
+pub const COMPONENTS: usize = 1024;
+/// Watched processes of one component.
+pub const MONITORED_PROCESSES: usize = 256;

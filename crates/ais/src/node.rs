@@ -12,11 +12,13 @@ use std::sync::Arc;
 use base::log::Priority;
 use base::{NodeId, Time};
 
+use crate::components::{Action, Components};
 use crate::ids::{Clock, Process};
 use crate::protocol::events::{Content, Event, RESERVED_IDS};
 use crate::protocol::{Notice, Outcome, Request};
 use crate::replica::{Availability, ClusterInput, Configuration, Replica, Report};
 use crate::state::context::Effect;
+use crate::state::protection::Assignments;
 use crate::state::{Operation, State};
 use client::Client;
 use requests::{Handler, Timers};
@@ -34,6 +36,11 @@ pub enum Input<'a> {
     Disconnected(u64),
     /// An event for the local subscribers of the cluster's own channel.
     ClusterEvent(Content),
+    /// A [monitored](Node::monitored) process has ended in one of these ways (`components::exits`).
+    ProcessEnded {
+        pid: u32,
+        exits: u32,
+    },
 }
 
 /// What the shell has to do.
@@ -51,6 +58,8 @@ pub enum Output {
         client: u64,
         any: bool,
     },
+    /// A request of this client waits without a reply, so [`Node::is_ready_for`] may have changed.
+    Ready(u64),
     Log(Priority, String),
     /// Log this and exit.
     Failed(String),
@@ -60,6 +69,9 @@ pub struct Node {
     now: Clock,
     replica: Replica,
     clients: BTreeMap<u64, Client>,
+    components: Components,
+    /// The components' states as they were last sent to the group.
+    published: Assignments,
     max_locks: usize,
     timers: Timers,
     /// The clients with postponed requests.
@@ -78,9 +90,12 @@ impl Node {
         configuration: Configuration,
         max_locks: usize,
     ) -> Node {
+        let replica = Replica::new(now, process, configuration);
         Node {
             now,
-            replica: Replica::new(now, process, configuration),
+            components: Components::new(replica.session()),
+            published: Assignments::new(),
+            replica,
             clients: BTreeMap::new(),
             max_locks,
             timers: Timers::default(),
@@ -100,14 +115,9 @@ impl Node {
         self.clients.get(&client).is_some_and(Client::is_ready)
     }
 
-    /// Whether a client has opened the cluster's own channel.
-    pub fn needs_cluster_events(&self) -> bool {
-        self.clients.values().any(|client| !client.ledger.cluster_channels().is_empty())
-    }
-
-    /// The lost nodes that must be fenced before locks are released or granted.
-    pub fn awaited(&self) -> &BTreeSet<NodeId> {
-        &self.awaited
+    /// The processes whose end the shell has to report.
+    pub fn monitored(&self) -> BTreeSet<u32> {
+        self.components.monitored()
     }
 
     pub(crate) fn replica(&self) -> &Replica {
@@ -123,6 +133,7 @@ impl Node {
                 self.on_request(client, call, request, now.mono);
             }
             Input::Disconnected(client) => self.on_disconnect(client),
+            Input::ProcessEnded { pid, exits } => self.components.handle_exit(pid, exits),
             Input::ClusterEvent(content) => self.on_cluster_event(content),
         }
         self.process_reports();
@@ -131,6 +142,8 @@ impl Node {
     pub fn handle_timeout(&mut self, now: Clock) {
         self.now = now;
         self.replica.handle_timeout(now);
+        self.components.handle_timeout(now.mono);
+        self.run_component_actions();
         while let Some((client, ticket)) = self.timers.pop_due(now.mono) {
             self.replica.submit(now, Operation::Cancel { client, ticket });
         }
@@ -138,7 +151,8 @@ impl Node {
     }
 
     pub fn next_deadline(&self) -> Option<Time> {
-        self.timers.next_deadline().into_iter().chain(self.replica.next_deadline()).min()
+        let (replica, components) = (self.replica.next_deadline(), self.components.next_deadline());
+        [self.timers.next_deadline(), replica, components].into_iter().flatten().min()
     }
 
     /// Call this after a batch of inputs: one message then confirms all of them to the group.
@@ -155,18 +169,49 @@ impl Node {
             return;
         }
         let is_watch = matches!(request, Request::Watch(_) | Request::Unwatch(_));
-        let (replica, timers) = (&mut self.replica, &mut self.timers);
-        let (now, max_locks) = (self.now, self.max_locks);
-        let mut handler = Handler { now, arrived, serial, client, replica, timers, max_locks };
+        let Node { now, max_locks, ref mut replica, ref mut components, ref mut timers, .. } =
+            *self;
+        let mut handler =
+            Handler { now, arrived, serial, client, replica, components, timers, max_locks };
         let reply = handler.handle(call, request);
         if is_watch {
             self.update_watches();
         }
         self.reply(serial, reply);
+        if !self.components.actions.is_empty() {
+            self.run_component_actions();
+        }
+    }
+
+    fn run_component_actions(&mut self) {
+        for action in std::mem::take(&mut self.components.actions) {
+            match action {
+                Action::Reply((client, call), outcome) => self.reply(client, Some((call, outcome))),
+                Action::Notify(client, notice) => self.notify(client, notice),
+            }
+        }
+        let assignments = self.components.assignments();
+        if assignments != self.published {
+            self.published = assignments.clone();
+            self.replica.submit(self.now, Operation::Assign(assignments));
+        }
+    }
+
+    fn notify(&mut self, serial: u64, notice: Notice) {
+        let Some(Client { interests, .. }) = self.clients.get_mut(&serial) else { return };
+        match notice {
+            Notice::Event { handle, event, .. } => {
+                interests.offer_event(self.now.wall, handle, event)
+            }
+            notice => interests.mailbox.push(Arc::new(notice)),
+        }
+        self.reply(serial, None);
     }
 
     fn on_disconnect(&mut self, serial: u64) {
         let Some(mut client) = self.clients.remove(&serial) else { return };
+        self.components.handle_disconnect(serial);
+        self.run_component_actions();
         for ticket in client.tickets() {
             self.timers.remove(serial, ticket, &mut client);
         }
@@ -204,7 +249,8 @@ impl Node {
 
     /// Signals a change of a client's mailbox, and sends the reply if there is one.
     fn reply(&mut self, client: u64, reply: Option<(u64, Outcome)>) {
-        self.outputs.extend(self.clients.get_mut(&client).and_then(|entry| signal(client, entry)));
+        let Some(entry) = self.clients.get_mut(&client) else { return };
+        self.outputs.extend(signal(client, entry));
         self.outputs.extend(reply.map(|(call, outcome)| Output::Reply { client, call, outcome }));
     }
 
@@ -222,6 +268,7 @@ impl Node {
             for (call, request, arrived) in requests.unwrap_or_default() {
                 self.on_request(serial, call, request, arrived);
             }
+            self.outputs.push_back(Output::Ready(serial));
         }
         self.log_awaited();
     }
@@ -230,7 +277,7 @@ impl Node {
         let state = self.replica.state().filter(|_| self.availability() == Availability::Serving);
         let awaited = state.map(State::awaited).unwrap_or_default();
         for node in awaited.difference(&self.awaited) {
-            let text = format!("Locks that node {node} may hold are kept until it is fenced");
+            let text = format!("Waiting for the fencing of node {node}, which may hold locks");
             self.outputs.push_back(Output::Log(Priority::Notice, text));
         }
         self.awaited = awaited;
@@ -246,6 +293,9 @@ impl Node {
                     client.ledger.claims().map(|(handle, claim)| ((*serial, handle), claim))
                 });
                 self.replica.restore(claims.collect());
+                if !self.published.is_empty() {
+                    self.replica.submit(self.now, Operation::Assign(self.published.clone()));
+                }
             }
             Report::Reset => {
                 let mut interrupted = Vec::new();
@@ -277,17 +327,9 @@ impl Node {
                 let client = self.clients.get_mut(&call.client.serial);
                 let reply = client.and_then(|client| client.mark_waiting(call.ticket));
                 self.reply(call.client.serial, reply);
+                self.outputs.push_back(Output::Ready(call.client.serial));
             }
-            Effect::Notice(id, notice) => {
-                let Some(client) = self.clients.get_mut(&id.serial) else { return };
-                match notice {
-                    Notice::Event { handle, event, .. } => {
-                        client.interests.offer_event(now, handle, event);
-                    }
-                    notice => client.interests.mailbox.push(Arc::new(notice)),
-                }
-                self.reply(id.serial, None);
-            }
+            Effect::Notice(client, notice) => self.notify(client.serial, notice),
             Effect::Broadcast(notice) => {
                 let notice = Arc::new(notice);
                 self.for_all(|client| client.interests.offer(&notice));

@@ -4,6 +4,7 @@
 //! [`Notice`]s until the client fetches them.
 
 pub mod checkpoints;
+pub mod components;
 pub mod events;
 pub mod locks;
 pub mod members;
@@ -16,7 +17,8 @@ use base::NodeId;
 use crate::error::Error;
 use crate::ids::{Bytes, Id, Nanos};
 use checkpoints::{CheckpointCommand, CheckpointQuery, CheckpointStatus, SectionInfo};
-use events::{Event, EventCommand, Filter};
+use components::{ComponentRequest, ComponentStatus, Order, ProtectionChange, Protector, Response};
+use events::{Event, EventCommand, Filter, is_cluster_channel};
 use locks::{LockCommand, LockStatus, Mode};
 use members::{MemberChange, View};
 use queues::{GroupChange, GroupInfo, QueueCommand, QueueQuery, QueueStatus, Received, Thresholds};
@@ -58,6 +60,8 @@ wire! {
         Sections { name: Bytes, prefix: Bytes } = 2,
         /// [`Notice::Quorum`] and [`Notice::LockLost`]
         Health = 3,
+        /// [`Notice::Protection`] for this service instance.
+        Protection(Bytes) = 4,
     }
 }
 
@@ -81,6 +85,23 @@ wire! {
         NextNotice = 9,
         /// How many locks a client may have.
         LockLimit = 10,
+        Component { name: Bytes, request: ComponentRequest } = 11,
+        Respond(Response) = 12,
+        /// The members of a service instance's protection group.
+        Protectors { csi: Bytes } = 13,
+    }
+}
+
+impl Request {
+    /// Whether only root and the cluster's user may send it. The cluster's events ignore ACLs.
+    pub fn is_privileged(&self) -> bool {
+        match self {
+            Request::Component { request, .. } => matches!(request, ComponentRequest::Control(_)),
+            Request::Change { command, .. } | Request::Submit { command, .. } => {
+                matches!(command, Command::Event(EventCommand::Open { name, .. }) if is_cluster_channel(name))
+            }
+            _ => false,
+        }
     }
 }
 
@@ -102,6 +123,8 @@ wire! {
         View { local: NodeId, view: View } = 12,
         /// `left` counts the notices that still wait.
         Notice { notice: Arc<Notice>, left: u64 } = 13,
+        Component(ComponentStatus) = 14,
+        Protectors(Vec<Protector>) = 15,
     }
 }
 
@@ -124,5 +147,7 @@ wire! {
         /// A message has arrived in this open queue.
         Received { handle: u64 } = 8,
         Group { name: Bytes, change: GroupChange } = 9,
+        Order { invocation: u64, component: Bytes, order: Order } = 10,
+        Protection { csi: Bytes, members: Vec<(Protector, ProtectionChange)> } = 11,
     }
 }

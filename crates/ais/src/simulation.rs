@@ -8,7 +8,7 @@
 //! its cluster, and nothing flows back.
 
 mod check;
-mod client;
+pub(crate) mod client;
 mod daemon;
 pub(crate) mod random;
 #[cfg(test)]

@@ -5,6 +5,7 @@ pub(crate) mod context;
 mod events;
 mod groups;
 mod locks;
+pub(crate) mod protection;
 mod queue;
 mod queues;
 mod registry;
@@ -25,6 +26,7 @@ use checkpoints::Checkpoints;
 use context::{Claim, Context, Effect, Observer};
 use events::Events;
 use locks::Locks;
+use protection::{Assignments, Protection, ProtectionGroup};
 use queues::Queues;
 use sessions::{Fencing, Membership, Sessions};
 
@@ -40,6 +42,8 @@ wire! {
         Report(Fencing) = 4,
         /// Removes what has expired by the time of this operation.
         Expire = 5,
+        /// The states of all components on the daemon's node.
+        Assign(Assignments) = 6,
     }
 }
 
@@ -50,6 +54,7 @@ wire! {
         checkpoints: Checkpoints,
         events: Events,
         queues: Queues,
+        protection: Protection,
     }
 }
 
@@ -72,6 +77,7 @@ impl State {
         self.services.locks.set_paused(context, true);
         for session in interrupted {
             self.services.cancel(context, &calls_of(&session.clients()));
+            self.services.protection.replace(context, session, Assignments::new());
         }
         self.services.locks.set_paused(context, !self.sessions.may_grant());
     }
@@ -107,6 +113,9 @@ impl State {
                 context.emit(from, Effect::Restored { lost });
             }
             Operation::Report(fencing) => self.sessions.report(now, from, fencing),
+            Operation::Assign(assignments) => {
+                services.protection.replace(context, from, assignments)
+            }
             Operation::Expire => {
                 for session in self.sessions.expire(now) {
                     services.disconnect(context, &session.clients());
@@ -144,6 +153,10 @@ impl State {
 
     pub fn find_checkpoint(&self, name: &Bytes, expected: Option<Attributes>) -> Result<Id, Error> {
         self.services.checkpoints.find(name, expected)
+    }
+
+    pub fn protection_group(&self, csi: &Bytes) -> Option<&ProtectionGroup> {
+        self.services.protection.group(csi)
     }
 
     pub fn retained_events(&self, channel: Handle) -> Vec<Arc<Event>> {

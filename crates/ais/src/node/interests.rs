@@ -32,7 +32,8 @@ fn covers(topic: &Topic, notice: &Notice) -> bool {
         (Topic::Members, Notice::Members { .. })
         | (Topic::Health, Notice::Quorum(_) | Notice::LockLost { .. })
         | (Topic::Sections { .. }, Notice::SectionsMissed) => true,
-        (Topic::Group(watched), Notice::Group { name, .. }) => watched == name,
+        (Topic::Group(watched), Notice::Group { name, .. })
+        | (Topic::Protection(watched), Notice::Protection { csi: name, .. }) => watched == name,
         (Topic::Sections { name: watched, prefix }, Notice::Section { name, id, .. }) => {
             watched == name && id.starts_with(prefix)
         }

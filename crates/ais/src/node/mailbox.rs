@@ -23,7 +23,7 @@ fn bytes(notice: &Notice) -> usize {
             name.len() + id.len() + data.as_ref().map_or(0, |data| data.len())
         }
         Notice::Members { changes, .. } => changes.len() * limits::NAME_LEN,
-        Notice::Group { change, .. } => crate::wire::encode(change).len(),
+        Notice::Group { .. } | Notice::Protection { .. } => crate::wire::encode(notice).len(),
         Notice::Completed { outcome: Ok(Reply::Message(received)), .. } => {
             received.message.data.len()
         }
@@ -71,7 +71,7 @@ impl Mailbox {
         self.notices.push_back(notice);
     }
 
-    /// Queues an event by the rules for slow readers (`spec/ais.md` §5).
+    /// Queues an event by the rules for slow readers (`spec/ais.md` §4).
     pub fn push_event(&mut self, now: Stamp, delivery: Delivery) {
         let waiting = self.count_events();
         self.is_dropping_events &= waiting >= limits::QUEUED_EVENTS_RESUME;

@@ -8,11 +8,12 @@ use base::Time;
 
 use super::client::{Client, Recipient};
 use super::ledger::Intent;
+use crate::components::Components;
 use crate::error::Error;
-use crate::ids::{Call, ClientId, Clock, Nanos};
+use crate::ids::{Bytes, Call, ClientId, Clock, Nanos};
 use crate::limits;
 use crate::protocol::checkpoints::CheckpointCommand;
-use crate::protocol::events::{CLUSTER_CHANNEL, EventCommand, Filter};
+use crate::protocol::events::{EventCommand, Filter, is_cluster_channel};
 use crate::protocol::queues::QueueQuery;
 use crate::protocol::{Command, Notice, Outcome, Query, Reply, Request, Topic};
 use crate::replica::{Availability, Replica};
@@ -47,7 +48,10 @@ impl Timers {
 
 /// Whether a request has to wait while the membership changes.
 pub(super) fn needs_round(request: &Request) -> bool {
-    !matches!(request, Request::NextNotice | Request::LockLimit | Request::Unwatch(_))
+    !matches!(
+        request,
+        Request::NextNotice | Request::LockLimit | Request::Component { .. } | Request::Respond(_)
+    )
 }
 
 pub(super) struct Handler<'a> {
@@ -56,6 +60,7 @@ pub(super) struct Handler<'a> {
     pub serial: u64,
     pub client: &'a mut Client,
     pub replica: &'a mut Replica,
+    pub components: &'a mut Components,
     pub timers: &'a mut Timers,
     pub max_locks: usize,
 }
@@ -98,6 +103,16 @@ impl Handler<'_> {
                 Ok(notice.map_or(Reply::Done, |notice| Reply::Notice { notice, left }))
             }
             Request::LockLimit => Ok(Reply::Number(self.max_locks as u64)),
+            Request::Component { name, request } => {
+                let (caller, state) = ((self.serial, call), self.replica.state());
+                self.components.handle_request(self.now.mono, caller, name, request, state);
+                return None;
+            }
+            Request::Respond(response) => {
+                self.components.handle_response(self.now.mono, (self.serial, call), &response);
+                return None;
+            }
+            Request::Protectors { csi } => self.protectors(&csi),
         };
         Some((call, outcome))
     }
@@ -108,6 +123,12 @@ impl Handler<'_> {
 
     fn view(&self) -> Reply {
         Reply::View { local: self.replica.session().node, view: self.replica.view().clone() }
+    }
+
+    fn protectors(&self, csi: &Bytes) -> Outcome {
+        let group = self.replica.state().and_then(|state| state.protection_group(csi));
+        Error::NotExist.when(group.is_none() && !self.components.has_csi(csi))?;
+        Ok(Reply::Protectors(group.map(|group| group.members()).unwrap_or_default()))
     }
 
     fn read(&self, query: &Query) -> Outcome {
@@ -137,6 +158,7 @@ impl Handler<'_> {
                 self.read(&Query::Queue(QueueQuery::Group { name: name.clone() }))?
             }
             Topic::Sections { .. } => Reply::Done,
+            Topic::Protection(csi) => self.protectors(csi)?,
         };
         self.client.interests.watch(topic).map(|()| reply)
     }
@@ -178,14 +200,10 @@ impl Handler<'_> {
                 self.client.interests.close(*handle);
                 Ok((!is_replicated || !is_serving).then_some(Reply::Done))
             }
-            Command::Event(EventCommand::Open { handle, name, .. })
-                if **name == *CLUSTER_CHANNEL.as_bytes() =>
-            {
+            Command::Event(EventCommand::Open { handle, name, .. }) if is_cluster_channel(name) => {
                 ledger.open_cluster_channel(*handle).map(|()| Some(Reply::Opened(0)))
             }
-            Command::Event(EventCommand::Unlink { name })
-                if **name == *CLUSTER_CHANNEL.as_bytes() =>
-            {
+            Command::Event(EventCommand::Unlink { name }) if is_cluster_channel(name) => {
                 Err(Error::Access)
             }
             Command::Event(

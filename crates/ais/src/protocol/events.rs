@@ -5,6 +5,10 @@ use crate::ids::{Bytes, Id, Nanos, Stamp};
 /// The channel on which each daemon delivers the cluster's own events. Clients cannot publish on it.
 pub const CLUSTER_CHANNEL: &str = "quorate";
 
+pub(crate) fn is_cluster_channel(name: &[u8]) -> bool {
+    name == CLUSTER_CHANNEL.as_bytes()
+}
+
 /// The least important priority; 0 is the most important.
 pub const LOWEST_PRIORITY: u8 = 3;
 

@@ -34,12 +34,12 @@ enum Purpose {
 }
 
 /// An outcome that the checker needs.
-pub(super) enum Observation {
+pub(crate) enum Observation {
     Granted { resource: u64, mode: Mode, token: Id },
     Stored(u64),
 }
 
-pub(super) struct Client {
+pub(crate) struct Client {
     pub serial: u64,
     /// The locks that it may use, by id.
     pub locks: BTreeMap<u64, Terms>,

@@ -142,7 +142,7 @@ impl Daemon {
                     }
                     Output::HasNotices { client, any } => has_notices[client as usize % 2] = any,
                     Output::Failed(_) => self.has_failed = true,
-                    Output::Log(..) => {}
+                    Output::Ready(_) | Output::Log(..) => {}
                 }
             }
             let Some(at) = has_notices.iter().position(|any| *any) else { break };

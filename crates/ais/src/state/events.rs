@@ -1,6 +1,6 @@
 //! Event channels and their retained events. Each node filters events for its own subscribers.
 //!
-//! Source: `spec/ais.md` §5.
+//! Source: `spec/ais.md` §4.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;

@@ -1,6 +1,6 @@
 //! Shared and exclusive locks on named resources, granted in the order of their requests.
 //!
-//! Source: `spec/ais.md` §4.
+//! Source: `spec/ais.md` §5.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::RangeInclusive;

@@ -1,0 +1,111 @@
+//! Protection groups: the components of all nodes that have each service instance.
+//!
+//! Each daemon is the authority on its own components and publishes their states here.
+
+use std::collections::BTreeMap;
+
+use super::context::Context;
+use crate::ids::{Bytes, Session};
+use crate::limits;
+use crate::protocol::Notice;
+use crate::protocol::components::{HaState, ProtectionChange, Protector, Takeover};
+
+/// The state of each of a node's components, by service instance and component.
+pub(crate) type Assignments = BTreeMap<(Bytes, Bytes), HaState>;
+
+fn is_working(state: HaState) -> bool {
+    matches!(state, HaState::Active | HaState::Quiescing)
+}
+
+wire! {
+    #[derive(Default)]
+    pub(crate) struct ProtectionGroup {
+        members: BTreeMap<(Session, Bytes), Protector>,
+        /// The last active component, and how it ended.
+        former: Option<(Bytes, Takeover)>,
+    }
+}
+
+impl ProtectionGroup {
+    pub fn members(&self) -> Vec<Protector> {
+        self.members.values().cloned().collect()
+    }
+
+    /// A component's rank, or the one that it gets when it joins.
+    pub fn rank(&self, session: Session, component: &Bytes) -> u32 {
+        let is_free = |rank: &u32| self.members.values().all(|member| member.rank != *rank);
+        let own = self.members.get(&(session, component.clone())).map(|member| member.rank);
+        own.or_else(|| (1..).find(is_free)).unwrap_or(1)
+    }
+
+    /// A component other than this one that is active.
+    pub fn other_active(&self, session: Session, component: &Bytes) -> Option<&Bytes> {
+        let mut others =
+            self.members.iter().filter(|((at, name), _)| (*at, name) != (session, component));
+        others.find(|(_, member)| is_working(member.state)).map(|(_, member)| &member.component)
+    }
+
+    pub fn former(&self) -> Option<&(Bytes, Takeover)> {
+        self.former.as_ref()
+    }
+
+    /// Sets or removes a member. Returns it with the kind of change.
+    fn set(
+        &mut self,
+        key: (Session, Bytes),
+        state: Option<HaState>,
+    ) -> Option<(Protector, ProtectionChange)> {
+        let old = self.members.get(&key).map(|member| member.state);
+        if old == state {
+            return None;
+        }
+        if old.is_some_and(is_working) && !state.is_some_and(is_working) {
+            let takeover = if state.is_some() { Takeover::Quiesced } else { Takeover::NotQuiesced };
+            self.former = Some((key.1.clone(), takeover));
+        }
+        let Some(state) = state else {
+            return Some((self.members.remove(&key)?, ProtectionChange::Removed));
+        };
+        let member = Protector { component: key.1.clone(), state, rank: self.rank(key.0, &key.1) };
+        self.members.insert(key, member.clone());
+        Some((
+            member,
+            if old.is_some() { ProtectionChange::State } else { ProtectionChange::Added },
+        ))
+    }
+}
+
+wire! {
+    #[derive(Default)]
+    pub(super) struct Protection {
+        groups: BTreeMap<Bytes, ProtectionGroup>,
+    }
+}
+
+impl Protection {
+    pub fn group(&self, csi: &Bytes) -> Option<&ProtectionGroup> {
+        self.groups.get(csi)
+    }
+
+    /// Replaces the assignments of one daemon.
+    pub fn replace(&mut self, context: &mut Context<'_>, session: Session, new: Assignments) {
+        let mut updates = BTreeMap::new();
+        for (csi, group) in &self.groups {
+            let own = group.members.keys().filter(|(owner, _)| *owner == session);
+            updates.extend(own.map(|(_, component)| ((csi.clone(), component.clone()), None)));
+        }
+        updates.extend(new.into_iter().map(|(key, state)| (key, Some(state))));
+        for ((csi, component), state) in updates {
+            let group = self.groups.entry(csi.clone()).or_default();
+            let key = (session, component);
+            let Some(change) = group.set(key.clone(), state) else { continue };
+            let others = group.members.iter().filter(|(other, _)| **other != key);
+            let others = others.map(|(_, member)| (member.clone(), ProtectionChange::None));
+            context
+                .broadcast(Notice::Protection { csi, members: others.chain([change]).collect() });
+        }
+        if self.groups.len() > limits::OBJECTS {
+            self.groups.retain(|_, group| !group.members.is_empty());
+        }
+    }
+}

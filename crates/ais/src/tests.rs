@@ -1,0 +1,298 @@
+//! The rules of the services, on one node that receives its own messages.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use base::NodeId;
+
+use crate::ids::Process;
+use crate::node::{Input, Node, Output};
+use crate::protocol::checkpoints::{
+    Attributes, CheckpointCommand, CheckpointQuery, SectionChange, Target,
+};
+use crate::protocol::components::{ComponentRequest, Control, Definition, Healthcheck, Recovery};
+use crate::protocol::events::{Content, EventCommand, LOST_ID};
+use crate::protocol::locks::{LockCommand, LockStatus, Mode, Queueing, Terms};
+use crate::protocol::{Command, Notice, Outcome, Query, Reply, Request, Topic};
+use crate::replica::{Availability, ClusterInput, Configuration, Ring};
+use crate::simulation::random::Random;
+use crate::{Bytes, Clock, Error, limits, wire};
+
+const PROCESS: Process = Process { node: NodeId(1), pid: 1 };
+const SECOND: i64 = 1_000_000_000;
+
+struct Alone {
+    node: Node,
+    now: Clock,
+    last_call: u64,
+    outcomes: BTreeMap<u64, Outcome>,
+    sent: Vec<Vec<u8>>,
+}
+
+impl Alone {
+    fn new() -> Alone {
+        let (now, nodes) = (Clock::default(), [PROCESS.node].into());
+        let configuration =
+            Configuration { identity: Default::default(), nodes, has_quorum_provider: true };
+        let node = Node::new(now, PROCESS, configuration, 4);
+        let mut alone =
+            Alone { node, now, last_call: 0, outcomes: BTreeMap::new(), sent: Vec::new() };
+        alone.input(Input::Cluster(ClusterInput::Group([PROCESS].into())));
+        alone.input(Input::Cluster(ClusterInput::Ring(Ring {
+            number: 4,
+            members: [PROCESS.node].into(),
+        })));
+        alone.set_quorum(true);
+        (0..4).for_each(|client| alone.input(Input::Connected(client)));
+        assert_eq!(alone.node.availability(), Availability::Serving);
+        alone
+    }
+
+    fn set_quorum(&mut self, is_quorate: bool) {
+        self.input(Input::Cluster(ClusterInput::Quorum { ring: 4, is_quorate }));
+    }
+
+    fn input(&mut self, input: Input<'_>) {
+        self.node.handle_input(self.now, input);
+        self.drain();
+    }
+
+    fn drain(&mut self) {
+        while let Some(output) = self.node.poll_output() {
+            match output {
+                Output::Send(bytes) => {
+                    let message = ClusterInput::Message { from: PROCESS, bytes: &bytes };
+                    self.node.handle_input(self.now, Input::Cluster(message));
+                    self.sent.push(bytes);
+                }
+                Output::Reply { call, outcome, .. } => drop(self.outcomes.insert(call, outcome)),
+                _ => {}
+            }
+        }
+    }
+
+    fn wait(&mut self, seconds: u64) {
+        self.now.mono = self.now.mono + Duration::from_secs(seconds);
+        self.now.wall = self.now.wall.after(seconds as i64 * SECOND);
+        self.node.handle_timeout(self.now);
+        self.drain();
+    }
+
+    /// Returns the number of the call.
+    fn start(&mut self, client: u64, request: Request) -> u64 {
+        self.last_call += 1;
+        self.input(Input::Request { client, call: self.last_call, request });
+        self.last_call
+    }
+
+    fn call(&mut self, client: u64, request: Request) -> Outcome {
+        let call = self.start(client, request);
+        self.outcomes.remove(&call).unwrap()
+    }
+
+    fn change(&mut self, client: u64, command: Command) -> Outcome {
+        self.call(client, Request::Change { command, timeout: i64::MAX })
+    }
+
+    /// Requests the lock on a resource, whose handle is its number, for at most 5 s.
+    fn lock(&mut self, client: u64, resource: u8, mode: Mode) -> u64 {
+        let (handle, name) = (resource.into(), Bytes(vec![resource]));
+        let _ =
+            self.change(client, Command::Lock(LockCommand::Open { handle, name, create: true }));
+        let terms = Terms { resource: handle, mode, becomes_orphan: false, reports_waiters: false };
+        let (lock, queueing) = (self.last_call + 1000, Queueing::Blocking);
+        let command = Command::Lock(LockCommand::Acquire { lock, terms, queueing, signal: 0 });
+        self.start(client, Request::Change { command, timeout: 5 * SECOND })
+    }
+
+    fn is_granted(&self, call: u64) -> bool {
+        matches!(self.outcomes.get(&call), Some(Ok(Reply::Lock(LockStatus::Granted { .. }))))
+    }
+
+    fn put(&mut self, key: &str, len: usize, lifetime: i64) -> Outcome {
+        let (name, id, data) = ("s".into(), key.into(), Bytes(vec![1; len]));
+        self.change(0, Command::Checkpoint(CheckpointCommand::Put { name, id, data, lifetime }))
+    }
+
+    fn get(&mut self, key: &str) -> Outcome {
+        let (target, id) = (Target::Name("s".into()), key.into());
+        self.call(
+            0,
+            Request::Query(Query::Checkpoint(CheckpointQuery::Read {
+                target,
+                id,
+                offset: 0,
+                len: 9,
+            })),
+        )
+    }
+
+    fn notices(&mut self, client: u64) -> Vec<Notice> {
+        let next = || match self.call(client, Request::NextNotice) {
+            Ok(Reply::Notice { notice, .. }) => Some((*notice).clone()),
+            _ => None,
+        };
+        std::iter::from_fn(next).collect()
+    }
+}
+
+#[test]
+fn shared_requests_do_not_pass_an_exclusive_one() {
+    let mut alone = Alone::new();
+    let modes = [Mode::Shared, Mode::Exclusive, Mode::Shared, Mode::Shared];
+    let calls: Vec<u64> =
+        (0..).zip(modes).map(|(client, mode)| alone.lock(client, 0, mode)).collect();
+    let granted =
+        |alone: &Alone| calls.iter().map(|call| alone.is_granted(*call)).collect::<Vec<_>>();
+    assert_eq!(granted(&alone), [true, false, false, false]);
+    alone.input(Input::Disconnected(0));
+    assert_eq!(granted(&alone), [true, true, false, false]);
+    alone.input(Input::Disconnected(1));
+    assert_eq!(granted(&alone), [true; 4]);
+}
+
+#[test]
+fn a_cycle_of_three_clients_is_a_deadlock() {
+    let mut alone = Alone::new();
+    for client in 0..3 {
+        alone.lock(client, client as u8, Mode::Exclusive);
+    }
+    let waiting = [alone.lock(0, 1, Mode::Exclusive), alone.lock(1, 2, Mode::Shared)];
+    let last = alone.lock(2, 0, Mode::Exclusive);
+    assert_eq!(alone.outcomes[&last], Ok(Reply::Lock(LockStatus::Deadlock)));
+    alone.wait(5);
+    assert!(waiting.iter().all(|call| alone.outcomes[call] == Err(Error::Timeout)));
+}
+
+#[test]
+fn requests_that_timed_out_do_not_count_as_locks() {
+    let mut alone = Alone::new();
+    alone.lock(0, 0, Mode::Exclusive);
+    for _ in 0..2 {
+        let calls = [(); 5].map(|()| alone.lock(1, 0, Mode::Shared));
+        alone.wait(5);
+        let errors = calls.map(|call| alone.outcomes[&call].clone().unwrap_err());
+        assert_eq!(errors[3..], [Error::Timeout, Error::NoResources]);
+    }
+}
+
+#[test]
+fn without_quorum_reads_continue_and_held_locks_survive() {
+    let mut alone = Alone::new();
+    alone.put("k", 1, i64::MAX).unwrap();
+    let calls = [alone.lock(0, 0, Mode::Exclusive), alone.lock(1, 0, Mode::Exclusive)];
+    alone.set_quorum(false);
+    assert_eq!(alone.outcomes[&calls[1]], Err(Error::TryAgain));
+    assert_eq!(alone.put("k", 2, i64::MAX), Err(Error::TryAgain));
+    assert_eq!(alone.get("k"), Ok(Reply::Data(Bytes(vec![1]))));
+    alone.set_quorum(true);
+    let again = alone.lock(1, 0, Mode::Exclusive);
+    assert!(!alone.is_granted(again));
+    alone.input(Input::Disconnected(0));
+    assert!(alone.is_granted(again));
+}
+
+#[test]
+fn expired_sections_free_their_space() {
+    let mut alone = Alone::new();
+    let grow = |alone: &mut Alone, offset| {
+        let (target, change) =
+            (Target::Name("s".into()), SectionChange::Write { offset, data: "x".into() });
+        alone.change(
+            0,
+            Command::Checkpoint(CheckpointCommand::Section { target, id: "big".into(), change }),
+        )
+    };
+    alone.put("big", 0, 3 * SECOND).unwrap();
+    assert_eq!(grow(&mut alone, u64::MAX), Err(Error::InvalidParam));
+    assert_eq!(grow(&mut alone, limits::CHECKPOINT_BYTES - 1000), Ok(Reply::Done));
+    assert_eq!(alone.put("k", 1000, i64::MAX), Err(Error::NoResources));
+    alone.wait(3);
+    assert_eq!(alone.get("big"), Err(Error::NotExist));
+    assert_eq!(alone.put("k", 1000, i64::MAX), Ok(Reply::Done));
+}
+
+#[test]
+fn a_watcher_that_never_reads_gets_one_notice_of_the_gap() {
+    let mut alone = Alone::new();
+    alone
+        .call(1, Request::Watch(Topic::Sections { name: "s".into(), prefix: "k".into() }))
+        .unwrap();
+    (0..40).for_each(|_| drop(alone.put("k", 1 << 19, i64::MAX)));
+    let notices = alone.notices(1);
+    assert_eq!((notices.len(), notices.last()), (33, Some(&Notice::SectionsMissed)));
+}
+
+#[test]
+fn a_slow_subscriber_keeps_the_most_important_events() {
+    let mut alone = Alone::new();
+    alone
+        .change(0, Command::Event(EventCommand::Open { handle: 1, name: "c".into(), create: true }))
+        .unwrap();
+    alone.call(0, Request::Subscribe { handle: 1, id: 7, filters: Vec::new() }).unwrap();
+    for priority in [3; 1100].into_iter().chain([1]) {
+        let content = Content { priority, ..Content::default() };
+        alone.change(0, Command::Event(EventCommand::Publish { handle: 1, content })).unwrap();
+    }
+    let describe = |notice: &Notice| match notice {
+        Notice::Event { event, .. } => (event.id == LOST_ID, event.content.priority),
+        other => panic!("{other:?}"),
+    };
+    let events: Vec<_> = alone.notices(0).iter().map(describe).collect();
+    assert_eq!((events.len(), &events[..3]), (1001, &[(true, 0), (false, 1), (false, 3)][..]));
+}
+
+#[test]
+fn an_unanswered_health_check_fails_its_component() {
+    let mut alone = Alone::new();
+    let mut request = |request| alone.call(0, Request::Component { name: "c".into(), request });
+    let healthchecks = vec![Healthcheck { key: "k".into(), period: SECOND, duration: SECOND }];
+    request(ComponentRequest::Control(Control::Define(Definition {
+        healthchecks,
+        ..Default::default()
+    })))
+    .unwrap();
+    let (key, recovery) = ("k".into(), Recovery::NodeFailover);
+    request(ComponentRequest::StartHealthcheck { key, is_invoked: true, recovery }).unwrap();
+    for expected in [None, Some(recovery)] {
+        alone.wait(1);
+        let request = ComponentRequest::Control(Control::Status);
+        let status = alone.call(1, Request::Component { name: "c".into(), request });
+        let Ok(Reply::Component(status)) = status else { panic!("{status:?}") };
+        assert_eq!(status.failure.map(|failure| failure.recovery), expected);
+    }
+    assert_eq!(alone.notices(0).len(), 1);
+}
+
+#[test]
+fn damaged_requests_and_messages_never_panic() {
+    let (random, mut alone) = (&mut Random::new(1), Alone::new());
+    let create = Some(Attributes { max_section_size: 1 << 16, ..Attributes::STORE });
+    let open = CheckpointCommand::Open { handle: 1, name: "s".into(), create };
+    alone.change(0, Command::Checkpoint(open)).unwrap();
+    let mut client = crate::simulation::client::Client::new(0);
+    let damage = |random: &mut Random, mut bytes: Vec<u8>| {
+        for _ in 0..random.below(3) {
+            let at = random.below(bytes.len());
+            bytes[at] = [0, 1, 2, 255, random.below(256) as u8][random.below(5)];
+        }
+        bytes
+    };
+    let mut accepted = 0;
+    for step in 0..6000 {
+        for (_, request) in client.act(random, 0, step) {
+            let Some(request) = wire::decode(&damage(random, wire::encode(&request))) else {
+                continue;
+            };
+            accepted += 1;
+            alone.start(random.below(4) as u64, request);
+        }
+        if step > 3000 {
+            let earlier = alone.sent[random.below(alone.sent.len())].clone();
+            let bytes = damage(random, earlier);
+            alone.input(Input::Cluster(ClusterInput::Message { from: PROCESS, bytes: &bytes }));
+        }
+        alone.wait(u64::from(random.one_in(50)));
+    }
+    assert!(accepted > 3000, "only {accepted} requests were valid");
+}
