@@ -10,9 +10,15 @@ PROFILE ?= release
 OUT      = target/$(if $(filter dev,$(PROFILE)),debug,$(PROFILE))
 TREE     = $(CURDIR)/target/tree
 
-.PHONY: all help demo test test-clusters test-machines test-more test-all check acceptance bench install uninstall tree deb rpm fuzz clean
+.PHONY: all program help demo test test-clusters test-machines test-more test-all check acceptance bench install uninstall tree deb rpm fuzz clean
 
+# `quorate install` takes the C libraries from the folder next to the executable.
 all:
+	$(CARGO) build --profile $(PROFILE) -p quorate -p ais-c
+	@crates/ais-c/link $(OUT)/libais_c.a $(OUT)/libraries
+
+# The demo needs no C libraries.
+program:
 	$(CARGO) build --profile $(PROFILE) -p quorate
 
 help:
@@ -27,7 +33,7 @@ help:
 
 demo acceptance: PROFILE = $(QUICK)
 
-demo: all
+demo: program
 	@$(OUT)/quorate demo $(if $(filter 1,$(KEEP)),--keep)
 
 # The tree that tests mount over each host's files. It has no settings, so the host's own apply.
@@ -57,7 +63,7 @@ deb rpm: packed
 	@$(CARGO) run --quiet --profile $(PROFILE) -p packages -- $@ $(PACKED) $(PACKAGES)/$@ $(REVISION)
 
 $(OUT)/quorate:
-	$(CARGO) build --profile $(PROFILE) -p quorate
+	@$(MAKE) --no-print-directory all
 
 # FULL=1 runs all tiers with the long settings.
 test test-clusters test-machines test-more test-all: export FULL := $(FULL)

@@ -9,6 +9,7 @@ use base::options::{self, Opt, flag, value};
 
 use crate::contents::{Content, Entry};
 use crate::files::{self, below, with_path};
+use crate::libraries;
 use crate::machine::Machine;
 use crate::prefix::Prefix;
 
@@ -17,12 +18,13 @@ Usage: quorate install [--root DIR] [--prefix PREFIX] [--enable SERVICE... [--no
 
 Installs this executable with its commands, units, agents, schemas, manual pages and completions,
 and creates the user, the group and the folders that a cluster needs. Existing settings in /etc are
-kept. It is safe to run again; a newer executable updates the installation.
+kept. It is safe to run again; a newer executable updates the installation. The C libraries are
+installed if `make` has built them into the folder `libraries` next to this executable.
 
   --prefix PREFIX      where to install: /usr (default), /usr/local, /opt/quorate, ...
   --root DIR           install under DIR; if DIR has no etc/passwd, only the files are written
   --enable SERVICE...  start these services at boot: corosync pacemaker corosync-notifyd
-                       quorate-web
+                       quorate-web quorate-ais
   --now                with --enable: also start them now
   --no-files           only create the missing user, group, folders, keys and settings (for
                        packages, which contain the files)
@@ -129,7 +131,7 @@ fn do_install(args: &Args) -> io::Result<()> {
     fs::create_dir_all(&args.root).map_err(with_path(&args.root))?;
     let root = args.root.canonicalize().map_err(with_path(&args.root))?;
     let prefix = args.prefix.clone().unwrap_or_default();
-    let entries = crate::all_entries(&prefix);
+    let entries = [crate::all_entries(&prefix), libraries::entries(&root, &prefix)?].concat();
     let machine = Machine::at(&root);
     let services = services(&entries);
     if let Some(unknown) = args.enable.iter().find(|name| !services.contains(&unit_of(name))) {

@@ -31,7 +31,7 @@ pub struct Entry {
 pub enum Content {
     /// The executable.
     Program,
-    /// A symbolic link to the executable. It is relative, so the tree can be moved.
+    /// A symbolic link to the executable or a library. It is relative, so the tree can be moved.
     Link(PathBuf),
     /// A file that is replaced on update and removed on uninstall.
     File { text: Cow<'static, [u8]>, is_executable: bool },

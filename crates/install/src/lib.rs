@@ -1,7 +1,8 @@
-//! Installs and uninstalls Quorate. The executable contains all the files to install.
+//! Installs and uninstalls Quorate. The executable contains the files to install.
 //!
 //! * [`contents`]: the list of files for a given [`prefix`]. Installations, packages and test hosts
 //!   are all built from it.
+//! * `libraries`: the C libraries, the only files that are not in the executable.
 //! * [`files`]: writes those files under a root folder, records them, and removes them again.
 //! * [`machine`]: accounts, folders, systemd, and queries to the package manager.
 //! * [`command`]: `quorate install` and `quorate uninstall`.
@@ -13,6 +14,7 @@ pub mod prefix;
 
 mod command;
 mod folders;
+mod libraries;
 
 use std::path::Path;
 use std::sync::OnceLock;
@@ -50,5 +52,6 @@ fn can_join() -> Result<Option<String>, String> {
 /// Installs the running executable and all files under `root`, with the prefix `/usr`.
 pub fn lay_out(root: &Path) -> std::io::Result<()> {
     let prefix = Prefix::default();
-    files::put(root, &prefix, &all_entries(&prefix), Path::new("/proc/self/exe")).map(drop)
+    let entries = [all_entries(&prefix), libraries::entries(root, &prefix)?].concat();
+    files::put(root, &prefix, &entries, Path::new("/proc/self/exe")).map(drop)
 }

@@ -11,6 +11,8 @@ use crate::table::{PACKAGES, PROGRAM, Package};
 use crate::tree::{Content, File, required_glibc};
 
 const EPOCH: u32 = 1;
+const IS_64_BIT: bool = cfg!(target_pointer_width = "64");
+
 /// Writes the packages to `folder` and returns their file names. `files` is the whole tree,
 /// including settings.
 pub fn write_all(
@@ -59,7 +61,10 @@ fn build(
             // Lua is built into rpm, but the `rpm` crate adds a dependency on it by name.
             .provides(Dependency::any("<lua>"))
             .post_install_script("/usr/bin/quorate install --no-files\n")
-            .pre_uninstall_script(format!("[ $1 -eq 0 ] || exit 0\n{}\n", scripts::DISABLE_WEB))
+            .pre_uninstall_script(format!(
+                "[ $1 -eq 0 ] || exit 0\n{}\n",
+                scripts::DISABLE_OPTIONAL
+            ))
             .post_trans_script(POSTTRANS);
     } else {
         builder.requires(Dependency::eq(PROGRAM, full.as_str()));
@@ -97,6 +102,9 @@ fn build(
                     if let Some((major, minor)) = required_glibc(bytes) {
                         builder
                             .requires(Dependency::greater_eq("glibc", format!("{major}.{minor}")));
+                    }
+                    for capability in library_capabilities(&file.path, bytes) {
+                        builder.provides(Dependency::any(capability));
                     }
                     let mode = if *is_executable { 0o755 } else { 0o644 };
                     let options = FileOptions::new(path).permissions(mode);
@@ -165,9 +173,26 @@ fn rpm_name(needed: &str) -> Option<&'static str> {
     PACKAGES.iter().find(|package| Some(package.name) == first)?.rpm
 }
 
-/// RPM distributions keep the daemons under `libexec`.
+/// RPM distributions keep the daemons under `libexec`, and 64-bit libraries under `lib64`.
 fn packaged_path(path: &str) -> String {
+    let is_library = path.starts_with("/usr/lib/") && path.contains("/libSa");
+    if is_library && IS_64_BIT {
+        return path.replace("/usr/lib/", "/usr/lib64/");
+    }
     path.replace("/usr/lib/pacemaker/", "/usr/libexec/pacemaker/")
+}
+
+/// What rpm records as the requirements of a program that is linked with this library.
+fn library_capabilities(path: &str, bytes: &[u8]) -> Vec<String> {
+    let Some(soname) = path.strip_prefix("/usr/lib/").and_then(|it| it.strip_suffix(".0.0")) else {
+        return Vec::new();
+    };
+    let version = bytes.split(|byte| *byte == 0).find(|text| text.starts_with(b"OPENAIS_"));
+    let version = String::from_utf8_lossy(version.unwrap_or_default());
+    match IS_64_BIT {
+        true => vec![format!("{soname}()(64bit)"), format!("{soname}({version})(64bit)")],
+        false => vec![soname.to_owned(), format!("{soname}({version})")],
+    }
 }
 
 /// A relative link stays valid if it moves to a folder of the same depth.

@@ -84,13 +84,15 @@ pub fn after_install(package: &Package) -> Option<String> {
     ))
 }
 
-/// Stops and disables `quorate web` when the executable is removed. No package enables it.
-pub const DISABLE_WEB: &str = "if [ -d /run/systemd/system ]; then systemctl disable --now --quiet quorate-web.service || :; fi";
+/// Stops and disables the optional services when the executable is removed. No package enables them.
+pub const DISABLE_OPTIONAL: &str = "if [ -d /run/systemd/system ]; then systemctl disable --now --quiet quorate-web.service quorate-ais.service || :; fi";
 
 /// `prerm`.
 pub fn before_removal(package: &Package) -> Option<String> {
     if package.name == PROGRAM {
-        return Some(format!("#!/bin/sh\nset -e\n[ \"$1\" = remove ] || exit 0\n{DISABLE_WEB}\n"));
+        return Some(format!(
+            "#!/bin/sh\nset -e\n[ \"$1\" = remove ] || exit 0\n{DISABLE_OPTIONAL}\n"
+        ));
     }
     let name = package.service.as_ref()?.name;
     Some(format!(

@@ -56,6 +56,10 @@ pub static PACKAGES: &[Package] = &[
         files: &[
             "/usr/bin/quorate",
             "/usr/bin/quorate-alert-*",
+            "/usr/sbin/quorate-ais",
+            "/usr/share/bash-completion/completions/quorate",
+            "/usr/share/zsh/site-functions/_quorate",
+            "/usr/share/fish/vendor_completions.d/quorate.fish",
             "/usr/share/quorate/dashboard.json",
             "/usr/share/quorate/quorate.rules.yml",
             "/usr/lib/ocf/resource.d/quorate/*",
@@ -290,6 +294,9 @@ mod tests {
             ("/usr/lib/tmpfiles.d/quorate.conf", "quorate"),
             ("/usr/lib/systemd/system/quorate-web.service", "quorate"),
             ("/usr/share/man/man8/quorate-web.8", "quorate"),
+            ("/usr/sbin/quorate-ais", "quorate"),
+            ("/usr/lib/libSaLck.so.3", "quorate"),
+            ("/usr/include/openais/saLck.h", "quorate"),
         ] {
             assert_eq!(package_of(path).map(|package| package.name), Some(name), "{path}");
         }

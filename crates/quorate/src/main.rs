@@ -1,5 +1,6 @@
 //! The one executable. `argv[0]` (or, for `quorate NAME …`, the first argument) selects the applet.
 
+mod completions;
 mod own;
 mod pages;
 
@@ -25,6 +26,8 @@ fn applets() -> Vec<Applet> {
         import::applets(),
         web::applets(),
         alerts::applets(),
+        ais_daemon::applets(),
+        ais_tools::applets(),
     ]
     .concat()
 }

@@ -1,6 +1,8 @@
 //! Quorate's own commands, as listed by `quorate --help` and the manual page. Internal commands are
 //! omitted.
 
+use ais_tools::{EVENTS, KV, LOCK};
+
 /// A heading, and its commands with their descriptions.
 type Group = (&'static str, &'static [(&'static str, &'static str)]);
 
@@ -31,6 +33,10 @@ pub const OWN: &[Group] = &[
     (
         "Page, API and monitoring",
         &[("web", web::command::HELP.about), ("token", web::command::token::HELP.about)],
+    ),
+    (
+        "Locks, shared data and events",
+        &[(LOCK.name, LOCK.about), (KV.name, KV.about), (EVENTS.name, EVENTS.about)],
     ),
     (
         "Development",

@@ -1,6 +1,8 @@
 //! Generates the manual pages that depend on several crates, from the commands' own option and help
 //! tables.
 
+use ais_tools::command::{Command, spelling};
+use base::options::Opt;
 use crm::examples;
 use crm::levels::{self, Level};
 use pacemaker::daemon;
@@ -8,6 +10,7 @@ use pacemaker::pacemakerd::shell as pacemakerd;
 use pacemaker::remoted::options as remoted;
 use tools::docs::Manual;
 
+use crate::completions;
 use crate::own::OWN;
 
 /// Everything that is installed below `/usr/share`.
@@ -16,13 +19,17 @@ pub fn installed() -> Vec<(String, String)> {
         ("quorate", quorate()),
         ("quorate-web", subcommand(&web::command::HELP)),
         ("quorate-token", subcommand(&web::command::token::HELP)),
+        ("quorate-lock", service_command(ais_tools::LOCK)),
+        ("quorate-kv", service_command(ais_tools::KV)),
+        ("quorate-events", service_command(ais_tools::EVENTS)),
+        ("quorate-ais", services()),
         ("crm", crm()),
         ("pacemakerd", pacemakerd_page()),
         ("pacemaker-remoted", remote()),
         ("pacemaker_remoted", ".so man8/pacemaker-remoted.8\n".to_owned()),
     ];
     let pages = pages.map(|(name, text)| (format!("man/man8/{name}.8"), text));
-    [tools::installed(), pages.to_vec()].concat()
+    [tools::installed(), pages.to_vec(), completions::installed()].concat()
 }
 
 fn quorate() -> String {
@@ -51,6 +58,38 @@ fn subcommand(help: &web::command::Help) -> String {
     let page =
         options.fold(page.section("Options"), |page, (option, what)| page.item(&option, what));
     page.section("Notes").text(help.notes).finish("quorate(8), crm(8)")
+}
+
+fn with_options(page: Manual, options: &[Opt]) -> Manual {
+    options.iter().fold(page.section("Options"), |page, it| page.item(&spelling(it), it.help))
+}
+
+fn service_command(command: &Command) -> String {
+    let page = Manual::new(&format!("quorate-{}", command.name), command.about, command.usage);
+    let page = command.description.split("\n\n").fold(page.section("Description"), Manual::text);
+    let page = with_options(page, command.options).section("Exit status");
+    let statuses = command.statuses().into_iter();
+    let page = statuses.fold(page, |page, (status, what)| page.item(&status.to_string(), what));
+    page.finish("quorate-ais(8), quorate(8)")
+}
+
+fn services() -> String {
+    let page = Manual::new("quorate-ais", ais_daemon::ABOUT, &["quorate-ais [OPTIONS]"])
+        .section("Description")
+        .text(
+            "Serves `quorate lock`, `quorate kv`, `quorate events` and the libraries libSaAmf, \
+             libSaCkpt, libSaClm, libSaEvt, libSaLck and libSaMsg. Enable it on every node. Its \
+             state is in memory, and is lost when it stops on all nodes.",
+        );
+    let page = with_options(page, ais_daemon::OPTIONS).section("Limits");
+    let limits = ais_daemon::limits().into_iter();
+    limits
+        .fold(page, |page, (what, limit)| page.item(what, &limit.to_string()))
+        .section("Files")
+        .item("/run/quorate-ais/socket", "the socket for root and the group haclient")
+        .item("/etc/default/quorate-ais, /etc/sysconfig/quorate-ais", "OPTIONS for the unit")
+        .item("/usr/include/openais", "the headers of the libraries")
+        .finish("quorate-lock(8), quorate-kv(8), quorate-events(8), corosync(8)")
 }
 
 fn crm() -> String {

@@ -1,0 +1,4 @@
+//! `libSaAmf`: availability management.
+
+mod callbacks;
+mod functions;

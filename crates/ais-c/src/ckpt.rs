@@ -1,0 +1,5 @@
+//! `libSaCkpt`: checkpoints.
+
+mod checkpoints;
+mod handles;
+mod sections;

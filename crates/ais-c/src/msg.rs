@@ -1,0 +1,6 @@
+//! `libSaMsg`: message queues.
+
+mod groups;
+mod handles;
+mod messages;
+mod queues;

@@ -1,0 +1,179 @@
+//! A replicated key-value store. It is a checkpoint, so C programs can open it by its name.
+
+use std::collections::VecDeque;
+use std::os::fd::BorrowedFd;
+use std::time::Duration;
+
+use ais::protocol::checkpoints::{
+    CheckpointCommand, CheckpointQuery, SectionChange, SectionInfo, Target,
+};
+use ais::protocol::{Command, Notice, Outcome, Query, Reply, Request, Topic};
+use ais::{Bytes, Error, limits};
+
+use crate::connection::{Connection, nanos};
+
+/// Maps a missing store or key to `None`.
+fn optional<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {
+    match result {
+        Err(Error::NotExist) => Ok(None),
+        other => other.map(Some),
+    }
+}
+
+impl Connection {
+    /// Lists the sections of a checkpoint whose ids have a prefix, page by page.
+    pub fn sections(
+        &self,
+        target: &Target,
+        prefix: &[u8],
+        with_data: bool,
+    ) -> Result<Vec<SectionInfo>, Error> {
+        let mut all: Vec<SectionInfo> = Vec::new();
+        loop {
+            let (target, after) = (target.clone(), all.last().map(|last| last.id.clone()));
+            match self.query(CheckpointQuery::List {
+                target,
+                prefix: prefix.into(),
+                after,
+                with_data,
+            })? {
+                Reply::Sections(page) if !page.is_empty() => all.extend(page),
+                _ => return Ok(all),
+            }
+        }
+    }
+
+    /// Reads from a checkpoint.
+    pub fn query(&self, query: CheckpointQuery) -> Outcome {
+        self.call(&Request::Query(Query::Checkpoint(query)))
+    }
+}
+
+/// A named key-value store. The first [`put`](Self::put) creates it.
+///
+/// A read returns every change that was acknowledged before it, on any node. Without quorum it
+/// returns this node's last state.
+pub struct Store {
+    connection: Connection,
+    name: Bytes,
+}
+
+impl Store {
+    /// Connects to the daemon of this node.
+    ///
+    /// # Errors
+    /// As [`Connection::open`].
+    pub fn open(name: impl AsRef<[u8]>) -> Result<Store, Error> {
+        Error::NameTooLong.when(name.as_ref().len() > limits::NAME_LEN)?;
+        Ok(Store { connection: Connection::open()?, name: name.as_ref().into() })
+    }
+
+    fn target(&self) -> Target {
+        Target::Name(self.name.clone())
+    }
+
+    /// Sets a key. It returns once all nodes have the value.
+    ///
+    /// # Errors
+    /// [`Error::InvalidParam`] for an empty or overlong key, [`Error::TooBig`] for more than about
+    /// 1 MiB, and [`Error::NoResources`] if the stores are full.
+    pub fn put(&self, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Result<(), Error> {
+        self.put_for(key, value, None)
+    }
+
+    /// Like [`put`](Self::put), but the key is deleted after its lifetime.
+    pub fn put_for(
+        &self,
+        key: impl AsRef<[u8]>,
+        value: impl AsRef<[u8]>,
+        lifetime: Option<Duration>,
+    ) -> Result<(), Error> {
+        let (name, id, data) = (self.name.clone(), key.as_ref().into(), value.as_ref().into());
+        let put = CheckpointCommand::Put { name, id, data, lifetime: nanos(lifetime) };
+        self.connection.change(Command::Checkpoint(put)).map(drop)
+    }
+
+    /// The value of a key.
+    pub fn get(&self, key: impl AsRef<[u8]>) -> Result<Option<Vec<u8>>, Error> {
+        let (target, id) = (self.target(), key.as_ref().into());
+        let read = CheckpointQuery::Read { target, id, offset: 0, len: u64::MAX };
+        Ok(match optional(self.connection.query(read))? {
+            Some(Reply::Data(data)) => Some(data.0),
+            _ => None,
+        })
+    }
+
+    /// Deletes a key. Returns whether it existed.
+    pub fn delete(&self, key: impl AsRef<[u8]>) -> Result<bool, Error> {
+        let (target, id) = (self.target(), key.as_ref().into());
+        let delete = CheckpointCommand::Section { target, id, change: SectionChange::Delete };
+        Ok(optional(self.connection.change(Command::Checkpoint(delete)))?.is_some())
+    }
+
+    /// The keys with a prefix and their values, sorted by key. A long list is read in several
+    /// steps, so it can mix older and newer values.
+    pub fn list(&self, prefix: impl AsRef<[u8]>) -> Result<Vec<(Vec<u8>, Vec<u8>)>, Error> {
+        let sections = optional(self.connection.sections(&self.target(), prefix.as_ref(), true))?;
+        let entry = |section: SectionInfo| (section.id.0, section.data.unwrap_or_default().0);
+        Ok(sections.into_iter().flatten().map(entry).collect())
+    }
+
+    /// Follows the keys with a prefix, starting with a [`Change::Put`] for each that exists.
+    pub fn watch(&self, prefix: impl AsRef<[u8]>) -> Result<Watch, Error> {
+        let (store, prefix) = (Store::open(&*self.name)?, Bytes::from(prefix.as_ref()));
+        let topic = Topic::Sections { name: self.name.clone(), prefix: prefix.clone() };
+        store.connection.call(&Request::Watch(topic))?;
+        let mut watch = Watch { store, prefix, backlog: VecDeque::new() };
+        watch.read_all().map(|()| watch)
+    }
+}
+
+/// A change of a watched key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "some names need no comment")]
+pub enum Change {
+    Put {
+        key: Vec<u8>,
+        value: Vec<u8>,
+    },
+    Delete {
+        key: Vec<u8>,
+    },
+    /// Changes were missed. Discard all keys: a `Put` follows for each that exists.
+    Reset,
+}
+
+/// The changes of some keys, in the order in which all nodes apply them.
+pub struct Watch {
+    store: Store,
+    prefix: Bytes,
+    backlog: VecDeque<Change>,
+}
+
+impl Watch {
+    fn read_all(&mut self) -> Result<(), Error> {
+        let entries = self.store.list(&*self.prefix)?;
+        self.backlog.extend(entries.into_iter().map(|(key, value)| Change::Put { key, value }));
+        Ok(())
+    }
+
+    /// Waits for the next change. Returns `None` after the timeout.
+    pub fn receive(&mut self, timeout: Option<Duration>) -> Result<Option<Change>, Error> {
+        if let Some(change) = self.backlog.pop_front() {
+            return Ok(Some(change));
+        }
+        Ok(match self.store.connection.notice(timeout)? {
+            None => None,
+            Some(Notice::Section { id, data: None, .. }) => Some(Change::Delete { key: id.0 }),
+            Some(Notice::Section { id, data: Some(data), .. }) => {
+                Some(Change::Put { key: id.0, value: data.0 })
+            }
+            Some(_) => self.read_all().map(|()| Some(Change::Reset))?,
+        })
+    }
+
+    /// Once [`receive`](Self::receive) has returned `None`, this is readable when it has more.
+    pub fn fd(&self) -> BorrowedFd<'_> {
+        self.store.connection.fd()
+    }
+}

@@ -1,0 +1,307 @@
+//! The main loop.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::time::Duration;
+
+use ais::node::{Input, Node, Output};
+use ais::protocol::Request;
+use ais::replica::ClusterInput;
+use ais::{Clock, Error, Stamp, limits};
+use base::Time;
+use base::log::Priority;
+use corosync_client::CsError;
+use qb::mainloop::{self, Event, Interest, Loop, Signals, Token};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use rustix::time::ClockId;
+
+use crate::clients::{self, Client};
+use crate::engine::{Engine, read_clock};
+use crate::listener::Listener;
+use crate::processes::{self, Processes};
+use crate::sources::{Sources, Update};
+use crate::systemd;
+
+/// The engine's connections have the tokens before this one.
+const LISTENER: u64 = 3;
+const SIGNALS: u64 = 4;
+const SOURCES: u64 = 5;
+/// The token of a client is its number.
+const FIRST_CLIENT: u64 = 6;
+
+/// The most requests of one client in one turn of the loop.
+const REQUESTS_PER_TURN: usize = 16;
+/// A client with this many bytes of unread replies is not served until it reads them.
+const BACKLOG_MAX: usize = 256 << 10;
+/// The pause before a message is offered to a busy engine again.
+const SEND_RETRY: Duration = Duration::from_millis(2);
+/// The interval of the notifications for systemd's watchdog.
+const HEARTBEAT: Duration = Duration::from_secs(5);
+/// How long the daemon waits for the engine to start.
+const ENGINE_START: Duration = Duration::from_secs(30);
+
+fn clock() -> Clock {
+    Clock { mono: mainloop::now(), wall: Stamp(read_clock(ClockId::Realtime)) }
+}
+
+fn system_error(error: io::Error) -> String {
+    format!("A system call failed: {error}")
+}
+
+fn engine_error(error: CsError) -> String {
+    format!("The connection to corosync is lost ({error}). Start corosync, then this daemon")
+}
+
+fn connect_engine() -> Result<Engine, String> {
+    let deadline = mainloop::now() + ENGINE_START;
+    loop {
+        match Engine::connect() {
+            Err(error) if error != CsError::ACCESS && mainloop::now() < deadline => {
+                std::thread::sleep(Duration::from_millis(100));
+            }
+            other => {
+                let advice = "Check that it is running, and that this daemon runs as root";
+                return other
+                    .map_err(|error| format!("Cannot connect to corosync ({error}). {advice}"));
+            }
+        }
+    }
+}
+
+pub(crate) fn run(max_locks: usize) -> Result<(), String> {
+    // Each client needs three descriptors. If this fails, fewer clients are accepted.
+    let maximum = getrlimit(Resource::Nofile).maximum;
+    let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
+    let listener = Listener::bind()?;
+    let (sources, fencing) = mainloop::without_signals(Sources::start).map_err(system_error)?;
+    let mut engine = connect_engine()?;
+    let signals = Signals::new(&[libc::SIGTERM, libc::SIGINT]).map_err(system_error)?;
+    let configuration = engine.configuration().map_err(engine_error)?;
+    let mut node = Node::new(clock(), engine.process, configuration, max_locks);
+    node.handle_input(clock(), Input::Cluster(ClusterInput::Fencing(fencing)));
+
+    let events = Loop::new().map_err(system_error)?;
+    let others = [&listener.socket as &dyn std::os::fd::AsFd, &signals].map(|it| it.as_fd());
+    for (token, fd) in (0..).zip(engine.fds().into_iter().chain(others).chain([sources.fd()])) {
+        events.add(fd, Token(token), Interest::READ).map_err(system_error)?;
+    }
+    base::log!(Priority::Notice, sub: "AIS", "Started on node {}", engine.process.node);
+    systemd::notify("READY=1");
+    Daemon {
+        node,
+        engine,
+        listener,
+        sources,
+        events,
+        cluster_uid: pacemaker_client::account::cluster_ids().uid,
+        clients: BTreeMap::new(),
+        next_client: FIRST_CLIENT,
+        touched: BTreeSet::new(),
+        processes: Processes::default(),
+        is_full: false,
+    }
+    .serve()
+}
+
+struct Daemon {
+    node: Node,
+    engine: Engine,
+    listener: Listener,
+    sources: Sources,
+    events: Loop,
+    cluster_uid: u32,
+    clients: BTreeMap<u64, Client>,
+    next_client: u64,
+    /// The clients that may have requests to handle or replies to send.
+    touched: BTreeSet<u64>,
+    processes: Processes,
+    /// Whether the last connection was rejected. Only the first such rejection is logged.
+    is_full: bool,
+}
+
+impl Daemon {
+    fn serve(mut self) -> Result<(), String> {
+        let (mut events, mut heartbeat, mut retry) = (Vec::new(), Time::ZERO, None);
+        loop {
+            let at_once = (!self.touched.is_empty()).then_some(Time::ZERO);
+            let deadlines = [self.node.next_deadline(), Some(heartbeat), retry, at_once];
+            self.events
+                .wait(deadlines.into_iter().flatten().min(), &mut events)
+                .map_err(system_error)?;
+            // The group comes first, so that a request sees all changes that have arrived.
+            events.sort_by_key(|event| event.token);
+            for event in &events {
+                if event.token == Token(SIGNALS) {
+                    base::log!(Priority::Notice, sub: "AIS", "Stopping on request");
+                    return Ok(());
+                }
+                self.on_event(event)?;
+            }
+            let now = clock();
+            if self.node.next_deadline().is_some_and(|at| at <= now.mono) {
+                self.node.handle_timeout(now);
+            }
+            if heartbeat <= now.mono {
+                heartbeat = now.mono + HEARTBEAT;
+                systemd::notify("WATCHDOG=1");
+            }
+            self.serve_clients()?;
+            let is_sent = self.engine.flush().map_err(engine_error)?;
+            retry = (!is_sent).then_some(now.mono + SEND_RETRY);
+        }
+    }
+
+    fn on_event(&mut self, event: &Event) -> Result<(), String> {
+        match event.token.0 {
+            index @ ..LISTENER => {
+                let handle = |input: ClusterInput<'_>| {
+                    self.node.handle_input(clock(), Input::Cluster(input))
+                };
+                self.engine.dispatch(index, handle).map_err(engine_error)?;
+            }
+            LISTENER => self.accept(),
+            SOURCES => {
+                for update in self.sources.take() {
+                    let input = match update {
+                        Update::Fencing(fencing) => Input::Cluster(ClusterInput::Fencing(fencing)),
+                        Update::Event(content) => Input::ClusterEvent(content),
+                    };
+                    self.node.handle_input(clock(), input);
+                }
+            }
+            token @ processes::TOKENS.. => {
+                self.report_exit((token - processes::TOKENS) as u32);
+                self.watch_processes();
+            }
+            number => {
+                let Some(client) = self.clients.get_mut(&number) else { return Ok(()) };
+                if event.hangup || event.error || event.readable && client.receive().is_err() {
+                    self.disconnect(number);
+                } else {
+                    self.touched.insert(number);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn accept(&mut self) {
+        let Ok((socket, _)) = self.listener.socket.accept() else { return };
+        let is_full = self.clients.len() >= limits::CLIENTS;
+        if !std::mem::replace(&mut self.is_full, is_full) && is_full {
+            let limit = limits::CLIENTS;
+            base::log!(Priority::Warning, sub: "AIS", "Rejecting new clients: {limit} are connected");
+        }
+        if is_full {
+            return clients::reject(&socket, Error::NoResources);
+        }
+        let number = self.next_client;
+        self.next_client += 1;
+        if let Ok(client) = Client::accept(socket, self.cluster_uid)
+            && self.events.add(client.fd(), Token(number), client.interest).is_ok()
+        {
+            self.clients.insert(number, client);
+            self.node.handle_input(clock(), Input::Connected(number));
+        }
+    }
+
+    fn disconnect(&mut self, number: u64) {
+        self.clients.remove(&number);
+        self.node.handle_input(clock(), Input::Disconnected(number));
+    }
+
+    fn report_exit(&mut self, pid: u32) {
+        self.node
+            .handle_input(clock(), Input::ProcessEnded { pid, exits: processes::exit_kind(pid) });
+    }
+
+    fn watch_processes(&mut self) {
+        for pid in self.processes.watch(&self.events, &self.node.monitored()) {
+            self.report_exit(pid);
+        }
+    }
+
+    fn serve_clients(&mut self) -> Result<(), String> {
+        self.perform()?;
+        for number in std::mem::take(&mut self.touched) {
+            self.handle_requests(number)?;
+            self.touched.insert(number);
+        }
+        for number in std::mem::take(&mut self.touched) {
+            if self.flush(number).is_err() {
+                self.disconnect(number);
+            }
+        }
+        self.perform()
+    }
+
+    fn may_serve(&self, number: u64) -> bool {
+        self.node.is_ready_for(number)
+            && self.clients.get(&number).is_some_and(|client| client.backlog() < BACKLOG_MAX)
+    }
+
+    fn handle_requests(&mut self, number: u64) -> Result<(), String> {
+        for _ in 0..REQUESTS_PER_TURN {
+            let may_serve = self.may_serve(number);
+            let client = self.clients.get_mut(&number);
+            let Some(client) = client.filter(|client| may_serve && client.has_request()) else {
+                break;
+            };
+            match client.next_request() {
+                None => {
+                    let pid = client.pid;
+                    base::log!(Priority::Info, sub: "AIS", "Disconnecting process {pid}: invalid request");
+                    self.disconnect(number);
+                }
+                Some((call, request)) if request.is_privileged() && !client.is_privileged => {
+                    client.reply(call, &Err(Error::Access));
+                }
+                Some((call, request)) => {
+                    let is_for_component = matches!(request, Request::Component { .. });
+                    self.node
+                        .handle_input(clock(), Input::Request { client: number, call, request });
+                    if is_for_component {
+                        self.watch_processes();
+                    }
+                }
+            }
+            self.perform()?;
+        }
+        Ok(())
+    }
+
+    /// Sends a client's replies, and reads from it again only if it can be served.
+    fn flush(&mut self, number: u64) -> io::Result<()> {
+        self.clients.get_mut(&number).map_or(Ok(()), Client::flush)?;
+        let may_serve = self.may_serve(number);
+        let Some(client) = self.clients.get_mut(&number) else { return Ok(()) };
+        if may_serve && client.has_request() {
+            self.touched.insert(number);
+        }
+        let interest =
+            Interest { read: may_serve && !client.has_request(), write: client.backlog() > 0 };
+        if std::mem::replace(&mut client.interest, interest) != interest {
+            self.events.modify(client.fd(), Token(number), interest)?;
+        }
+        Ok(())
+    }
+
+    fn perform(&mut self) -> Result<(), String> {
+        while let Some(output) = self.node.poll_output() {
+            match output {
+                Output::Send(message) => self.engine.send(message),
+                Output::Reply { client, call, outcome } => {
+                    self.clients.entry(client).and_modify(|client| client.reply(call, &outcome));
+                    self.touched.insert(client);
+                }
+                Output::Ready(client) => drop(self.touched.insert(client)),
+                Output::HasNotices { client, any } => {
+                    self.clients.entry(client).and_modify(|client| client.signal(any));
+                }
+                Output::Log(priority, text) => base::log!(priority, sub: "AIS", "{text}"),
+                Output::Failed(text) => return Err(text),
+            }
+        }
+        Ok(())
+    }
+}

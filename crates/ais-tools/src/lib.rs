@@ -1,0 +1,30 @@
+//! The commands of the application services: `quorate lock`, `quorate kv` and `quorate events`, and
+//! the helper of the resource agent `ocf:quorate:amf`.
+
+mod amf;
+pub mod command;
+mod events;
+mod failure;
+mod kv;
+mod lock;
+mod output;
+
+use base::Applet;
+use command::Command;
+
+pub const LOCK: &Command = &lock::COMMAND;
+pub const KV: &Command = &kv::COMMAND;
+pub const EVENTS: &Command = &events::COMMAND;
+
+/// The commands that have manual pages and completions.
+pub const COMMANDS: [&Command; 3] = [LOCK, KV, EVENTS];
+
+/// The commands of this crate.
+pub fn applets() -> Vec<Applet> {
+    vec![
+        Applet { name: lock::COMMAND.name, dir: "", run: lock::main },
+        Applet { name: kv::COMMAND.name, dir: "", run: kv::main },
+        Applet { name: events::COMMAND.name, dir: "", run: events::main },
+        Applet { name: amf::COMMAND.name, dir: "", run: amf::main },
+    ]
+}

@@ -1,0 +1,83 @@
+//! The C libraries of the application services. The executable does not contain them, so that it
+//! can be built without them.
+
+use std::borrow::Cow;
+use std::fs;
+use std::io;
+use std::path::Path;
+
+use crate::contents::{Content, Entry};
+use crate::files::{below, with_path};
+use crate::prefix::Prefix;
+
+/// Each library's name and the version in its soname.
+const LIBRARIES: [(&str, u32); 7] = [
+    ("SaAmf", 3),
+    ("SaCkpt", 3),
+    ("SaClm", 3),
+    ("SaEvt", 3),
+    ("SaLck", 3),
+    ("SaMsg", 4),
+    ("SaTmr", 3),
+];
+
+/// The libraries with their links and pkg-config files. They come from the folder where `make`
+/// builds them, or from the installation that this executable belongs to. Otherwise those below
+/// `root` are kept.
+pub(crate) fn entries(root: &Path, prefix: &Prefix) -> io::Result<Vec<Entry>> {
+    let program = fs::read_link("/proc/self/exe")?;
+    let (built, installed) =
+        (program.with_file_name("libraries"), program.with_file_name("../lib"));
+    from_folders(&[&built, &installed, &below(root, &prefix.path("lib"))], prefix)
+}
+
+fn from_folders(folders: &[&Path], prefix: &Prefix) -> io::Result<Vec<Entry>> {
+    let mut entries = Vec::new();
+    for (name, major) in LIBRARIES {
+        let (soname, file) = (format!("lib{name}.so.{major}"), format!("lib{name}.so.{major}.0.0"));
+        let source = folders.iter().map(|folder| folder.join(&file)).find(|path| path.is_file());
+        let Some(source) = source else { continue };
+        let data = |bytes| Content::File { text: Cow::Owned(bytes), is_executable: false };
+        let files = [
+            (file.clone(), data(fs::read(&source).map_err(with_path(&source))?)),
+            (soname.clone(), Content::Link(file.into())),
+            (format!("lib{name}.so"), Content::Link(soname.into())),
+            (format!("pkgconfig/lib{name}.pc"), data(pkg_config(name, prefix).into_bytes())),
+        ];
+        let entry = |(file, content)| Entry { path: prefix.path(&format!("lib/{file}")), content };
+        entries.extend(files.map(entry));
+    }
+    Ok(entries)
+}
+
+fn pkg_config(name: &str, prefix: &Prefix) -> String {
+    // The version is that of the last release of OpenAIS, which build scripts compare with.
+    format!(
+        "prefix={}\nlibdir=${{prefix}}/lib\nincludedir=${{prefix}}/include\n\nName: lib{name}\n\
+         Description: an AIS service of Quorate\nVersion: 1.1.4\nLibs: -L${{libdir}} -l{name}\n\
+         Cflags: -I${{includedir}} -I${{includedir}}/openais\n",
+        prefix.as_str()
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_built_library_gets_its_links_and_a_pkg_config_file() {
+        let folder = std::env::temp_dir().join(format!("quorate-libraries-{}", std::process::id()));
+        fs::create_dir_all(&folder).unwrap();
+        fs::write(folder.join("libSaMsg.so.4.0.0"), "code").unwrap();
+        let entries =
+            from_folders(&[&folder.join("missing"), &folder], &Prefix::parse("/opt/q").unwrap());
+        fs::remove_dir_all(&folder).unwrap();
+        let entries = entries.unwrap();
+        let paths: Vec<_> =
+            entries.iter().map(|it| it.path.strip_prefix("/opt/q/lib").unwrap()).collect();
+        let expected =
+            ["libSaMsg.so.4.0.0", "libSaMsg.so.4", "libSaMsg.so", "pkgconfig/libSaMsg.pc"];
+        assert_eq!(paths, expected.map(Path::new));
+        assert_eq!(entries[1].content, Content::Link(expected[0].into()));
+    }
+}
