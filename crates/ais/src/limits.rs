@@ -12,6 +12,8 @@ pub const REPLY_LEN: usize = CHECKPOINT_BYTES as usize + (1 << 20);
 
 /// Clients of one daemon.
 pub const CLIENTS: usize = 1024;
+/// Bytes of one daemon's changes that wait for the group. Those of ended clients count, too.
+pub const BACKLOG_BYTES: usize = 64 << 20;
 /// Open objects of one client, and likewise its subscriptions and its waiting requests.
 pub const HANDLES: usize = 4096;
 /// The default for the locks of one client, granted and waiting.

@@ -53,7 +53,7 @@ pub enum Output {
         call: u64,
         outcome: Outcome,
     },
-    /// Whether notices wait for a client. It precedes the reply that depends on it.
+    /// Whether notices wait for a client. Apply it before sending the replies of this batch.
     HasNotices {
         client: u64,
         any: bool,

@@ -16,9 +16,11 @@ mod message;
 mod outbox;
 mod receipts;
 mod store;
+mod watchdog;
 
 pub use group::Ring;
 pub use message::Version;
+pub use watchdog::RESPONSE_TIMEOUT;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -40,13 +42,12 @@ use message::{Message, Status, seal};
 use outbox::Outbox;
 use receipts::Receipts;
 use store::Store;
+use watchdog::Watchdog;
 
-/// How long the group waits for a daemon before it continues without it.
-pub const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The longest wait for an expiration time, which refers to a clock that can be set.
 const CLOCK_CHECK: Duration = Duration::from_secs(60);
 
-/// What the engine's configuration says about this node and the cluster.
+/// This node and the cluster, according to the engine's configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Configuration {
     pub identity: Identity,
@@ -135,8 +136,7 @@ pub(crate) struct Replica {
     view: View,
     store: Store,
     outbox: Outbox,
-    /// Since when this daemon waits for the others to reach a position.
-    waiting: Option<(Time, u64)>,
+    waiting: Option<Watchdog>,
     is_expiring: bool,
     reports: VecDeque<Report>,
 }
@@ -186,6 +186,11 @@ impl Replica {
             (Phase::Quorate { .. }, Agreement::Established) => Availability::Serving,
             _ => Availability::Changing,
         }
+    }
+
+    /// The bytes of this daemon's operations that have not been applied yet.
+    pub fn backlog(&self) -> usize {
+        self.outbox.backlog()
     }
 
     pub fn set_watches_sections(&mut self, watches: bool) {
@@ -276,7 +281,8 @@ impl Replica {
                     presence: Presence::new(self.process.node, identity.clone(), &self.view),
                 };
                 self.outbox.send_control(round, &Message::Status(Box::new(status.clone())));
-                (self.stated, self.waiting) = (Some(status), Some((self.now.mono, 0)));
+                (self.stated, self.waiting) =
+                    (Some(status), Some(Watchdog::start(self.now.mono, 0)));
                 if let Phase::Exchange { has_sent, .. } = &mut self.phase {
                     *has_sent = true;
                 }
@@ -318,6 +324,9 @@ impl Replica {
                     let statuses = std::mem::take(statuses);
                     self.conclude(round, &statuses);
                 }
+            }
+            (Message::Probe, _) if from == self.process => {
+                self.waiting.iter_mut().for_each(|waiting| waiting.on_probe(self.now.mono));
             }
             (Message::Restart, _) => self.exclude(Vec::new()),
             (Message::Exclude { .. }, Phase::Exchange { statuses, .. }) => {
@@ -456,7 +465,7 @@ impl Replica {
     }
 
     pub fn next_deadline(&self) -> Option<Time> {
-        let response = self.waiting.map(|(since, _)| since + RESPONSE_TIMEOUT);
+        let response = self.waiting.as_ref().and_then(Watchdog::next_deadline);
         response.into_iter().chain(self.until_expiry().map(|left| self.now.mono + left)).min()
     }
 
@@ -466,11 +475,9 @@ impl Replica {
             self.is_expiring = true;
             self.submit(now, Operation::Expire);
         }
-        if let Some((round, (since, position))) = self.round().zip(self.waiting)
-            && since + RESPONSE_TIMEOUT <= now.mono
-        {
-            self.waiting = Some((now.mono, position));
-            self.outbox.send_control(round, &Message::Exclude { position });
+        let message = self.waiting.as_mut().and_then(|waiting| waiting.handle_timeout(now.mono));
+        if let Some((round, message)) = self.round().zip(message) {
+            self.outbox.send_control(round, &message);
         }
     }
 
@@ -482,8 +489,8 @@ impl Replica {
         let received = self.store.received().position();
         let stable = receipts.stable(received);
         self.outbox.confirmed(stable);
-        if self.waiting.is_none_or(|(_, position)| position <= stable) {
-            self.waiting = (stable < received).then_some((self.now.mono, received));
+        if self.waiting.as_ref().is_none_or(|waiting| waiting.position <= stable) {
+            self.waiting = (stable < received).then(|| Watchdog::start(self.now.mono, received));
         }
         let effect = self.store.release(stable)?;
         if matches!(effect, Effect::Restored { .. }) {

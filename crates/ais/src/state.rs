@@ -90,7 +90,14 @@ impl State {
             Operation::Command { client: serial, ticket, command } => {
                 self.is_used = true;
                 let call = Call { client: client(serial), ticket };
+                let first = context.observer.effects.len();
                 match services.apply(context, call, command).transpose() {
+                    // The client needs the new handle before any notice about it.
+                    Some(outcome @ Ok(Reply::Opened(_))) => {
+                        let notices = context.observer.effects.split_off(first);
+                        context.reply(call, outcome);
+                        context.observer.effects.extend(notices);
+                    }
                     Some(outcome) => context.reply(call, outcome),
                     None => context.emit(from, Effect::Waiting(call)),
                 }

@@ -232,7 +232,8 @@ impl Handler<'_> {
         let intent = Intent::of(&command);
         // A client at its limit must still be able to release what it has.
         let is_release = matches!(intent, Intent::Close | Intent::Unlock { .. });
-        let is_full = self.client.count_pending() >= self.max_locks.saturating_add(limits::HANDLES);
+        let is_full = self.client.count_pending() >= self.max_locks.saturating_add(limits::HANDLES)
+            || self.replica.backlog() >= limits::BACKLOG_BYTES;
         Error::NoResources.when(is_full && !is_release)?;
         self.client.ledger.begin(&intent, self.max_locks)?;
         let ticket = self.add_pending(recipient, intent);

@@ -73,6 +73,8 @@ wire! {
         Received { position: u64 } = 4,
         /// Excludes the daemons whose status, or confirmation of this position, is missing.
         Exclude { position: u64 } = 5,
+        /// Shows its sender that the ring delivers messages.
+        Probe = 6,
     }
 }
 

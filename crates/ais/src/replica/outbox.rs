@@ -20,6 +20,8 @@ pub(super) struct Outbox {
     /// Operations that have not been applied yet. The first `sent` were sent in this round.
     operations: VecDeque<Vec<u8>>,
     sent: usize,
+    /// The bytes of these operations.
+    backlog: usize,
     /// A snapshot to send, and how much of it is sent.
     snapshot: Option<(Vec<u8>, usize)>,
     is_snapshot_next: bool,
@@ -34,7 +36,13 @@ impl Outbox {
     }
 
     pub fn send_operation(&mut self, message: &Message) {
-        self.operations.push_back(wire::encode(message));
+        let bytes = wire::encode(message);
+        self.backlog += bytes.len();
+        self.operations.push_back(bytes);
+    }
+
+    pub fn backlog(&self) -> usize {
+        self.backlog
     }
 
     pub fn send_snapshot(&mut self, snapshot: Vec<u8>) {
@@ -43,12 +51,13 @@ impl Outbox {
 
     /// Begins a round. Members ignore messages of earlier rounds, so operations are sent again.
     pub fn rewind(&mut self) {
-        *self = Outbox { operations: std::mem::take(&mut self.operations), ..Outbox::default() };
+        let (operations, backlog) = (std::mem::take(&mut self.operations), self.backlog);
+        *self = Outbox { operations, backlog, ..Outbox::default() };
     }
 
     pub fn discard_operations(&mut self) {
         self.operations.clear();
-        self.sent = 0;
+        (self.sent, self.backlog) = (0, 0);
     }
 
     /// Records the delivery of this daemon's next operation or piece.
@@ -58,7 +67,7 @@ impl Outbox {
             entry.1 = Some(position);
         }
         if is_operation && self.sent > 0 {
-            self.operations.pop_front();
+            self.backlog -= self.operations.pop_front().map_or(0, |bytes| bytes.len());
             self.sent -= 1;
         }
     }

@@ -61,7 +61,9 @@ wire! {
 impl Sessions {
     /// Returns the sessions whose waiting requests are void.
     pub fn enter(&mut self, now: Stamp, membership: Membership) -> Vec<Session> {
-        let Membership { daemons, vacant, silent, configured, is_state_outdated } = membership;
+        let Membership { daemons, vacant, silent, mut configured, is_state_outdated } = membership;
+        // Without a node list, only the last membership shows which nodes exist.
+        configured.extend(self.present.keys().map(|session| session.node));
         let arrival = |session: &Session| daemons.get(session).map(|(arrival, _)| *arrival);
         // A majority of daemons that ran all the time would have taken part in any other quorate
         // partition. Without it, such a partition may have granted locks, or may do so now.

@@ -1,0 +1,72 @@
+//! Decides when to exclude daemons that do not respond.
+//!
+//! While the ring is broken, no daemon can respond. So this one first sends a probe, and gives the
+//! others more time once that probe has been delivered.
+
+use std::time::Duration;
+
+use base::Time;
+
+use super::message::Message;
+
+/// How long the group waits for a daemon before it continues without it.
+pub const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
+
+#[derive(Clone, Copy)]
+enum Stage {
+    ProbeAt(Time),
+    Probing,
+    ExcludeAt(Time),
+}
+
+/// The wait for the other daemons to reach a position. Position 0 is their status.
+pub(super) struct Watchdog {
+    pub position: u64,
+    stage: Stage,
+}
+
+impl Watchdog {
+    pub fn start(now: Time, position: u64) -> Watchdog {
+        Watchdog { position, stage: Stage::ProbeAt(now + RESPONSE_TIMEOUT / 2) }
+    }
+
+    pub fn next_deadline(&self) -> Option<Time> {
+        match self.stage {
+            Stage::ProbeAt(at) | Stage::ExcludeAt(at) => Some(at),
+            Stage::Probing => None,
+        }
+    }
+
+    /// Returns the message to send.
+    pub fn handle_timeout(&mut self, now: Time) -> Option<Message> {
+        self.next_deadline().filter(|at| *at <= now)?;
+        if let Stage::ProbeAt(_) = self.stage {
+            self.stage = Stage::Probing;
+            return Some(Message::Probe);
+        }
+        *self = Watchdog::start(now, self.position);
+        Some(Message::Exclude { position: self.position })
+    }
+
+    pub fn on_probe(&mut self, now: Time) {
+        if let Stage::Probing = self.stage {
+            self.stage = Stage::ExcludeAt(now + RESPONSE_TIMEOUT / 2);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_daemon_is_excluded_while_the_ring_is_broken() {
+        let at = |seconds: u64| Time::from_millis(seconds * 1000);
+        let mut watchdog = Watchdog::start(at(0), 7);
+        assert_eq!(watchdog.handle_timeout(at(5)), Some(Message::Probe));
+        assert_eq!(watchdog.handle_timeout(at(60)), None);
+        watchdog.on_probe(at(60));
+        assert_eq!(watchdog.handle_timeout(at(64)), None);
+        assert_eq!(watchdog.handle_timeout(at(65)), Some(Message::Exclude { position: 7 }));
+    }
+}
