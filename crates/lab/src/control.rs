@@ -154,6 +154,9 @@ Usage: quorate bench [cluster] [RESOURCESxNODES...] [ROUNDS]
                                            udpu:8, knet:3 and aes:3 (aes256/sha256); `ordinary`:
                                            programs without real-time priority; `latency`:
                                            measure only latency
+       quorate bench services [ETCD] [ROUNDS]
+                                           locks and the key-value store, compared with the etcd
+                                           executable at the path ETCD
        quorate bench cib [ROUNDS]          CIB operations and commands
        quorate bench tools [ROUNDS]        startup time of each command
        quorate bench scheduler [...]       compare the scheduler with Debian's crm_simulate
@@ -166,7 +169,7 @@ pub(crate) fn bench(args: &[String]) -> i32 {
             print!("{BENCH_USAGE}");
             return 0;
         }
-        Some("cib" | "scheduler" | "tools") => {}
+        Some("cib" | "scheduler" | "services" | "tools") => {}
         Some("engine") => {
             let is_known = crate::bench_engine::is_known;
             if let Some(bad) = args[2..].iter().find(|word| !is_known(word)) {
@@ -357,6 +360,9 @@ pub(crate) fn director(args: &[String]) -> i32 {
         "up" => up(tree, rest).map(|()| true),
         "bench" if rest.first().is_some_and(|word| word == "engine") => {
             crate::bench_engine::run(tree, &rest[1..])
+        }
+        "bench" if rest.first().is_some_and(|word| word == "services") => {
+            crate::bench_services::run(tree, &rest[1..]).map(|()| true)
         }
         "bench" => crate::bench_cluster::run(tree, rest),
         _ => acceptance::run(tree, rest),

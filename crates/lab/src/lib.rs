@@ -24,6 +24,7 @@ mod xorshift;
 mod bench_cluster;
 mod bench_engine;
 mod bench_scheduler;
+mod bench_services;
 mod bench_tools;
 mod control;
 mod remote;
@@ -47,6 +48,7 @@ pub fn applets() -> Vec<Applet> {
         ("lab-exec", control::exec),
         ("lab-systemd", units::main),
         ("lab-talk", talk::main),
+        ("lab-services", bench_services::measure),
         ("lab-sshd", remote::server),
         ("lab-shown", control::shown),
         ("lab-ssh", remote::ssh),

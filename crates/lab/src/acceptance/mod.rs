@@ -32,6 +32,7 @@ mod progress;
 mod remote;
 mod report;
 mod score;
+mod services;
 mod shell;
 mod start;
 mod text;
@@ -84,6 +85,7 @@ const SCENARIOS: &[Scenario] = &[
     ("progress", "repeated failures, slow agents and delayed monitors block nothing", progress::run),
     ("fencing", "levels, fencing of the originator, unfencing, slow devices", fencing::run),
     ("fence-devices", "all kinds of fence devices, secrets; fencing mixed with Debian's", fence_devices::run),
+    ("services", "locks, shared data, events and the OpenAIS libraries, under faults", services::run),
     ("versions", "mixed clusters with Pacemaker's releases and our earlier ones", versions::run),
     ("pages", "the documentation's examples match the real output", pages::run),
     ("input", "bad configuration, bad updates, random bytes", input::run),
@@ -119,7 +121,7 @@ const NEEDS: &[(&str, &str)] = &[
 ];
 
 /// Scenarios with parts that plain hosts skip.
-const PARTLY_SKIPPED: &[&str] = &["faults", "events", "text"];
+const PARTLY_SKIPPED: &[&str] = &["faults", "events", "text", "services"];
 
 /// Whether a scenario skips some parts on plain hosts.
 pub(crate) fn is_partial(scenario: &str) -> bool {

@@ -22,6 +22,7 @@ const PAGES: &[(&str, &str)] = &[
     page!("import.md"),
     page!("reference.md"),
     page!("remote-nodes.md"),
+    page!("services.md"),
     page!("testing.md"),
 ];
 
@@ -62,6 +63,7 @@ const TESTED: &[(&str, &str, Tested)] = &[
     ("import.md", "quorate import", Tested::By("crates/lab/src/acceptance/import.rs")),
     ("reference.md", "cibadmin --replace", Tested::Here(oversized)),
     ("remote-nodes.md", "crm configure primitive", Tested::Here(unchanged)),
+    ("services.md", "quorate", Tested::By("crates/lab/src/acceptance/services.rs")),
     ("testing.md", "quorate sim", Tested::Here(unchanged)),
 ];
 

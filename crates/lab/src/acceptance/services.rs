@@ -1,0 +1,339 @@
+//! The application services on three hosts: the commands, one C program per library
+//! (`crates/lab/c/ais`), clients that misbehave, daemons that die or hang, a partition and a power
+//! cut.
+
+use std::io;
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use super::{FAILING_NETWORK, MODERN_CONF, Runner};
+use crate::lab::{name, wait_until};
+use crate::shown::{difference, examples};
+
+macro_rules! source {
+    ($name:literal) => {
+        include_str!(concat!("../../c/ais/", $name))
+    };
+}
+
+/// Each program's name, library and source.
+const PROGRAMS: &[(&str, &str, &str)] = &[
+    ("clm", "-lSaClm", source!("clm.c")),
+    ("tmr", "-lSaTmr", source!("tmr.c")),
+    ("lck", "-lSaLck", source!("lck.c")),
+    ("ckpt", "-lSaCkpt", source!("ckpt.c")),
+    ("evt", "-lSaEvt", source!("evt.c")),
+    ("msg", "-lSaMsg", source!("msg.c")),
+    ("amf", "-lSaAmf", source!("amf.c")),
+    ("proxy", "-lSaAmf", source!("proxy.c")),
+    ("abuse", "-lc", source!("abuse.c")),
+];
+
+const PAGE: &str = include_str!("../../../../docs/services.md");
+const SOCKET: &str = "/run/quorate-ais/socket";
+/// The memory that misbehaving clients may cost the daemon, in kB.
+const GROWTH_KB: u64 = 30_000;
+
+pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
+    if !runner.tree.join("usr/lib/libSaLck.so").exists() {
+        runner.score.skipped.push("services needs the C libraries of `make tree`".to_owned());
+        return Ok(());
+    }
+    compile(&runner.lab.shared(), &runner.tree)?;
+    (1..=3).try_for_each(|n| runner.lab.reset(n, MODERN_CONF))?;
+    super::fencing::agents_everywhere(runner)?;
+    runner.start_all()?;
+    expect(runner, "fencing is off", 1, "crm_attribute -n stonith-enabled -v false", &[]);
+    joining(runner)?;
+    for (program, ..) in &PROGRAMS[..6] {
+        let line = format!("timeout 60 /run/lab/{program}");
+        expect(runner, &format!("the checks of {program}.c pass"), 2, &line, &["passed"]);
+    }
+    commands(runner)?;
+    components(runner)?;
+    proxied_component(runner);
+    misbehaving_clients(runner)?;
+    killed_daemon(runner)?;
+    frozen_daemon(runner)?;
+    if runner.can("a partition of the services", FAILING_NETWORK) {
+        partition(runner)?;
+    }
+    power_cut(runner)
+}
+
+fn compile(folder: &Path, tree: &Path) -> io::Result<()> {
+    std::fs::write(folder.join("check.h"), source!("check.h"))?;
+    let (headers, libraries) = (tree.join("usr/include/openais"), tree.join("usr/lib"));
+    for (program, library, text) in PROGRAMS {
+        let source = format!("{program}.c");
+        std::fs::write(folder.join(&source), text)?;
+        let mut cc = Command::new("cc");
+        cc.current_dir(folder)
+            .args(["-Wall", "-Wextra", "-Werror", "-pthread", "-o", program, &source]);
+        cc.arg("-I").arg(&headers).arg("-L").arg(&libraries).arg(library);
+        let output = cc.arg(format!("-Wl,-rpath,{}", libraries.display())).output()?;
+        if !output.status.success() {
+            return Err(io::Error::other(String::from_utf8_lossy(&output.stderr).into_owned()));
+        }
+    }
+    Ok(())
+}
+
+fn expect(runner: &mut Runner, what: &str, n: usize, line: &str, output: &[&str]) -> String {
+    runner.step(what, n, line).has(output).check()
+}
+
+fn eventually(runner: &mut Runner, what: &str, n: usize, line: &str, output: &[&str]) {
+    runner.step(what, n, line).has(output).within(40).check();
+}
+
+/// Starts a job in the background. Its output goes to `/var/log/JOB.out`.
+fn spawn(runner: &Runner, n: usize, job: &str, line: &str) -> io::Result<()> {
+    let line = format!("echo $$ >/run/{job}.pid; exec {line}");
+    runner.lab.start(n, &["sh", "-c", &line], &format!("/var/log/{job}.out"))
+}
+
+fn prints(runner: &mut Runner, what: &str, n: usize, job: &str, output: &[&str]) {
+    eventually(runner, what, n, &format!("cat /var/log/{job}.out"), output);
+}
+
+fn kill(runner: &Runner, n: usize, job: &str) -> io::Result<()> {
+    runner.lab.sh(n, &format!("kill -KILL $(cat /run/{job}.pid)")).map(drop)
+}
+
+fn start_daemon(runner: &Runner, n: usize) -> io::Result<()> {
+    spawn(runner, n, "ais", "quorate-ais --foreground")
+}
+
+/// Holds a lock with a C program, which unlocks it on a line from `/run/JOB.fifo`.
+fn hold(runner: &mut Runner, n: usize, job: &str) -> io::Result<()> {
+    runner.lab.sh(n, &format!("mkfifo /run/{job}.fifo"))?;
+    spawn(runner, n, job, &format!("/run/lab/lck hold {job} <>/run/{job}.fifo"))?;
+    prints(runner, &format!("{} holds the lock `{job}`", name(n)), n, job, &["held"]);
+    Ok(())
+}
+
+fn joining(runner: &mut Runner) -> io::Result<()> {
+    let line = "quorate kv get a; echo status $?";
+    expect(
+        runner,
+        "without the daemon, a command fails with advice",
+        1,
+        line,
+        &["enable --now", "status 102"],
+    );
+    (1..=2).try_for_each(|n| start_daemon(runner, n))?;
+    eventually(runner, "two daemons store 3 MB", 1, "/run/lab/ckpt write", &["passed"]);
+    spawn(runner, 1, "members", "/run/lab/clm track")?;
+    prints(runner, "  both are members", 1, "members", &["pacemaker02 192.168.100.11"]);
+    start_daemon(runner, 3)?;
+    eventually(runner, "a third one receives the state", 3, "/run/lab/ckpt read", &["passed"]);
+    prints(runner, "  and is reported", 1, "members", &["joined pacemaker03"]);
+    runner
+        .step("a second daemon on a node is rejected", 1, "quorate-ais -f")
+        .fails()
+        .has(&["already"])
+        .check();
+    Ok(())
+}
+
+fn commands(runner: &mut Runner) -> io::Result<()> {
+    for (example, n) in examples(PAGE).into_iter().zip((1..=3).cycle()) {
+        let output = runner.lab.sh(n, &example.command)?;
+        let result = difference(&example.printed, &output.text).map_or(Ok(()), Err);
+        runner.verdict(&format!("services.md: {}", example.command), result);
+    }
+    spawn(runner, 3, "watch", "quorate kv watch --json w/")?;
+    expect(runner, "a key is stored for 2 s", 1, "quorate kv put w/a 1 --ttl 2s", &[]);
+    prints(runner, "  a watch sees it expire", 3, "watch", &["{*\"delete\"*\"w/a\"}"]);
+    let line = "head -c 2000000 /dev/zero | quorate kv put big; echo status $?";
+    expect(runner, "a value above the limit is rejected", 1, line, &["too large", "status 65"]);
+    let line = "quorate events --channel news --publish hello --retain 1h";
+    expect(runner, "an event is published", 1, line, &[]);
+    spawn(runner, 2, "server", "/run/lab/msg serve")?;
+    eventually(runner, "a request to another node is answered", 1, "/run/lab/msg ask", &["pong"]);
+
+    // Without mutual exclusion, increments would be lost.
+    let add = "quorate lock counter sh -c 'quorate kv put n $(($(quorate kv get n) + 1))'";
+    runner.lab.sh(1, "quorate kv put n 0")?;
+    for n in 1..=3 {
+        runner.lab.start(n, &["sh", "-c", &[add; 5].join("; ")], "/var/log/counter.out")?;
+    }
+    eventually(runner, "three nodes count under a lock", 1, "quorate kv list n", &["n\t15"]);
+    Ok(())
+}
+
+fn components(runner: &mut Runner) -> io::Result<()> {
+    spawn(runner, 2, "events", "quorate events")?;
+    let script = "#!/bin/sh\nexec /run/lab/$PROGRAM >>$QUORATE_ROOT/var/log/$PROGRAM.out\n";
+    runner.lab.share("component", script)?;
+    let line = "crm configure load update - <<EOF\n\
+                primitive comp ocf:quorate:amf params instantiate=/run/lab/component env=PROGRAM=amf \
+                component=c csi_attributes=port=80 quiesce=true \
+                healthchecks=alive:300ms:30s op start timeout=90s op stop timeout=90s \
+                op promote timeout=90s op demote timeout=90s \
+                op monitor interval=1s role=Promoted op monitor interval=9s\n\
+                clone pair comp meta promotable=true\n\
+                location first pair role=Promoted 100: pacemaker01\n\
+                location second pair role=Promoted 50: pacemaker02\nEOF";
+    expect(runner, "a component is configured", 1, line, &[]);
+    let first = ["standby with port=80", "active after: new", "safCsi=comp has 3", "checked twice"];
+    prints(runner, "  one instance becomes active", 1, "amf", &first);
+    prints(runner, "  the cluster's events show it", 2, "events", &["action*promote of comp"]);
+    let line = "crm configure location third pair role=Promoted 200: pacemaker03";
+    expect(runner, "a switchover is requested", 1, line, &[]);
+    prints(runner, "  the successor takes over in order", 3, "amf", &["active after: quiesced"]);
+    prints(runner, "  the first has finished its work", 1, "amf", &["quiescing"]);
+    expect(runner, "an error recommends a failover", 3, "/run/lab/amf report c 3", &["passed"]);
+    prints(
+        runner,
+        "  the successor learns of the failure",
+        1,
+        "amf",
+        &["active after: not quiesced"],
+    );
+    expect(runner, "the component is stopped", 1, "crm resource stop pair", &[]);
+    prints(runner, "  in order", 2, "amf", &["remove", "terminate", "passed"]);
+    Ok(())
+}
+
+fn proxied_component(runner: &mut Runner) {
+    let line = "crm configure load update - <<EOF\n\
+                primitive near ocf:quorate:amf params instantiate=/run/lab/component \
+                env=PROGRAM=proxy op start timeout=90s op stop timeout=90s\n\
+                primitive far ocf:quorate:amf params proxied=true component=far \
+                op start timeout=90s op stop timeout=90s op monitor interval=1s\n\
+                group both near far\n\
+                location here both 100: pacemaker02\nEOF";
+    expect(runner, "a proxy and a proxied component are configured", 1, line, &[]);
+    prints(runner, "  both start", 2, "proxy", &["instantiate far", "active safCsi=far"]);
+    expect(
+        runner,
+        "an error recommends an application restart",
+        2,
+        "/run/lab/amf report far 8",
+        &[],
+    );
+    prints(runner, "  both restart", 2, "proxy", &["cleanup far", "terminate safComp=near"]);
+    eventually(runner, "  and run", 2, "crm_resource --wait; crm_mon -1", &["far*Started*02"]);
+    expect(runner, "an error recommends a node failover", 2, "/run/lab/amf report far 5", &[]);
+    eventually(runner, "  the node goes to standby", 1, "crm_mon -1", &["pacemaker02: standby"]);
+    let line = "crm resource stop both && crm_attribute -N pacemaker02 -l reboot -n standby -D && \
+                crm_resource --wait";
+    expect(runner, "  they are stopped, and the standby ends", 1, line, &[]);
+}
+
+fn misbehaving_clients(runner: &mut Runner) -> io::Result<()> {
+    let memory = |runner: &Runner| {
+        let output =
+            runner.lab.sh(1, "awk '/^VmRSS/ { print $2 }' /proc/$(cat /run/ais.pid)/status")?;
+        output.text.trim().parse::<u64>().map_err(io::Error::other)
+    };
+    let before = memory(runner)?;
+    let line = format!("timeout 30 /run/lab/abuse garbage {SOCKET}");
+    expect(runner, "a client that sends garbage is disconnected", 1, &line, &["passed"]);
+    spawn(runner, 1, "deaf", &format!("/run/lab/abuse deaf {SOCKET}"))?;
+    prints(runner, "a client that never reads is blocked", 1, "deaf", &["blocked"]);
+    spawn(runner, 1, "flood", &format!("/run/lab/abuse flood {SOCKET}"))?;
+    prints(runner, "a client floods the daemon", 1, "flood", &["flooding"]);
+    for n in [1, 2] {
+        expect(
+            runner,
+            "  others are served",
+            n,
+            "timeout 30 quorate lock a quorate kv put a b",
+            &[],
+        );
+    }
+    let growth = memory(runner)?.saturating_sub(before);
+    let result = if growth < GROWTH_KB { Ok(()) } else { Err(format!("it grew by {growth} kB")) };
+    runner.verdict("  the daemon's memory is bounded", result);
+    ["flood", "deaf"].into_iter().try_for_each(|job| kill(runner, 1, job))?;
+    runner.step("  no member was lost", 1, "cat /var/log/members.out").lacks(&["left"]).check();
+    hold(runner, 1, "dying")?;
+    let line = "quorate lock -n dying true; echo status $?; quorate lock -w 100ms dying true; echo status $?";
+    expect(runner, "  it excludes other nodes", 2, line, &["status 75", "status 124"]);
+    kill(runner, 1, "dying")?;
+    expect(runner, "  until its holder dies", 2, "quorate lock -w 30s dying true", &[]);
+    Ok(())
+}
+
+fn killed_daemon(runner: &mut Runner) -> io::Result<()> {
+    spawn(runner, 3, "job", "quorate lock job sh -c 'echo running; sleep 600'")?;
+    prints(runner, "a command runs under a lock", 3, "job", &["running"]);
+    kill(runner, 3, "ais")?;
+    prints(runner, "  it is stopped when its daemon is killed", 3, "job", &["lost the lock"]);
+    expect(runner, "  another node gets the lock", 1, "quorate lock -w 30s job true", &[]);
+    start_daemon(runner, 3)?;
+    eventually(runner, "  the new daemon has the data", 3, "/run/lab/ckpt read", &["passed"]);
+    expect(runner, "  and the retained event", 3, "timeout 30 /run/lab/evt read news", &["hello"]);
+    Ok(())
+}
+
+fn frozen_daemon(runner: &mut Runner) -> io::Result<()> {
+    hold(runner, 3, "frozen")?;
+    runner.lab.sh(3, "kill -STOP $(cat /run/ais.pid)")?;
+    expect(
+        runner,
+        "  the others continue while its daemon hangs",
+        1,
+        "timeout 60 quorate kv put a d",
+        &[],
+    );
+    expect(runner, "  its lock is kept", 1, "quorate lock -w 2s frozen true; echo $?", &["124"]);
+    runner.lab.sh(3, "kill -CONT $(cat /run/ais.pid)")?;
+    prints(runner, "  the daemon exits when it wakes", 3, "ais", &["node 3 is excluded"]);
+    expect(runner, "  then the lock is released", 1, "quorate lock -w 30s frozen true", &[]);
+    start_daemon(runner, 3)?;
+    eventually(runner, "  the next daemon has the change", 3, "quorate kv list a", &["a\td"]);
+    Ok(())
+}
+
+fn partition(runner: &mut Runner) -> io::Result<()> {
+    hold(runner, 3, "split")?;
+    spawn(runner, 3, "cut-watch", "quorate kv watch")?;
+    prints(runner, "a watch runs there", 3, "cut-watch", &["put\tn\t15"]);
+    spawn(runner, 3, "minority", "quorate lock minority sh -c 'echo running; sleep 600'")?;
+    prints(runner, "a command runs there under a lock", 3, "minority", &["running"]);
+    runner.lab.partition(&[3])?;
+    prints(runner, "  it is stopped in a partition", 3, "minority", &["lost the lock*no quorum"]);
+    expect(runner, "  writes fail there", 3, "quorate kv put a c; echo status $?", &["status 106"]);
+    expect(runner, "  reads go on", 3, "/run/lab/ckpt read", &["passed"]);
+    let line = "quorate lock -w 30s split quorate kv put w/b majority";
+    expect(runner, "  without fencing, the majority gets the lock", 1, line, &[]);
+    runner.lab.heal()?;
+    prints(
+        runner,
+        "after the merge a watch catches up",
+        3,
+        "cut-watch",
+        &["reset", "w/b*majority"],
+    );
+    runner.lab.sh(3, "echo >/run/split.fifo")?;
+    prints(runner, "  the old holder has lost its lock", 3, "split", &["unlock: 12"]);
+    eventually(runner, "  all nodes are online", 1, "crm_mon -1", &["Online: [*01*02*03 ]"]);
+    Ok(())
+}
+
+fn power_cut(runner: &mut Runner) -> io::Result<()> {
+    let line = "crm configure primitive power stonith:fence_lab_switch params \
+                pcmk_host_list='pacemaker01 pacemaker02 pacemaker03' && \
+                crm_attribute -n stonith-enabled -v true && crm_resource --wait";
+    eventually(runner, "fencing is enabled", 1, line, &[]);
+    hold(runner, 2, "fenced")?;
+    runner.lab.power_off(2)?;
+    prints(runner, "  its power is cut", 1, "members", &["left pacemaker02"]);
+    let order = runner.lab.shared().join("orders").join(name(2));
+    let asked = wait_until(Duration::from_secs(60), || order.exists());
+    runner
+        .verdict("  the fence agent runs", asked.map(drop).ok_or_else(|| "it did not".to_owned()));
+    let line = "quorate lock -w 2s fenced true; echo status $?; /run/lab/lck try other";
+    expect(runner, "  until it returns, only that lock is kept", 3, line, &["status 124", "free"]);
+    std::fs::remove_file(&order)?;
+    expect(runner, "  afterwards it is released", 3, "quorate lock -w 40s fenced true", &[]);
+    expect(runner, "  the data remains", 1, "/run/lab/ckpt read", &["passed"]);
+    spawn(runner, 1, "server", "/run/lab/msg serve")?;
+    eventually(runner, "  another node takes over its queue", 3, "/run/lab/msg ask", &["pong"]);
+    Ok(())
+}
