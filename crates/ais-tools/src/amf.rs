@@ -97,7 +97,9 @@ fn run(parsed: &Parsed) -> Result<(), Failure> {
     };
     let (sender, outcome) = mpsc::channel();
     // The thread ends with the process if the component does not respond.
-    std::thread::spawn(move || sender.send(Connection::open().and_then(|it| it.call(&request))));
+    std::thread::spawn(move || {
+        sender.send(Connection::open().and_then(|it| it.call(&request))).is_ok()
+    });
     match outcome.recv_timeout(timeout) {
         Err(_) => Err(Failure::new(
             CrmExit::Timeout,
