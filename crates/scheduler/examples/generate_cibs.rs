@@ -1,20 +1,21 @@
 //! Writes synthetic CIBs to files, for comparison with Debian's `crm_simulate`:
-//! `generate_cibs DIRECTORY FIRST LAST [random|plausible|healthy]`.
+//! `generate_cibs DIRECTORY FIRST LAST [random|plausible|healthy|mixed]`.
 
 use std::path::Path;
 
-use scheduler::synthetic::{Dice, healthy, plausible, random};
+use scheduler::synthetic::{Dice, healthy, mixed, plausible, random};
 
 fn main() -> std::io::Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let number = |at: usize| arguments.get(at).and_then(|text| text.parse::<u64>().ok());
     let (Some(directory), Some(first), Some(last)) = (arguments.first(), number(1), number(2))
     else {
-        eprintln!("usage: generate_cibs DIRECTORY FIRST LAST [random|plausible|healthy]");
+        eprintln!("usage: generate_cibs DIRECTORY FIRST LAST [random|plausible|healthy|mixed]");
         std::process::exit(64);
     };
     let make = match arguments.get(3).map(String::as_str) {
         Some("plausible") => plausible,
+        Some("mixed") => mixed,
         Some("healthy" | "calm") => healthy,
         _ => random,
     };

@@ -358,9 +358,10 @@ impl Scheduler {
             connection_xml(&id, &container_id, None, None, None, Some(&addr), Some(&port), false);
         let node = match self.cluster.find_node(Some(&id), Some(&id)) {
             Some(node) => node,
-            None => self.create_node(&id, &id, NodeKind::Remote, -INFINITY),
+            None => self.create_node(&id, &id, NodeKind::Remote, 0),
         };
-        self.cluster.nodes[node].base.probe_mode = ProbeMode::Never;
+        let base = &mut self.cluster.nodes[node].base;
+        (base.score, base.probe_mode) = (-INFINITY, ProbeMode::Never);
         for top in self.cluster.top.clone() {
             for r in self.cluster.tree(top) {
                 // Other resources have an entry only if the node existed before this bundle was

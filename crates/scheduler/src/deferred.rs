@@ -33,8 +33,9 @@ impl Deferred {
         self.stops.push(container);
     }
 
-    pub(crate) fn take_stops(&mut self) -> Vec<RscIx> {
-        std::mem::take(&mut self.stops)
+    /// Newest first.
+    pub(crate) fn take_stops(&mut self) -> impl Iterator<Item = RscIx> + use<> {
+        std::mem::take(&mut self.stops).into_iter().rev()
     }
 
     /// The recurring operation of this history entry must be rescheduled.
@@ -51,7 +52,8 @@ impl Deferred {
         self.param_checks.push(check);
     }
 
-    pub(crate) fn take_param_checks(&mut self) -> Vec<ParamCheck> {
-        std::mem::take(&mut self.param_checks)
+    /// Newest first.
+    pub(crate) fn take_param_checks(&mut self) -> impl Iterator<Item = ParamCheck> + use<> {
+        std::mem::take(&mut self.param_checks).into_iter().rev()
     }
 }

@@ -289,8 +289,7 @@ impl Scheduler {
         digest_of(&self.cluster.public_params(rsc, raw, filtered, history))
     }
 
-    /// Compares a history entry with the configuration. Probes and `migrate_from` use the
-    /// parameters of the start; promotions have their own.
+    /// Compares a history entry with the configuration of its own operation.
     pub(crate) fn compare_digests(
         &mut self,
         rsc: RscIx,
@@ -299,10 +298,6 @@ impl Scheduler {
     ) -> Digests {
         let interval = crate::text::parse_interval_ms_attr(history);
         let task = history.get("operation").unwrap_or("");
-        let task = match task {
-            "monitor" | "migrate_from" if interval == 0 => "start",
-            other => other,
-        };
         let secure = self.sanitized;
         self.digests(rsc, node, task, interval, Some(history), secure)
     }

@@ -284,6 +284,14 @@ impl Scheduler {
         ix
     }
 
+    /// Like [`clear_failcount_action`](Self::clear_failcount_action), for a failure that has
+    /// expired or was recorded with other parameters.
+    pub(crate) fn clear_old_failure_action(&mut self, rsc: RscIx, node: NodeIx) -> ActIx {
+        let ix = self.clear_failcount_action(rsc, node);
+        self.actions[ix].flags |= flag::CLEARS_OLD_FAILURE;
+        ix
+    }
+
     /// Schedules deletion of a resource's history on a node.
     pub(crate) fn clear_history_action(&mut self, rsc: RscIx, node: NodeIx) -> ActIx {
         self.task_action(rsc, "lrm_delete", Some(node), false)

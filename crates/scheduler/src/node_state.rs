@@ -199,7 +199,7 @@ impl Scheduler {
                     self.fence_node(
                         node,
                         "peer pending timed out on joining the process group",
-                        true,
+                        false,
                     );
                 } else {
                     self.cluster.recheck_at(member.saturating_add(timeout));

@@ -232,9 +232,9 @@ impl Scheduler {
             if count != 0 {
                 // This applies even if a blocking failure has just disabled the timeout.
                 self.cluster.recheck_at(last.saturating_add(timeout).saturating_add(1));
-            } else if entry.rc != entry.expected {
-                // The fail count may have been lost when the attribute manager restarted. The entry
-                // still expires.
+            } else if entry.rc != entry.expected && self.cluster.feature_set.is_some() {
+                // In a running cluster, the fail count may have been lost when the attribute manager
+                // restarted. The entry still expires.
                 self.cluster.recheck_at(changed.saturating_add(timeout));
             }
         }
@@ -270,7 +270,7 @@ impl Scheduler {
     }
 
     fn clear_failcount_after_fencing(&mut self, rsc: RscIx, node: NodeIx) {
-        let clear = self.clear_failcount_action(rsc, node);
+        let clear = self.clear_old_failure_action(rsc, node);
         if self.cluster.options.fencing && self.cluster.rscs[rsc].remote_reconnect_ms != 0 {
             let id = self.cluster.rscs[rsc].id.clone();
             if let Some(remote) = self.cluster.node_by_name(&id) {

@@ -167,8 +167,8 @@ impl Scheduler {
             self.clear_history_action(rsc, locked);
             self.cluster.rscs[rsc].lock_node = None;
             self.cluster.rscs[rsc].lock_time = 0;
+            return;
         }
-        let r = &self.cluster.rscs[rsc];
         if r.lock_node.is_none()
             && let [node] = r.active[..]
             && self.cluster.nodes[node].shutdown

@@ -360,9 +360,7 @@ impl Scheduler {
             at = self.cluster.rscs[rsc].parent;
         }
         for r in affected {
-            let r = &mut self.cluster.rscs[r];
-            r.unique = false;
-            r.meta.insert("globally-unique".into(), "false".into());
+            self.cluster.rscs[r].unique = false;
         }
     }
 

@@ -421,8 +421,11 @@ impl Cluster {
         self.failed_ops
             .iter()
             .find(|failed| {
-                let same = failed.rsc == self.rscs[rsc].id
-                    || (self.rscs[outer].variant == Variant::Clone
+                let same = (failed.rsc == self.rscs[rsc].id
+                    && self.rscs[outer].variant != Variant::Clone)
+                    || (self.rscs[rsc].parent == Some(outer)
+                        && !self.rscs[outer].unique
+                        && self.rscs[outer].variant == Variant::Clone
                         && self.find_resource(&failed.rsc).is_some_and(|f| {
                             self.top_below_bundle(f) == outer
                                 && self.rscs[f].xml.id() == self.rscs[rsc].xml.id()
@@ -689,7 +692,7 @@ impl Cluster {
                 let _ = write!(name, " ({ip})");
             }
             let (node, count, _) = self.active_choice(replica.container);
-            let count = if count > 1 { 1 } else { count };
+            let count = if replica.child.is_some() { count.min(1) } else { count };
             let text = self.primitive_text(shown, &name, node, count, style);
             lines.push(self.resource_line(shown, level + 1, text));
         }

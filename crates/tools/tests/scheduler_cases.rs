@@ -131,6 +131,7 @@ fn the_scheduler_decides_as_upstream_does() {
 #[test]
 fn the_scheduler_decides_as_upstream_does_on_generated_clusters() {
     check("scheduler-made-up", 20);
+    check("scheduler-made-up-2", 14);
 }
 
 fn check(cases: &str, at_least: usize) {

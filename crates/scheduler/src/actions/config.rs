@@ -85,16 +85,16 @@ impl Scheduler {
                 continue;
             }
             let is_unhandled = i + 1 == ops.len() && self.deferred.must_reschedule(node, op);
-            if !(is_unhandled && self.reschedule(rsc, node, op)) {
-                self.check_op(rsc, node, op);
+            self.check_op(rsc, node, op);
+            if is_unhandled {
+                self.reschedule(rsc, node, op);
             }
         }
     }
 
     /// Reschedules a recurring operation whose failure expired before it was handled. Executors
-    /// report only changed results, so a continuing failure would otherwise go unnoticed. Returns
-    /// false if the operation should no longer run.
-    fn reschedule(&mut self, rsc: RscIx, node: NodeIx, op: &Element) -> bool {
+    /// report only changed results, so a continuing failure would otherwise go unnoticed.
+    fn reschedule(&mut self, rsc: RscIx, node: NodeIx, op: &Element) {
         let (task, interval) = (op.get("operation").unwrap_or(""), parse_interval_ms_attr(op));
         let is_wanted = !self.cluster.rscs[rsc].maintenance
             && !self.cluster.nodes[node].maintenance
@@ -104,7 +104,6 @@ impl Scheduler {
             let action = self.action(Some(rsc), &key, task, Some(node), true);
             self.actions[action].flags |= flag::RESCHEDULE;
         }
-        is_wanted
     }
 
     fn check_op(&mut self, rsc: RscIx, node: NodeIx, op: &Arc<Element>) {
@@ -137,7 +136,7 @@ impl Scheduler {
             if is_failure {
                 let digests = self.compare_digests(rsc, node, &op);
                 if matches!(digests.change, Change::Restart | Change::Mismatch) {
-                    self.clear_failcount_action(rsc, node);
+                    self.clear_old_failure_action(rsc, node);
                 }
             } else if self.config_changed(rsc, node, &op)
                 && self.cluster.check_failcount(rsc, node, false).0 != 0
@@ -214,19 +213,15 @@ impl Scheduler {
                     let action = self.action(Some(rsc), &key, &task, Some(node), true);
                     self.actions[action].flags |= flag::RESCHEDULE;
                 } else if op.has("op-restart-digest") {
-                    self.trigger_unfencing_if_device(rsc, node);
+                    self.trigger_unfencing(Some(rsc), node, "Device parameters changed (reload)");
                     self.schedule_reload(rsc, node);
                 } else {
                     self.force_restart(rsc, &task, interval);
-                    self.trigger_unfencing_if_device(rsc, node);
+                    self.trigger_unfencing(Some(rsc), node, "Device parameters changed");
                 }
                 true
             }
         }
-    }
-
-    fn trigger_unfencing_if_device(&mut self, rsc: RscIx, node: NodeIx) {
-        self.trigger_unfencing(Some(rsc), node, "Device parameters changed");
     }
 
     fn force_restart(&mut self, rsc: RscIx, task: &str, interval: u32) {

@@ -237,7 +237,7 @@ impl Scheduler {
                 }
             }
             if self.cluster.rscs[rsc].notify {
-                self.notify_after_fencing(rsc, fence);
+                self.notify_after_fencing(rsc, node, fence);
             }
         }
         let n = &self.cluster.nodes[node];

@@ -108,18 +108,15 @@ impl Scheduler {
     }
 
     /// Notifies the remaining instances when fencing has stopped one of them. Source: §12.4.
-    pub(crate) fn notify_after_fencing(&mut self, rsc: RscIx, fence: ActIx) {
+    pub(crate) fn notify_after_fencing(&mut self, rsc: RscIx, node: NodeIx, fence: ActIx) {
         let set = self.notify_set(rsc, "stop", None, Some(fence));
         let outer = self.cluster.top_below_bundle(rsc);
-        // Only the stops are listed here. The clone's own notifications carry the other lists.
-        let notify_lists = self.notify_lists(outer);
-        let nothing_stops = notify_lists.stop.is_empty();
-        let (resources, nodes) = self.format_entries(notify_lists.stop, false);
+        // Only this stop is listed here. The clone's own notifications carry the full lists.
         let keys = Attrs::from([
-            ("notify_stop_resource".into(), resources),
-            ("notify_stop_uname".into(), nodes),
+            ("notify_stop_resource".into(), self.cluster.rscs[rsc].id.clone()),
+            ("notify_stop_uname".into(), self.cluster.nodes[node].name.clone()),
         ]);
-        self.notify_instances(outer, "stop", set, &keys, nothing_stops);
+        self.notify_instances(outer, "stop", set, &keys, false);
     }
 
     fn notify_lists(&self, rsc: RscIx) -> NotifyLists {

@@ -24,7 +24,7 @@ impl Scheduler {
         self.orderings.reserve(2 * missing);
         for node in self.cluster.node_order.clone() {
             if !self.cluster.nodes[node].online {
-                if self.cluster.is_remote_kind(node) && self.connection_failed(node) {
+                if self.cluster.is_remote_node(node) && self.connection_failed(node) {
                     self.fence_node(node, "the connection is unrecoverable", false);
                 }
                 continue;
@@ -213,10 +213,10 @@ impl Scheduler {
             flags |= rel::FIRST_BLOCKS_THEN;
         }
         let start = self.actions.task_key(top, "start");
-        let reload = self.actions.task_key(rsc, "reload-agent");
+        let reload = self.actions.task_key(top, "reload-agent");
         let first = End { action: Some(probe), ..End::default() };
         self.order(first.clone(), End::key(top, start), flags);
-        self.order(first, End::key(rsc, reload), rel::ORDERED);
+        self.order(first, End::key(top, reload), rel::ORDERED);
         true
     }
 

@@ -171,8 +171,7 @@ impl Scheduler {
             return;
         }
         if let Some(rule) = xml.child("rule") {
-            let Some(role) = read_role(rule.get("role").or(role).or_else(|| xml.get("role")))
-            else {
+            let Some(role) = read_role(rule.get("role")) else {
                 return;
             };
             let nodes = self.nodes_by_rule(rule, rsc, submatches);

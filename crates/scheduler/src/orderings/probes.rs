@@ -65,6 +65,7 @@ impl Scheduler {
         let Some(clone) = action.rsc else { return };
         if self.cluster.rscs[clone].variant < Variant::Clone
             || action.task != "start"
+            || self.actions[probe].rsc.is_none_or(|rsc| self.cluster.top_below_bundle(rsc) != clone)
             || self.actions[probe].is(flag::RUNNABLE)
             || flags & rel::FIRST_BLOCKS_THEN != 0
         {

@@ -432,7 +432,7 @@ impl Scheduler {
         }
         let own = self.colocations().attr(here, attribute, dependent);
         let other = there.and_then(|node| self.colocations().attr(node, attribute, primary));
-        let delta = if there.is_some() && same_value(own, other) {
+        let delta = if same_value(own, other) {
             if colocation.dependent_role == Role::Unpromoted {
                 -colocation.score
             } else {

@@ -8,7 +8,7 @@ use hashbrown::HashSet;
 
 use super::lists::Colocations;
 use crate::ids::{ColIx, NodeIx, NodeTable, RscIx};
-use crate::model::Variant;
+use crate::model::{Role, Variant};
 use crate::score::{self, INFINITY, SENTINEL};
 
 #[derive(Clone, Copy, Default)]
@@ -170,7 +170,11 @@ impl<'a> Colocations<'a> {
         {
             let mut table = r.allowed.clone();
             for location in self.constraints.locations_of(parent).iter().rev() {
-                for (node, score) in &self.constraints[*location].nodes {
+                let location = &self.constraints[*location];
+                if location.role != Role::Unknown && location.role != r.next_role {
+                    continue;
+                }
+                for (node, score) in &location.nodes {
                     if let Some(entry) = table.get_mut(*node) {
                         entry.score = score::add(entry.score, *score);
                     }
