@@ -32,8 +32,8 @@ pub mod flag {
     pub const ON_DC: u32 = 1 << 10;
     /// Set while the action is on the current path of the cycle search.
     pub const DETECT_LOOP: u32 = 1 << 11;
-    /// Clears a failure that has expired or was recorded with other parameters.
-    pub const CLEARS_OLD_FAILURE: u32 = 1 << 12;
+    /// Clears a monitor failure that has expired or was recorded with other parameters.
+    pub const CLEARS_MONITOR_FAILURE: u32 = 1 << 12;
 }
 
 /// Flags of a relation between two actions, which are called `first` and `then`.

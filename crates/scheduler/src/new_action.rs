@@ -10,6 +10,7 @@ use xml::Element;
 use crate::Scheduler;
 use crate::action::{Action, ActionTemplate, Needs, OnFail, flag};
 use crate::action_meta::action_meta;
+use crate::failcount::target_rc;
 use crate::ids::{ActIx, NodeIx, RscIx};
 use crate::model::{Attrs, NodeKind, Role};
 use crate::options::NoQuorum;
@@ -286,9 +287,16 @@ impl Scheduler {
 
     /// Like [`clear_failcount_action`](Self::clear_failcount_action), for a failure that has
     /// expired or was recorded with other parameters.
-    pub(crate) fn clear_old_failure_action(&mut self, rsc: RscIx, node: NodeIx) -> ActIx {
+    pub(crate) fn clear_old_failure_action(
+        &mut self,
+        rsc: RscIx,
+        node: NodeIx,
+        entry: &Element,
+    ) -> ActIx {
         let ix = self.clear_failcount_action(rsc, node);
-        self.actions[ix].flags |= flag::CLEARS_OLD_FAILURE;
+        if entry.get("operation") == Some("monitor") && target_rc(entry) == 0 {
+            self.actions[ix].flags |= flag::CLEARS_MONITOR_FAILURE;
+        }
         ix
     }
 

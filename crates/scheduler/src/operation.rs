@@ -261,7 +261,7 @@ impl Scheduler {
             }
         }
         if clear {
-            self.clear_failcount_after_fencing(rsc, entry.node);
+            self.clear_failcount_after_fencing(entry);
         }
         if expired && entry.is_probe() && matches!(entry.rc, 0 | 7 | 8 | 190 | 191) {
             return false;
@@ -269,8 +269,9 @@ impl Scheduler {
         expired
     }
 
-    fn clear_failcount_after_fencing(&mut self, rsc: RscIx, node: NodeIx) {
-        let clear = self.clear_old_failure_action(rsc, node);
+    fn clear_failcount_after_fencing(&mut self, entry: &Entry) {
+        let rsc = entry.rsc;
+        let clear = self.clear_old_failure_action(rsc, entry.node, &entry.xml);
         if self.cluster.options.fencing && self.cluster.rscs[rsc].remote_reconnect_ms != 0 {
             let id = self.cluster.rscs[rsc].id.clone();
             if let Some(remote) = self.cluster.node_by_name(&id) {

@@ -386,6 +386,8 @@ impl Scheduler {
             }
             None => self.cluster.nodes[node].base,
         };
+        // An unmanaged resource stays on its node, whatever its own score there.
+        let entry = if force { self.cluster.nodes[node].base } else { entry };
         self.assignments.place(rsc, Placed { node, entry });
         self.consume_capacity(rsc, node);
         changed

@@ -360,7 +360,9 @@ impl Scheduler {
             at = self.cluster.rscs[rsc].parent;
         }
         for r in affected {
-            self.cluster.rscs[r].unique = false;
+            let r = &mut self.cluster.rscs[r];
+            r.unique = false;
+            r.meta.insert("globally-unique".into(), "false".into());
         }
     }
 

@@ -195,7 +195,7 @@ impl Summary<'_> {
         let (stop_unexpected, same_role) =
             (self.recovery[rsc].stop_unexpected, r.orig_role == r.next_role);
         let moving = current.is_some() && next.is_some() && current != next;
-        let start = next.and_then(|n| self.task_on(rsc, "start", Some(n)));
+        let start = self.task_on(rsc, "start", next);
         let unstartable = start.is_none_or(|s| self.actions[s].not(flag::RUNNABLE));
         let mut stop = if unstartable {
             self.task_on(rsc, "stop", None)

@@ -136,7 +136,7 @@ impl Scheduler {
             if is_failure {
                 let digests = self.compare_digests(rsc, node, &op);
                 if matches!(digests.change, Change::Restart | Change::Mismatch) {
-                    self.clear_old_failure_action(rsc, node);
+                    self.clear_old_failure_action(rsc, node, &op);
                 }
             } else if self.config_changed(rsc, node, &op)
                 && self.cluster.check_failcount(rsc, node, false).0 != 0
@@ -200,6 +200,7 @@ impl Scheduler {
             Change::Match => false,
             Change::Restart => {
                 self.force_restart(rsc, &task, interval);
+                self.trigger_unfencing(Some(rsc), node, "Device parameters changed");
                 true
             }
             Change::Unknown | Change::Mismatch => {

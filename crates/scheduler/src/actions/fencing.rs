@@ -197,7 +197,10 @@ impl Scheduler {
     /// Whether the guest's launcher will be probed through this connection. The probe precedes the
     /// fencing of the guest, so the connection must not wait for that fencing.
     fn probes_launcher_through(&self, connection: RscIx, guest: NodeIx) -> bool {
-        let Some(launcher) = self.cluster.guest_launcher(guest) else { return false };
+        let launcher = self.cluster.guest_launcher(guest);
+        let Some(launcher) = launcher.filter(|it| self.cluster.rscs[*it].managed) else {
+            return false;
+        };
         let behind = self
             .cluster
             .nodes

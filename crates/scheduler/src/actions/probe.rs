@@ -185,12 +185,12 @@ impl Scheduler {
                 if unprobed
                     || (!self.cluster.is_bundle_node(node) && self.has_unprobed_node(launcher))
                 {
-                    self.order_tasks(launcher, "monitor", top, "start", rel::ORDERED);
+                    self.order_tasks(launcher, "monitor", outer, "start", rel::ORDERED);
                 }
                 return false;
             }
             if self.guest_will_stop(node, launcher) {
-                self.order_tasks(launcher, "stop", top, "start", rel::ORDERED);
+                self.order_tasks(launcher, "stop", outer, "start", rel::ORDERED);
                 return false;
             }
         }

@@ -103,7 +103,7 @@ impl Scheduler {
                 let id = self.cluster.rscs[rsc].id.clone();
                 let clear = End { action: Some(ix), ..End::default() };
                 let r = &self.cluster.rscs[rsc];
-                if r.failed && r.launcher.is_some() && action.is(flag::CLEARS_OLD_FAILURE) {
+                if r.failed && r.launcher.is_some() && action.is(flag::CLEARS_MONITOR_FAILURE) {
                     // Clear the failure after the stop. Otherwise, if the transition is aborted in
                     // between, the lost connection would appear to be up.
                     self.order(End::key(rsc, op_key(&id, "stop", 0)), clear.clone(), rel::ORDERED);

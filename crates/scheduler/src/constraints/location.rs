@@ -171,6 +171,7 @@ impl Scheduler {
             return;
         }
         if let Some(rule) = xml.child("rule") {
+            // With a rule, Pacemaker ignores the role of the constraint and of its sets.
             let Some(role) = read_role(rule.get("role")) else {
                 return;
             };

@@ -129,7 +129,8 @@ impl Scheduler {
             let follows = if relation.flags & rel::FIRST_IMPLIES_THEN != 0 {
                 true
             } else if let (Some(rsc), Some(child)) = (rsc, self.actions[next].rsc) {
-                self.cluster.rscs[rsc].variant > Variant::Primitive
+                // The clone inside a bundle is reached only through the containers.
+                self.cluster.rscs[child].variant != Variant::Clone
                     && self.cluster.rscs[probed].parent != Some(rsc)
                     && self.cluster.rscs[child].parent == Some(rsc)
                     && (!interleaved || compatible == Some(child))

@@ -15,10 +15,8 @@ impl Scheduler {
         _prefer: Option<NodeIx>,
         stop_if_fail: bool,
     ) -> Option<NodeIx> {
-        // A repeated call keeps the assignments, but outputs the scores again.
-        if self.assignments.is_assigning(bundle) {
-            return None;
-        }
+        // A repeated call keeps the assignments, but outputs the scores again. In a cycle of
+        // colocations, the containers end the recursion.
         self.assignments.set_assigning(bundle, true);
         self.show_scores(bundle, "pcmk__bundle_assign");
         let replicas = self.cluster.rscs[bundle].bundle.replicas.clone();

@@ -265,6 +265,7 @@ impl Scheduler {
                 .replicas
                 .iter()
                 .map(|r| r.container)
+                .filter(|c| !self.cluster.rscs[*c].blocked)
                 .find(|c| self.assignments.single_node(&self.cluster, *c) == Some(node))
         };
         if let Some(node) = self.assignments.single_node(&self.cluster, dependent) {

@@ -237,7 +237,7 @@ impl Scheduler {
         for child in self.cluster.rscs[clone].children.clone() {
             let node = self.assignments.single_node(&self.cluster, child);
             let r = &self.cluster.rscs[child];
-            let priority = if !r.managed && self.cluster.role(child, false) == Role::Promoted {
+            let priority = if !r.managed && r.next_role == Role::Promoted {
                 INFINITY
             } else if let Some(node) = node {
                 if self.assignments.promotion_priority(child) < 0 {

@@ -95,7 +95,7 @@ fn failure_without_fail_count_sets_recheck_time() {
     let changed = format!("last-rc-change='{}'", NOW - 100_000 + 20);
     let text = document(11, "").replace(&changed, &format!("last-rc-change='{NOW}'"));
     let cib = Arc::new(xml::parse(&text).unwrap());
-    let input = Input { now: NOW, ..Input::default() };
+    let input = Input { now: NOW, ..Input::default() }.in_cluster(&cib);
     let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
     let graph = scheduler::schedule(&cib, options).graph_text();
     assert!(graph.contains(&format!("recheck-by=\"{}\"", NOW + 60)), "{graph}");

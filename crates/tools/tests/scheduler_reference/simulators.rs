@@ -9,8 +9,8 @@ use xml::Element;
 
 pub const PARTS: [&str; 4] = ["scores", "graph", "dot", "summary"];
 
-/// Separates the parts in a cached result.
-const SEPARATOR: &str = "\u{c}";
+/// Separates the parts in a stored result.
+const SEPARATOR: &str = "========\n";
 
 pub struct Outputs {
     /// False if the command rejected the input or crashed.
@@ -22,6 +22,14 @@ pub struct Outputs {
 impl Outputs {
     fn new(parts: Vec<String>) -> Outputs {
         Outputs { has_plan: !parts[1].is_empty(), parts }
+    }
+
+    pub fn parse(text: &str) -> Outputs {
+        Outputs::new(text.split(SEPARATOR).map(str::to_owned).collect())
+    }
+
+    pub fn text(&self) -> String {
+        self.parts.join(SEPARATOR)
     }
 
     /// The indexes of the parts that differ in more than white space.
@@ -38,7 +46,7 @@ pub struct Simulators {
     root: PathBuf,
     loader: PathBuf,
     cache: PathBuf,
-    scratch: PathBuf,
+    pub scratch: PathBuf,
 }
 
 impl Simulators {
@@ -67,9 +75,9 @@ impl Simulators {
         let text = cib.to_pretty();
         let cached = self.cache.join(hash(&text));
         if let Ok(known) = fs::read_to_string(&cached) {
-            return Outputs::new(known.split(SEPARATOR).map(str::to_owned).collect());
+            return Outputs::parse(&known);
         }
-        let outputs = self.run(&text, |arguments| {
+        let outputs = run(&self.scratch, &text, |arguments| {
             // With its own loader, the program runs without root and without a chroot.
             let mut command = Command::new(&self.loader);
             command.arg("--library-path").arg(self.loader.parent().unwrap());
@@ -77,46 +85,46 @@ impl Simulators {
             command.env("PCMK_schema_directory", self.root.join("usr/share/pacemaker"));
             command.env("CIB_shadow_dir", &self.scratch).output().unwrap().status.code()
         });
-        fs::write(cached, outputs.parts.join(SEPARATOR)).unwrap();
+        fs::write(cached, outputs.text()).unwrap();
         outputs
     }
+}
 
-    pub fn ours(&self, cib: &Element) -> Outputs {
-        self.run(&cib.to_pretty(), |arguments| {
-            let line = [&["crm_simulate".to_owned()], arguments].concat();
-            Some(tools::crm_simulate::main(&admin::source::CibLocation::local(), &line))
-        })
-    }
+pub fn ours(scratch: &Path, cib: &Element) -> Outputs {
+    run(scratch, &cib.to_pretty(), |arguments| {
+        let line = [&["crm_simulate".to_owned()], arguments].concat();
+        Some(tools::crm_simulate::main(&admin::source::CibLocation::local(), &line))
+    })
+}
 
-    fn run(&self, cib: &str, simulate: impl FnOnce(&[String]) -> Option<i32>) -> Outputs {
-        let file = |name: &str| self.scratch.join(name).display().to_string();
-        fs::write(file("input"), cib).unwrap();
-        let files = [
-            ("xml-file", "input"),
-            ("output-to", "text"),
-            ("save-graph", "graph"),
-            ("save-dotfile", "dot"),
-        ];
-        let mut arguments = vec!["-sS".to_owned()];
-        arguments.extend(files.map(|(option, name)| format!("--{option}={}", file(name))));
-        let exit = simulate(&arguments);
-        let [text, graph, dot] = ["text", "graph", "dot"].map(|name| {
-            let text = fs::read_to_string(file(name)).unwrap_or_default();
-            let _ = fs::remove_file(file(name));
-            text
-        });
-        let is_score =
-            |line: &&str| line.contains(" allocation score ") || line.contains(" promotion score ");
-        let (mut scores, mut summary): (Vec<&str>, Vec<&str>) = text.lines().partition(is_score);
-        let status = format!("exit status {exit:?}");
-        summary.push(&status);
-        scores.sort_unstable();
-        let mut dot: Vec<&str> = dot.lines().collect();
-        dot.sort_unstable();
-        dot.dedup();
-        let graph = without_attribute(&without_attribute(&graph, "crm_feature_set"), "batch-limit");
-        Outputs::new([scores, graph.lines().collect(), dot, summary].map(joined).into())
-    }
+fn run(scratch: &Path, cib: &str, simulate: impl FnOnce(&[String]) -> Option<i32>) -> Outputs {
+    let file = |name: &str| scratch.join(name).display().to_string();
+    fs::write(file("input"), cib).unwrap();
+    let files = [
+        ("xml-file", "input"),
+        ("output-to", "text"),
+        ("save-graph", "graph"),
+        ("save-dotfile", "dot"),
+    ];
+    let mut arguments = vec!["-sS".to_owned()];
+    arguments.extend(files.map(|(option, name)| format!("--{option}={}", file(name))));
+    let exit = simulate(&arguments);
+    let [text, graph, dot] = ["text", "graph", "dot"].map(|name| {
+        let text = fs::read_to_string(file(name)).unwrap_or_default();
+        let _ = fs::remove_file(file(name));
+        text
+    });
+    let is_score =
+        |line: &&str| line.contains(" allocation score ") || line.contains(" promotion score ");
+    let (mut scores, mut summary): (Vec<&str>, Vec<&str>) = text.lines().partition(is_score);
+    let status = format!("exit status {exit:?}");
+    summary.push(&status);
+    scores.sort_unstable();
+    let mut dot: Vec<&str> = dot.lines().collect();
+    dot.sort_unstable();
+    dot.dedup();
+    let graph = without_attribute(&without_attribute(&graph, "crm_feature_set"), "batch-limit");
+    Outputs::new([scores, graph.lines().collect(), dot, summary].map(joined).into())
 }
 
 fn hash(value: &impl Hash) -> String {
