@@ -10,6 +10,7 @@ use xml::Element;
 use crate::Scheduler;
 use crate::action::{Action, ActionTemplate, Needs, OnFail, flag};
 use crate::action_meta::action_meta;
+use crate::failcount::target_rc;
 use crate::ids::{ActIx, NodeIx, RscIx};
 use crate::model::{Attrs, NodeKind, Role};
 use crate::options::NoQuorum;
@@ -281,6 +282,21 @@ impl Scheduler {
     pub(crate) fn clear_failcount_action(&mut self, rsc: RscIx, node: NodeIx) -> ActIx {
         let ix = self.task_action(rsc, "clear_failcount", Some(node), false);
         self.actions[ix].meta.insert("op_no_wait".into(), "true".into());
+        ix
+    }
+
+    /// Like [`clear_failcount_action`](Self::clear_failcount_action), for a failure that has
+    /// expired or was recorded with other parameters.
+    pub(crate) fn clear_old_failure_action(
+        &mut self,
+        rsc: RscIx,
+        node: NodeIx,
+        entry: &Element,
+    ) -> ActIx {
+        let ix = self.clear_failcount_action(rsc, node);
+        if entry.get("operation") == Some("monitor") && target_rc(entry) == 0 {
+            self.actions[ix].flags |= flag::CLEARS_MONITOR_FAILURE;
+        }
         ix
     }
 

@@ -167,8 +167,8 @@ impl Scheduler {
             self.clear_history_action(rsc, locked);
             self.cluster.rscs[rsc].lock_node = None;
             self.cluster.rscs[rsc].lock_time = 0;
+            return;
         }
-        let r = &self.cluster.rscs[rsc];
         if r.lock_node.is_none()
             && let [node] = r.active[..]
             && self.cluster.nodes[node].shutdown
@@ -386,6 +386,8 @@ impl Scheduler {
             }
             None => self.cluster.nodes[node].base,
         };
+        // An unmanaged resource stays on its node, whatever its own score there.
+        let entry = if force { self.cluster.nodes[node].base } else { entry };
         self.assignments.place(rsc, Placed { node, entry });
         self.consume_capacity(rsc, node);
         changed

@@ -24,7 +24,7 @@ impl Scheduler {
         self.orderings.reserve(2 * missing);
         for node in self.cluster.node_order.clone() {
             if !self.cluster.nodes[node].online {
-                if self.cluster.is_remote_kind(node) && self.connection_failed(node) {
+                if self.cluster.is_remote_node(node) && self.connection_failed(node) {
                     self.fence_node(node, "the connection is unrecoverable", false);
                 }
                 continue;
@@ -185,12 +185,12 @@ impl Scheduler {
                 if unprobed
                     || (!self.cluster.is_bundle_node(node) && self.has_unprobed_node(launcher))
                 {
-                    self.order_tasks(launcher, "monitor", top, "start", rel::ORDERED);
+                    self.order_tasks(launcher, "monitor", outer, "start", rel::ORDERED);
                 }
                 return false;
             }
             if self.guest_will_stop(node, launcher) {
-                self.order_tasks(launcher, "stop", top, "start", rel::ORDERED);
+                self.order_tasks(launcher, "stop", outer, "start", rel::ORDERED);
                 return false;
             }
         }
@@ -213,10 +213,10 @@ impl Scheduler {
             flags |= rel::FIRST_BLOCKS_THEN;
         }
         let start = self.actions.task_key(top, "start");
-        let reload = self.actions.task_key(rsc, "reload-agent");
+        let reload = self.actions.task_key(top, "reload-agent");
         let first = End { action: Some(probe), ..End::default() };
         self.order(first.clone(), End::key(top, start), flags);
-        self.order(first, End::key(rsc, reload), rel::ORDERED);
+        self.order(first, End::key(top, reload), rel::ORDERED);
         true
     }
 

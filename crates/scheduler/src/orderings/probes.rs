@@ -65,6 +65,7 @@ impl Scheduler {
         let Some(clone) = action.rsc else { return };
         if self.cluster.rscs[clone].variant < Variant::Clone
             || action.task != "start"
+            || self.actions[probe].rsc.is_none_or(|rsc| self.cluster.top_below_bundle(rsc) != clone)
             || self.actions[probe].is(flag::RUNNABLE)
             || flags & rel::FIRST_BLOCKS_THEN != 0
         {
@@ -128,7 +129,8 @@ impl Scheduler {
             let follows = if relation.flags & rel::FIRST_IMPLIES_THEN != 0 {
                 true
             } else if let (Some(rsc), Some(child)) = (rsc, self.actions[next].rsc) {
-                self.cluster.rscs[rsc].variant > Variant::Primitive
+                // The clone inside a bundle is reached only through the containers.
+                self.cluster.rscs[child].variant != Variant::Clone
                     && self.cluster.rscs[probed].parent != Some(rsc)
                     && self.cluster.rscs[child].parent == Some(rsc)
                     && (!interleaved || compatible == Some(child))

@@ -265,6 +265,7 @@ impl Scheduler {
                 .replicas
                 .iter()
                 .map(|r| r.container)
+                .filter(|c| !self.cluster.rscs[*c].blocked)
                 .find(|c| self.assignments.single_node(&self.cluster, *c) == Some(node))
         };
         if let Some(node) = self.assignments.single_node(&self.cluster, dependent) {
@@ -432,7 +433,7 @@ impl Scheduler {
         }
         let own = self.colocations().attr(here, attribute, dependent);
         let other = there.and_then(|node| self.colocations().attr(node, attribute, primary));
-        let delta = if there.is_some() && same_value(own, other) {
+        let delta = if same_value(own, other) {
             if colocation.dependent_role == Role::Unpromoted {
                 -colocation.score
             } else {
