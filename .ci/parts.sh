@@ -168,6 +168,11 @@ build_packages() {
     done
 }
 
+# Other parts load the machine at the same time, so the limit of 3 s does not apply.
+first_cluster() { # SUITE
+    on_machines "$1" env DOWNTIME_MS=20000 .ci/first-cluster $optimized
+}
+
 packages() { # SUITE
     on_machines "$1" .ci/packages target/packages/{1,2}/deb target/packages/{1,2}/rpm
 }

@@ -1,4 +1,4 @@
-//! The UDP packets that doctors exchange: a request, and a reply of the same length.
+//! The UDP packets that `quorate doctor` exchanges between nodes: a request, and a reply of the same length.
 //!
 //! They use the ring's own port (plus 10 while corosync holds it) in order to test the path that
 //! the ring will use. Any host can send them, so their contents are only displayed, and a reply is

@@ -5,7 +5,7 @@
 //! has a two-bit field S, the number of literals that follow. The meaning of codes 0 to 15 depends
 //! on the previous instruction's S.
 
-/// Matches farther away need their own instruction.
+/// The maximum match distance of each of the three copy instructions.
 const NEAR: usize = 2048;
 const MIDDLE: usize = 16_384;
 const FAR: usize = 49_151;

@@ -152,7 +152,7 @@ fn remote() -> String {
         .section("Description")
         .text(
             "Runs on a host that is not a member of the cluster, and lets the cluster run \
-             resources there. Controllers that have the cluster's key connect to it; as long as \
+             resources there. Controllers that have the Pacemaker Remote key connect to it; as long as \
              one is connected, the cluster's commands work on this host, too.",
         )
         .section("Options");
@@ -164,7 +164,7 @@ fn remote() -> String {
     page.section("Signals")
         .item("TERM, INT", "asks the cluster to stop this host's resources, then exits")
         .section("Files")
-        .item("/etc/pacemaker/authkey", "the cluster's key, the same on all hosts")
+        .item("/etc/pacemaker/authkey", "the Pacemaker Remote key, the same on all hosts")
         .item("/etc/default/pacemaker, /etc/sysconfig/pacemaker", "settings of all daemons")
         .item("/var/log/pacemaker/pacemaker.log", "the detail log")
         .finish("pacemakerd(8), crm_mon(8), pacemaker-options(7)")

@@ -66,7 +66,7 @@ const SCENARIOS: &[Scenario] = &[
     ("events", "alerts, systemd units, no-quorum-policy=suicide, queries without a DC", events::run),
     ("monitoring", "problems, metrics, health checks and alerts, with Prometheus", monitoring::run),
     ("merges", "healing of partitions", merges::run),
-    ("doctor", "quorate doctor finds network and configuration faults", doctor::run),
+    ("doctor", "quorate doctor finds faults, and sets the token timeout", doctor::run),
     ("report", "cibsecret distributes secrets; crm_report omits them", report::run),
     ("shell", "crm cluster and crm corosync: services and files of all nodes", shell::run),
     ("history", "crm history, from live nodes and from a report", history::run),

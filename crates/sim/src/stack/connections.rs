@@ -145,7 +145,7 @@ fn a_remote_node_that_is_lost_comes_back() {
 }
 
 #[test]
-fn a_link_that_breaks_is_made_again() {
+fn a_broken_remote_connection_reconnects() {
     for seed in 0..4 {
         let mut cluster = with_remote(seed);
         cluster.remotes.break_links(cluster.now, "rem");
@@ -229,7 +229,7 @@ fn the_controller_with_a_connection_may_die() {
 }
 
 #[test]
-fn a_connection_moves_and_what_runs_there_stays_known() {
+fn migrating_a_connection_keeps_the_state_of_its_resources() {
     for seed in 0..4 {
         let mut cluster = cluster(seed);
         let moves = "<instance_attributes id='r-a'>";
