@@ -102,7 +102,7 @@ pub fn tokens(runner: &mut Runner, web: &Web) -> io::Result<()> {
         runner.step(&format!("`{line}` is rejected"), 1, &line).fails().has(&[message]).check();
     }
     let exchange = |token| web.post(2, "/login/token").field("token", token).send();
-    exchange(&token).check(runner, "it does not open the page", 400, &["role read"]);
+    exchange(&token).check(runner, "it does not open the page", 400, &["must have the role"]);
     let events = web.get(2, "/api/v1/events").header("Accept: text/event-stream");
     let stream = Stream::open(events.token(&token))?;
     output(runner, 3, "quorate token remove ci")?;
