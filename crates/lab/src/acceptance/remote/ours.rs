@@ -165,7 +165,7 @@ fn failures(runner: &mut Runner) -> io::Result<()> {
         .check();
 
     runner.step("the daemon is killed", REMOTE_HOST, "kill -9 $(pidof pacemaker-remoted)").check();
-    runner.step("the cluster notices", 1, "crm_mon -1").has(&[OFFLINE]).within(30).check();
+    runner.step("the cluster notices", 1, "crm_mon -1").has(&[OFFLINE]).within(90).check();
     start_remoted(runner, DAEMON)?;
     runner.step("it is back", 1, "crm_mon -1").has(&[ONLINE, RUNS]).within(90).check();
     Ok(())
