@@ -197,7 +197,7 @@ unsafe extern "C" fn saMsgMessageSendReceive(
         let command = unsafe { send(to, message, Some(required(reply.as_ref())?.capacity())) }?;
         let request = Request::Change { command: Command::Queue(command), timeout };
         let outcome = Session::<Msg>::get(session)?.call(request);
-        // SAFETY: the contract. It is not NULL, and `message` is no longer borrowed.
+        // SAFETY: the contract. `reply` was checked for NULL; `message` is no longer borrowed.
         store(sent, unsafe { (*reply).fill(outcome) }?.sent.0);
         Ok(())
     })

@@ -25,7 +25,7 @@ pub(super) fn wait_for_transition(state: &AppState, caller: &Caller) {
     if state.backend().cib.is_local()
         && let Ok(mut source) = access::open_as(state, caller)
     {
-        // The cluster may need the cleanup to become idle, so a timeout is no error.
+        // Ignore a timeout: the cluster may become idle only after the cleanup.
         drop(wait_idle::until_idle(&mut source, TOOL, Instant::now() + TRANSITION_TIMEOUT));
     }
 }
