@@ -16,7 +16,9 @@ use crate::access;
 use rustix::event::{PollFd, PollFlags};
 use rustix::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
 use rustix::io::Errno;
-use rustix::net::{AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, sockopt};
+use rustix::net::{
+    AddressFamily, RecvFlags, SendFlags, SocketAddrUnix, SocketFlags, SocketType, sockopt,
+};
 use rustix::process::Pid;
 use rustix::time::Timespec;
 use std::io;
@@ -57,6 +59,17 @@ fn error(errno: Errno) -> io::Error {
     io::Error::from_raw_os_error(errno.raw_os_error())
 }
 
+/// Returns a non-blocking stream to the server. Waits while the server's backlog is full, so that a
+/// burst of other clients does not make this one fail.
+fn connect_stream(address: &SocketAddrUnix) -> io::Result<OwnedFd> {
+    let flags = SocketFlags::CLOEXEC;
+    let stream = rustix::net::socket_with(AddressFamily::UNIX, SocketType::STREAM, flags, None)?;
+    sockopt::set_socket_timeout(&stream, sockopt::Timeout::Send, Some(HANDSHAKE_TIMEOUT))?;
+    rustix::io::retry_on_intr(|| rustix::net::connect(&stream, address))?;
+    rustix::io::ioctl_fionbio(&stream, true)?;
+    Ok(stream)
+}
+
 impl Client {
     /// Connects to a service. `max_msg_size` is the requested message size limit; the server
     /// decides the [actual one](Self::max_msg_size).
@@ -72,10 +85,7 @@ impl Client {
     fn open(service: &str, max_msg_size: u32) -> io::Result<Client> {
         let dir = address::forced_socket_dir();
         let address = address::service_address(service, dir.as_deref())?;
-        let flags = SocketFlags::CLOEXEC | SocketFlags::NONBLOCK;
-        let stream =
-            rustix::net::socket_with(AddressFamily::UNIX, SocketType::STREAM, flags, None)?;
-        rustix::net::connect(&stream, &address)?;
+        let stream = connect_stream(&address)?;
         sockopt::set_socket_passcred(&stream, true)?;
         let wanted = max_msg_size.max(wire::CONNECT_RESPONSE as u32);
         rustix::net::send(&stream, &wire::connect_request(wanted), SendFlags::NOSIGNAL)?;

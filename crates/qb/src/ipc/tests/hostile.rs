@@ -203,6 +203,28 @@ fn an_event_flood_to_a_client_that_does_not_read_does_not_block_the_others() {
 }
 
 #[test]
+fn a_client_waits_while_the_backlog_is_full() {
+    let name = format!("qb-test-{}-backlog", std::process::id());
+    let mut server = Server::bind(ServerConfig::new(&name)).unwrap();
+    let address = address::service_address(&name, None).unwrap();
+    let queue_one = || {
+        let (family, flags) = (AddressFamily::UNIX, SocketFlags::CLOEXEC | SocketFlags::NONBLOCK);
+        let stream = rustix::net::socket_with(family, SocketType::STREAM, flags, None).unwrap();
+        rustix::net::connect(&stream, &address).ok().map(|()| stream)
+    };
+    let _backlog: Vec<OwnedFd> = std::iter::from_fn(queue_one).collect();
+    let client = std::thread::spawn(move || Client::connect(&name, 0).map(drop));
+    std::thread::sleep(Duration::from_millis(100));
+    while !client.is_finished() {
+        if let Some(ServerEvent::Connect { conn, .. }) = server.next(&mut vec![]) {
+            server.accept(conn);
+        }
+        std::thread::sleep(Duration::from_millis(1));
+    }
+    client.join().unwrap().unwrap();
+}
+
+#[test]
 fn half_open_connections_make_room_for_others() {
     let echo = Echo::start(Transport::Shm);
     let half_open: Vec<OwnedFd> = (0..200).map(|_| stream(&echo.name)).collect();
