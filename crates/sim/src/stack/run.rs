@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use pacemaker::controld::core::Input;
 use pacemaker_client::cib::{Op, Request, call};
 use pacemaker_client::fenced::options;
 use rand::rngs::StdRng;
@@ -145,6 +146,33 @@ impl Cluster {
         self.with_host(at, |host, env| host.update_attribute(env, &update))
     }
 
+    /// `crm_resource --refresh` of a Dummy resource, on one host and for that host.
+    pub(super) fn refresh(&mut self, at: usize, resource: &str) {
+        let node = format!("n{}", at + 1);
+        self.log(format!("{node}: refresh of {resource}"));
+        self.invariants.on_external_event();
+        let primitive = Element::new("primitive")
+            .with("id", resource)
+            .with("class", "ocf")
+            .with("provider", "heartbeat")
+            .with("type", "Dummy");
+        let data = Element::new("rsc_op")
+            .with("transition-key", "0:1:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx")
+            .with("on_node", node.as_str())
+            .with_child(primitive);
+        let message = Element::new("create_request_adv")
+            .with("t", "crmd")
+            .with("subt", "request")
+            .with("reference", "refresh")
+            .with("crm_task", "lrm_delete")
+            .with("crm_sys_to", "lrmd")
+            .with("crm_host_to", node)
+            .with_child(Element::new("crm_xml").with_child(data));
+        let input =
+            Input::ClientMessage { client: "crm_resource", user: "root", message: &message };
+        self.with_host(at, |host, env| host.controld_input(env, input));
+    }
+
     pub(super) fn standby(&mut self, at: usize, node: usize, on: bool) {
         let (id, name) = (node + 1, format!("n{}", node + 1));
         let value = if on { "on" } else { "off" };
@@ -209,9 +237,13 @@ impl Cluster {
         if self.has_fencing && self.random.random_bool(0.4) {
             return self.fault_of_fencing(pick, number);
         }
-        match self.random.random_range(0..17) {
+        match self.random.random_range(0..18) {
             0 | 1 => self.crash(pick),
             16 => self.reset(pick),
+            17 => {
+                let resource = MONITORED[self.random.random_range(0..MONITORED.len())];
+                self.refresh(pick, resource);
+            }
             2 | 3 => (0..count).for_each(|at| self.switch_on(at)),
             4 => self.switch_on(pick),
             5..=7 => {

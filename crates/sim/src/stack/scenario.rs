@@ -97,6 +97,11 @@ impl Scenario {
         self.cluster.hosts[host].running.kill(resource);
     }
 
+    /// `crm_resource --refresh` of a resource on a host.
+    pub fn refresh(&mut self, host: usize, resource: &str) {
+        self.cluster.refresh(host, resource);
+    }
+
     /// Where a resource runs.
     pub fn places(&self, resource: &str) -> Vec<usize> {
         let hosts = self.cluster.hosts.iter().enumerate();

@@ -58,3 +58,34 @@ fn attributes_end_with_a_reset_that_the_ring_did_not_notice() {
         }
     }
 }
+
+/// Changes a parameter of `a`, which restarts it.
+fn change_parameter(scenario: &mut Scenario, value: &str) {
+    let pair =
+        Element::new("nvpair").with("id", "a-text").with("name", "text").with("value", value);
+    let set = Element::new("instance_attributes").with("id", "a-texts").with_child(pair);
+    let primitive = Element::new("primitive").with("id", "a").with_child(set);
+    scenario.configure(Op::Modify, "resources", primitive);
+}
+
+#[test]
+fn a_cleanup_during_a_restart_does_not_hide_the_next_change() {
+    let mut scenario = scenario(1);
+    change_parameter(&mut scenario, "first");
+    assert_eq!(scenario.settle(), [""; 0]);
+    let host = scenario.places("a")[0];
+    // A stop and a start take up to 300 ms each.
+    for delay in (0..700).step_by(50) {
+        change_parameter(&mut scenario, "before");
+        scenario.run_for(Duration::from_millis(delay));
+        scenario.refresh(host, "a");
+        scenario.run_for(Duration::from_secs(5));
+        scenario.actions();
+        change_parameter(&mut scenario, "after");
+        scenario.run_for(Duration::from_secs(5));
+        let actions: Vec<String> = scenario.actions().into_iter().map(|(_, it, _)| it).collect();
+        assert_eq!(actions, ["stop", "start"], "cleanup after {delay} ms");
+    }
+    assert_eq!(scenario.settle(), [""; 0]);
+    assert_eq!(scenario.fencings(host), 0);
+}

@@ -64,12 +64,7 @@ pub(super) async fn run(
     let requests = proposal.effects.clone();
     drop(proposal);
     let (shared, who) = (state.clone(), caller.clone());
-    let cleans_up_after_change = !entry.plan.changes.is_empty()
-        && requests.iter().any(|it| matches!(it, Effect::Cleanup { .. }));
     let performed = blocking(move || {
-        if cleans_up_after_change {
-            effects::wait_for_transition(&shared, &who);
-        }
         let failed = requests.iter().find_map(|it| effects::perform(&shared, &who, it).err());
         Ok((failed, reached_version(&shared).ok()))
     });

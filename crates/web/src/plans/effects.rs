@@ -7,7 +7,6 @@ use admin::cleanup::{self, Cleanup};
 use admin::cluster::Cluster;
 use admin::nvpairs::Selector;
 use admin::restart::{self, Restart};
-use admin::wait_idle;
 use pacemaker_client::fenced::{Fence, Fenced, options};
 
 use super::access;
@@ -16,19 +15,7 @@ use crate::services::changes::{TOOL, author, client_name};
 use crate::state::{AppState, Effect};
 
 const RESTART_TIMEOUT: Duration = Duration::from_secs(3600);
-const TRANSITION_TIMEOUT: Duration = Duration::from_secs(30);
 const FENCING_TIMEOUT_S: u32 = 120;
-
-/// Waits until the cluster has reacted to a change of the configuration. A cleanup during that
-/// transition could delete the record of a start, which holds the parameters in use.
-pub(super) fn wait_for_transition(state: &AppState, caller: &Caller) {
-    if state.backend().cib.is_local()
-        && let Ok(mut source) = access::open_as(state, caller)
-    {
-        // Ignore a timeout: the cluster may become idle only after the cleanup.
-        drop(wait_idle::until_idle(&mut source, TOOL, Instant::now() + TRANSITION_TIMEOUT));
-    }
-}
 
 /// Blocks until the effect is complete. The error is a message for the user.
 pub(super) fn perform(state: &AppState, caller: &Caller, effect: &Effect) -> Result<(), String> {

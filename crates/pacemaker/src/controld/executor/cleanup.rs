@@ -2,6 +2,8 @@
 //!
 //! Source: `spec/pacemaker-cluster.md` §7.1.
 
+use agents::exit_status::ocf;
+
 use super::*;
 
 impl Executor {
@@ -104,11 +106,15 @@ impl Executor {
 
     pub(super) fn delete_resource(&mut self, info: &RscInfo, requester: Option<Requester>) {
         let rsc = info.id.clone();
+        let by_administrator = requester.as_ref().is_some_and(|it| it.sys != "tengine");
+        if by_administrator {
+            self.unprobed.insert(rsc.clone());
+        }
         if !info.is_connection() && !self.is_connection(&rsc) {
             return self.unregister(&rsc, Call::Unregister { rsc: rsc.clone(), requester });
         }
         // A cleanup by an administrator must not close the connection.
-        if requester.as_ref().is_none_or(|requester| requester.sys == "tengine") {
+        if !by_administrator {
             self.output(Output::RemoveConnection(rsc.clone()));
             return self.deleted(&rsc, requester);
         }
@@ -118,6 +124,29 @@ impl Executor {
         }
         self.erase("resource history", self.path_of(&rsc));
         self.acknowledge_deletion(&rsc, requester);
+    }
+
+    /// The reason to reject an operation that the DC planned before it learned of a cleanup. A
+    /// rejection is not a failure: the DC plans again, beginning with a probe.
+    pub(super) fn conflict_with_cleanup(&mut self, op: &OpRecord) -> Option<&'static str> {
+        let unregisters = |call: &Call| match call {
+            Call::Unregister { rsc, .. } | Call::Reprobe { rsc } => *rsc == op.rsc,
+            _ => false,
+        };
+        // The daemon no longer knows the resource. The operation would fail, and a failed stop
+        // causes fencing.
+        if self.deletions.contains_key(&op.rsc) || self.calls.values().any(unregisters) {
+            return Some("The resource is being cleaned up");
+        }
+        // With only a monitor in the history, the scheduler would neither probe the resource nor
+        // know its parameters, and would miss a later change.
+        let expects_active = op.interval_ms > 0 && op.target_rc() != ocf::NOT_RUNNING;
+        if expects_active && self.unprobed.contains(&op.rsc) {
+            // A join may have written the old history again.
+            self.erase("resource history", self.path_of(&op.rsc));
+            return Some("The resource was cleaned up and must be probed first");
+        }
+        None
     }
 
     fn unregister(&mut self, rsc: &str, call: Call) {
@@ -167,6 +196,7 @@ impl Executor {
         let path = format!("//node_state[@uname='{}']/lrm", self.node_ref.name);
         self.erase("operation history", path);
         let all: Vec<String> = self.resources.keys().cloned().collect();
+        self.unprobed.extend(all.iter().cloned());
         for rsc in all {
             if self.is_connection(&rsc) {
                 // Keep the connection open so that the remote node stays up.

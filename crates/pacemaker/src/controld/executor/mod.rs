@@ -235,6 +235,8 @@ pub struct Executor {
     cleared: ClearedFailures,
     /// Resources to delete once their last operation ends.
     deletions: BTreeMap<String, Vec<Requester>>,
+    /// Resources that were cleaned up and have not been probed or started since.
+    unprobed: BTreeSet<String>,
     outputs: VecDeque<Output>,
 }
 
@@ -257,6 +259,7 @@ impl Executor {
             escaping: Escaping::Old,
             cleared: ClearedFailures::default(),
             deletions: BTreeMap::new(),
+            unprobed: BTreeSet::new(),
             outputs: VecDeque::new(),
         }
     }
@@ -293,6 +296,7 @@ impl Executor {
         self.waiting.clear();
         self.cleared = ClearedFailures::default();
         self.deletions.clear();
+        self.unprobed.clear();
         if !keep_metadata {
             self.metadata.clear();
             self.metadata_pending.clear();
@@ -327,13 +331,13 @@ impl Executor {
                 Some(user) => self.check_delete_permission(&info, user, requester),
             },
             Task::Cancel => self.cancel(&data, &info, requester),
-            Task::Run(operation) => match refusal {
-                Some(reason) => {
-                    let refused = (status::INVALID, reason);
-                    self.refuse(&data, &info, &operation, &requester, refused);
+            Task::Run(operation) => {
+                let op = self.new_op(&data, &info, &operation);
+                match refusal.or_else(|| self.conflict_with_cleanup(&op)) {
+                    Some(reason) => self.refuse(op, &requester, (status::INVALID, reason)),
+                    None => self.execute(op, &data, info),
                 }
-                None => self.execute(&data, info, &operation),
-            },
+            }
             Task::Nothing => {
                 self.log(Priority::Error, "Cannot perform a request without an operation");
             }
@@ -344,9 +348,8 @@ impl Executor {
     pub fn request_unreachable(&mut self, now: Now, request: &Request, reason: &'static str) {
         self.now = now;
         let Some(info) = &request.info else { return };
-        let operation = request.task.to_string();
-        let refused = (status::NOT_CONNECTED, reason);
-        self.refuse(&request.data, info, &operation, &request.requester, refused);
+        let op = self.new_op(&request.data, info, &request.task.to_string());
+        self.refuse(op, &request.requester, (status::NOT_CONNECTED, reason));
     }
 
     fn new_op(&self, data: &Element, info: &RscInfo, operation: &str) -> OpRecord {
@@ -378,22 +381,15 @@ impl Executor {
     }
 
     /// Answers that an operation was not (and will not be) executed.
-    fn refuse(
-        &mut self,
-        data: &Element,
-        info: &RscInfo,
-        operation: &str,
-        requester: &Requester,
-        (op_status, reason): (i32, &str),
-    ) {
-        let mut op = self.new_op(data, info, operation);
+    fn refuse(&mut self, mut op: OpRecord, requester: &Requester, refusal: (i32, &str)) {
+        let (op_status, reason) = refusal;
         op.status = op_status;
         op.rc = 1;
-        op.call_id = self.fake_call_id(&info.id);
+        op.call_id = self.fake_call_id(&op.rsc);
         op.run_time = self.now.epoch;
         op.rc_change = self.now.epoch;
         op.exit_reason = reason.to_owned();
-        self.log(Priority::Notice, format!("Not executing {operation} of {}: {reason}", info.id));
+        self.log(Priority::Notice, format!("Not executing {} of {}: {reason}", op.task, op.rsc));
         self.output(Output::Acknowledge(requester.clone(), op));
     }
 
@@ -407,10 +403,13 @@ impl Executor {
         }
     }
 
-    fn execute(&mut self, data: &Element, info: RscInfo, operation: &str) {
+    fn execute(&mut self, mut op: OpRecord, data: &Element, info: RscInfo) {
         let rsc = info.id.clone();
         let agent_key = info.agent_key();
-        let mut op = self.new_op(data, &info, operation);
+        let operation = &*op.task.clone();
+        if op.interval_ms == 0 && history::is_recordable(operation) {
+            self.unprobed.remove(&rsc);
+        }
         let lock = data.get("shutdown-lock").map(str::to_owned);
         if matches!(operation, "reload" | "reload-agent") {
             let legacy = self
