@@ -114,7 +114,9 @@ pub(crate) fn acceptance(args: &[String]) -> i32 {
         print!("{PLAIN_HOSTS}");
         return 0;
     }
-    let (is_plain, mut names) = without_plain(&args[1..]);
+    let (is_plain, words) = without_plain(&args[1..]);
+    let mut names: Vec<String> =
+        words.iter().map(|word| acceptance::current_name(word).to_owned()).collect();
     let mut jobs = 1;
     if let Some(at) = names.iter().position(|word| word == "--jobs") {
         let number = names.get(at + 1).and_then(|word| word.parse().ok());

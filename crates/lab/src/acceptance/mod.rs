@@ -4,10 +4,10 @@
 //! `quorate acceptance` runs all scenarios, `quorate acceptance NAME…` some. Every step is one line
 //! of output; the last line counts them.
 
+mod access_control;
 mod changes;
 mod clients;
 mod doctor;
-mod doors;
 mod engine;
 mod events;
 mod faults;
@@ -23,14 +23,14 @@ mod knet;
 mod merges;
 mod mixed;
 mod monitoring;
-mod notes;
 mod nozzle;
-mod outside;
 mod pages;
 mod pload;
 mod progress;
 mod remote;
+mod remote_admin;
 mod report;
+mod resources;
 mod score;
 mod services;
 mod shell;
@@ -61,7 +61,7 @@ const SCENARIOS: &[Scenario] = &[
     ("mixed", "rings of ours and Debian's engines: order, faults, replacement", mixed::run),
     ("handbook", "a web server tutorial, command by command; power cuts", handbook::run),
     ("handbook-knet", "the same tutorial on encrypted links", handbook::run_on_knet),
-    ("notes", "groups, rules, standby, clones, promotable clones, services", notes::run),
+    ("resources", "groups, rules, standby, clones, promotable clones, services", resources::run),
     ("faults", "failing resources, partitions, killed daemons", faults::run),
     ("events", "alerts, systemd units, no-quorum-policy=suicide, queries without a DC", events::run),
     ("monitoring", "problems, metrics, health checks and alerts, with Prometheus", monitoring::run),
@@ -72,8 +72,8 @@ const SCENARIOS: &[Scenario] = &[
     ("history", "crm history, from live nodes and from a report", history::run),
     ("timeline", "the journal of events: failures, a timeout, a power cut, a full disk", timeline::run),
     ("import", "migration from Heartbeat, cman, keepalived and Corosync 1", import::run),
-    ("outside", "remote administration over TLS and in clear text", outside::run),
-    ("doors", "access control of the daemons", doors::run),
+    ("remote-admin", "remote administration over TLS and in clear text", remote_admin::run),
+    ("access-control", "access control of the daemons", access_control::run),
     ("web-access", "quorate web: TLS, logins, sessions, tokens and roles", web::access::run),
     ("web-page", "the page in Chromium: a failed start, a change and its undo, a power cut", web::page::run),
     ("web-api", "the HTTP API: plans, events, fencing, lost daemons, random requests", web::api::run),
@@ -91,6 +91,15 @@ const SCENARIOS: &[Scenario] = &[
     ("input", "bad configuration, bad updates, random bytes", input::run),
 ];
 
+/// Earlier names of scenarios, which the command line still accepts.
+const RENAMED: [(&str, &str); 3] =
+    [("doors", "access-control"), ("notes", "resources"), ("outside", "remote-admin")];
+
+/// The current name of a scenario.
+pub(crate) fn current_name(name: &str) -> &str {
+    RENAMED.iter().find(|(old, _)| *old == name).map_or(name, |(_, new)| new)
+}
+
 /// A capability that plain hosts lack.
 pub(crate) const FAILING_NETWORK: &str = "networks that fail";
 
@@ -103,13 +112,13 @@ const NEEDS: &[(&str, &str)] = &[
     ("mixed", "networks that fail, and Debian's engine"),
     ("handbook", "a network interface"),
     ("handbook-knet", "a network interface"),
-    ("notes", "a network interface"),
+    ("resources", "a network interface"),
     ("merges", FAILING_NETWORK),
     ("doctor", "network interfaces with their own addresses and MTUs"),
     ("timeline", FAILING_NETWORK),
     ("import", "network interfaces"),
-    ("outside", "other users"),
-    ("doors", "other users"),
+    ("remote-admin", "other users"),
+    ("access-control", "other users"),
     ("web-access", "other users"),
     ("web-page", "other users"),
     ("web-api", "other users"),

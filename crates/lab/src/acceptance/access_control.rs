@@ -30,8 +30,8 @@ const EXPECTED_STATUSES: &[(&str, [u8; 5])] = &[
     ("corosync-cpgtool", [0, 0, 0, 1, 1]),
     ("crm_mon -1", [0, 0, 0, 0, 4]),
     ("cibadmin -Q", [0, 0, 0, 0, 102]),
-    ("crm_attribute -n doors -v open", [0, 0, 0, 0, 102]),
-    ("attrd_updater -n doors -U 1", [0, 0, 0, 0, 4]),
+    ("crm_attribute -n marker -v open", [0, 0, 0, 0, 102]),
+    ("attrd_updater -n marker -U 1", [0, 0, 0, 0, 4]),
     ("crm_node -l", [0, 0, 0, 0, 4]),
     ("crmadmin -D", [0, 0, 0, 0, 4]),
     ("crmadmin -P", [0, 0, 0, 0, 4]),
@@ -93,10 +93,10 @@ fn refusals(runner: &mut Runner) {
             1,
             &as_user(
                 "member",
-                "crm_shadow -b -c doors; stat -c '%a %U %n' /tmp/member/.cib /tmp/member/.cib/*",
+                "crm_shadow -b -c marker; stat -c '%a %U %n' /tmp/member/.cib /tmp/member/.cib/*",
             ),
         )
-        .has(&["700 member /tmp/member/.cib", "640 member /tmp/member/.cib/shadow.doors"])
+        .has(&["700 member /tmp/member/.cib", "640 member /tmp/member/.cib/shadow.marker"])
         .check();
 }
 
@@ -108,18 +108,18 @@ fn as_user(who: &str, command: &str) -> String {
 /// An ACL role that may read everything and write only one option.
 const ROLE: &str = "<configuration><acls><acl_role id=\"operator\">\
     <acl_permission id=\"operator-reads\" kind=\"read\" xpath=\"/cib\"/>\
-    <acl_permission id=\"operator-writes\" kind=\"write\" xpath=\"//nvpair[@id=&apos;doors&apos;]\"/>\
+    <acl_permission id=\"operator-writes\" kind=\"write\" xpath=\"//nvpair[@id=&apos;marker&apos;]\"/>\
     </acl_role><acl_target id=\"helper\"><role id=\"operator\"/></acl_target></acls></configuration>";
 
 fn roles(runner: &mut Runner) {
     let line = format!(
-        "cibadmin -M -c -X '{ROLE}' && crm_attribute -n doors -i doors -v open && \
+        "cibadmin -M -c -X '{ROLE}' && crm_attribute -n marker -i marker -v open && \
          crm_attribute -n enable-acl -v true"
     );
     runner.step("an ACL role is assigned to the user helper", 1, &line).check();
     let commands = [
         ("cibadmin -Q", 0),
-        ("crm_attribute -n doors -i doors -v shut", 0),
+        ("crm_attribute -n marker -i marker -v shut", 0),
         ("crm_attribute -n maintenance-mode -v true", 4),
         ("cibadmin -E --force", 4),
         ("cibadmin -B", 4),
@@ -135,14 +135,14 @@ fn roles(runner: &mut Runner) {
     }
     runner
         .step("an attribute that the role does not allow stays out of the CIB", 1, &{
-            let set = as_user("helper", "attrd_updater -n doors-of-helper -U 1");
+            let set = as_user("helper", "attrd_updater -n marker-of-helper -U 1");
             format!(
-                "{set} && attrd_updater -n doors-of-root -U 1 && sleep 1; \
-             cibadmin -Q -o status | grep -o 'name=\"doors-of-[a-z]*'"
+                "{set} && attrd_updater -n marker-of-root -U 1 && sleep 1; \
+             cibadmin -Q -o status | grep -o 'name=\"marker-of-[a-z]*'"
             )
         })
-        .has(&["doors-of-root"])
-        .lacks(&["doors-of-helper"])
+        .has(&["marker-of-root"])
+        .lacks(&["marker-of-helper"])
         .within(20)
         .check();
     let line = r#"cibadmin --modify --xml-text '<acl_permission id="operator-reads" xpath="//configuration | //status"/>'"#;
