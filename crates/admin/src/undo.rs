@@ -159,10 +159,10 @@ pub fn describe(before: &Element, after: &Element) -> Vec<String> {
                         let was = was.map(|was| shown(was, "value")).unwrap_or_default();
                         format!("  {} (was {was})", object(now, owner))
                     } else {
-                        let news = now.attrs().filter(|(name, _)| differs(name));
-                        let news: Vec<String> =
-                            news.map(|(name, value)| format!("{name}={value}")).collect();
-                        format!("  {}: {}", object(now, owner), news.join(" "))
+                        let new_values = now.attrs().filter(|(name, _)| differs(name));
+                        let new_values: Vec<String> =
+                            new_values.map(|(name, value)| format!("{name}={value}")).collect();
+                        format!("  {}: {}", object(now, owner), new_values.join(" "))
                     }
                 }
             })

@@ -14,7 +14,7 @@
 //! ```
 //!
 //! All calls block, and all types can be shared between threads. For an event loop, each type has a
-//! descriptor that becomes readable when it has news.
+//! descriptor that becomes readable when a message has arrived.
 //!
 //! Every call can fail with [`Error::Library`] if the daemon has ended; connect again then. Changes
 //! fail with [`Error::TryAgain`] without quorum, and with [`Error::Timeout`] if quorum was lost

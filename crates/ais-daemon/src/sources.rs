@@ -12,7 +12,7 @@ use ais::Fencing;
 use ais::protocol::events::Content;
 use base::NodeId;
 use cib::presence::MembershipAttr;
-use events::{Journal, News};
+use events::{Journal, JournalUpdate};
 use pacemaker_client::cib::Live;
 use qb::access::IpcService;
 
@@ -135,9 +135,9 @@ fn follow_journal(sender: &Sender) {
     let mut cursor = None;
     loop {
         if let Ok(mut follower) = Journal::local().follow(cursor) {
-            while let Ok(news) = follower.wait(RETRY) {
+            while let Ok(update) = follower.wait(RETRY) {
                 cursor = follower.cursor();
-                let News::Events(events) = news else { continue };
+                let JournalUpdate::Events(events) = update else { continue };
                 events.iter().for_each(|event| sender.send(Update::Event(content(event))));
             }
         }

@@ -66,7 +66,7 @@ impl ProblemChanges {
 #[derive(Debug)]
 pub struct Claim {
     stamp: Stamp,
-    news: ProblemChanges,
+    changes: ProblemChanges,
     before: Ledger,
 }
 
@@ -129,26 +129,26 @@ impl Ledger {
             level.is_none_or(|level| problem.level < level)
         };
         let begun = selected.iter().filter(is_news).cloned().collect();
-        let mut news = ProblemChanges { begun, over: self.resolved(problems, node), held: 0 };
-        self.record(&news, &stamp);
+        let mut changes = ProblemChanges { begun, over: self.resolved(problems, node), held: 0 };
+        self.record(&changes, &stamp);
         if let Some(oldest) = self.sent.iter().rev().nth(MESSAGES_PER_HOUR - 1) {
-            if !news.is_empty() {
+            if !changes.is_empty() {
                 self.held = (stamp, self.held.1.saturating_add(1));
             }
             let until_ms = oldest + HOUR_MS;
             return if self.held.1 > 0 { Decision::Hold { until_ms } } else { Decision::Nothing };
         }
         if self.held.1 > 0 {
-            news = ProblemChanges { begun: selected, held: self.held.1, ..news };
-            self.record(&news, &stamp);
+            changes = ProblemChanges { begun: selected, held: self.held.1, ..changes };
+            self.record(&changes, &stamp);
             self.held = (stamp.clone(), 0);
         }
-        if news.is_empty() {
+        if changes.is_empty() {
             return Decision::Nothing;
         }
         let after_last = self.sent.last().map_or(now_ms, |last| last.saturating_add(1));
         self.sent.insert(now_ms.max(after_last));
-        Decision::Send(Claim { stamp, news, before })
+        Decision::Send(Claim { stamp, changes, before })
     }
 
     fn resolved(&self, problems: &[Problem], node: &str) -> Vec<(String, Reported)> {
@@ -166,8 +166,8 @@ impl Ledger {
             .collect()
     }
 
-    fn record(&mut self, news: &ProblemChanges, stamp: &Stamp) {
-        for problem in &news.begun {
+    fn record(&mut self, changes: &ProblemChanges, stamp: &Stamp) {
+        for problem in &changes.begun {
             let is_local =
                 matches!(problem.kind, Kind::LinkDown | Kind::DaemonDown | Kind::NoQuorum);
             let reported = Reported {
@@ -180,7 +180,7 @@ impl Ledger {
             };
             self.problems.insert(problem.id.clone(), (stamp.clone(), Some(reported)));
         }
-        for (id, _) in &news.over {
+        for (id, _) in &changes.over {
             self.problems.insert(id.clone(), (stamp.clone(), None));
         }
         let resolved = self.problems.values().filter(|(_, reported)| reported.is_none());
@@ -197,13 +197,13 @@ impl Ledger {
     /// The parts of a claim that this node has won. Call it on the merged copies of all nodes.
     pub fn confirm(&self, claim: &Claim) -> ProblemChanges {
         let is_won = |id: &String| self.problems.get(id).is_some_and(|(at, _)| *at == claim.stamp);
-        let mut news = claim.news.clone();
-        news.begun.retain(|problem| is_won(&problem.id));
-        news.over.retain(|(id, _)| is_won(id));
+        let mut changes = claim.changes.clone();
+        changes.begun.retain(|problem| is_won(&problem.id));
+        changes.over.retain(|(id, _)| is_won(id));
         if self.held.0 != claim.stamp {
-            news.held = 0;
+            changes.held = 0;
         }
-        news
+        changes
     }
 
     /// Records that a claim was delivered.
@@ -231,7 +231,7 @@ impl Ledger {
             *entry = (stamp.clone(), claim.before.reported(id).cloned());
         }
         if self.held.0 == claim.stamp {
-            self.held = (stamp, claim.news.held);
+            self.held = (stamp, claim.changes.held);
         }
     }
 }
@@ -247,10 +247,10 @@ mod tests {
         problem(level, Kind::ResourceStopped, resource)
     }
 
-    fn describe(news: &ProblemChanges) -> String {
-        let begun = news.begun.iter().map(|problem| format!("+{}", problem.subject));
-        let over = news.over.iter().map(|(_, old)| format!("-{}", old.subject));
-        let held = (news.held > 0).then(|| format!("{} held", news.held));
+    fn describe(changes: &ProblemChanges) -> String {
+        let begun = changes.begun.iter().map(|problem| format!("+{}", problem.subject));
+        let over = changes.over.iter().map(|(_, old)| format!("-{}", old.subject));
+        let held = (changes.held > 0).then(|| format!("{} held", changes.held));
         begun.chain(over).chain(held).collect::<Vec<_>>().join(" ")
     }
 

@@ -28,8 +28,8 @@ impl Message {
     pub fn headline(&self) -> String {
         let text = match &self.content {
             Content::Test => "This is a test of an alert.".to_owned(),
-            Content::ProblemChanges(news) if news.held > 0 => {
-                format!("{} {}", held_text(news), problems::headline(&news.begun))
+            Content::ProblemChanges(changes) if changes.held > 0 => {
+                format!("{} {}", held_text(changes), problems::headline(&changes.begun))
             }
             Content::ProblemChanges(ProblemChanges { begun, over, .. }) => {
                 match (&begun[..], &over[..]) {
@@ -54,12 +54,12 @@ impl Message {
     /// The whole message as plain text.
     pub fn text(&self) -> String {
         let mut parts = vec![self.headline()];
-        if let Content::ProblemChanges(news) = &self.content {
-            if !news.begun.is_empty() {
-                parts.push(problems::text(&news.begun).trim_end().to_owned());
+        if let Content::ProblemChanges(changes) = &self.content {
+            if !changes.begun.is_empty() {
+                parts.push(problems::text(&changes.begun).trim_end().to_owned());
             }
-            if !news.begun.is_empty() || news.held > 0 || news.over.len() > 1 {
-                let lines = news.over.iter().map(|(_, old)| self.over_text(old));
+            if !changes.begun.is_empty() || changes.held > 0 || changes.over.len() > 1 {
+                let lines = changes.over.iter().map(|(_, old)| self.over_text(old));
                 parts.extend(lines.map(|line| escape_line(&line).into_owned()));
             }
         }
@@ -76,9 +76,9 @@ impl Message {
     /// Equal for two messages about the same changes, so that a receiver can drop one of them.
     pub fn id(&self) -> String {
         let identity = match &self.content {
-            Content::ProblemChanges(news) if news.held == 0 => {
-                let begun = news.begun.iter().map(|p| json!([p.id, p.level.word(), p.since]));
-                let over = news.over.iter().map(|(id, old)| json!([id, old.since]));
+            Content::ProblemChanges(changes) if changes.held == 0 => {
+                let begun = changes.begun.iter().map(|p| json!([p.id, p.level.word(), p.since]));
+                let over = changes.over.iter().map(|(id, old)| json!([id, old.since]));
                 json!([self.cluster, begun.chain(over).collect::<Value>()])
             }
             _ => json!([self.cluster, self.node, self.at]),
@@ -91,11 +91,11 @@ impl Message {
     pub fn json(&self) -> Value {
         let events: Vec<Value> = match &self.content {
             Content::Test => vec![json!({ "kind": "test", "text": self.headline() })],
-            Content::ProblemChanges(news) => {
-                let held = (news.held > 0).then(
-                    || json!({ "kind": "held_back", "count": news.held, "text": held_text(news) }),
+            Content::ProblemChanges(changes) => {
+                let held = (changes.held > 0).then(
+                    || json!({ "kind": "held_back", "count": changes.held, "text": held_text(changes) }),
                 );
-                let over = news.over.iter().map(|(id, old)| {
+                let over = changes.over.iter().map(|(id, old)| {
                     json!({
                         "kind": "problem_over",
                         "problem": id,
@@ -104,7 +104,7 @@ impl Message {
                         "text": self.over_text(old),
                     })
                 });
-                held.into_iter().chain(news.begun.iter().map(begun_json)).chain(over).collect()
+                held.into_iter().chain(changes.begun.iter().map(begun_json)).chain(over).collect()
             }
         };
         let mut body = events.first().cloned().unwrap_or_default();
@@ -120,8 +120,8 @@ impl Message {
     }
 }
 
-fn held_text(news: &ProblemChanges) -> String {
-    match news.held {
+fn held_text(changes: &ProblemChanges) -> String {
+    match changes.held {
         1 => "1 message was held back.".into(),
         count => format!("{count} messages were held back."),
     }
@@ -156,11 +156,11 @@ mod tests {
     fn the_id_depends_on_the_problem_and_not_on_the_sender() {
         let other = Message { node: "n2".into(), at: At(5), ..message() };
         assert_eq!(message().id(), other.id());
-        let Content::ProblemChanges(mut news) = message().content else { panic!() };
-        news.begun[0].since = Some(7);
+        let Content::ProblemChanges(mut changes) = message().content else { panic!() };
+        changes.begun[0].since = Some(7);
         assert_ne!(
             message().id(),
-            Message { content: Content::ProblemChanges(news), ..message() }.id()
+            Message { content: Content::ProblemChanges(changes), ..message() }.id()
         );
     }
 

@@ -5,7 +5,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use admin::source::CibLocation;
-use events::{At, Draft, What};
+use events::{At, Draft, EventData};
 use pacemaker_client::attrd::{Attrd, Update, Which};
 use status::View;
 use status::problems::Level;
@@ -91,11 +91,11 @@ fn round(name: &Name) -> Result<Next, String> {
     store.write(&ledger)?;
     sleep(CLAIM_TIME);
     // A duplicate is better than no message.
-    let news = store.read().unwrap_or(ledger).confirm(&claim);
-    if news.is_empty() {
+    let changes = store.read().unwrap_or(ledger).confirm(&claim);
+    if changes.is_empty() {
         return Ok(Next::Soon);
     }
-    let message = message(&view, &alert, Content::ProblemChanges(news));
+    let message = message(&view, &alert, Content::ProblemChanges(changes));
     let attempt = || {
         let result = alert.target.deliver(&message);
         record(name, &result.clone().map(|()| message.headline()));
@@ -136,12 +136,12 @@ pub fn message(view: &View, alert: &Alert, content: Content) -> Message {
 /// Adds the result of an attempt to the journal: the headline that was sent, or the error.
 pub fn record(name: &Name, result: &Result<String, String>) {
     let (Ok(says) | Err(says)) = result;
-    let what = What::Alert {
+    let data = EventData::Alert {
         alert: name.to_string(),
         delivered: result.is_ok(),
         says: Some(says.clone()),
     };
-    if let Err(error) = events::append(Draft::new(what)) {
+    if let Err(error) = events::append(Draft::new(data)) {
         eprintln!("quorate alert: cannot write to the journal: {error}");
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use base::Time;
 
-use crate::event::{ActionResult, Event, FencingResult, What};
+use crate::event::{ActionResult, Event, EventData, FencingResult};
 use crate::id::EventId;
 
 /// An older event does not count as the cause of a decision, such as a timer.
@@ -33,18 +33,18 @@ pub(crate) struct Causes {
 }
 
 impl Causes {
-    pub(crate) fn of(&self, now: Time, what: &What) -> Option<EventId> {
+    pub(crate) fn of(&self, now: Time, data: &EventData) -> Option<EventId> {
         let trigger = self.trigger.as_ref().filter(|trigger| now < trigger.until);
-        match what {
-            What::Decision { .. } => trigger.map(|trigger| trigger.id),
-            What::Quorum { .. } | What::Dc {} => {
+        match data {
+            EventData::Decision { .. } => trigger.map(|trigger| trigger.id),
+            EventData::Quorum { .. } | EventData::Dc {} => {
                 trigger.filter(|trigger| trigger.is_membership).map(|trigger| trigger.id)
             }
             // The transition that started a recurring monitor is not the cause of its failure.
-            What::Action { transition, interval_s, .. } if *interval_s == 0.0 => {
+            EventData::Action { transition, interval_s, .. } if *interval_s == 0.0 => {
                 self.decision.filter(|(number, _)| Some(*number) == *transition).map(|(_, id)| id)
             }
-            What::Fencing { target, .. } => self.fencing.get(target).copied(),
+            EventData::Fencing { target, .. } => self.fencing.get(target).copied(),
             _ => None,
         }
     }
@@ -60,11 +60,11 @@ impl Causes {
         if self.fencing.len() >= TARGETS_MAX {
             self.fencing.clear();
         }
-        match &event.what {
-            What::Node { .. } => self.trigger = trigger(true),
+        match &event.data {
+            EventData::Node { .. } => self.trigger = trigger(true),
             // A new DC has its own transition numbers.
-            What::Dc {} => self.decision = None,
-            What::Decision { transition, steps, .. } => {
+            EventData::Dc {} => self.decision = None,
+            EventData::Decision { transition, steps, .. } => {
                 self.decision = Some((*transition, id));
                 if let Some(trigger) = &mut self.trigger {
                     trigger.transition = Some(*transition);
@@ -73,15 +73,17 @@ impl Causes {
                 self.fencing.extend(fenced.filter_map(|step| Some((step.node.clone()?, id))));
             }
             // Until an action succeeds, the transition may be planned again for the same cause.
-            What::Action { result: ActionResult::Ok, transition: Some(transition), .. } => {
+            EventData::Action {
+                result: ActionResult::Ok, transition: Some(transition), ..
+            } => {
                 self.trigger.take_if(|trigger| trigger.transition == Some(*transition));
             }
-            What::Action { result: ActionResult::Failed | ActionResult::Timeout, .. }
-            | What::Change { .. } => self.trigger = trigger(false),
-            What::Fencing { target, result: FencingResult::Requested, .. } => {
+            EventData::Action { result: ActionResult::Failed | ActionResult::Timeout, .. }
+            | EventData::Change { .. } => self.trigger = trigger(false),
+            EventData::Fencing { target, result: FencingResult::Requested, .. } => {
                 self.fencing.insert(target.clone(), id);
             }
-            What::Fencing { target, device: None, .. } => {
+            EventData::Fencing { target, device: None, .. } => {
                 self.fencing.remove(target);
                 self.trigger = trigger(false);
             }

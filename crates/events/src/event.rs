@@ -56,7 +56,7 @@ pub struct Event {
     /// The node where it happened.
     pub node: String,
     #[serde(flatten)]
-    pub what: What,
+    pub data: EventData,
     /// The event that caused this one.
     pub because: Option<EventId>,
     /// One sentence for people.
@@ -69,10 +69,11 @@ pub struct Draft {
     pub at: At,
     /// The node where it happened; `None` for this node.
     pub node: Option<String>,
-    pub what: What,
+    #[serde(rename = "what")]
+    pub data: EventData,
     /// `None` lets the recorder determine the cause.
     pub because: Option<EventId>,
-    /// `None` for the standard sentence of `what`.
+    /// `None` for the standard sentence of `data`.
     pub text: Option<String>,
     /// Set for a fact that all nodes observe. Only one of them records it.
     pub key: Option<Key>,
@@ -85,8 +86,8 @@ pub struct Key(pub String, pub String);
 
 impl Draft {
     /// An event that happens now, on this node.
-    pub fn new(what: What) -> Draft {
-        Draft { at: At::now(), node: None, what, because: None, text: None, key: None }
+    pub fn new(data: EventData) -> Draft {
+        Draft { at: At::now(), node: None, data, because: None, text: None, key: None }
     }
 
     /// Replaces the standard sentence.
@@ -110,15 +111,15 @@ impl Draft {
     /// Completes the draft on `own_node`.
     pub fn into_event(self, id: EventId, own_node: &str) -> Event {
         let node = self.node.unwrap_or_else(|| own_node.to_owned());
-        let text = self.text.unwrap_or_else(|| self.what.sentence(&node));
-        Event { id, at: self.at, node, what: self.what, because: self.because, text }
+        let text = self.text.unwrap_or_else(|| self.data.sentence(&node));
+        Event { id, at: self.at, node, data: self.data, because: self.because, text }
     }
 }
 
 /// The kind of an event, with the members of that kind.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
-pub enum What {
+pub enum EventData {
     /// The membership of the event's node changed.
     Node { state: NodeState },
     /// The partition of the event's node gained or lost quorum.
@@ -270,10 +271,10 @@ macro_rules! kinds {
             }
         }
 
-        impl What {
+        impl EventData {
             pub fn kind(&self) -> Kind {
                 match self {
-                    $(What::$kind { .. } => Kind::$kind,)*
+                    $(EventData::$kind { .. } => Kind::$kind,)*
                 }
             }
         }
@@ -305,18 +306,18 @@ impl Kind {
 
 impl Event {
     pub fn kind(&self) -> Kind {
-        self.what.kind()
+        self.data.kind()
     }
 
     /// The nodes that the event is about. A name may repeat.
     pub fn nodes(&self) -> Vec<&str> {
         let mut nodes = vec![self.node.as_str()];
-        match &self.what {
-            What::Link { peer: other, .. }
-            | What::Fencing { target: other, .. }
-            | What::Problem { subject: other, .. }
-            | What::ProblemOver { subject: other, .. } => nodes.push(other),
-            What::Decision { steps, .. } => nodes.extend(
+        match &self.data {
+            EventData::Link { peer: other, .. }
+            | EventData::Fencing { target: other, .. }
+            | EventData::Problem { subject: other, .. }
+            | EventData::ProblemOver { subject: other, .. } => nodes.push(other),
+            EventData::Decision { steps, .. } => nodes.extend(
                 steps
                     .iter()
                     .flat_map(|step| [&step.from, &step.node])
@@ -331,16 +332,16 @@ impl Event {
     /// The resources that the event is about. Includes a change's objects and a problem's subject,
     /// which may be other things.
     pub fn resources(&self) -> Vec<&str> {
-        match &self.what {
-            What::Action { resource, .. }
-            | What::Resource { resource, .. }
-            | What::Fencing { device: Some(resource), .. }
-            | What::Problem { subject: resource, .. }
-            | What::ProblemOver { subject: resource, .. } => vec![resource],
-            What::Decision { steps, .. } => {
+        match &self.data {
+            EventData::Action { resource, .. }
+            | EventData::Resource { resource, .. }
+            | EventData::Fencing { device: Some(resource), .. }
+            | EventData::Problem { subject: resource, .. }
+            | EventData::ProblemOver { subject: resource, .. } => vec![resource],
+            EventData::Decision { steps, .. } => {
                 steps.iter().filter_map(|step| step.resource.as_deref()).collect()
             }
-            What::Change { objects, .. } => objects.iter().map(String::as_str).collect(),
+            EventData::Change { objects, .. } => objects.iter().map(String::as_str).collect(),
             _ => Vec::new(),
         }
     }

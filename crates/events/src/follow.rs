@@ -17,7 +17,7 @@ const POLL: Duration = Duration::from_millis(50);
 
 /// The result of [`Follower::wait`].
 #[derive(Clone, Debug, PartialEq)]
-pub enum News {
+pub enum JournalUpdate {
     /// The new events of all nodes, in the order of arrival. Empty after a timeout.
     Events(Vec<Event>),
     /// The journal no longer has all events after the follower's position. The follower continues
@@ -33,7 +33,7 @@ pub struct Follower {
     offset: u64,
     cursor: Option<EventId>,
     /// Returned before anything else is read.
-    backlog: Option<News>,
+    backlog: Option<JournalUpdate>,
     repeats: Repeats,
     watch: Option<OwnedFd>,
 }
@@ -78,9 +78,9 @@ impl Journal {
         }
         let missed = follower.without_repeats(missed);
         if after.is_some() && !is_covered && segments.first().is_some_and(|first| *first > 1) {
-            follower.backlog = Some(News::Reset);
+            follower.backlog = Some(JournalUpdate::Reset);
         } else if !missed.is_empty() {
-            follower.backlog = Some(News::Events(missed));
+            follower.backlog = Some(JournalUpdate::Events(missed));
         }
         Ok(follower)
     }
@@ -96,17 +96,19 @@ impl Follower {
     ///
     /// # Errors
     /// The journal cannot be read.
-    pub fn wait(&mut self, timeout: Duration) -> io::Result<News> {
-        if let Some(news) = self.backlog.take() {
-            return Ok(news);
+    pub fn wait(&mut self, timeout: Duration) -> io::Result<JournalUpdate> {
+        if let Some(update) = self.backlog.take() {
+            return Ok(update);
         }
         let began = Instant::now();
         loop {
             self.rearm();
-            let news = self.read()?;
+            let update = self.read()?;
             let left = timeout.saturating_sub(began.elapsed());
-            if left.is_zero() || !matches!(&news, News::Events(events) if events.is_empty()) {
-                return Ok(news);
+            if left.is_zero()
+                || !matches!(&update, JournalUpdate::Events(events) if events.is_empty())
+            {
+                return Ok(update);
             }
             match (&self.watch, Timespec::try_from(left)) {
                 (Some(watch), Ok(left)) => {
@@ -132,11 +134,11 @@ impl Follower {
         });
     }
 
-    fn read(&mut self) -> io::Result<News> {
+    fn read(&mut self) -> io::Result<JournalUpdate> {
         let segments = self.journal.segments()?;
         if self.segment != 0 && !segments.contains(&self.segment) {
             *self = self.journal.follow(None)?;
-            return Ok(News::Reset);
+            return Ok(JournalUpdate::Reset);
         }
         let mut records = Vec::new();
         for segment in segments {
@@ -152,7 +154,7 @@ impl Follower {
             }
         }
         self.cursor = records.last().map(|record| record.event.id).or(self.cursor);
-        Ok(News::Events(self.without_repeats(records)))
+        Ok(JournalUpdate::Events(self.without_repeats(records)))
     }
 
     fn without_repeats(&mut self, records: Vec<Record>) -> Vec<Event> {

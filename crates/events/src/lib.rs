@@ -28,11 +28,12 @@ mod tests;
 mod text;
 
 pub use event::{
-    ActionResult, At, Draft, Event, FencingResult, Key, Kind, NodeState, ResourceState, Step, What,
+    ActionResult, At, Draft, Event, EventData, FencingResult, Key, Kind, NodeState, ResourceState,
+    Step,
 };
 pub use exchange::Collection;
 pub use filter::Filter;
-pub use follow::{Follower, News};
+pub use follow::{Follower, JournalUpdate};
 pub use id::{Clock, EventId, InvalidId};
 pub use record::Record;
 pub use store::{Journal, Writer};

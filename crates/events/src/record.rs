@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use serde::{Deserialize, Serialize};
 
-use crate::event::{Event, Key, What};
+use crate::event::{Event, EventData, Key};
 use crate::id::EventId;
 
 /// The limit on a serialized record or draft, in bytes.
@@ -56,9 +56,9 @@ impl Repeats {
     /// Notes the record. Returns the id of the earlier report if the record repeats one.
     pub(crate) fn note(&mut self, record: &Record) -> Option<EventId> {
         let of_problem = |id: &str, state: &str| Key(format!("problem {id}"), state.to_owned());
-        let Key(subject, state) = match &record.event.what {
-            What::Problem { problem, level, .. } => of_problem(problem, level),
-            What::ProblemOver { problem, .. } => of_problem(problem, ""),
+        let Key(subject, state) = match &record.event.data {
+            EventData::Problem { problem, level, .. } => of_problem(problem, level),
+            EventData::ProblemOver { problem, .. } => of_problem(problem, ""),
             _ => record.key.clone()?,
         };
         match self.seen.get_mut(&subject) {

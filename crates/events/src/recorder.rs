@@ -11,7 +11,7 @@ use std::time::Duration;
 use base::{NodeId, Time};
 
 use crate::causes::Causes;
-use crate::event::{Draft, NodeState, What};
+use crate::event::{Draft, EventData, NodeState};
 use crate::id::{Clock, EventId};
 use crate::record::{Record, Repeats};
 
@@ -131,7 +131,7 @@ impl Recorder {
 
     /// The reporter misses this node's join if its own controller joins later.
     fn is_own_join(&self, draft: &Draft) -> bool {
-        draft.what == What::Node { state: NodeState::Online }
+        draft.data == EventData::Node { state: NodeState::Online }
             && draft.node.as_ref() == Some(&self.name)
     }
 
@@ -205,10 +205,10 @@ impl Recorder {
     }
 
     fn record(&mut self, now: Time, mut draft: Draft) {
-        if matches!(&draft.what, What::Decision { steps, .. } if steps.is_empty()) {
+        if matches!(&draft.data, EventData::Decision { steps, .. } if steps.is_empty()) {
             return self.causes.note_idle();
         }
-        draft.because = draft.because.or_else(|| self.causes.of(now, &draft.what));
+        draft.because = draft.because.or_else(|| self.causes.of(now, &draft.data));
         let id = self.clock.issue(draft.at.0);
         let record = Record { key: draft.key.clone(), event: draft.into_event(id, &self.name) };
         if let Some(line) = record.encode()

@@ -46,7 +46,7 @@ pub(crate) fn send(path: &Path, draft: &Draft) -> io::Result<()> {
 /// Adds an event without ever blocking. It is dropped if the recorder is absent or overloaded.
 pub fn submit(draft: &Draft) {
     if let Err(error) = send(paths::EVENTS_SOCKET.path(), draft) {
-        base::debug!("Could not pass a {} event to the journal: {error}", draft.what.kind().name());
+        base::debug!("Could not pass a {} event to the journal: {error}", draft.data.kind().name());
     }
 }
 

@@ -32,7 +32,7 @@ impl Drop for Folder {
 }
 
 fn note(at: i64, text: &str) -> Draft {
-    Draft { at: At(at), ..Draft::new(What::Dc {}).with_text(text) }
+    Draft { at: At(at), ..Draft::new(EventData::Dc {}).with_text(text) }
 }
 
 fn line(clock: &mut Clock, at: i64, text: &str) -> String {
@@ -43,10 +43,10 @@ fn texts(events: &[Event]) -> Vec<&str> {
     events.iter().map(|event| event.text.as_str()).collect()
 }
 
-fn news(follower: &mut Follower) -> Vec<Event> {
+fn update(follower: &mut Follower) -> Vec<Event> {
     match follower.wait(Duration::from_secs(60)).unwrap() {
-        News::Events(events) => events,
-        News::Reset => panic!("unexpected reset"),
+        JournalUpdate::Events(events) => events,
+        JournalUpdate::Reset => panic!("unexpected reset"),
     }
 }
 
@@ -84,11 +84,11 @@ fn a_torn_record_loses_only_itself() {
     let torn = line(&mut Clock::new("n2"), NOW, "torn");
     let mut file = fs::OpenOptions::new().append(true).open(journal.path(1)).unwrap();
     file.write_all(&[&torn.as_bytes()[..40], b"\0\0\xff"].concat()).unwrap();
-    assert_eq!(follower.wait(Duration::ZERO).unwrap(), News::Events(Vec::new()));
+    assert_eq!(follower.wait(Duration::ZERO).unwrap(), JournalUpdate::Events(Vec::new()));
     // The clock was also set back.
     journal.append(note(NOW - 60_000, "after"), "n1").unwrap();
     assert_eq!(texts(&journal.read(&Filter::default()).unwrap()), ["before", "after"]);
-    assert_eq!(texts(&news(&mut follower)), ["after"]);
+    assert_eq!(texts(&update(&mut follower)), ["after"]);
     let since = Filter { since: Some(At(NOW)), ..Filter::default() };
     assert_eq!(texts(&journal.read(&since).unwrap()), ["before"]);
     assert!(journal.append(note(NOW, &"x".repeat(40_000)), "n1").is_err());
@@ -108,10 +108,13 @@ fn the_oldest_segments_are_deleted_and_late_followers_are_reset() {
     assert_eq!(segments.len(), SEGMENTS_MAX);
     let size = |segment: &u64| fs::metadata(journal.path(*segment)).unwrap().len();
     assert!(segments.iter().all(|segment| size(segment) < SEGMENT_SIZE + 31_000));
-    assert_eq!(follower.wait(Duration::ZERO).unwrap(), News::Reset);
-    assert_eq!(journal.follow(Some(first_id)).unwrap().wait(Duration::ZERO).unwrap(), News::Reset);
+    assert_eq!(follower.wait(Duration::ZERO).unwrap(), JournalUpdate::Reset);
+    assert_eq!(
+        journal.follow(Some(first_id)).unwrap().wait(Duration::ZERO).unwrap(),
+        JournalUpdate::Reset
+    );
     journal.writer().unwrap().append(&[line(&mut clock, NOW, "last")]).unwrap();
-    assert_eq!(texts(&news(&mut follower)), ["last"]);
+    assert_eq!(texts(&update(&mut follower)), ["last"]);
 }
 
 #[test]
@@ -128,13 +131,13 @@ fn a_follower_wakes_up_and_resumes_by_position() {
                 std::thread::sleep(Duration::from_millis(30));
                 journal.writer().unwrap().append(&[record]).unwrap();
             });
-            assert_eq!(texts(&news(&mut follower)), [node]);
+            assert_eq!(texts(&update(&mut follower)), [node]);
         });
         cursors.push(follower.cursor());
     }
-    assert_eq!(texts(&news(&mut journal.follow(cursors[0]).unwrap())), ["n3"]);
+    assert_eq!(texts(&update(&mut journal.follow(cursors[0]).unwrap())), ["n3"]);
     let nothing = journal.follow(cursors[1]).unwrap().wait(Duration::ZERO).unwrap();
-    assert_eq!(nothing, News::Events(Vec::new()));
+    assert_eq!(nothing, JournalUpdate::Events(Vec::new()));
 }
 
 #[test]
@@ -168,12 +171,15 @@ fn a_problem_is_listed_once_until_it_is_over() {
     let folder = Folder::new("problems");
     let journal = folder.journal("n1");
     let (problem, subject) = (String::from("p1"), String::from("db"));
-    let over =
-        What::ProblemOver { problem: problem.clone(), subject: subject.clone(), lasted_s: None };
+    let over = EventData::ProblemOver {
+        problem: problem.clone(),
+        subject: subject.clone(),
+        lasted_s: None,
+    };
     let (problem_kind, level) = ("stopped".into(), "act".into());
-    let began = What::Problem { problem, problem_kind, level, subject, says: None };
-    for what in [&began, &began, &over, &over, &began] {
-        journal.append(Draft::new(what.clone()), "n1").unwrap();
+    let began = EventData::Problem { problem, problem_kind, level, subject, says: None };
+    for data in [&began, &began, &over, &over, &began] {
+        journal.append(Draft::new(data.clone()), "n1").unwrap();
     }
     let kinds: Vec<Kind> =
         journal.read(&Filter::default()).unwrap().iter().map(Event::kind).collect();

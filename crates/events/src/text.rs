@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::event::{ActionResult, FencingResult, NodeState, ResourceState, Step, What};
+use crate::event::{ActionResult, EventData, FencingResult, NodeState, ResourceState, Step};
 
 /// A sentence names at most this many steps or objects.
 pub const NAMED_MAX: usize = 3;
@@ -31,25 +31,25 @@ fn list(items: &[impl ToString], omitted: usize) -> String {
     }
 }
 
-impl What {
+impl EventData {
     /// Describes the event that happened on `node`. The exit reason is not part of it.
     pub(crate) fn sentence(&self, node: &str) -> String {
         match self {
-            What::Node { state: NodeState::Online } => format!("{node} joined the cluster."),
-            What::Node { state: NodeState::Offline } => format!("{node} left the cluster."),
-            What::Node { state: NodeState::Lost } => format!("{node} is lost."),
-            What::Quorum { quorate, members } => {
+            EventData::Node { state: NodeState::Online } => format!("{node} joined the cluster."),
+            EventData::Node { state: NodeState::Offline } => format!("{node} left the cluster."),
+            EventData::Node { state: NodeState::Lost } => format!("{node} is lost."),
+            EventData::Quorum { quorate, members } => {
                 let has = if *quorate { "has quorum" } else { "has no quorum" };
                 format!("The partition of {} {has}.", list(members, 0))
             }
-            What::Dc {} => format!("{node} is the DC."),
-            What::Link { peer, link, up } => {
+            EventData::Dc {} => format!("{node} is the DC."),
+            EventData::Link { peer, link, up } => {
                 format!("Link {link} from {node} to {peer} is {}.", if *up { "up" } else { "down" })
             }
-            What::Decision { transition, steps, omitted, .. } => {
+            EventData::Decision { transition, steps, omitted, .. } => {
                 format!("Transition {transition}: {}.", list(steps, *omitted as usize))
             }
-            What::Action { resource, task, result, .. } => {
+            EventData::Action { resource, task, result, .. } => {
                 let ended = match result {
                     ActionResult::Ok => "succeeded",
                     ActionResult::Failed => "failed",
@@ -57,7 +57,7 @@ impl What {
                 };
                 format!("The {task} of {resource} on {node} {ended}.")
             }
-            What::Fencing { target, action, device, result, .. } => match (device, result) {
+            EventData::Fencing { target, action, device, result, .. } => match (device, result) {
                 (_, FencingResult::Requested) => {
                     format!("{node} requested fencing ({action}) of {target}.")
                 }
@@ -71,34 +71,38 @@ impl What {
                 (None, FencingResult::Ok) => format!("{target} was fenced ({action})."),
                 (None, FencingResult::Failed) => format!("Fencing ({action}) of {target} failed."),
             },
-            What::Resource { resource, state: ResourceState::TimedOut, .. } => {
+            EventData::Resource { resource, state: ResourceState::TimedOut, .. } => {
                 format!("The agent of {resource} on {node} exceeded its timeout and is killed.")
             }
-            What::Change { number, by, with, objects } => {
+            EventData::Change { number, by, with, objects } => {
                 let author = by.as_deref().unwrap_or("an unknown user");
                 let what =
                     if objects.is_empty() { "the configuration".into() } else { list(objects, 0) };
                 let with = with.as_ref().map(|with| format!(" with {with}")).unwrap_or_default();
                 format!("Change {number}: {author} changed {what}{with}.")
             }
-            What::Problem { problem_kind, subject, .. } => {
+            EventData::Problem { problem_kind, subject, .. } => {
                 format!("{subject} has a problem: {problem_kind}.")
             }
-            What::ProblemOver { subject, .. } => format!("The problem with {subject} is resolved."),
-            What::Alert { alert, delivered: true, .. } => format!("Alert {alert} was delivered."),
-            What::Alert { alert, .. } => format!("Alert {alert} could not be delivered."),
-            What::Other => "An event of an unknown kind.".to_owned(),
+            EventData::ProblemOver { subject, .. } => {
+                format!("The problem with {subject} is resolved.")
+            }
+            EventData::Alert { alert, delivered: true, .. } => {
+                format!("Alert {alert} was delivered.")
+            }
+            EventData::Alert { alert, .. } => format!("Alert {alert} could not be delivered."),
+            EventData::Other => "An event of an unknown kind.".to_owned(),
         }
     }
 
     /// The exit reason or error text, if the event has any.
     pub fn says(&self) -> Option<&str> {
         match self {
-            What::Action { says, .. }
-            | What::Fencing { says, .. }
-            | What::Resource { says, .. }
-            | What::Problem { says, .. }
-            | What::Alert { says, .. } => says.as_deref(),
+            EventData::Action { says, .. }
+            | EventData::Fencing { says, .. }
+            | EventData::Resource { says, .. }
+            | EventData::Problem { says, .. }
+            | EventData::Alert { says, .. } => says.as_deref(),
             _ => None,
         }
     }

@@ -107,7 +107,7 @@ pub(crate) fn check() -> Result<(), String> {
     gnutls::available().map_err(|error| error.to_string())
 }
 
-/// Installs the cluster's key and starts the remote daemon. Commit the result once the cluster has
+/// Installs the key for remote nodes and starts the remote daemon. Commit the result once the cluster has
 /// connected; dropping it restores the old key.
 pub(crate) fn become_remote(key: &[u8]) -> Result<FileTransaction, String> {
     let change = machine::stage_remote_key(key)?.apply()?;

@@ -6,7 +6,7 @@ use admin::source::CibLocation;
 use base::CrmExit;
 use base::options::{Parsed, Table, flag, value};
 use base::text::escape_line;
-use events::{At, Event, Filter, Kind, What};
+use events::{At, Event, EventData, Filter, Kind};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde_json::json;
@@ -121,9 +121,9 @@ fn lines(events: &[Event], zone: &TimeZone) -> Vec<String> {
         }
         let (clock, kind) = (time.strftime("%H:%M:%S%.3f"), event.kind().name());
         lines.push(format!("{clock}  {kind:<8}  {}", event.text));
-        let mut more = Vec::from_iter(event.what.says().map(|says| format!("says: {says}")));
-        match &event.what {
-            What::Decision { steps, input, .. } => {
+        let mut more = Vec::from_iter(event.data.says().map(|says| format!("says: {says}")));
+        match &event.data {
+            EventData::Decision { steps, input, .. } => {
                 let listed = steps.iter().filter(|_| steps.len() > events::NAMED_MAX);
                 more.extend(listed.map(ToString::to_string));
                 let cause = event.because.and_then(|id| {
@@ -132,7 +132,7 @@ fn lines(events: &[Event], zone: &TimeZone) -> Vec<String> {
                 more.extend(cause.map(|cause| format!("because: {}", cause.text)));
                 more.extend(input.as_ref().map(|input| format!("input: {}:{input}", event.node)));
             }
-            What::Resource { details, .. } => more.extend(details.iter().cloned()),
+            EventData::Resource { details, .. } => more.extend(details.iter().cloned()),
             _ => {}
         }
         lines.extend(more.iter().map(|line| format!("{:24}{line}", "")));
@@ -182,12 +182,16 @@ mod tests {
         let mut event = |draft: Draft| {
             Draft { at: At(NOW * 1000), ..draft }.into_event(clock.issue(NOW * 1000), "n1")
         };
-        let lost = event(Draft::new(What::Node { state: NodeState::Lost }).on("n2"));
+        let lost = event(Draft::new(EventData::Node { state: NodeState::Lost }).on("n2"));
         let (node, reason) = (Some("n2".into()), Some("peer is gone".into()));
         let steps = vec![Step { action: "fence".into(), resource: None, from: None, node, reason }];
-        let what =
-            What::Decision { transition: 4, input: Some("pe-warn-0".into()), steps, omitted: 0 };
-        let decision = event(Draft { because: Some(lost.id), ..Draft::new(what) });
+        let data = EventData::Decision {
+            transition: 4,
+            input: Some("pe-warn-0".into()),
+            steps,
+            omitted: 0,
+        };
+        let decision = event(Draft { because: Some(lost.id), ..Draft::new(data) });
         assert_eq!(
             lines(&[lost, decision], &TimeZone::UTC),
             [

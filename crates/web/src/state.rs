@@ -43,7 +43,7 @@ impl Backend {
 
 /// An entry of the live event channel.
 #[derive(Clone, Debug)]
-pub enum News {
+pub enum LiveEvent {
     Event(Arc<Event>),
     /// Events were lost.
     Reset,
@@ -56,7 +56,7 @@ pub struct AppState(Arc<Shared>);
 struct Shared {
     backend: Backend,
     snapshots: watch::Sender<Arc<Snapshot>>,
-    news: broadcast::Sender<News>,
+    live_events: broadcast::Sender<LiveEvent>,
     workers: Arc<Semaphore>,
     plans: PlanStore,
     catalog: Catalog,
@@ -88,7 +88,7 @@ impl AppState {
         AppState(Arc::new(Shared {
             backend,
             snapshots: watch::Sender::new(Arc::new(first)),
-            news: broadcast::Sender::new(BACKLOG_MAX),
+            live_events: broadcast::Sender::new(BACKLOG_MAX),
             workers: Arc::new(Semaphore::new(processors.clamp(2, 4))),
             plans: PlanStore::default(),
             catalog: Catalog::default(),
@@ -124,8 +124,8 @@ impl AppState {
     }
 
     /// The new events of the whole cluster, before ACLs and masking: see `services::timeline`.
-    pub fn news(&self) -> &broadcast::Sender<News> {
-        &self.0.news
+    pub fn live_events(&self) -> &broadcast::Sender<LiveEvent> {
+        &self.0.live_events
     }
 
     /// The longest time without the token since the last call, from one sample per second.

@@ -18,7 +18,7 @@ use xml::Element;
 
 use crate::model::Time;
 use crate::snapshot::{Readings, Snapshot, Source};
-use crate::state::{AppState, Backend, News};
+use crate::state::{AppState, Backend, LiveEvent};
 use daemons::Daemons;
 use problem_events::ProblemEvents;
 use survival::Simulator;
@@ -166,10 +166,13 @@ fn follow_journal(
     loop {
         // Sending fails only while no client is subscribed.
         match follower.as_mut().map(|follower| follower.wait(POLL_INTERVAL)) {
-            Some(Ok(events::News::Events(all))) => {
-                all.into_iter().for_each(|it| drop(state.news().send(News::Event(it.into()))));
+            Some(Ok(events::JournalUpdate::Events(all))) => {
+                all.into_iter()
+                    .for_each(|it| drop(state.live_events().send(LiveEvent::Event(it.into()))));
             }
-            Some(Ok(events::News::Reset)) => drop(state.news().send(News::Reset)),
+            Some(Ok(events::JournalUpdate::Reset)) => {
+                drop(state.live_events().send(LiveEvent::Reset))
+            }
             Some(Err(_)) | None => {
                 thread::sleep(POLL_INTERVAL);
                 let cursor = follower.as_ref().and_then(events::Follower::cursor);

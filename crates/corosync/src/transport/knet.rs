@@ -577,7 +577,7 @@ mod tests;
 fn record_link(event: &knet::Event) {
     if let knet::Event::LinkUp { host, link } | knet::Event::LinkDown { host, link } = *event {
         let up = matches!(event, knet::Event::LinkUp { .. });
-        events::submit(&events::Draft::new(events::What::Link {
+        events::submit(&events::Draft::new(events::EventData::Link {
             peer: host.to_string(),
             link,
             up,

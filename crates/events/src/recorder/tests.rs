@@ -67,7 +67,7 @@ impl Cluster {
 }
 
 fn local(text: &str) -> Draft {
-    Draft::new(What::Link { peer: "x".into(), link: 0, up: true }).with_text(text)
+    Draft::new(EventData::Link { peer: "x".into(), link: 0, up: true }).with_text(text)
 }
 
 fn shared(text: &str) -> Draft {
@@ -124,21 +124,21 @@ fn events_name_their_causes() {
             node: Some("n2".into()),
             reason: None,
         };
-        What::Decision {
+        EventData::Decision {
             transition,
             input: None,
             steps: Vec::from_iter(action.map(step)),
             omitted: 0,
         }
     };
-    let fencing = |device: Option<&str>, result| What::Fencing {
+    let fencing = |device: Option<&str>, result| EventData::Fencing {
         target: "n2".into(),
         action: "off".into(),
         device: device.map(str::to_owned),
         result,
         says: None,
     };
-    let action = |result, interval_s| What::Action {
+    let action = |result, interval_s| EventData::Action {
         resource: "web".into(),
         task: "start".into(),
         interval_s,
@@ -148,11 +148,11 @@ fn events_name_their_causes() {
         took_s: None,
         transition: Some(2),
     };
-    let change = What::Change { number: 1, by: None, with: None, objects: Vec::new() };
+    let change = EventData::Change { number: 1, by: None, with: None, objects: Vec::new() };
     // Each event with its node and the position of its cause.
     let incident = [
-        (0, What::Node { state: NodeState::Lost }, None),
-        (0, What::Dc {}, Some(0)),
+        (0, EventData::Node { state: NodeState::Lost }, None),
+        (0, EventData::Dc {}, Some(0)),
         (0, decision(1, Some("fence")), Some(0)),
         (0, fencing(None, FencingResult::Requested), Some(2)),
         (1, fencing(Some("f"), FencingResult::Ok), Some(3)),
@@ -167,7 +167,7 @@ fn events_name_their_causes() {
     let mut cluster = Cluster::new(&[0, 1]);
     incident
         .iter()
-        .for_each(|(node, what, _)| cluster.observe(&[*node], &Draft::new(what.clone())));
+        .for_each(|(node, data, _)| cluster.observe(&[*node], &Draft::new(data.clone())));
     // An empty transition is not recorded, and ends the effect of the change.
     cluster.observe(&[0], &Draft::new(decision(5, None)));
     cluster.observe(&[0], &Draft::new(decision(6, Some("start"))));

@@ -4,7 +4,7 @@ use ::cib::patch;
 use agents::Ended;
 use agents::exit_status::{ExecStatus, ocf};
 use agents::fence::FenceCall;
-use events::{ActionResult, Draft, FencingResult, ResourceState, Step, What};
+use events::{ActionResult, Draft, EventData, FencingResult, ResourceState, Step};
 use pacemaker_client::fenced::Outcome;
 use scheduler::summary::Item;
 use xml::Element;
@@ -53,7 +53,7 @@ pub(super) fn action(entry: &Element, node: &str) -> Option<Draft> {
     if task == "monitor" && result == ActionResult::Ok {
         return None;
     }
-    let what = What::Action {
+    let data = EventData::Action {
         resource: resource.to_owned(),
         task: task.to_owned(),
         interval_s: f64::from(interval_ms) / 1000.0,
@@ -65,7 +65,7 @@ pub(super) fn action(entry: &Element, node: &str) -> Option<Draft> {
     };
     let [call, changed] = ["call-id", "last-rc-change"].map(|name| entry.get(name).unwrap_or(""));
     let state = format!("{call} {changed} {code} {}", field(1).unwrap_or(-1));
-    Some(Draft::new(what).on(node).shared(format!("{op_key} {node}"), state))
+    Some(Draft::new(data).on(node).shared(format!("{op_key} {node}"), state))
 }
 
 fn step(item: &Item) -> Step {
@@ -105,7 +105,7 @@ pub fn decision(transition: u32, file: Option<&str>, items: &[Item]) -> Draft {
     let omitted = u32::try_from(items.len() - steps.len()).unwrap_or(u32::MAX);
     let input =
         file.and_then(|file| Some(std::path::Path::new(file).file_stem()?.to_str()?.into()));
-    Draft::new(What::Decision { transition, input, steps, omitted })
+    Draft::new(EventData::Decision { transition, input, steps, omitted })
 }
 
 /// The ids of the outermost changed objects, or the names of changed cluster options.
@@ -151,19 +151,25 @@ pub fn change(notification: &Element, cib: &Element) -> Option<Draft> {
         }
     }
     let (_, version) = patch::versions(patch).filter(|_| !names.is_empty())?;
-    let what = What::Change {
+    let data = EventData::Change {
         number: version.epoch.try_into().ok()?,
         by: says(cib.get("update-user")),
         with: says(Some(client)),
         objects: names,
     };
     let node = notification.get("src").or(cib.get("update-origin"))?;
-    Some(Draft::new(what).on(node).shared(format!("change {node}"), version.to_string()))
+    Some(Draft::new(data).on(node).shared(format!("change {node}"), version.to_string()))
 }
 
 fn fencing(data: &Element, result: FencingResult, reason: Option<&str>) -> Option<Draft> {
     let (target, action) = (data.get("st_target")?.into(), data.get("st_device_action")?.into());
-    Some(Draft::new(What::Fencing { target, action, device: None, result, says: says(reason) }))
+    Some(Draft::new(EventData::Fencing {
+        target,
+        action,
+        device: None,
+        result,
+        says: says(reason),
+    }))
 }
 
 /// The controller's request, if `command` is one to fence a node.
@@ -209,12 +215,12 @@ impl DeviceAttempt {
         let is_ok = *ended == Ended::Exited(0);
         let result = if is_ok { FencingResult::Ok } else { FencingResult::Failed };
         let says = says(agents::fence::outcome_of(ended, stderr).reason.as_deref());
-        Draft::new(What::Fencing { target, action, device: Some(device), result, says })
+        Draft::new(EventData::Fencing { target, action, device: Some(device), result, says })
     }
 }
 
 /// An agent that is about to be killed.
 pub fn timeout(resource: &str, task: &str, summary: &str, details: Vec<String>) -> Draft {
     let (resource, says) = (resource.to_owned(), Some(format!("{task} timed out {summary}")));
-    Draft::new(What::Resource { resource, state: ResourceState::TimedOut, says, details })
+    Draft::new(EventData::Resource { resource, state: ResourceState::TimedOut, says, details })
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use ::cib::patch;
 use base::NodeId;
 use events::recorder::Input;
-use events::{Draft, NodeState, What};
+use events::{Draft, EventData, NodeState};
 use xml::Element;
 
 use super::drafts;
@@ -55,7 +55,7 @@ fn sets(change: &patch::Change<'_>, attribute: &str) -> bool {
 impl Observer {
     fn node(&self, name: String, state: NodeState) -> Input {
         let (subject, ring) = (format!("node {name}"), self.ring);
-        let draft = Draft::new(What::Node { state }).on(name);
+        let draft = Draft::new(EventData::Node { state }).on(name);
         Input::Draft(draft.shared(subject, format!("{state:?} {ring}")))
     }
 
@@ -84,7 +84,7 @@ impl Observer {
             // Two partitions may have the same ring number.
             let subject = format!("quorum {}", members.iter().min().map_or(0, |first| first.0));
             let members = members.iter().map(|id| name(group, *id)).collect();
-            let draft = Draft::new(What::Quorum { quorate, members });
+            let draft = Draft::new(EventData::Quorum { quorate, members });
             self.quorum = Some(draft.shared(subject, format!("{quorate} {ring}")));
         }
         earlier.into_iter().chain(self.settled(group)).collect()
@@ -135,7 +135,7 @@ impl Observer {
                         inputs.push(Input::Dc(dc));
                     }
                     if let Some(dc) = dc.filter(|_| !is_replacement && sets(&change, "dc-uuid")) {
-                        let draft = Draft::new(What::Dc {}).on(name(group, dc));
+                        let draft = Draft::new(EventData::Dc {}).on(name(group, dc));
                         inputs.push(Input::Draft(draft.shared(format!("dc {dc}"), version())));
                     }
                 }

@@ -1,6 +1,6 @@
 use base::{NodeId, Time};
 use events::recorder::Input;
-use events::{Draft, EventId, What};
+use events::{Draft, EventData, EventId};
 use scheduler::summary::{Change, Item};
 use xml::Element;
 
@@ -20,7 +20,7 @@ fn group() -> Group {
 
 fn sentence(draft: Draft) -> String {
     let event = draft.into_event(EventId::default(), "n1");
-    event.what.says().map_or_else(|| event.text.clone(), |says| format!("{} {says}", event.text))
+    event.data.says().map_or_else(|| event.text.clone(), |says| format!("{} {says}", event.text))
 }
 
 fn sentences(inputs: Vec<Input>) -> Vec<String> {
@@ -148,7 +148,7 @@ fn a_change_names_objects_and_author_but_no_value() {
         drafts::change(&notification.with("cib_rc", "0").with_child(patch), &new)
     };
     let draft = change("crm", &old).unwrap();
-    let What::Change { number: 7, by: Some(by), objects, .. } = &draft.what else {
+    let EventData::Change { number: 7, by: Some(by), objects, .. } = &draft.data else {
         panic!("{draft:?}")
     };
     let mut objects = objects.clone();
@@ -180,7 +180,9 @@ fn a_large_decision_fits_into_a_record() {
     let fence = Item::Node { task: "Fence (off)".into(), node: "n2".into(), reason: "lost".into() };
     let items: Vec<Item> = std::iter::once(fence).chain((0..1000).map(start)).collect();
     let draft = drafts::decision(4, Some("/somewhere/pe-warn-3.bz2"), &items);
-    assert!(matches!(&draft.what, What::Decision { input: Some(name), .. } if name == "pe-warn-3"));
+    assert!(
+        matches!(&draft.data, EventData::Decision { input: Some(name), .. } if name == "pe-warn-3")
+    );
     let event = draft.into_event(EventId::default(), "n1");
     assert_eq!(
         event.text,

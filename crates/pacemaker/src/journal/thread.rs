@@ -11,7 +11,7 @@ use base::NodeId;
 use corosync_client::cpg::{self, Cpg};
 use corosync_client::{CsError, retry};
 use events::recorder::{Input, Output, Recorder};
-use events::{Inbox, Journal, What};
+use events::{EventData, Inbox, Journal};
 use qb::mainloop::{Interest, Loop, Token, now};
 use rustix::event::EventfdFlags;
 
@@ -170,7 +170,7 @@ impl Shell {
     /// The engine identifies a link's peer by its node id.
     fn name_peer(&mut self, input: &mut Input) {
         if let Input::Draft(draft) = input
-            && let What::Link { peer, .. } = &mut draft.what
+            && let EventData::Link { peer, .. } = &mut draft.data
             && let Ok(id) = peer.parse().map(NodeId)
         {
             if !self.names.contains_key(&id) {

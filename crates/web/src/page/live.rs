@@ -21,7 +21,7 @@ use crate::auth::Caller;
 use crate::error::{ErrorKind, Result};
 use crate::model::Time;
 use crate::snapshot::Snapshot;
-use crate::state::News;
+use crate::state::LiveEvent;
 
 /// The script reports a lost connection after 5 s without an event.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
@@ -34,7 +34,7 @@ struct Follower {
     address: Address,
     port: u16,
     snapshots: watch::Receiver<Arc<Snapshot>>,
-    news: broadcast::Receiver<News>,
+    live_events: broadcast::Receiver<LiveEvent>,
     /// What the browser has.
     sent: Option<Arc<Loaded>>,
     /// `None` before the first update.
@@ -57,11 +57,12 @@ impl Follower {
         let is_first = self.pace.is_none();
         if let Some(Pace { pause, limit }) = self.pace {
             sleep(pause).await;
-            let (snapshot, news) = (Box::pin(self.snapshots.changed()), Box::pin(self.news.recv()));
-            let _ = tokio::time::timeout(limit, select(snapshot, news)).await;
+            let (snapshot, live_events) =
+                (Box::pin(self.snapshots.changed()), Box::pin(self.live_events.recv()));
+            let _ = tokio::time::timeout(limit, select(snapshot, live_events)).await;
         }
         self.snapshots.mark_unchanged();
-        self.news = self.news.resubscribe();
+        self.live_events = self.live_events.resubscribe();
         let rendering =
             self.views.get(&self.caller, &self.address, self.port, REFRESH_INTERVAL).await;
         // Pause for twice the rendering time, to limit the load. The timeline asks other nodes.
@@ -99,9 +100,9 @@ pub async fn get(
     Query(fields): Query<Fields>,
 ) -> Result<Response> {
     let address = Address::parse(fields.require("view")?, &fields)?;
-    let (snapshots, news) = (views.state.subscribe(), views.state.news().subscribe());
+    let (snapshots, live_events) = (views.state.subscribe(), views.state.live_events().subscribe());
     let follower =
-        Follower { views, caller, address, port, snapshots, news, sent: None, pace: None };
+        Follower { views, caller, address, port, snapshots, live_events, sent: None, pace: None };
     let updates = stream::unfold(follower, |mut follower| async move {
         Some((stream::iter(follower.next().await), follower))
     });

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use events::{At, Event, Filter, What};
+use events::{At, Event, EventData, Filter};
 use tokio::sync::watch;
 
 use super::address::Address;
@@ -188,7 +188,9 @@ impl Loader<'_> {
     /// The events that the caller may see, without problem events, which duplicate others.
     fn shown(&self, events: impl Iterator<Item = Event>) -> impl Iterator<Item = Event> {
         events
-            .filter(|it| !matches!(it.what, What::Problem { .. } | What::ProblemOver { .. }))
+            .filter(|it| {
+                !matches!(it.data, EventData::Problem { .. } | EventData::ProblemOver { .. })
+            })
             .filter_map(|event| services::timeline::shown(event, self.visible))
     }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::http::{Request, StatusCode};
-use events::{ActionResult, At, Clock, Draft, NodeState, Record, Step, What};
+use events::{ActionResult, At, Clock, Draft, EventData, NodeState, Record, Step};
 use http_body_util::BodyExt;
 use status::problems::Votes;
 
@@ -252,7 +252,7 @@ async fn the_timeline_shows_the_downtime_and_the_gaps() {
     let (from, node) = (Some("n2".to_owned()), Some("n1".to_owned()));
     let reason = Some(AWKWARD.to_owned());
     let step = Step { action: "move".into(), resource: Some("web".into()), from, node, reason };
-    let start = What::Action {
+    let start = EventData::Action {
         resource: "web".into(),
         task: "start".into(),
         interval_s: 0.0,
@@ -264,13 +264,17 @@ async fn the_timeline_shows_the_downtime_and_the_gaps() {
     };
     let mut clock = Clock::new("n1");
     let lines = [
-        (0, "n2", What::Node { state: NodeState::Lost }),
-        (2, "n1", What::Decision { transition: 1, input: None, steps: vec![step], omitted: 0 }),
+        (0, "n2", EventData::Node { state: NodeState::Lost }),
+        (
+            2,
+            "n1",
+            EventData::Decision { transition: 1, input: None, steps: vec![step], omitted: 0 },
+        ),
         (35, "n1", start),
     ]
-    .map(|(second, node, what)| {
+    .map(|(second, node, data)| {
         let at = At(1_790_000_000_000 + second * 1000);
-        let event = Draft { at, ..Draft::new(what) }.into_event(clock.issue(at.0), node);
+        let event = Draft { at, ..Draft::new(data) }.into_event(clock.issue(at.0), node);
         Record { event, key: None }.encode().unwrap()
     });
     site.state.backend().journal.writer().unwrap().append(&lines).unwrap();

@@ -1,6 +1,6 @@
 //! An incident, and the list of all events.
 
-use events::{ActionResult, Event, FencingResult, What};
+use events::{ActionResult, Event, EventData, FencingResult};
 use maud::{Markup, html};
 use scheduler::text::base_id;
 
@@ -30,7 +30,7 @@ pub fn incident(context: Context<'_>, timeline: &Timeline, id: Option<&str>) -> 
     let first = timeline.events.iter().position(|it| it.id.to_string() == incident.id)?;
     let (before, rest) = timeline.events.split_at(first);
     let own = &rest[..=rest.iter().rposition(|it| at(it) <= incident.until)?];
-    let last_change = before.iter().rfind(|it| matches!(it.what, What::Change { .. }));
+    let last_change = before.iter().rfind(|it| matches!(it.data, EventData::Change { .. }));
     let open = incident.away_s.iter().filter(|(_, away)| away.is_none()).map(|(id, _)| id);
     let open: Vec<&String> = open.collect();
     let content = html! {
@@ -104,7 +104,7 @@ fn lanes(incident: &Incident, events: &[Event]) -> Markup {
         |ms: i64| (ms - incident.since.ms()).clamp(0, length) as f64 / length as f64 * WIDTH;
     let lane = |(id, away): (&String, &Option<f64>)| {
         let is_start = |it: &&Event| {
-            matches!(&it.what, What::Action { resource, task, result: ActionResult::Ok, .. }
+            matches!(&it.data, EventData::Action { resource, task, result: ActionResult::Ok, .. }
                 if base_id(resource) == id && ["start", "promote", "migrate_from"].contains(&task.as_str()))
         };
         let (bars, text) = match away.zip(events.iter().rfind(is_start)) {
@@ -221,17 +221,17 @@ pub fn events(context: Context<'_>, events: &[Event], start: Option<Time>) -> Ma
 }
 
 fn is_key(event: &Event) -> bool {
-    match &event.what {
-        What::Node { .. } | What::Quorum { .. } | What::Decision { .. } => true,
-        What::Action { result, .. } => *result != ActionResult::Ok,
-        What::Fencing { result, .. } => *result != FencingResult::Requested,
+    match &event.data {
+        EventData::Node { .. } | EventData::Quorum { .. } | EventData::Decision { .. } => true,
+        EventData::Action { result, .. } => *result != ActionResult::Ok,
+        EventData::Fencing { result, .. } => *result != FencingResult::Requested,
         _ => false,
     }
 }
 
 fn details(event: &Event) -> Markup {
-    let lines: Vec<Markup> = match &event.what {
-        What::Decision { steps, .. } => steps
+    let lines: Vec<Markup> = match &event.data {
+        EventData::Decision { steps, .. } => steps
             .iter()
             .filter_map(|step| {
                 let subject = step.resource.as_ref().or(step.node.as_ref())?;
@@ -239,12 +239,12 @@ fn details(event: &Event) -> Markup {
             })
             .take(8)
             .collect(),
-        What::Resource { details, .. } => {
+        EventData::Resource { details, .. } => {
             details.iter().map(|it| html! { code { (it) } }).collect()
         }
         _ => Vec::new(),
     };
-    let says = event.what.says().filter(|says| !event.text.contains(says));
+    let says = event.data.says().filter(|says| !event.text.contains(says));
     html! {
         @if let Some(says) = says { small.because { (quote(says)) } }
         @for line in lines { small.because { (line) } }

@@ -9,7 +9,7 @@ use super::address::Address;
 use super::load::{Loaded, Loader, RecentChanges};
 use crate::auth::{Account, Caller, Role};
 use crate::error::Result;
-use crate::state::{AppState, News};
+use crate::state::{AppState, LiveEvent};
 
 const SLOTS_MAX: usize = 64;
 /// How long a provisional view is used.
@@ -26,7 +26,7 @@ struct Shared {
     /// The most recently used one is last.
     slots: Mutex<Vec<(Key, Arc<Slot>)>>,
     /// The number of events so far, and the channel that they are counted from.
-    news: Mutex<(u64, broadcast::Receiver<News>)>,
+    live_events: Mutex<(u64, broadcast::Receiver<LiveEvent>)>,
     recent: RecentChanges,
 }
 
@@ -62,8 +62,9 @@ impl Rendering {
 
 impl Views {
     pub fn new(state: AppState) -> Views {
-        let news = Mutex::new((0, state.news().subscribe()));
-        let shared = Shared { slots: Mutex::default(), news, recent: RecentChanges::default() };
+        let live_events = Mutex::new((0, state.live_events().subscribe()));
+        let shared =
+            Shared { slots: Mutex::default(), live_events, recent: RecentChanges::default() };
         Views { state, shared: Arc::new(shared) }
     }
 
@@ -133,8 +134,9 @@ impl Views {
     }
 
     fn count_events(&self) -> u64 {
-        let (count, news) = &mut *self.shared.news.lock().unwrap_or_else(PoisonError::into_inner);
-        while let Ok(_) | Err(TryRecvError::Lagged(_)) = news.try_recv() {
+        let (count, live_events) =
+            &mut *self.shared.live_events.lock().unwrap_or_else(PoisonError::into_inner);
+        while let Ok(_) | Err(TryRecvError::Lagged(_)) = live_events.try_recv() {
             *count += 1;
         }
         *count

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use events::{ActionResult, At, Event, Filter, NodeState, What};
+use events::{ActionResult, At, Event, EventData, Filter, NodeState};
 use scheduler::text::base_id;
 
 use super::timeline;
@@ -29,22 +29,22 @@ pub async fn get(state: &AppState, caller: &Caller, id: &str) -> Result<Incident
 
 /// The node that is at fault, if the event is a failure.
 fn failed_node(event: &Event) -> Option<&str> {
-    match &event.what {
-        What::Node { state: NodeState::Lost }
-        | What::Action { result: ActionResult::Failed | ActionResult::Timeout, .. } => {
+    match &event.data {
+        EventData::Node { state: NodeState::Lost }
+        | EventData::Action { result: ActionResult::Failed | ActionResult::Timeout, .. } => {
             Some(&event.node)
         }
-        What::Fencing { target, action, .. } if action != "on" => Some(target),
+        EventData::Fencing { target, action, .. } if action != "on" => Some(target),
         _ => None,
     }
 }
 
 fn is_loss(event: &Event) -> bool {
-    matches!(event.what, What::Node { state: NodeState::Lost })
+    matches!(event.data, EventData::Node { state: NodeState::Lost })
 }
 
 fn is_fencing(event: &Event) -> bool {
-    matches!(&event.what, What::Fencing { action, .. } if action != "on")
+    matches!(&event.data, EventData::Fencing { action, .. } if action != "on")
 }
 
 /// The incidents in events that are in causal order, oldest first.
@@ -57,8 +57,11 @@ pub fn of_events(events: &[Event]) -> Vec<Incident> {
             let is_new = is_loss(event) && !group.iter().any(|it| is_loss(it) || is_fencing(it));
             group.last().is_some_and(is_near) && !is_new
         };
-        match (&event.what, groups.last_mut().filter(continues)) {
-            (What::Problem { .. } | What::ProblemOver { .. } | What::Alert { .. }, _) => {}
+        match (&event.data, groups.last_mut().filter(continues)) {
+            (
+                EventData::Problem { .. } | EventData::ProblemOver { .. } | EventData::Alert { .. },
+                _,
+            ) => {}
             (_, Some(group)) => group.push(event),
             (_, None) if failed_node(event).is_some() => groups.push(vec![event]),
             (_, None) => {}
@@ -90,11 +93,11 @@ fn downtimes(group: &[&Event]) -> BTreeMap<String, Option<f64>> {
     let mut down_since: BTreeMap<&str, At> = BTreeMap::new();
     let mut away: BTreeMap<String, Option<f64>> = BTreeMap::new();
     for event in group {
-        match &event.what {
-            What::Node { state: NodeState::Lost } => drop(lost.insert(&event.node, event.at)),
-            What::Node { state: NodeState::Online } => drop(lost.remove(event.node.as_str())),
+        match &event.data {
+            EventData::Node { state: NodeState::Lost } => drop(lost.insert(&event.node, event.at)),
+            EventData::Node { state: NodeState::Online } => drop(lost.remove(event.node.as_str())),
             // A clone instance that only stops does not make its service unavailable.
-            What::Decision { steps, .. } => {
+            EventData::Decision { steps, .. } => {
                 for step in steps.iter().filter(|step| step.action != "stop") {
                     let at = step.from.as_deref().and_then(|node| lost.get(node));
                     if let (Some(resource), Some(at)) = (&step.resource, at) {
@@ -102,7 +105,7 @@ fn downtimes(group: &[&Event]) -> BTreeMap<String, Option<f64>> {
                     }
                 }
             }
-            What::Action { resource, task, result, .. } => {
+            EventData::Action { resource, task, result, .. } => {
                 let id = base_id(resource);
                 if *result != ActionResult::Ok || task == "stop" {
                     down_since.entry(id).or_insert(event.at);

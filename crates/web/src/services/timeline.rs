@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use admin::history::timeline;
 pub use admin::history::timeline::Timeline;
-use events::{Collection, Event, EventId, Filter, What};
+use events::{Collection, Event, EventData, EventId, Filter};
 use tokio::sync::broadcast::Receiver;
 
 use crate::auth::Caller;
 use crate::error::{Error, ErrorKind, Result};
 use crate::snapshot::Visible;
-use crate::state::{AppState, News, blocking};
+use crate::state::{AppState, LiveEvent, blocking};
 
 fn unreadable(why: impl std::fmt::Display) -> Error {
     Error::new(ErrorKind::Busy, format!("Cannot read the journal of events: {why}."))
@@ -44,24 +44,27 @@ pub fn shown(mut event: Event, visible: &Visible) -> Option<Event> {
             model.node(name).is_some() || model.resource(scheduler::text::base_id(name)).is_some()
         };
         // A problem's text and a decision's reasons may name any resource.
-        let is_free_text = matches!(event.what, What::Problem { .. } | What::ProblemOver { .. });
+        let is_free_text =
+            matches!(event.data, EventData::Problem { .. } | EventData::ProblemOver { .. });
         if is_free_text || !event.nodes().iter().chain(&event.resources()).all(is_known) {
             return None;
         }
-        if let What::Decision { steps, .. } = &mut event.what {
+        if let EventData::Decision { steps, .. } = &mut event.data {
             steps.iter_mut().for_each(|step| step.reason = None);
             event.text = format!("{} planned a transition.", event.node);
         }
     }
     let redact = |text: &mut String| *text = visible.secrets.redact(text);
     redact(&mut event.text);
-    match &mut event.what {
-        What::Action { says, .. }
-        | What::Fencing { says, .. }
-        | What::Problem { says, .. }
-        | What::Alert { says, .. } => says.iter_mut().for_each(redact),
-        What::Resource { says, details, .. } => says.iter_mut().chain(details).for_each(redact),
-        What::Decision { steps, .. } => {
+    match &mut event.data {
+        EventData::Action { says, .. }
+        | EventData::Fencing { says, .. }
+        | EventData::Problem { says, .. }
+        | EventData::Alert { says, .. } => says.iter_mut().for_each(redact),
+        EventData::Resource { says, details, .. } => {
+            says.iter_mut().chain(details).for_each(redact)
+        }
+        EventData::Decision { steps, .. } => {
             steps.iter_mut().filter_map(|step| step.reason.as_mut()).for_each(redact);
         }
         _ => {}
@@ -82,15 +85,15 @@ pub struct Subscription {
     state: AppState,
     caller: Caller,
     filter: Filter,
-    backlog: VecDeque<News>,
-    /// The backlog's events, which may also arrive through `news`.
+    backlog: VecDeque<LiveEvent>,
+    /// The backlog's events, which may also arrive through `live_events`.
     sent: HashSet<EventId>,
-    news: Receiver<News>,
+    live_events: Receiver<LiveEvent>,
 }
 
 /// Subscribes to the events after `filter.after`, or else to those from now on.
 pub async fn subscribe(state: &AppState, caller: &Caller, filter: Filter) -> Result<Subscription> {
-    let news = state.news().subscribe();
+    let live_events = state.live_events().subscribe();
     let journal = state.backend().journal.clone();
     let start = filter.after.or(filter.since.map(|_| EventId::default()));
     let is_resumed = filter.after.is_some();
@@ -103,21 +106,30 @@ pub async fn subscribe(state: &AppState, caller: &Caller, filter: Filter) -> Res
             return Ok(collection
                 .into_events()
                 .into_iter()
-                .map(|it| News::Event(it.into()))
+                .map(|it| LiveEvent::Event(it.into()))
                 .collect());
         }
         let missed = journal.follow(Some(after)).and_then(|mut it| it.wait(Duration::ZERO));
         Ok(match missed.map_err(unreadable)? {
-            events::News::Events(all) => all.into_iter().map(|it| News::Event(it.into())).collect(),
-            events::News::Reset => vec![News::Reset],
+            events::JournalUpdate::Events(all) => {
+                all.into_iter().map(|it| LiveEvent::Event(it.into())).collect()
+            }
+            events::JournalUpdate::Reset => vec![LiveEvent::Reset],
         })
     });
     let backlog = VecDeque::from(missed.await?);
-    let id = |news: &News| if let News::Event(event) = news { Some(event.id) } else { None };
+    let id = |it: &LiveEvent| if let LiveEvent::Event(event) = it { Some(event.id) } else { None };
     let sent = backlog.iter().filter_map(id).collect();
     // Concurrent events of other nodes may arrive later with a smaller id.
     let filter = Filter { after: None, ..filter };
-    Ok(Subscription { state: state.clone(), caller: caller.clone(), filter, backlog, sent, news })
+    Ok(Subscription {
+        state: state.clone(),
+        caller: caller.clone(),
+        filter,
+        backlog,
+        sent,
+        live_events,
+    })
 }
 
 impl Subscription {
@@ -126,13 +138,15 @@ impl Subscription {
     pub async fn next(&mut self) -> Option<Item> {
         loop {
             if self.backlog.is_empty() {
-                match self.news.recv().await.ok()? {
-                    News::Event(event) if self.sent.remove(&event.id) => continue,
-                    news => self.backlog.push_back(news),
+                match self.live_events.recv().await.ok()? {
+                    LiveEvent::Event(event) if self.sent.remove(&event.id) => continue,
+                    other => self.backlog.push_back(other),
                 }
             }
             let visible = self.state.visible(&self.caller).await.ok()?;
-            let News::Event(event) = self.backlog.pop_front()? else { return Some(Item::Reset) };
+            let LiveEvent::Event(event) = self.backlog.pop_front()? else {
+                return Some(Item::Reset);
+            };
             if self.filter.matches(&event)
                 && let Some(event) = shown(Event::clone(&event), &visible)
             {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use events::{Draft, What};
+use events::{Draft, EventData};
 use status::problems::Kind;
 
 use crate::model::{Level, Problem, Time};
@@ -42,8 +42,9 @@ impl ProblemEvents {
             let ended = open.extract_if(.., |id, _| !current.contains_key(id));
             drafts.extend(ended.map(|(id, problem)| {
                 let lasted_s = problem.since.map(|since| (now.s() - since.s()).max(0) as f64);
-                let what = What::ProblemOver { problem: id, subject: problem.subject, lasted_s };
-                Draft::new(what).with_text(format!("Resolved: {}", problem.text))
+                let data =
+                    EventData::ProblemOver { problem: id, subject: problem.subject, lasted_s };
+                Draft::new(data).with_text(format!("Resolved: {}", problem.text))
             }));
         }
         for (id, problem) in current {
@@ -51,14 +52,14 @@ impl ProblemEvents {
                 continue;
             }
             if open.insert(id.clone(), problem.clone()).is_none() {
-                let what = What::Problem {
+                let data = EventData::Problem {
                     problem: id,
                     problem_kind: problem.kind,
                     level: problem.level.word().to_owned(),
                     subject: problem.subject,
                     says: problem.says,
                 };
-                drafts.push(Draft::new(what).with_text(problem.text));
+                drafts.push(Draft::new(data).with_text(problem.text));
             }
         }
         drafts
@@ -97,9 +98,9 @@ mod tests {
             (Source::Cluster, false, &["-cluster_down:n1", "-node_standby:n1"]),
         ] {
             let drafts = events.drafts(&snapshot(source, standby), Time::now());
-            let found = drafts.into_iter().map(|draft| match draft.what {
-                What::Problem { problem, .. } => format!("+{problem}"),
-                What::ProblemOver { problem, .. } => format!("-{problem}"),
+            let found = drafts.into_iter().map(|draft| match draft.data {
+                EventData::Problem { problem, .. } => format!("+{problem}"),
+                EventData::ProblemOver { problem, .. } => format!("-{problem}"),
                 other => panic!("{other:?}"),
             });
             assert_eq!(found.collect::<Vec<_>>(), expected);

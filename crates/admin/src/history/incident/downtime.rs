@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use events::{ActionResult, NodeState, What};
+use events::{ActionResult, EventData, NodeState};
 use scheduler::text::{base_id, scan_int};
 use xml::Element;
 
@@ -39,9 +39,9 @@ pub struct Downtime {
 
 fn of_journal(event: &events::Event) -> Option<(i64, Event<'_>)> {
     let node = &event.node;
-    let found = match &event.what {
-        What::Node { state: NodeState::Lost } => Event::Node { name: node, state: "lost" },
-        What::Action { resource, task, result, .. } => {
+    let found = match &event.data {
+        EventData::Node { state: NodeState::Lost } => Event::Node { name: node, state: "lost" },
+        EventData::Action { resource, task, result, .. } => {
             let expected = *result == ActionResult::Ok;
             Event::Operation { resource, task, node, outcome: "", expected }
         }
@@ -220,7 +220,7 @@ mod tests {
             line(5000, "A processor failed, forming new configuration: token timed out (2250ms)"),
             line(9000, "Transition 5 action 16 (web_start_0 on n1): expected 'ok' and got 'ok'"),
         ];
-        let lost = events::Draft::new(What::Node { state: NodeState::Lost }).on("n2");
+        let lost = events::Draft::new(EventData::Node { state: NodeState::Lost }).on("n2");
         let lost = events::Draft { at: events::At(8000), ..lost };
         let journal = [lost.into_event(events::EventId::default(), "n1")];
         let times = |begun: i64| -> Vec<i64> {

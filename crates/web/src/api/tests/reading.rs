@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use events::{ActionResult, At, Draft, What};
+use events::{ActionResult, At, Draft, EventData};
 use futures_util::StreamExt;
 use serde_json::json;
 
@@ -9,10 +9,10 @@ use crate::api::description::operations;
 use crate::auth::Role;
 use crate::model::Time;
 use crate::snapshot::{Readings, Snapshot, Source};
-use crate::state::News;
+use crate::state::LiveEvent;
 
 fn action(cluster: &Cluster, at_s: i64, resource: &str, task: &str, result: ActionResult) {
-    let what = What::Action {
+    let data = EventData::Action {
         resource: resource.into(),
         task: task.into(),
         interval_s: 0.0,
@@ -22,7 +22,7 @@ fn action(cluster: &Cluster, at_s: i64, resource: &str, task: &str, result: Acti
         took_s: None,
         transition: None,
     };
-    let draft = Draft { at: At((1_800_000_000 + at_s) * 1000), ..Draft::new(what) };
+    let draft = Draft { at: At((1_800_000_000 + at_s) * 1000), ..Draft::new(data) };
     cluster.state.backend().journal.append(draft, "n2").unwrap();
 }
 
@@ -210,9 +210,9 @@ async fn a_stream_resumes_without_gaps_or_duplicates() {
     action(&cluster, 5, "ip", "start", ActionResult::Ok);
     action(&cluster, 6, "db", "promote", ActionResult::Ok);
     for record in cluster.state.backend().journal.tail(3).unwrap() {
-        cluster.state.news().send(News::Event(record.event.into())).unwrap();
+        cluster.state.live_events().send(LiveEvent::Event(record.event.into())).unwrap();
     }
-    cluster.state.news().send(News::Reset).unwrap();
+    cluster.state.live_events().send(LiveEvent::Reset).unwrap();
     let (mut chunks, mut text) = (response.into_body().into_data_stream(), String::new());
     while !text.contains("event: reset") {
         let chunk = tokio::time::timeout(Duration::from_secs(60), chunks.next()).await;
@@ -229,7 +229,7 @@ async fn the_loss_of_a_node_has_its_own_incident() {
     let cluster = Cluster::new();
     action(&cluster, 0, "db", "monitor", ActionResult::Failed);
     for (at_s, node) in [(5, "n3"), (6, "n2")] {
-        let lost = Draft::new(What::Node { state: events::NodeState::Lost });
+        let lost = Draft::new(EventData::Node { state: events::NodeState::Lost });
         let draft = Draft { at: At((1_800_000_000 + at_s) * 1000), ..lost };
         cluster.state.backend().journal.append(draft, node).unwrap();
     }
