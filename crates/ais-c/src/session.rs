@@ -63,7 +63,12 @@ impl<S: Service> Session<S> {
     }
 
     pub fn call(&self, request: Request) -> Outcome {
-        match self.connection.call(&request) {
+        self.checked(self.connection.call(&request))
+    }
+
+    /// Maps the loss of the connection to `BadHandle` if another thread has finalized the handle.
+    pub fn checked<T>(&self, result: Result<T, Error>) -> Result<T, Error> {
+        match result {
             Err(Error::Library) if self.is_finalized() => Err(Error::BadHandle),
             other => other,
         }

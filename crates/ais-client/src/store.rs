@@ -43,6 +43,31 @@ impl Connection {
         }
     }
 
+    /// Reads up to `len` bytes of a section. More than 1 MiB is read in pieces, and other clients
+    /// can change the section between them.
+    pub fn read_section(
+        &self,
+        target: &Target,
+        id: &Bytes,
+        offset: u64,
+        len: u64,
+    ) -> Result<Vec<u8>, Error> {
+        let mut all = Vec::new();
+        loop {
+            let (target, id, done) = (target.clone(), id.clone(), all.len() as u64);
+            let (offset, len) = (offset.saturating_add(done), len.saturating_sub(done));
+            let Reply::Data(piece) =
+                self.query(CheckpointQuery::Read { target, id, offset, len })?
+            else {
+                return Err(Error::Library);
+            };
+            all.extend_from_slice(&piece);
+            if (piece.len() as u64) < limits::READ_LEN {
+                return Ok(all);
+            }
+        }
+    }
+
     /// Reads from a checkpoint.
     pub fn query(&self, query: CheckpointQuery) -> Outcome {
         self.call(&Request::Query(Query::Checkpoint(query)))
@@ -95,12 +120,7 @@ impl Store {
 
     /// The value of a key.
     pub fn get(&self, key: impl AsRef<[u8]>) -> Result<Option<Vec<u8>>, Error> {
-        let (target, id) = (self.target(), key.as_ref().into());
-        let read = CheckpointQuery::Read { target, id, offset: 0, len: u64::MAX };
-        Ok(match optional(self.connection.query(read))? {
-            Some(Reply::Data(data)) => Some(data.0),
-            _ => None,
-        })
+        optional(self.connection.read_section(&self.target(), &key.as_ref().into(), 0, u64::MAX))
     }
 
     /// Deletes a key. Returns whether it existed.

@@ -10,7 +10,7 @@ use ais::{Error, limits, wire};
 use ais_client::transport::{HEADER, frame_len, put_frame};
 use qb::mainloop::Interest;
 use rustix::io::Errno;
-use rustix::net::{RecvFlags, SendAncillaryBuffer, SendAncillaryMessage, SendFlags};
+use rustix::net::{RecvFlags, SendAncillaryBuffer, SendAncillaryMessage, SendFlags, UCred};
 
 /// The most bytes to read from a client in one turn of the loop.
 const READ_MAX: usize = 64 << 10;
@@ -62,9 +62,8 @@ pub(crate) fn reject(socket: &UnixStream, error: Error) {
 
 impl Client {
     /// Greets a new client. `cluster_uid` is the user that is privileged in addition to root.
-    pub fn accept(socket: UnixStream, cluster_uid: u32) -> io::Result<Client> {
+    pub fn accept(socket: UnixStream, peer: UCred, cluster_uid: u32) -> io::Result<Client> {
         socket.set_nonblocking(true)?;
-        let peer = rustix::net::sockopt::socket_peercred(&socket)?;
         let signal = UnixStream::pair()?;
         let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
         let (mut control, descriptors) = (SendAncillaryBuffer::new(&mut space), [signal.1.as_fd()]);

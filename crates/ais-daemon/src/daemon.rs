@@ -187,22 +187,33 @@ impl Daemon {
 
     fn accept(&mut self) {
         let Ok((socket, _)) = self.listener.socket.accept() else { return };
-        let is_full = self.clients.len() >= limits::CLIENTS;
-        if !std::mem::replace(&mut self.is_full, is_full) && is_full {
-            let limit = limits::CLIENTS;
-            base::log!(Priority::Warning, sub: "AIS", "Rejecting new clients: {limit} are connected");
-        }
-        if is_full {
+        let Ok(peer) = rustix::net::sockopt::socket_peercred(&socket) else { return };
+        let limit = self.reached_limit(peer.pid.as_raw_pid());
+        let was_full = std::mem::replace(&mut self.is_full, limit.is_some());
+        if let Some(limit) = limit {
+            if !was_full {
+                base::log!(Priority::Warning, sub: "AIS", "Rejecting new clients: {limit}");
+            }
             return clients::reject(&socket, Error::NoResources);
         }
         let number = self.next_client;
         self.next_client += 1;
-        if let Ok(client) = Client::accept(socket, self.cluster_uid)
+        if let Ok(client) = Client::accept(socket, peer, self.cluster_uid)
             && self.events.add(client.fd(), Token(number), client.interest).is_ok()
         {
             self.clients.insert(number, client);
             self.node.handle_input(clock(), Input::Connected(number));
         }
+    }
+
+    /// Describes the limit that another connection of this process would exceed.
+    fn reached_limit(&self, pid: i32) -> Option<String> {
+        let of_process = self.clients.values().filter(|client| client.pid == pid).count();
+        if of_process >= limits::PROCESS_CLIENTS {
+            return Some(format!("process {pid} has {of_process} connections"));
+        }
+        let all = self.clients.len();
+        (all >= limits::CLIENTS).then(|| format!("{all} are connected"))
     }
 
     fn disconnect(&mut self, number: u64) {

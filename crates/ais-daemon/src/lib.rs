@@ -26,7 +26,7 @@ pub const OPTIONS: &[Opt] = &[
 ];
 
 /// The limits that users can reach, for the manual page.
-pub fn limits() -> [(&'static str, u64); 12] {
+pub fn limits() -> [(&'static str, u64); 13] {
     use ais::limits::*;
     [
         ("bytes of a name", NAME_LEN as u64),
@@ -39,6 +39,7 @@ pub fn limits() -> [(&'static str, u64); 12] {
         ("bytes of all retained events", RETAINED_BYTES),
         ("bytes of all queued messages", MESSAGE_BYTES),
         ("clients on one node", CLIENTS as u64),
+        ("clients of one process", PROCESS_CLIENTS as u64),
         ("open objects of one client", HANDLES as u64),
         ("events that wait for one client", QUEUED_EVENTS as u64),
     ]

@@ -158,7 +158,8 @@ impl Components {
             ComponentRequest::ReportError(recovery) => {
                 component.fail(recovery, "an error was reported".to_owned());
             }
-            ComponentRequest::ClearError => component.failure = None,
+            // The recovery of a reported error still takes place.
+            ComponentRequest::ClearError => {}
         }
         Ok(Reply::Done)
     }

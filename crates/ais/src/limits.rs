@@ -7,13 +7,22 @@
 pub const NAME_LEN: usize = 256;
 /// Bytes of a request. With our headers it still fits into one CPG message.
 pub const REQUEST_LEN: usize = (1 << 20) - 2048;
-/// Bytes of a reply, which can contain a section that was written in pieces.
+/// Bytes that one read of a section returns. Clients read larger sections in pieces.
+pub const READ_LEN: u64 = 1 << 20;
+/// Bytes of a reply, which can list a section that was written in pieces.
 pub const REPLY_LEN: usize = CHECKPOINT_BYTES as usize + (1 << 20);
 
 /// Clients of one daemon.
 pub const CLIENTS: usize = 1024;
+/// Clients of one process, so that a program that leaks handles does not lock out the others.
+pub const PROCESS_CLIENTS: usize = 256;
 /// Bytes of one daemon's changes that wait for the group. Those of ended clients count, too.
 pub const BACKLOG_BYTES: usize = 64 << 20;
+/// From this backlog on, only changes of at most [`SMALL_CHANGE_LEN`] bytes are accepted.
+pub const BACKLOG_BYTES_LARGE: usize = 48 << 20;
+pub const SMALL_CHANGE_LEN: usize = 4096;
+/// From this backlog on, each client may have only one request in progress.
+pub const BACKLOG_BYTES_CONGESTED: usize = 1 << 20;
 /// Open objects of one client, and likewise its subscriptions and its waiting requests.
 pub const HANDLES: usize = 4096;
 /// The default for the locks of one client, granted and waiting.
@@ -52,6 +61,8 @@ pub const RETAINED_BYTES: u64 = 32 << 20;
 pub const MESSAGE_LEN: usize = 65_536;
 /// Bytes of one priority in a queue.
 pub const PRIORITY_AREA: u64 = 128_000;
+/// Messages in one queue.
+pub const QUEUE_MESSAGES: usize = NOTICES;
 pub const QUEUES: usize = 1024;
 pub const QUEUE_GROUPS: usize = 256;
 pub const GROUP_QUEUES: usize = 256;

@@ -13,7 +13,8 @@ use base::log::Priority;
 use base::{NodeId, Time};
 
 use crate::components::{Action, Components};
-use crate::ids::{Clock, Process};
+use crate::ids::{ClientId, Clock, Process};
+use crate::limits;
 use crate::protocol::events::{Content, Event, RESERVED_IDS};
 use crate::protocol::{Notice, Outcome, Request};
 use crate::replica::{Availability, ClusterInput, Configuration, Replica, Report};
@@ -112,7 +113,8 @@ impl Node {
 
     /// Whether the shell may pass another request of this client.
     pub fn is_ready_for(&self, client: u64) -> bool {
-        self.clients.get(&client).is_some_and(Client::is_ready)
+        let is_congested = self.replica.backlog() >= limits::BACKLOG_BYTES_CONGESTED;
+        self.clients.get(&client).is_some_and(|client| client.is_ready(is_congested))
     }
 
     /// The processes whose end the shell has to report.
@@ -168,15 +170,11 @@ impl Node {
             self.postponed.insert(serial);
             return;
         }
-        let is_watch = matches!(request, Request::Watch(_) | Request::Unwatch(_));
         let Node { now, max_locks, ref mut replica, ref mut components, ref mut timers, .. } =
             *self;
         let mut handler =
             Handler { now, arrived, serial, client, replica, components, timers, max_locks };
         let reply = handler.handle(call, request);
-        if is_watch {
-            self.update_watches();
-        }
         self.reply(serial, reply);
         if !self.components.actions.is_empty() {
             self.run_component_actions();
@@ -218,14 +216,7 @@ impl Node {
         if client.count_pending() > 0 || client.ledger.claims().next().is_some() {
             self.replica.submit(self.now, Operation::Disconnect { client: serial });
         }
-        if client.interests.watches_sections() {
-            self.update_watches();
-        }
-    }
-
-    fn update_watches(&mut self) {
-        let any = self.clients.values().any(|client| client.interests.watches_sections());
-        self.replica.set_watches_sections(any);
+        client.interests.topics().for_each(|topic| self.replica.unwatch(topic));
     }
 
     fn on_cluster_event(&mut self, content: Content) {
@@ -320,7 +311,6 @@ impl Node {
     }
 
     fn on_effect(&mut self, effect: Effect) {
-        let now = self.now.wall;
         match effect {
             Effect::Reply(call, outcome) => self.finish(call.client.serial, call.ticket, outcome),
             Effect::Waiting(call) => {
@@ -334,18 +324,33 @@ impl Node {
                 let notice = Arc::new(notice);
                 self.for_all(|client| client.interests.offer(&notice));
             }
-            Effect::Restored { lost } => {
-                for (id, lock) in lost {
-                    let Some(client) = self.clients.get_mut(&id.serial) else { continue };
-                    client.ledger.forget_lock(lock);
-                    client.interests.offer(&Arc::new(Notice::LockLost { lock }));
+            Effect::Restored { lost } => self.on_restored(lost),
+        }
+    }
+
+    /// Reports to the clients what they have lost or missed while the node was cut off.
+    fn on_restored(&mut self, lost: Vec<(ClientId, u64)>) {
+        for (id, lock) in lost {
+            let Some(client) = self.clients.get_mut(&id.serial) else { continue };
+            client.ledger.forget_lock(lock);
+            client.interests.offer(&Arc::new(Notice::LockLost { lock }));
+        }
+        let notices = [Notice::Quorum(true), Notice::SectionsMissed].map(Arc::new);
+        let (now, session) = (self.now.wall, self.replica.session());
+        for (serial, client) in &mut self.clients {
+            let Client { ledger, interests, .. } = client;
+            notices.iter().for_each(|notice| interests.offer(notice));
+            // A new notice for each queued message follows.
+            interests.mailbox.retain_notices(|notice| !matches!(notice, Notice::Received { .. }));
+            for handle in ledger.channels() {
+                interests.report_gap(now, handle);
+                let channel = ClientId { session, serial: *serial }.handle(handle);
+                let retained = self.replica.state().map(|state| state.retained_events(channel));
+                for event in retained.unwrap_or_default() {
+                    interests.offer_event(now, handle, event);
                 }
-                let gap = Arc::new(Notice::SectionsMissed);
-                self.for_all(|Client { ledger, interests, .. }| {
-                    interests.offer(&gap);
-                    ledger.channels().for_each(|handle| interests.report_gap(now, handle));
-                });
             }
+            self.outputs.extend(signal(*serial, client));
         }
     }
 }

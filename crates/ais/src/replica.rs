@@ -30,8 +30,8 @@ use base::{NodeId, Time};
 
 use crate::ids::{Clock, Process, Session};
 use crate::members::{self, Presence};
-use crate::protocol::Notice;
 use crate::protocol::members::{Identity, View};
+use crate::protocol::{Notice, Topic};
 use crate::state::context::{Claim, Effect};
 use crate::state::sessions::{Arrival, Fencing};
 use crate::state::{Operation, State};
@@ -193,8 +193,12 @@ impl Replica {
         self.outbox.backlog()
     }
 
-    pub fn set_watches_sections(&mut self, watches: bool) {
-        self.store.set_watches_sections(watches);
+    pub fn watch(&mut self, topic: &Topic) {
+        self.store.observer().watch(topic);
+    }
+
+    pub fn unwatch(&mut self, topic: &Topic) {
+        self.store.observer().unwatch(topic);
     }
 
     /// Sends an operation, in this round or the next. After a reset, the claims replace it.
@@ -432,14 +436,15 @@ impl Replica {
         let nodes = statuses.iter().map(|(process, status)| (process.node, &status.presence));
         let view = members::next_view(&nodes.collect(), self.group.ring_number(), is_quorate);
         let changes = members::changes(&self.view, &view);
-        let quorum = (is_quorate != self.view.is_quorate).then_some(Notice::Quorum(is_quorate));
-        if changes.is_some() || quorum.is_some() {
+        if changes.is_some() || is_quorate != self.view.is_quorate {
             let nodes: Vec<String> = statuses.keys().map(|at| at.node.to_string()).collect();
             let quorum = if is_quorate { "with" } else { "without" };
             let text = format!("Members: {}, {quorum} quorum", nodes.join(" "));
             self.reports.push_back(Report::Log(Priority::Notice, text));
         }
         let members = changes.map(|changes| Notice::Members { view: view.number, changes });
+        // The node reports regained quorum later, once it knows which locks were lost.
+        let quorum = (self.view.is_quorate && !is_quorate).then_some(Notice::Quorum(false));
         let notices = members.into_iter().chain(quorum);
         self.reports.extend(notices.map(Effect::Broadcast).map(Report::Effect));
         self.view = view;

@@ -118,6 +118,7 @@ impl State {
                     claims.map(|((serial, number), claim)| (client(serial).handle(number), claim));
                 let lost = services.restore(context, from, claims.collect(), may_adopt);
                 context.emit(from, Effect::Restored { lost });
+                services.repeat_notices(context, &from.clients());
             }
             Operation::Report(fencing) => self.sessions.report(now, from, fencing),
             Operation::Assign(assignments) => {
@@ -217,6 +218,12 @@ impl Services {
         self.handles(clients).into_iter().for_each(|handle| self.close(context, handle));
     }
 
+    /// Repeats the notices that call for action, because a node that was cut off has missed them.
+    fn repeat_notices(&self, context: &mut Context<'_>, clients: &RangeInclusive<ClientId>) {
+        self.locks.locks_of(clients).for_each(|lock| self.locks.report_next_waiter(context, lock));
+        self.queues.handles(clients).for_each(|queue| self.queues.announce(context, queue));
+    }
+
     /// Makes the state agree with a daemon's claims. Returns the locks that its clients have lost.
     fn restore(
         &mut self,
@@ -246,9 +253,7 @@ impl Services {
                 Claim::Resource { name } => self.locks.open(context, handle, name, true).map(drop),
                 Claim::Checkpoint(id) => self.checkpoints.open(handle, id),
                 Claim::Channel { id, name } => self.events.reopen(context, handle, id, name),
-                Claim::Queue { id, notifies } => {
-                    self.queues.open(context, handle, id, notifies, false)
-                }
+                Claim::Queue { id, notifies } => self.queues.open(handle, id, notifies, false),
             };
         }
         let mut lost = Vec::new();

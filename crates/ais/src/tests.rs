@@ -13,6 +13,7 @@ use crate::protocol::checkpoints::{
 use crate::protocol::components::{ComponentRequest, Control, Definition, Healthcheck, Recovery};
 use crate::protocol::events::{Content, EventCommand, LOST_ID};
 use crate::protocol::locks::{LockCommand, LockStatus, Mode, Queueing, Terms};
+use crate::protocol::queues::{Message, Policy, QueueAttributes, QueueCommand, QueueQuery};
 use crate::protocol::{Command, Notice, Outcome, Query, Reply, Request, Topic};
 use crate::replica::{Availability, ClusterInput, Configuration, Ring};
 use crate::simulation::random::Random;
@@ -127,6 +128,27 @@ impl Alone {
         )
     }
 
+    /// Creates a queue whose name and handle are `number`, with notices for its reader.
+    fn open_queue(&mut self, client: u64, number: u8, size: u64) {
+        let create = Some(QueueAttributes { is_persistent: true, sizes: [size; 4], retention: 0 });
+        let (handle, name) = (number.into(), Bytes(vec![number]));
+        let open = QueueCommand::Open { handle, name, create, notifies: true, empties: false };
+        self.change(client, Command::Queue(open)).unwrap();
+    }
+
+    fn send(&mut self, to: u8, len: usize) -> Outcome {
+        let message = Message { data: Bytes(vec![0; len]), ..Message::default() };
+        let send = QueueCommand::Send { to: Bytes(vec![to]), message, reply_capacity: None };
+        self.change(0, Command::Queue(send))
+    }
+
+    fn queued(&mut self, number: u8) -> u64 {
+        let query = Query::Queue(QueueQuery::Status { name: Bytes(vec![number]) });
+        let status = self.call(0, Request::Query(query));
+        let Ok(Reply::QueueStatus(status)) = status else { panic!("{status:?}") };
+        status.messages[0]
+    }
+
     fn notices(&mut self, client: u64) -> Vec<Notice> {
         let next = || match self.call(client, Request::NextNotice) {
             Ok(Reply::Notice { notice, .. }) => Some((*notice).clone()),
@@ -190,6 +212,104 @@ fn without_quorum_reads_continue_and_held_locks_survive() {
     assert!(!alone.is_granted(again));
     alone.input(Input::Disconnected(0));
     assert!(alone.is_granted(again));
+}
+
+#[test]
+fn quorum_is_reported_only_after_the_locks_are_restored() {
+    let mut alone = Alone::new();
+    alone.call(0, Request::Watch(Topic::Health)).unwrap();
+    alone.set_quorum(false);
+    assert_eq!(alone.notices(0), [Notice::Quorum(false)]);
+    let regained = ClusterInput::Quorum { ring: 4, is_quorate: true };
+    alone.node.handle_input(alone.now, Input::Cluster(regained));
+    while let Some(output) = alone.node.poll_output() {
+        match output {
+            Output::Send(bytes) => {
+                let message = ClusterInput::Message { from: PROCESS, bytes: &bytes };
+                alone.node.handle_input(alone.now, Input::Cluster(message));
+            }
+            Output::HasNotices { .. } => {
+                assert_eq!(alone.node.availability(), Availability::Serving);
+            }
+            _ => {}
+        }
+    }
+    assert_eq!(alone.notices(0), [Notice::Quorum(true)]);
+}
+
+#[test]
+fn after_a_partition_each_queued_message_has_one_notice() {
+    let mut alone = Alone::new();
+    alone.open_queue(1, 7, 100);
+    alone.send(7, 1).unwrap();
+    assert_eq!(alone.notices(1).len(), 1);
+    alone.send(7, 1).unwrap();
+    alone.set_quorum(false);
+    alone.set_quorum(true);
+    assert_eq!(alone.notices(1), vec![Notice::Received { handle: 7 }; 2]);
+}
+
+#[test]
+fn an_unread_queue_leaves_room_for_the_others() {
+    let mut alone = Alone::new();
+    (1..=2).for_each(|number| alone.open_queue(1, number, limits::PRIORITY_AREA));
+    (0..limits::QUEUE_MESSAGES).for_each(|_| drop(alone.send(1, 1).unwrap()));
+    assert_eq!(alone.send(1, 1), Err(Error::QueueFull));
+    assert_eq!(alone.send(2, 1), Ok(Reply::Done));
+}
+
+#[test]
+fn a_group_selects_queues_by_its_policy() {
+    for (policy, expected) in [
+        (Policy::RoundRobin, [2, 2]),
+        (Policy::LocalRoundRobin, [2, 2]),
+        (Policy::LocalBestQueue, [0, 4]),
+        // A full queue does not stop the others.
+        (Policy::Broadcast, [3, 4]),
+    ] {
+        let (mut alone, group) = (Alone::new(), Bytes(vec![9]));
+        let create = QueueCommand::CreateGroup { name: group.clone(), policy };
+        alone.change(0, Command::Queue(create)).unwrap();
+        assert_eq!(alone.send(9, 10), Err(Error::QueueNotAvailable));
+        for (number, size) in [(1, 30), (2, 100)] {
+            alone.open_queue(1, number, size);
+            let insert = QueueCommand::Insert { group: group.clone(), queue: Bytes(vec![number]) };
+            alone.change(0, Command::Queue(insert)).unwrap();
+        }
+        (0..4).for_each(|_| drop(alone.send(9, 10).unwrap()));
+        assert_eq!([alone.queued(1), alone.queued(2)], expected, "{policy:?}");
+    }
+}
+
+#[test]
+fn a_flood_of_large_changes_does_not_reject_locks() {
+    let mut alone = Alone::new();
+    let (name, id, data) = ("s".into(), "k".into(), Bytes(vec![1; 1 << 19]));
+    let put = Command::Checkpoint(CheckpointCommand::Put { name, id, data, lifetime: i64::MAX });
+    let open = Command::Lock(LockCommand::Open { handle: 1, name: "l".into(), create: true });
+    // Nothing is sent to the group in between.
+    for (call, command) in (1..).zip(std::iter::repeat_n(put, 140).chain([open])) {
+        let (client, request) = (call / 141, Request::Change { command, timeout: i64::MAX });
+        alone.node.handle_input(alone.now, Input::Request { client, call, request });
+    }
+    assert!(!alone.node.is_ready_for(1) && alone.node.is_ready_for(2));
+    alone.drain();
+    assert_eq!(alone.outcomes[&140], Err(Error::NoResources));
+    assert!(matches!(alone.outcomes[&141], Ok(Reply::Opened(_))));
+}
+
+#[test]
+fn the_most_drastic_reported_recovery_is_kept() {
+    let mut alone = Alone::new();
+    let mut request = |request| alone.call(0, Request::Component { name: "c".into(), request });
+    request(ComponentRequest::Control(Control::Define(Definition::default()))).unwrap();
+    for recovery in [Recovery::NodeFailfast, Recovery::ApplicationRestart] {
+        request(ComponentRequest::ReportError(recovery)).unwrap();
+    }
+    request(ComponentRequest::ClearError).unwrap();
+    let status = request(ComponentRequest::Control(Control::Status));
+    let Ok(Reply::Component(status)) = status else { panic!("{status:?}") };
+    assert_eq!(status.failure.map(|failure| failure.recovery), Some(Recovery::NodeFailfast));
 }
 
 #[test]

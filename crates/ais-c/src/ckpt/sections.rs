@@ -195,9 +195,9 @@ unsafe extern "C" fn saCkptCheckpointRead(
             (SectionId::read(Some(&element.id))?, element)
         };
         let len = if element.buffer.is_null() { u64::MAX } else { element.size };
-        let read =
-            CheckpointQuery::Read { target: checkpoint.target(), id, offset: element.offset, len };
-        let Reply::Data(data) = checkpoint.query(read)? else { return Err(Error::Library) };
+        let (session, target) = (&checkpoint.session, checkpoint.target());
+        let read = session.connection.read_section(&target, &id, element.offset, len);
+        let data = session.checked(read)?;
         element.read = data.len() as u64;
         if element.buffer.is_null() {
             (element.buffer, element.size) = (allocate(&data)?.cast(), element.read);

@@ -111,7 +111,9 @@ fn submit(session: u64, invocation: u64, flags: u32, command: QueueCommand) -> R
     }
     // The program has declined to learn whether the message was delivered.
     match session.change(command) {
-        Err(error @ (Error::Library | Error::TryAgain | Error::BadHandle)) => Err(error),
+        Err(error @ (Error::Library | Error::TryAgain | Error::BadHandle | Error::NoResources)) => {
+            Err(error)
+        }
         _ => Ok(()),
     }
 }

@@ -74,7 +74,7 @@ impl Component {
 
     /// Records a failure, unless one with at least this recovery is recorded.
     pub fn fail(&mut self, recovery: Recovery, reason: String) {
-        let is_new = self.failure.as_ref().is_none_or(|old| (old.recovery as u8) < recovery as u8);
+        let is_new = self.failure.as_ref().is_none_or(|old| old.recovery.rank() < recovery.rank());
         if is_new && !self.is_terminating {
             self.failure = Some(Failure { recovery, reason });
         }

@@ -45,8 +45,8 @@ pub(super) struct Client {
 }
 
 impl Client {
-    pub fn is_ready(&self) -> bool {
-        self.unordered + self.postponed.len() < IN_FLIGHT_MAX
+    pub fn is_ready(&self, is_congested: bool) -> bool {
+        self.unordered + self.postponed.len() < if is_congested { 1 } else { IN_FLIGHT_MAX }
     }
 
     pub fn count_pending(&self) -> usize {

@@ -50,11 +50,11 @@ pub(super) struct Interests {
 }
 
 impl Interests {
-    pub fn watch(&mut self, topic: Topic) -> Result<(), Error> {
+    /// Returns whether the topic is new.
+    pub fn watch(&mut self, topic: Topic) -> Result<bool, Error> {
         Error::NoResources.when(self.topics.len() >= limits::HANDLES)?;
         Error::TooBig.when(wire::encode(&topic).len() > limits::EVENT_LEN)?;
-        self.topics.insert(topic);
-        Ok(())
+        Ok(self.topics.insert(topic))
     }
 
     pub fn unwatch(&mut self, topic: &Topic) -> Result<(), Error> {
@@ -68,8 +68,8 @@ impl Interests {
         Ok(())
     }
 
-    pub fn watches_sections(&self) -> bool {
-        self.topics.iter().any(|topic| matches!(topic, Topic::Sections { .. }))
+    pub fn topics(&self) -> impl Iterator<Item = &Topic> {
+        self.topics.iter()
     }
 
     /// Queues a notice if the client watches its topic.

@@ -19,6 +19,7 @@ use crate::protocol::{Command, Notice, Outcome, Query, Reply, Request, Topic};
 use crate::replica::{Availability, Replica};
 use crate::state::Operation;
 use crate::state::context::Effect;
+use crate::wire;
 
 /// Issues the tickets of requests, and keeps their deadlines.
 #[derive(Default)]
@@ -89,7 +90,12 @@ impl Handler<'_> {
             Request::Query(query) => return self.query(call, &query),
             Request::View => Ok(self.view()),
             Request::Watch(topic) => self.watch(topic),
-            Request::Unwatch(topic) => self.client.interests.unwatch(&topic).map(done),
+            Request::Unwatch(topic) => self
+                .client
+                .interests
+                .unwatch(&topic)
+                .map(|()| self.replica.unwatch(&topic))
+                .map(done),
             Request::Subscribe { handle, id, filters } => {
                 self.subscribe(handle, id, filters).map(done)
             }
@@ -160,7 +166,10 @@ impl Handler<'_> {
             Topic::Sections { .. } => Reply::Done,
             Topic::Protection(csi) => self.protectors(csi)?,
         };
-        self.client.interests.watch(topic).map(|()| reply)
+        if self.client.interests.watch(topic.clone())? {
+            self.replica.watch(&topic);
+        }
+        Ok(reply)
     }
 
     fn subscribe(&mut self, handle: u64, id: u32, filters: Vec<Filter>) -> Result<(), Error> {
@@ -223,6 +232,15 @@ impl Handler<'_> {
         }
     }
 
+    /// A flood of large changes leaves room for small ones, such as requests for locks.
+    fn backlog_has_room_for(&self, command: &Command) -> bool {
+        match self.replica.backlog() {
+            ..limits::BACKLOG_BYTES_LARGE => true,
+            limits::BACKLOG_BYTES.. => false,
+            _ => wire::encode(command).len() <= limits::SMALL_CHANGE_LEN,
+        }
+    }
+
     fn submit(
         &mut self,
         recipient: Recipient,
@@ -233,7 +251,7 @@ impl Handler<'_> {
         // A client at its limit must still be able to release what it has.
         let is_release = matches!(intent, Intent::Close | Intent::Unlock { .. });
         let is_full = self.client.count_pending() >= self.max_locks.saturating_add(limits::HANDLES)
-            || self.replica.backlog() >= limits::BACKLOG_BYTES;
+            || !self.backlog_has_room_for(&command);
         Error::NoResources.when(is_full && !is_release)?;
         self.client.ledger.begin(&intent, self.max_locks)?;
         let ticket = self.add_pending(recipient, intent);

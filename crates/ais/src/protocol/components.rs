@@ -40,6 +40,22 @@ wire! {
     }
 }
 
+impl Recovery {
+    /// A recovery with a higher rank replaces one with a lower rank.
+    pub(crate) fn rank(self) -> u8 {
+        match self {
+            Recovery::None => 0,
+            Recovery::ComponentRestart => 1,
+            Recovery::ComponentFailover => 2,
+            Recovery::ApplicationRestart => 3,
+            Recovery::NodeSwitchover => 4,
+            Recovery::NodeFailover => 5,
+            Recovery::NodeFailfast => 6,
+            Recovery::ClusterReset => 7,
+        }
+    }
+}
+
 /// The ways in which a process can end, as bits.
 pub mod exits {
     pub const ZERO: u32 = 1;

@@ -1,6 +1,6 @@
 //! This daemon's copy of the state, and the results that it has not released yet.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use super::message::Version;
 use crate::ids::{Session, Stamp};
@@ -28,7 +28,7 @@ pub(super) struct Store {
 
 impl Store {
     pub fn new(session: Session) -> Store {
-        let observer = Observer { session, watches_sections: false, effects: Vec::new() };
+        let observer = Observer { session, watched: BTreeMap::new(), effects: Vec::new() };
         let (copy, received, transfer, held) = Default::default();
         Store { copy, received, transfer, observer, held }
     }
@@ -50,8 +50,8 @@ impl Store {
         self.version() == Some(self.received)
     }
 
-    pub fn set_watches_sections(&mut self, watches: bool) {
-        self.observer.watches_sections = watches;
+    pub fn observer(&mut self) -> &mut Observer {
+        &mut self.observer
     }
 
     /// Begins a quorate round with this daemon's state, or with an empty one if it has none.

@@ -272,8 +272,8 @@ impl Checkpoints {
     }
 
     fn report(&self, context: &mut Context<'_>, at: Id, id: &Bytes, data: Option<&Bytes>) {
-        if context.observer.watches_sections
-            && let Some(name) = self.registry.get(at).ok().and_then(|object| object.name())
+        if let Some(name) = self.registry.get(at).ok().and_then(|object| object.name())
+            && context.observer.watched.contains_key(name)
         {
             let (name, id, data) = (name.clone(), id.clone(), data.cloned());
             context.broadcast(Notice::Section { name, id, data });
@@ -334,7 +334,8 @@ impl Checkpoints {
                 let data = &get(target)?.section(id)?.data;
                 let rest = usize::try_from(*offset).ok().and_then(|offset| data.get(offset..));
                 let rest = rest.ok_or(Error::InvalidParam)?;
-                Ok(Reply::Data(rest[..(*len).min(rest.len() as u64) as usize].into()))
+                let len = (*len).min(rest.len() as u64).min(limits::READ_LEN);
+                Ok(Reply::Data(rest[..len as usize].into()))
             }
             CheckpointQuery::Describe { target, id } => {
                 Ok(Reply::Sections(vec![get(target)?.section(id)?.describe(id, false)]))

@@ -1,8 +1,10 @@
 //! What a service needs while it applies a change, and what it produces.
 
+use std::collections::BTreeMap;
+
 use crate::ids::{Bytes, Call, ClientId, Id, Session, Stamp};
 use crate::protocol::locks::Terms;
-use crate::protocol::{Notice, Outcome};
+use crate::protocol::{Notice, Outcome, Topic};
 
 /// A result for the clients of this node.
 #[derive(Debug)]
@@ -33,9 +35,25 @@ wire! {
 /// The node that applies a change. The resulting state must not depend on it.
 pub(crate) struct Observer {
     pub session: Session,
-    /// Whether a client watches sections. If none does, their data is not copied into notices.
-    pub watches_sections: bool,
+    /// The number of watches on each checkpoint. The data of others is not copied into notices.
+    pub watched: BTreeMap<Bytes, usize>,
     pub effects: Vec<Effect>,
+}
+
+impl Observer {
+    pub fn watch(&mut self, topic: &Topic) {
+        if let Topic::Sections { name, .. } = topic {
+            *self.watched.entry(name.clone()).or_default() += 1;
+        }
+    }
+
+    pub fn unwatch(&mut self, topic: &Topic) {
+        if let Topic::Sections { name, .. } = topic
+            && let Some(count @ 2..) = self.watched.remove(name)
+        {
+            self.watched.insert(name.clone(), count - 1);
+        }
+    }
 }
 
 pub(crate) struct Context<'a> {

@@ -297,6 +297,16 @@ impl Locks {
         }
     }
 
+    /// Notifies the holder of a lock of the first request that waits for it.
+    pub fn report_next_waiter(&self, context: &mut Context<'_>, lock: Handle) {
+        if let Some(resource) = self.resource_of(lock)
+            && let (Some(holder), Some(next)) =
+                (resource.holders.get(&lock), resource.queue.front())
+        {
+            report_waiter(context, lock, holder.terms, next);
+        }
+    }
+
     pub fn is_held(&self, lock: Handle, token: Id) -> bool {
         let holder = self.resource_of(lock).and_then(|resource| resource.holders.get(&lock));
         holder.is_some_and(|holder| holder.token == token)

@@ -53,8 +53,10 @@ impl Queue {
         let at = usize::from(message.priority);
         let (area, size) = (self.areas.get(at)?, self.attributes.sizes[at]);
         let room = size.saturating_sub(area.used);
-        // The second condition limits the number of empty messages.
-        (message.data.len() as u64 <= room && (area.messages.len() as u64) < size).then_some(room)
+        // Small messages cost more than their data, and must not use up the total of all queues.
+        let count: usize = self.areas.iter().map(|area| area.messages.len()).sum();
+        let is_full = count >= limits::QUEUE_MESSAGES || area.messages.len() as u64 >= size;
+        (message.data.len() as u64 <= room && !is_full).then_some(room)
     }
 
     /// Whether a group may select this queue for a message.

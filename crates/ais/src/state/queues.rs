@@ -54,7 +54,8 @@ impl Queues {
         match command {
             QueueCommand::Open { handle, name, create, notifies, empties } => {
                 let id = self.find_or_create(context, name, create)?;
-                self.open(context, call.client.handle(handle), id, notifies, empties)?;
+                self.open(call.client.handle(handle), id, notifies, empties)?;
+                self.announce(context, call.client.handle(handle));
                 return Ok(Some(Reply::Opened(id)));
             }
             QueueCommand::Unlink { name } => {
@@ -129,7 +130,6 @@ impl Queues {
 
     pub fn open(
         &mut self,
-        context: &mut Context<'_>,
         handle: Handle,
         id: Id,
         notifies: bool,
@@ -142,10 +142,16 @@ impl Queues {
         if empties {
             self.bytes = self.bytes.saturating_sub(queue.clear());
         }
-        for _ in queue.messages().filter(|_| notifies).take(limits::NOTICES) {
+        Ok(())
+    }
+
+    /// Sends a queue's reader one notice for each queued message, if it has asked for notices.
+    pub fn announce(&self, context: &mut Context<'_>, handle: Handle) {
+        let object = self.registry.resolve(handle).and_then(|id| self.registry.get(id));
+        let queue = object.map(|object| &object.value).ok().filter(|queue| queue.notifies);
+        for _ in queue.into_iter().flat_map(Queue::messages) {
             context.notify(handle.client, Notice::Received { handle: handle.number });
         }
-        Ok(())
     }
 
     fn send(
