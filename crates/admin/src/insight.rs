@@ -12,8 +12,8 @@ use scheduler::whatif::{Change, Locations, Placement, SettleOptions, Settled, se
 use scheduler::{ClusterState, Input};
 use xml::Element;
 
-/// Whether a resource was running and should still run, but does not.
-fn is_missing(
+/// The resources that ran and should still run, but do not, each with the reason.
+fn stopped_resources(
     before: &ClusterState,
     was: &Placement,
     end: &Settled,
@@ -54,7 +54,7 @@ impl Report {
         Report {
             events,
             changes: was.changes(&is),
-            stopped: is_missing(before, &was, &end, &is),
+            stopped: stopped_resources(before, &was, &end, &is),
             placement: is,
             end,
         }

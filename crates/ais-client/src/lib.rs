@@ -18,7 +18,7 @@
 //!
 //! Every call can fail with [`Error::Library`] if the daemon has ended; connect again then. Changes
 //! fail with [`Error::TryAgain`] without quorum, and with [`Error::Timeout`] if quorum was lost
-//! while they were in progress. In that last case they may have been applied.
+//! or partitions merged while they were in progress. After a timeout they may have been applied.
 
 #![warn(missing_docs)]
 

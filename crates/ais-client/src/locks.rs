@@ -11,7 +11,8 @@ use ais::{Bytes, Error};
 
 use crate::connection::{Connection, lock, nanos, next_number};
 
-/// This many resources stay open after their release, which saves a round trip on the next lock.
+/// A lock is taken on a named *lock resource*, which must be opened first. This many stay open
+/// after their lock is released, which saves a round trip on the next lock.
 const IDLE_MAX: usize = 16;
 
 /// How long to wait for a lock.
@@ -39,7 +40,7 @@ struct Shared {
 
 /// A connection to the lock service.
 ///
-/// Deadlock detection treats it as one actor. Give independent threads their own connections.
+/// Deadlock detection treats it as one thread. Give independent threads their own connections.
 pub struct Locks(Arc<Shared>);
 
 impl Locks {

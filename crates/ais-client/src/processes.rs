@@ -2,7 +2,8 @@
 
 use std::fs;
 
-/// The field of `/proc/PID/stat` with this number, as proc(5) counts them. The first is 3.
+/// The field of `/proc/PID/stat` with this number, as proc(5) counts them. Fields 1 and 2
+/// (the pid and the name) are not available.
 pub fn stat_field(pid: u32, number: usize) -> Option<String> {
     let stat = fs::read(format!("/proc/{pid}/stat")).ok()?;
     // The name in parentheses can contain any byte.
@@ -11,24 +12,25 @@ pub fn stat_field(pid: u32, number: usize) -> Option<String> {
 }
 
 /// A process, followed by its descendants down to `depth` generations. Empty if it does not exist.
-pub fn family(pid: u32, depth: usize) -> Vec<u32> {
+pub fn process_tree(pid: u32, depth: usize) -> Vec<u32> {
     const PARENT: usize = 4;
     let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
     let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
     let parents: Vec<(u32, u32)> =
         pids.filter_map(|pid| Some((pid, stat_field(pid, PARENT)?.parse().ok()?))).collect();
-    let mut family: Vec<u32> =
+    let mut process_tree: Vec<u32> =
         parents.iter().map(|(own, _)| *own).filter(|own| *own == pid).collect();
     for _ in 0..depth {
-        let is_child =
-            |(own, parent): &&(u32, u32)| family.contains(parent) && !family.contains(own);
+        let is_child = |(own, parent): &&(u32, u32)| {
+            process_tree.contains(parent) && !process_tree.contains(own)
+        };
         let children: Vec<u32> = parents.iter().filter(is_child).map(|(own, _)| *own).collect();
         if children.is_empty() {
             break;
         }
-        family.extend(children);
+        process_tree.extend(children);
     }
-    family
+    process_tree
 }
 
 #[cfg(test)]
@@ -39,9 +41,9 @@ mod tests {
     fn a_child_belongs_to_the_family_from_depth_one() {
         let mut child = std::process::Command::new("sleep").arg("60").spawn().unwrap();
         let own = std::process::id();
-        let found = [0, 1].map(|depth| family(own, depth));
+        let found = [0, 1].map(|depth| process_tree(own, depth));
         child.kill().and_then(|()| child.wait()).unwrap();
         assert_eq!(found, [vec![own], vec![own, child.id()]]);
-        assert_eq!(family(child.id(), 1), []);
+        assert_eq!(process_tree(child.id(), 1), []);
     }
 }

@@ -12,7 +12,7 @@ use ais::wire::Wire;
 /// The bytes of a frame's length.
 pub const HEADER: usize = 4;
 
-/// The daemon's socket. Its file mode admits root and the group `haclient`.
+/// The daemon's socket. The mode of its folder admits only root and the group `haclient`.
 pub fn socket_path() -> PathBuf {
     base::paths::RUN.path().join("quorate-ais/socket")
 }

@@ -22,7 +22,7 @@ use crate::processes::{self, Processes};
 use crate::sources::{Sources, Update};
 use crate::systemd;
 
-/// The engine's connections have the tokens before this one.
+/// The main loop's token for the listener. Tokens 0 to 2 are the connections to the engine.
 const LISTENER: u64 = 3;
 const SIGNALS: u64 = 4;
 const SOURCES: u64 = 5;
@@ -128,7 +128,7 @@ impl Daemon {
             self.events
                 .wait(deadlines.into_iter().flatten().min(), &mut events)
                 .map_err(system_error)?;
-            // The group comes first, so that a request sees all changes that have arrived.
+            // CPG messages come first, so that a request sees all changes that have arrived.
             events.sort_by_key(|event| event.token);
             for event in &events {
                 if event.token == Token(SIGNALS) {

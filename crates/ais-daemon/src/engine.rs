@@ -25,7 +25,7 @@ pub(crate) fn read_clock(clock: ClockId) -> i64 {
 }
 
 /// Retries a call for 30 s while the engine forms a ring.
-fn patiently<T>(call: impl FnMut() -> Result<T, CsError>) -> Result<T, CsError> {
+fn with_retries<T>(call: impl FnMut() -> Result<T, CsError>) -> Result<T, CsError> {
     retry(600, Duration::from_millis(50), call)
 }
 
@@ -45,10 +45,10 @@ impl Engine {
         let mut cmap = Cmap::connect()?;
         let changes =
             cmap::TRACK_ADD_EVENTS | cmap::TRACK_DELETE_EVENTS | cmap::TRACK_MODIFY_EVENTS;
-        patiently(|| cmap.track("nodelist.", changes | cmap::TRACK_PREFIX))?;
-        let process = Process { node: patiently(|| cpg.local_get())?, pid: std::process::id() };
-        patiently(|| quorum.track_start(TRACK_CURRENT | TRACK_CHANGES))?;
-        patiently(|| cpg.join(GROUP, cpg::DELIVER_INITIAL_TOTEM_CONF))?;
+        with_retries(|| cmap.track("nodelist.", changes | cmap::TRACK_PREFIX))?;
+        let process = Process { node: with_retries(|| cpg.local_get())?, pid: std::process::id() };
+        with_retries(|| quorum.track_start(TRACK_CURRENT | TRACK_CHANGES))?;
+        with_retries(|| cpg.join(GROUP, cpg::DELIVER_INITIAL_TOTEM_CONF))?;
         let booted = Stamp(read_clock(ClockId::Realtime) - read_clock(ClockId::Boottime));
         Ok(Engine { cpg, quorum, cmap, process, booted, unsent: VecDeque::new() })
     }
@@ -59,8 +59,8 @@ impl Engine {
 
     pub fn configuration(&mut self) -> Result<Configuration, CsError> {
         let (cmap, node) = (&mut self.cmap, self.process.node);
-        let own = patiently(|| cmap.get_u32("nodelist.local_node_pos"))?;
-        let mut text = |key: String| patiently(|| cmap.get_str(&key));
+        let own = with_retries(|| cmap.get_u32("nodelist.local_node_pos"))?;
+        let mut text = |key: String| with_retries(|| cmap.get_str(&key));
         let name = own.map(|own| text(format!("nodelist.node.{own}.name"))).transpose()?.flatten();
         // The value looks like `r(0) ip(10.0.0.1) r(1) ip(10.0.1.1)`.
         let links = text(format!("runtime.members.{node}.ip"))?.unwrap_or_default();
@@ -70,7 +70,7 @@ impl Engine {
             address: address.unwrap_or_default().to_owned(),
             booted: self.booted,
         };
-        let entries = patiently(|| cmap.entries("nodelist.node."))?;
+        let entries = with_retries(|| cmap.entries("nodelist.node."))?;
         let ids = entries.iter().filter(|(key, _)| key.ends_with(".nodeid"));
         let ids = ids.filter_map(|(_, id)| NodeId::from_wire(id.as_i128()?.try_into().ok()?));
         let nodes: BTreeSet<NodeId> = ids.collect();

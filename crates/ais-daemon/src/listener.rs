@@ -23,7 +23,7 @@ impl Listener {
         fs::create_dir_all(folder).map_err(failed)?;
         let lock = File::open(folder).map_err(failed)?;
         lock.try_lock().map_err(|_| "quorate-ais is already running on this node")?;
-        // Only the group can reach the socket, whose own mode is set after it exists.
+        // The folder restricts access, because the socket's mode can be set only after `bind`.
         fs::set_permissions(folder, Permissions::from_mode(0o750)).map_err(failed)?;
         if !base::paths::is_relocated() {
             chown(folder, None, Some(account::cluster_ids().gid)).map_err(failed)?;

@@ -8,7 +8,7 @@ use ais_client::processes::stat_field;
 use qb::mainloop::{Interest, Loop, Token, exit_fd};
 use rustix::process::Pid;
 
-/// Added to a process id to form its token.
+/// Added to a process id to form its token in the main loop.
 pub(crate) const TOKENS: u64 = 1 << 62;
 
 #[derive(Default)]

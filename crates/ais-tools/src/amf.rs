@@ -14,7 +14,7 @@ use crate::failure::Failure;
 
 pub(crate) const COMMAND: Command = Command {
     name: "amf-control",
-    about: "control a component of the availability service",
+    about: "control a component of the availability service (AMF)",
     usage: &[
         "quorate amf-control COMPONENT define --csi NAME [OPTIONS]",
         "quorate amf-control COMPONENT await|active|standby|quiesced|quiescing|unassign|terminate",

@@ -36,7 +36,7 @@ position; '' matches any.",
     ],
     own_statuses: &[(
         CrmExit::Indeterminate,
-        "the membership changed, and the event may be published",
+        "the membership changed; the event may have been published",
     )],
 };
 
@@ -88,9 +88,7 @@ fn follow(parsed: &Parsed, name: &str) -> Result<(), Failure> {
     while left > 0 {
         let Some(event) = channel.receive(None)? else { continue };
         if event.id == LOST_ID {
-            eprintln!(
-                "quorate events: events were missed, by reading too slowly or without quorum"
-            );
+            eprintln!("quorate events: missed events: the reader was too slow, or quorum was lost");
             continue;
         }
         left -= 1;

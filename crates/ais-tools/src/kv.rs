@@ -38,7 +38,7 @@ change, as `put KEY VALUE` or `delete KEY`. After missed changes it prints `rese
     ],
     own_statuses: &[
         (CrmExit::Nosuch, "the key does not exist"),
-        (CrmExit::Indeterminate, "the membership changed, and the change may have been applied"),
+        (CrmExit::Indeterminate, "the membership changed; the request may have been applied"),
     ],
 };
 

@@ -5,7 +5,7 @@ use std::os::fd::AsFd;
 use std::time::{Duration, Instant};
 
 use ais_client::connection::wait_readable;
-use ais_client::processes::family;
+use ais_client::processes::process_tree;
 use ais_client::{Error, Held, Locks, Wait};
 use base::CrmExit;
 use base::options::{self, Parsed, UsageError, flag, value};
@@ -25,8 +25,9 @@ pub(crate) const COMMAND: Command = Command {
 Waits for the lock NAME, runs the command, releases the lock, and exits with the command's status.
 QUORATE_LOCK_TOKEN in the command's environment is a number that rises with each holder.
 
-If this node loses quorum or its daemon, the command and its descendants get SIGTERM, and SIGKILL
-0.5 s later. Other nodes get the lock only after this node is fenced, if fencing is enabled.",
+If this node loses quorum or quorate-ais ends, the command and its descendants get SIGTERM, and
+SIGKILL 0.5 s later. If this node is cut off and fencing is enabled, other nodes get the lock only
+after it is fenced.",
     options: &[
         flag("shared", 's', "", "take a shared lock, which excludes only exclusive ones"),
         flag("no-wait", 'n', "", "fail if the lock is not free"),
@@ -151,12 +152,12 @@ fn stop(child: &ChildWatch) {
             let _ = kill_process(pid, signal);
         }
     };
-    let (pids, deadline) = (family(child.pid(), usize::MAX), Instant::now() + KILL_DELAY);
+    let (pids, deadline) = (process_tree(child.pid(), usize::MAX), Instant::now() + KILL_DELAY);
     send(&pids, Signal::TERM);
     if pids.len() > 1 || wait_readable(child.as_fd(), Some(deadline)).is_err() {
         std::thread::sleep(deadline.saturating_duration_since(Instant::now()));
     }
-    send(&[pids, family(child.pid(), usize::MAX)].concat(), Signal::KILL);
+    send(&[pids, process_tree(child.pid(), usize::MAX)].concat(), Signal::KILL);
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
-//! The availability service on one node. It passes the resource agent's orders to components, and
-//! keeps their failures for the agent's next monitor. Pacemaker makes all decisions.
+//! The availability service (AMF) on one node. It passes the resource agent's requests to
+//! components as [`Callback`]s, and keeps their failures for the agent's next monitor.
+//! Pacemaker makes all decisions.
 //!
 //! Source: `spec/ais.md` §8.
 
@@ -13,7 +14,7 @@ use crate::error::Error;
 use crate::ids::{Bytes, Session};
 use crate::limits;
 use crate::protocol::components::{
-    Assignment, ComponentRequest, Control, HaState, Order, Recovery, Response, Takeover,
+    Assignment, Callback, ComponentRequest, Control, HaState, Recovery, Response, Takeover,
 };
 use crate::protocol::{Notice, Outcome, Reply};
 use crate::state::State;
@@ -28,13 +29,13 @@ pub(crate) enum Action {
     Notify(u64, Notice),
 }
 
-/// An order that awaits its response.
+/// A callback that awaits its response.
 struct Invocation {
     component: Bytes,
     client: u64,
-    order: Order,
+    callback: Callback,
     agent: Option<Caller>,
-    /// The component has accepted the order to quiesce, and has yet to report the end.
+    /// The component has accepted the callback to quiesce, and has yet to report the end.
     is_quiescing: bool,
 }
 
@@ -101,7 +102,7 @@ impl Components {
                 // A proxy may register others from within the callback that makes it active.
                 let activates = |it: &Invocation| {
                     Some(&it.component) == proxy.as_ref()
-                        && matches!(&it.order, Order::Assign(to) if to.state == HaState::Active)
+                        && matches!(&it.callback, Callback::Assign(to) if to.state == HaState::Active)
                 };
                 let is_active = found.ok_or(Error::NotExist)?.state == Some(HaState::Active);
                 Error::BadOperation
@@ -187,7 +188,7 @@ impl Components {
         }
         let component = self.components.get_mut(&name).ok_or(Error::NotExist)?;
         let csi = component.csi().ok_or(Error::NotExist)?.clone();
-        let order = match control {
+        let callback = match control {
             Control::Status => return Ok(Some(Reply::Component(component.status()))),
             Control::AwaitRegistration if component.registration.is_none() => {
                 let earlier = self.awaited.insert(name, agent);
@@ -199,29 +200,32 @@ impl Components {
             }
             Control::Assign(ha_state) => {
                 let group = state.and_then(|state| state.protection_group(&csi));
-                Order::Assign(assignment(self.session, &name, component, ha_state, group))
+                Callback::Assign(assignment(self.session, &name, component, ha_state, group))
             }
             Control::Unassign if component.state.is_none() => return Ok(Some(Reply::Done)),
-            Control::Unassign => Order::Unassign { csi },
-            Control::Terminate => Order::Terminate,
-            Control::InstantiateProxied => Order::InstantiateProxied,
-            Control::CleanUpProxied => Order::CleanUpProxied,
+            Control::Unassign => Callback::Unassign { csi },
+            Control::Terminate => Callback::Terminate,
+            Control::InstantiateProxied => Callback::InstantiateProxied,
+            Control::CleanUpProxied => Callback::CleanUpProxied,
         };
         let client = component.registration.as_ref().ok_or(Error::NotExist)?.client;
-        component.is_terminating |= order == Order::Terminate;
-        self.invoke(name, client, order, Some(agent));
+        component.is_terminating |= callback == Callback::Terminate;
+        self.invoke(name, client, callback, Some(agent));
         Ok(None)
     }
 
-    fn invoke(&mut self, component: Bytes, client: u64, order: Order, agent: Option<Caller>) {
+    fn invoke(&mut self, component: Bytes, client: u64, callback: Callback, agent: Option<Caller>) {
         self.last_invocation += 1;
         let invocation = self.last_invocation;
-        let notice =
-            Notice::Order { invocation, component: component.clone(), order: order.clone() };
+        let notice = Notice::Callback {
+            invocation,
+            component: component.clone(),
+            callback: callback.clone(),
+        };
         self.actions.push(Action::Notify(client, notice));
         self.invocations.insert(
             invocation,
-            Invocation { component, client, order, agent, is_quiescing: false },
+            Invocation { component, client, callback, agent, is_quiescing: false },
         );
     }
 
@@ -237,28 +241,28 @@ impl Components {
         let component =
             self.components.get_mut(&invocation.component).ok_or(Error::InvalidParam)?;
         let quiesces =
-            matches!(&invocation.order, Order::Assign(to) if to.state == HaState::Quiescing);
+            matches!(&invocation.callback, Callback::Assign(to) if to.state == HaState::Quiescing);
         Error::InvalidParam.when(if ends_quiescing {
             !quiesces
         } else {
             invocation.is_quiescing
         })?;
-        match &invocation.order {
+        match &invocation.callback {
             // The check may have been stopped since.
-            Order::Healthcheck { key } => {
+            Callback::Healthcheck { key } => {
                 component.confirm(now, client, key, true, is_ok).unwrap_or(())
             }
-            _ if !is_ok => component.fail(Recovery::None, "it has rejected an order".to_owned()),
-            Order::Assign(_) if quiesces && !ends_quiescing => {
+            _ if !is_ok => component.fail(Recovery::None, "a callback has failed".to_owned()),
+            Callback::Assign(_) if quiesces && !ends_quiescing => {
                 (component.state, invocation.is_quiescing) = (Some(HaState::Quiescing), true);
                 return Ok(());
             }
-            Order::Assign(_) if quiesces => component.state = Some(HaState::Quiesced),
-            Order::Assign(assignment) => component.state = Some(assignment.state),
-            Order::Unassign { .. } | Order::Terminate | Order::CleanUpProxied => {
+            Callback::Assign(_) if quiesces => component.state = Some(HaState::Quiesced),
+            Callback::Assign(assignment) => component.state = Some(assignment.state),
+            Callback::Unassign { .. } | Callback::Terminate | Callback::CleanUpProxied => {
                 component.state = None
             }
-            Order::InstantiateProxied => {}
+            Callback::InstantiateProxied => {}
         }
         let outcome = Error::FailedOperation.when(!is_ok).map(|()| Reply::Done);
         let agent = self.invocations.remove(&id).and_then(|invocation| invocation.agent);
@@ -266,7 +270,7 @@ impl Components {
         Ok(())
     }
 
-    /// Fails the orders that will get no response.
+    /// Fails the callbacks that will get no response.
     fn abandon(&mut self, is_void: impl Fn(&Invocation) -> bool) {
         let agents =
             self.invocations.extract_if(.., |_, it| is_void(it)).filter_map(|(_, it)| it.agent);
@@ -296,9 +300,9 @@ impl Components {
             due.extend(component.run_checks(now).into_iter().map(|check| (name.clone(), check)));
         }
         for (name, (client, key)) in due {
-            let order = Order::Healthcheck { key };
-            self.invocations.retain(|_, old| (&old.component, &old.order) != (&name, &order));
-            self.invoke(name, client, order, None);
+            let callback = Callback::Healthcheck { key };
+            self.invocations.retain(|_, old| (&old.component, &old.callback) != (&name, &callback));
+            self.invoke(name, client, callback, None);
         }
     }
 }
@@ -316,7 +320,7 @@ fn assignment(
     let former = group.and_then(ProtectionGroup::former).filter(|_| state == HaState::Active);
     let (active, takeover) = match (active, former) {
         (Some(active), _) if definition.is_multi_active => (active, Takeover::StillActive),
-        // Pacemaker has replaced it, and its end has not been published.
+        // Pacemaker has replaced the active component, whose daemon has not reported its end yet.
         (Some(active), _) => (active, Takeover::NotQuiesced),
         (None, Some(former)) => former.clone(),
         (None, None) => (Bytes::default(), Takeover::NewAssignment),

@@ -119,11 +119,12 @@ wire! {
 }
 
 wire! {
-    /// A request that awaits its reply. The client's daemon chooses the ticket.
+    /// A request that awaits its reply. The client's daemon numbers it; that number is not the
+    /// call number on the client's socket.
     #[derive(Copy, PartialOrd, Ord)]
     pub(crate) struct Call {
         pub client: ClientId,
-        pub ticket: u64,
+        pub request_id: u64,
     }
 }
 
@@ -146,5 +147,8 @@ pub(crate) fn handles_of(clients: &RangeInclusive<ClientId>) -> RangeInclusive<H
 
 /// All calls that these clients can make.
 pub(crate) fn calls_of(clients: &RangeInclusive<ClientId>) -> RangeInclusive<Call> {
-    Call { client: *clients.start(), ticket: 0 }..=Call { client: *clients.end(), ticket: u64::MAX }
+    Call { client: *clients.start(), request_id: 0 }..=Call {
+        client: *clients.end(),
+        request_id: u64::MAX,
+    }
 }

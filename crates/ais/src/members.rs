@@ -1,5 +1,5 @@
 //! The membership service. It works without quorum, so it is not part of the replicated state:
-//! each node derives the view from the reports that begin a round.
+//! each node derives the view from the statuses that begin a round (see [`crate::replica`]).
 //!
 //! Source: `spec/ais.md` §2.
 

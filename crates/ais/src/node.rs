@@ -17,7 +17,7 @@ use crate::ids::{ClientId, Clock, Process};
 use crate::limits;
 use crate::protocol::events::{Content, Event, RESERVED_IDS};
 use crate::protocol::{Notice, Outcome, Request};
-use crate::replica::{Availability, ClusterInput, Configuration, Replica, Report};
+use crate::replica::{Availability, ClusterInput, Configuration, Replica, ReplicaOutput};
 use crate::state::context::Effect;
 use crate::state::protection::Assignments;
 use crate::state::{Operation, State};
@@ -138,7 +138,7 @@ impl Node {
             Input::ProcessEnded { pid, exits } => self.components.handle_exit(pid, exits),
             Input::ClusterEvent(content) => self.on_cluster_event(content),
         }
-        self.process_reports();
+        self.drain_replica();
     }
 
     pub fn handle_timeout(&mut self, now: Clock) {
@@ -146,10 +146,10 @@ impl Node {
         self.replica.handle_timeout(now);
         self.components.handle_timeout(now.mono);
         self.run_component_actions();
-        while let Some((client, ticket)) = self.timers.pop_due(now.mono) {
-            self.replica.submit(now, Operation::Cancel { client, ticket });
+        while let Some((client, request_id)) = self.timers.pop_due(now.mono) {
+            self.replica.submit(now, Operation::Cancel { client, request_id });
         }
-        self.process_reports();
+        self.drain_replica();
     }
 
     pub fn next_deadline(&self) -> Option<Time> {
@@ -210,8 +210,8 @@ impl Node {
         let Some(mut client) = self.clients.remove(&serial) else { return };
         self.components.handle_disconnect(serial);
         self.run_component_actions();
-        for ticket in client.tickets() {
-            self.timers.remove(serial, ticket, &mut client);
+        for request_id in client.request_ids() {
+            self.timers.remove(serial, request_id, &mut client);
         }
         if client.count_pending() > 0 || client.ledger.claims().next().is_some() {
             self.replica.submit(self.now, Operation::Disconnect { client: serial });
@@ -245,10 +245,10 @@ impl Node {
         self.outputs.extend(reply.map(|(call, outcome)| Output::Reply { client, call, outcome }));
     }
 
-    fn process_reports(&mut self) {
+    fn drain_replica(&mut self) {
         loop {
-            while let Some(report) = self.replica.poll_report() {
-                self.on_report(report);
+            while let Some(output) = self.replica.poll_output() {
+                self.on_replica_output(output);
             }
             if self.replica.availability() == Availability::Changing {
                 return;
@@ -274,12 +274,14 @@ impl Node {
         self.awaited = awaited;
     }
 
-    fn on_report(&mut self, report: Report) {
-        match report {
-            Report::Effect(effect) => self.on_effect(effect),
-            Report::Log(priority, text) => self.outputs.push_back(Output::Log(priority, text)),
-            Report::Failed(text) => self.outputs.push_back(Output::Failed(text)),
-            Report::NeedsClaims => {
+    fn on_replica_output(&mut self, output: ReplicaOutput) {
+        match output {
+            ReplicaOutput::Effect(effect) => self.on_effect(effect),
+            ReplicaOutput::Log(priority, text) => {
+                self.outputs.push_back(Output::Log(priority, text))
+            }
+            ReplicaOutput::Failed(text) => self.outputs.push_back(Output::Failed(text)),
+            ReplicaOutput::NeedsClaims => {
                 let claims = self.clients.iter().flat_map(|(serial, client)| {
                     client.ledger.claims().map(|(handle, claim)| ((*serial, handle), claim))
                 });
@@ -288,34 +290,36 @@ impl Node {
                     self.replica.submit(self.now, Operation::Assign(self.published.clone()));
                 }
             }
-            Report::Reset => {
+            ReplicaOutput::Reset => {
                 let mut interrupted = Vec::new();
                 for (serial, client) in &mut self.clients {
-                    for ticket in client.tickets() {
-                        let outcome = client.pending(ticket).map(|it| it.intent.interrupted());
-                        interrupted.extend(outcome.map(|outcome| (*serial, ticket, outcome)));
+                    for request_id in client.request_ids() {
+                        let outcome = client.pending(request_id).map(|it| it.intent.interrupted());
+                        interrupted.extend(outcome.map(|outcome| (*serial, request_id, outcome)));
                     }
                 }
-                for (serial, ticket, outcome) in interrupted {
-                    self.finish(serial, ticket, outcome);
+                for (serial, request_id, outcome) in interrupted {
+                    self.finish(serial, request_id, outcome);
                 }
             }
         }
     }
 
-    fn finish(&mut self, serial: u64, ticket: u64, outcome: Outcome) {
+    fn finish(&mut self, serial: u64, request_id: u64, outcome: Outcome) {
         let Some(client) = self.clients.get_mut(&serial) else { return };
-        self.timers.remove(serial, ticket, client);
-        let reply = client.finish(ticket, outcome);
+        self.timers.remove(serial, request_id, client);
+        let reply = client.finish(request_id, outcome);
         self.reply(serial, reply);
     }
 
     fn on_effect(&mut self, effect: Effect) {
         match effect {
-            Effect::Reply(call, outcome) => self.finish(call.client.serial, call.ticket, outcome),
+            Effect::Reply(call, outcome) => {
+                self.finish(call.client.serial, call.request_id, outcome)
+            }
             Effect::Waiting(call) => {
                 let client = self.clients.get_mut(&call.client.serial);
-                let reply = client.and_then(|client| client.mark_waiting(call.ticket));
+                let reply = client.and_then(|client| client.mark_waiting(call.request_id));
                 self.reply(call.client.serial, reply);
                 self.outputs.push_back(Output::Ready(call.client.serial));
             }

@@ -17,7 +17,9 @@ use base::NodeId;
 use crate::error::Error;
 use crate::ids::{Bytes, Id, Nanos};
 use checkpoints::{CheckpointCommand, CheckpointQuery, CheckpointStatus, SectionInfo};
-use components::{ComponentRequest, ComponentStatus, Order, ProtectionChange, Protector, Response};
+use components::{
+    Callback, ComponentRequest, ComponentStatus, ProtectionChange, ProtectionMember, Response,
+};
 use events::{Event, EventCommand, Filter, is_cluster_channel};
 use locks::{LockCommand, LockStatus, Mode};
 use members::{MemberChange, View};
@@ -88,12 +90,13 @@ wire! {
         Component { name: Bytes, request: ComponentRequest } = 11,
         Respond(Response) = 12,
         /// The members of a service instance's protection group.
-        Protectors { csi: Bytes } = 13,
+        ProtectionMembers { csi: Bytes } = 13,
     }
 }
 
 impl Request {
-    /// Whether only root and the cluster's user may send it. The cluster's events ignore ACLs.
+    /// Whether only root and `hacluster` may send it. That includes opening the cluster's channel,
+    /// because ACLs do not filter its events.
     pub fn is_privileged(&self) -> bool {
         match self {
             Request::Component { request, .. } => matches!(request, ComponentRequest::Control(_)),
@@ -124,7 +127,7 @@ wire! {
         /// `left` counts the notices that still wait.
         Notice { notice: Arc<Notice>, left: u64 } = 13,
         Component(ComponentStatus) = 14,
-        Protectors(Vec<Protector>) = 15,
+        ProtectionMembers(Vec<ProtectionMember>) = 15,
     }
 }
 
@@ -147,7 +150,7 @@ wire! {
         /// A message has arrived in this open queue.
         Received { handle: u64 } = 8,
         Group { name: Bytes, change: GroupChange } = 9,
-        Order { invocation: u64, component: Bytes, order: Order } = 10,
-        Protection { csi: Bytes, members: Vec<(Protector, ProtectionChange)> } = 11,
+        Callback { invocation: u64, component: Bytes, callback: Callback } = 10,
+        Protection { csi: Bytes, members: Vec<(ProtectionMember, ProtectionChange)> } = 11,
     }
 }

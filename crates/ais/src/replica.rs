@@ -1,10 +1,10 @@
 //! Replicates the state through a CPG group.
 //!
 //! Every change of the group, the ring or quorum begins a *round*. Each daemon sends its status.
-//! Once all have arrived, and all report quorum, the newest state is elected (`election`). Its
-//! lowest holder sends it to the daemons that lack it, while the others continue. From then on all
-//! daemons apply each operation on delivery, and release its results once every member has
-//! confirmed its receipt (`receipts`).
+//! Once all have arrived, and all report quorum, the newest state is elected (`election`). Of the
+//! daemons that have it, the one with the lowest node id sends it to those that lack it, while the
+//! others continue. From then on all daemons apply each operation on delivery, and pass its results
+//! to their clients once every member has confirmed its receipt (`receipts`).
 //!
 //! Quorum takes effect only through the statuses, so all members agree on which operations count.
 //!
@@ -15,12 +15,12 @@ mod group;
 mod message;
 mod outbox;
 mod receipts;
+mod response_timer;
 mod store;
-mod watchdog;
 
 pub use group::Ring;
 pub use message::Version;
-pub use watchdog::RESPONSE_TIMEOUT;
+pub use response_timer::RESPONSE_TIMEOUT;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -38,11 +38,11 @@ use crate::state::{Operation, State};
 use crate::wire;
 use election::Statuses;
 use group::Group;
-use message::{Message, Status, seal};
+use message::{Message, Status, add_header};
 use outbox::Outbox;
 use receipts::Receipts;
+use response_timer::ResponseTimer;
 use store::Store;
-use watchdog::Watchdog;
 
 /// The longest wait for an expiration time, which refers to a clock that can be set.
 const CLOCK_CHECK: Duration = Duration::from_secs(60);
@@ -76,14 +76,14 @@ pub enum ClusterInput<'a> {
 /// Which requests the replica can serve.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Availability {
-    /// None, until the round has begun and the state has arrived.
+    /// No requests, until all statuses and the state have arrived.
     Changing,
     /// Reads of the last state, because this partition has no quorum.
     ReadOnly,
     Serving,
 }
 
-pub(crate) enum Report {
+pub(crate) enum ReplicaOutput {
     Effect(Effect),
     /// Results were discarded, so the clients' requests in progress have failed.
     Reset,
@@ -129,16 +129,16 @@ pub(crate) struct Replica {
     /// The engine's last quorum notification, with its ring.
     quorum: Option<(u64, bool)>,
     /// The status that this daemon sent in this round, until it requests another round.
-    stated: Option<Status>,
+    sent_status: Option<Status>,
     group: Group,
     phase: Phase,
     agreement: Agreement,
     view: View,
     store: Store,
     outbox: Outbox,
-    waiting: Option<Watchdog>,
+    response_timer: Option<ResponseTimer>,
     is_expiring: bool,
-    reports: VecDeque<Report>,
+    outputs: VecDeque<ReplicaOutput>,
 }
 
 impl Replica {
@@ -151,16 +151,16 @@ impl Replica {
             configuration,
             fencing: Fencing::default(),
             quorum: None,
-            stated: None,
+            sent_status: None,
             group: Group::default(),
             phase: Phase::Outside,
             agreement: Agreement::Unknown,
             view: View::default(),
             store: Store::new(session),
             outbox: Outbox::default(),
-            waiting: None,
+            response_timer: None,
             is_expiring: false,
-            reports: VecDeque::new(),
+            outputs: VecDeque::new(),
         }
     }
 
@@ -201,7 +201,8 @@ impl Replica {
         self.store.observer().unwatch(topic);
     }
 
-    /// Sends an operation, in this round or the next. After a reset, the claims replace it.
+    /// Sends an operation, in this round or the next. Between a reset and [`Self::restore`] it is
+    /// dropped, because `restore` sends everything that the clients hold.
     pub fn submit(&mut self, now: Clock, operation: Operation) {
         if self.agreement != Agreement::Unknown {
             self.outbox.send_operation(&Message::Operation { stamp: now.wall, operation });
@@ -211,7 +212,7 @@ impl Replica {
     pub fn restore(&mut self, claims: BTreeMap<(u64, u64), Claim>) {
         self.agreement = Agreement::Requested;
         self.submit(self.now, Operation::Restore(claims));
-        // A report since this daemon's status was not sent.
+        // `submit` has dropped any fencing report since this daemon sent its status.
         self.submit(self.now, Operation::Report(self.fencing_report()));
     }
 
@@ -257,7 +258,7 @@ impl Replica {
 
     fn begin_round(&mut self) {
         self.outbox.rewind();
-        (self.waiting, self.stated) = (None, None);
+        (self.response_timer, self.sent_status) = (None, None);
         self.phase = match self.group.round(self.process) {
             Some(round) => Phase::Exchange { round, statuses: Statuses::new(), has_sent: false },
             None => Phase::Outside,
@@ -285,8 +286,8 @@ impl Replica {
                     presence: Presence::new(self.process.node, identity.clone(), &self.view),
                 };
                 self.outbox.send_control(round, &Message::Status(Box::new(status.clone())));
-                (self.stated, self.waiting) =
-                    (Some(status), Some(Watchdog::start(self.now.mono, 0)));
+                (self.sent_status, self.response_timer) =
+                    (Some(status), Some(ResponseTimer::start(self.now.mono, 0)));
                 if let Phase::Exchange { has_sent, .. } = &mut self.phase {
                     *has_sent = true;
                 }
@@ -296,7 +297,7 @@ impl Replica {
                     (status.is_quorate, &status.configured, status.presence.identity())
                         != (is_quorate, nodes, identity)
                 };
-                if self.stated.take_if(is_outdated).is_some() {
+                if self.sent_status.take_if(is_outdated).is_some() {
                     self.outbox.send_control(round, &Message::Restart);
                 }
             }
@@ -314,9 +315,9 @@ impl Replica {
     }
 
     fn on_message(&mut self, from: Process, bytes: &[u8]) {
-        let Some((round, message)) = message::open(bytes) else {
+        let Some((round, message)) = message::split_header(bytes) else {
             let text = format!("Ignoring an invalid message from node {}", from.node);
-            return self.reports.push_back(Report::Log(Priority::Warning, text));
+            return self.outputs.push_back(ReplicaOutput::Log(Priority::Warning, text));
         };
         if self.round() != Some(round) || !self.group.is_member(from) {
             return;
@@ -330,18 +331,21 @@ impl Replica {
                 }
             }
             (Message::Probe, _) if from == self.process => {
-                self.waiting.iter_mut().for_each(|waiting| waiting.on_probe(self.now.mono));
+                self.response_timer
+                    .iter_mut()
+                    .for_each(|response_timer| response_timer.on_probe(self.now.mono));
             }
             (Message::Restart, _) => self.exclude(Vec::new()),
             (Message::Exclude { .. }, Phase::Exchange { statuses, .. }) => {
-                let silent = self.group.members().filter(|member| !statuses.contains_key(member));
-                let silent = silent.collect();
-                self.exclude(silent);
+                let unresponsive =
+                    self.group.members().filter(|member| !statuses.contains_key(member));
+                let unresponsive = unresponsive.collect();
+                self.exclude(unresponsive);
             }
             (Message::Exclude { position }, Phase::Quorate { receipts, .. }) => {
-                let silent = receipts.missing(position);
-                if !silent.is_empty() {
-                    self.exclude(silent);
+                let unresponsive = receipts.missing(position);
+                if !unresponsive.is_empty() {
+                    self.exclude(unresponsive);
                 }
             }
             (Message::Received { position }, Phase::Quorate { receipts, .. }) => {
@@ -366,35 +370,36 @@ impl Replica {
         let was_current = self.store.is_current();
         if !self.store.add_piece(data, is_last) {
             let text = format!("Node {} has sent an invalid state", from.node);
-            self.reports.push_back(Report::Failed(text));
+            self.outputs.push_back(ReplicaOutput::Failed(text));
         } else if from == self.process {
             self.outbox.delivered(self.store.received().position(), false);
         } else if is_last && !was_current {
             let text = format!("Received the state from node {}", from.node);
-            self.reports.extend([Report::Log(Priority::Notice, text), Report::NeedsClaims]);
+            self.outputs
+                .extend([ReplicaOutput::Log(Priority::Notice, text), ReplicaOutput::NeedsClaims]);
         }
     }
 
     /// Begins another round without these members.
-    fn exclude(&mut self, silent: Vec<Process>) {
+    fn exclude(&mut self, unresponsive: Vec<Process>) {
         let seconds = RESPONSE_TIMEOUT.as_secs();
-        for process in &silent {
+        for process in &unresponsive {
             let text = format!(
                 "The daemon on node {} is excluded because it did not respond for {seconds} s",
                 process.node
             );
-            self.reports.push_back(match *process == self.process {
-                true => Report::Failed(text),
-                false => Report::Log(Priority::Warning, text),
+            self.outputs.push_back(match *process == self.process {
+                true => ReplicaOutput::Failed(text),
+                false => ReplicaOutput::Log(Priority::Warning, text),
             });
         }
-        self.group.restart(silent);
+        self.group.restart(unresponsive);
         self.begin_round();
     }
 
     /// Ends the exchange of statuses.
     fn conclude(&mut self, round: u64, statuses: &Statuses) {
-        self.waiting = None;
+        self.response_timer = None;
         let is_quorate = statuses.values().all(|status| status.is_quorate);
         self.update_view(statuses, is_quorate);
         let Some(own) = statuses.get(&self.process).filter(|_| is_quorate) else {
@@ -410,7 +415,7 @@ impl Replica {
             // Unless it lost quorum before, this daemon's partition may have accepted changes.
             if own.is_used && !own.was_reset {
                 let text = "Replacing this node's state with that of another partition".to_owned();
-                self.reports.push_back(Report::Log(Priority::Warning, text));
+                self.outputs.push_back(ReplicaOutput::Log(Priority::Warning, text));
             }
             self.reset();
         }
@@ -428,7 +433,7 @@ impl Replica {
             self.outbox.send_snapshot(wire::encode(state));
         }
         if self.agreement == Agreement::Unknown {
-            self.reports.push_back(Report::NeedsClaims);
+            self.outputs.push_back(ReplicaOutput::NeedsClaims);
         }
     }
 
@@ -440,13 +445,13 @@ impl Replica {
             let nodes: Vec<String> = statuses.keys().map(|at| at.node.to_string()).collect();
             let quorum = if is_quorate { "with" } else { "without" };
             let text = format!("Members: {}, {quorum} quorum", nodes.join(" "));
-            self.reports.push_back(Report::Log(Priority::Notice, text));
+            self.outputs.push_back(ReplicaOutput::Log(Priority::Notice, text));
         }
         let members = changes.map(|changes| Notice::Members { view: view.number, changes });
         // The node reports regained quorum later, once it knows which locks were lost.
         let quorum = (self.view.is_quorate && !is_quorate).then_some(Notice::Quorum(false));
         let notices = members.into_iter().chain(quorum);
-        self.reports.extend(notices.map(Effect::Broadcast).map(Report::Effect));
+        self.outputs.extend(notices.map(Effect::Broadcast).map(ReplicaOutput::Effect));
         self.view = view;
     }
 
@@ -455,7 +460,7 @@ impl Replica {
         self.outbox.discard_operations();
         self.is_expiring = false;
         if std::mem::replace(&mut self.agreement, Agreement::Unknown) != Agreement::Unknown {
-            self.reports.push_back(Report::Reset);
+            self.outputs.push_back(ReplicaOutput::Reset);
         }
     }
 
@@ -470,7 +475,7 @@ impl Replica {
     }
 
     pub fn next_deadline(&self) -> Option<Time> {
-        let response = self.waiting.as_ref().and_then(Watchdog::next_deadline);
+        let response = self.response_timer.as_ref().and_then(ResponseTimer::next_deadline);
         response.into_iter().chain(self.until_expiry().map(|left| self.now.mono + left)).min()
     }
 
@@ -480,28 +485,36 @@ impl Replica {
             self.is_expiring = true;
             self.submit(now, Operation::Expire);
         }
-        let message = self.waiting.as_mut().and_then(|waiting| waiting.handle_timeout(now.mono));
+        let message = self
+            .response_timer
+            .as_mut()
+            .and_then(|response_timer| response_timer.handle_timeout(now.mono));
         if let Some((round, message)) = self.round().zip(message) {
             self.outbox.send_control(round, &message);
         }
     }
 
-    pub fn poll_report(&mut self) -> Option<Report> {
-        if let Some(report) = self.reports.pop_front() {
-            return Some(report);
+    pub fn poll_output(&mut self) -> Option<ReplicaOutput> {
+        if let Some(output) = self.outputs.pop_front() {
+            return Some(output);
         }
         let Phase::Quorate { receipts, .. } = &self.phase else { return None };
         let received = self.store.received().position();
         let stable = receipts.stable(received);
         self.outbox.confirmed(stable);
-        if self.waiting.as_ref().is_none_or(|waiting| waiting.position <= stable) {
-            self.waiting = (stable < received).then(|| Watchdog::start(self.now.mono, received));
+        if self
+            .response_timer
+            .as_ref()
+            .is_none_or(|response_timer| response_timer.position <= stable)
+        {
+            self.response_timer =
+                (stable < received).then(|| ResponseTimer::start(self.now.mono, received));
         }
         let effect = self.store.release(stable)?;
         if matches!(effect, Effect::Restored { .. }) {
             self.agreement = Agreement::Established;
         }
-        Some(Report::Effect(effect))
+        Some(ReplicaOutput::Effect(effect))
     }
 
     /// The next message for the group. One confirmation covers all inputs since the last call.
@@ -512,7 +525,7 @@ impl Replica {
         let Phase::Quorate { round, receipts, .. } = &mut self.phase else { return None };
         let position = self.store.received().position();
         match receipts.take_due(position) {
-            true => Some(seal(*round, &wire::encode(&Message::Received { position }))),
+            true => Some(add_header(*round, &wire::encode(&Message::Received { position }))),
             false => self.outbox.next_data(*round),
         }
     }

@@ -33,9 +33,9 @@ use sessions::{Fencing, Membership, Sessions};
 wire! {
     /// What a daemon asks all replicas to do. Clients are identified by their serial numbers.
     pub(crate) enum Operation {
-        Command { client: u64, ticket: u64, command: Command } = 0,
+        Command { client: u64, request_id: u64, command: Command } = 0,
         /// The request has timed out. It is withdrawn if it still waits.
-        Cancel { client: u64, ticket: u64 } = 1,
+        Cancel { client: u64, request_id: u64 } = 1,
         Disconnect { client: u64 } = 2,
         /// Everything that the daemon's clients hold, by client and handle.
         Restore(BTreeMap<(u64, u64), Claim>) = 3,
@@ -87,9 +87,9 @@ impl State {
         let services = &mut self.services;
         let client = |serial| ClientId { session: from, serial };
         match op {
-            Operation::Command { client: serial, ticket, command } => {
+            Operation::Command { client: serial, request_id, command } => {
                 self.is_used = true;
-                let call = Call { client: client(serial), ticket };
+                let call = Call { client: client(serial), request_id };
                 let first = context.observer.effects.len();
                 match services.apply(context, call, command).transpose() {
                     // The client needs the new handle before any notice about it.
@@ -102,8 +102,8 @@ impl State {
                     None => context.emit(from, Effect::Waiting(call)),
                 }
             }
-            Operation::Cancel { client: serial, ticket } => {
-                let call = Call { client: client(serial), ticket };
+            Operation::Cancel { client: serial, request_id } => {
+                let call = Call { client: client(serial), request_id };
                 if services.cancel(context, &(call..=call)) {
                     context.reply(call, Err(Error::Timeout));
                 }

@@ -1,15 +1,15 @@
 //! `quorate doctor --apply`: decides on a token timeout from the measurements of all nodes. The
 //! I/O is behind [`Nodes`], which the crate `setup` implements.
 
-use crate::checks::token::{CHECK, measured, reserve, scheduling, virtualization};
+use crate::checks::token::{CHECK, judge_timeout, measured, scheduling, virtualization};
 use crate::facts::Facts;
 use crate::finding::Finding;
-use crate::token::{self, Advice, Evidence, LAN_MS, seconds};
+use crate::token::{self, Advice, LAN_MS, Measurements, seconds};
 
 /// What is known about one node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NodeReport {
-    Measured(Evidence),
+    Measured(Measurements),
     /// It is not a member of the ring.
     Offline,
     /// Its engine is Corosync's, or that of an earlier release.
@@ -30,22 +30,22 @@ pub trait Nodes {
 pub(crate) struct Outcome {
     pub(crate) findings: Vec<Finding>,
     /// The measurements of all nodes before the change.
-    pub(crate) evidence: Option<Evidence>,
+    pub(crate) measurements: Option<Measurements>,
     pub(crate) applied_ms: Option<u32>,
 }
 
 /// Sets the `chosen` timeout, or else the recommended one.
 pub(crate) fn apply(facts: &Facts, chosen: Option<u32>, nodes: &mut dyn Nodes) -> Outcome {
-    let evidence = match collect(facts, chosen, nodes) {
-        Ok(evidence) => evidence,
+    let measurements = match collect(facts, chosen, nodes) {
+        Ok(measurements) => measurements,
         Err(problem) => return Outcome { findings: vec![problem], ..Outcome::default() },
     };
-    let (findings, applied_ms) = match change(facts, chosen, &evidence, nodes) {
-        Ok(Some(ms)) => (changed(facts, &evidence, ms), Some(ms)),
-        Ok(None) => (vec![reserve(facts, &evidence)], None),
+    let (findings, applied_ms) = match change(facts, chosen, &measurements, nodes) {
+        Ok(Some(ms)) => (changed(facts, &measurements, ms), Some(ms)),
+        Ok(None) => (vec![judge_timeout(facts, &measurements)], None),
         Err(problem) => (vec![problem], None),
     };
-    Outcome { findings, evidence: Some(evidence), applied_ms }
+    Outcome { findings, measurements: Some(measurements), applied_ms }
 }
 
 fn unchanged(why: &str, advice: impl Into<String>) -> Finding {
@@ -53,8 +53,12 @@ fn unchanged(why: &str, advice: impl Into<String>) -> Finding {
 }
 
 /// Combines the measurements of all nodes. Fails unless every node has some.
-fn collect(facts: &Facts, chosen: Option<u32>, nodes: &mut dyn Nodes) -> Result<Evidence, Finding> {
-    let local = facts.engine.as_ref().and_then(|engine| engine.evidence);
+fn collect(
+    facts: &Facts,
+    chosen: Option<u32>,
+    nodes: &mut dyn Nodes,
+) -> Result<Measurements, Finding> {
+    let local = facts.engine.as_ref().and_then(|engine| engine.measurements);
     let by_hand = by_hand(facts, chosen, local);
     let reports = nodes.reports().map_err(|why| unchanged(&why, ""))?;
     let names = |wanted: NodeReport| {
@@ -78,14 +82,14 @@ fn collect(facts: &Facts, chosen: Option<u32>, nodes: &mut dyn Nodes) -> Result<
         return Err(unchanged(&format!("no reply from quorate-member on {names}"), advice));
     }
     let all = reports.iter().filter_map(|(_, report)| match report {
-        NodeReport::Measured(evidence) => Some(*evidence),
+        NodeReport::Measured(measurements) => Some(*measurements),
         NodeReport::Offline | NodeReport::OtherEngine | NodeReport::NoReply => None,
     });
     all.reduce(token::worst).ok_or_else(|| unchanged("corosync.conf has no node list", by_hand))
 }
 
 /// The steps for a cluster in which not all nodes can take part in the change.
-fn by_hand(facts: &Facts, chosen: Option<u32>, local: Option<Evidence>) -> String {
+fn by_hand(facts: &Facts, chosen: Option<u32>, local: Option<Measurements>) -> String {
     let recommended = local.and_then(|local| token::advise(&local, facts.node_count()).timeout());
     let value = match chosen.or(recommended) {
         Some(ms) => format!("`token: {ms}`"),
@@ -105,23 +109,23 @@ fn by_hand(facts: &Facts, chosen: Option<u32>, local: Option<Evidence>) -> Strin
 fn change(
     facts: &Facts,
     chosen: Option<u32>,
-    evidence: &Evidence,
+    measurements: &Measurements,
     nodes: &mut dyn Nodes,
 ) -> Result<Option<u32>, Finding> {
-    let timeout_ms = match (chosen, token::advise(evidence, facts.node_count())) {
+    let timeout_ms = match (chosen, token::advise(measurements, facts.node_count())) {
         (Some(ms), _) | (None, Advice::Shorten(ms) | Advice::Raise(ms)) => ms,
         (None, Advice::Keep) => return Ok(None),
-        (None, Advice::TooLittleEvidence) => {
+        (None, Advice::TooFewMeasurements) => {
             let advice = "repeat this later, or choose a timeout with --token";
-            return Err(unchanged(&reserve(facts, evidence).what, advice));
+            return Err(unchanged(&judge_timeout(facts, measurements).what, advice));
         }
         (None, Advice::FixDelay) => {
-            let finding = reserve(facts, evidence);
+            let finding = judge_timeout(facts, measurements);
             return Err(unchanged(&finding.what, finding.advice));
         }
     };
-    // A shorter timeout is never closer to a limit than the one in use.
-    if u64::from(timeout_ms) > evidence.timeout_ms
+    // Only a longer timeout can newly exceed the timeouts of sbd and the quorum device.
+    if u64::from(timeout_ms) > measurements.timeout_ms
         && let Some(limit) = token::blocking_limit(facts, timeout_ms)
     {
         let why = format!("with {timeout_ms} ms, a new membership would take too long to form");
@@ -133,8 +137,8 @@ fn change(
     Ok(Some(timeout_ms))
 }
 
-fn changed(facts: &Facts, before: &Evidence, timeout_ms: u32) -> Vec<Finding> {
-    let after = Evidence { timeout_ms: timeout_ms.into(), ..*before };
+fn changed(facts: &Facts, before: &Measurements, timeout_ms: u32) -> Vec<Finding> {
+    let after = Measurements { timeout_ms: timeout_ms.into(), ..*before };
     let mut found = vec![Finding::good(
         CHECK,
         format!(
@@ -146,14 +150,16 @@ fn changed(facts: &Facts, before: &Evidence, timeout_ms: u32) -> Vec<Finding> {
     )];
     let removed = token::overridden_keys(facts).join(", ");
     if !removed.is_empty() {
-        let what = format!("removed from corosync.conf, and now derived from it: {removed}");
+        let what = format!("removed from corosync.conf, to follow the timeout: {removed}");
         found.push(Finding::note(CHECK, what));
     }
     found.push(match token::advise(&after, facts.node_count()) {
         Advice::Keep | Advice::Shorten(_) => {
             Finding::good(CHECK, measured(&after, facts.node_count()))
         }
-        Advice::TooLittleEvidence | Advice::Raise(_) | Advice::FixDelay => reserve(facts, &after),
+        Advice::TooFewMeasurements | Advice::Raise(_) | Advice::FixDelay => {
+            judge_timeout(facts, &after)
+        }
     });
     found.extend(scheduling(&after));
     found.extend(virtualization(facts.is_virtual, after.timeout_ms));
@@ -165,7 +171,7 @@ mod tests {
     use super::*;
     use crate::checks::tests::{conf, facts};
     use crate::finding::{self, Level};
-    use crate::token::tests::evidence;
+    use crate::token::tests::measurements;
 
     struct FakeNodes {
         reports: Vec<NodeReport>,
@@ -185,7 +191,7 @@ mod tests {
 
     /// Applies with a quiet first node. Returns the timeouts that were set, and the output.
     fn run(facts: &Facts, chosen: Option<u32>, second: NodeReport) -> (Vec<u32>, Level, String) {
-        let reports = vec![NodeReport::Measured(evidence(3000, 10)), second];
+        let reports = vec![NodeReport::Measured(measurements(3000, 10)), second];
         let mut nodes = FakeNodes { reports, set: Vec::new() };
         let outcome = apply(facts, chosen, &mut nodes);
         assert_eq!(outcome.applied_ms, nodes.set.first().copied());
@@ -205,16 +211,17 @@ mod tests {
             (900, Some(1000), vec![1000], Level::Warning),
         ] {
             let (found, worst, text) =
-                run(&facts, chosen, NodeReport::Measured(evidence(3000, silence)));
+                run(&facts, chosen, NodeReport::Measured(measurements(3000, silence)));
             assert_eq!((found, worst), (set, level), "{text}");
         }
     }
 
     #[test]
-    fn nothing_changes_unless_all_nodes_have_evidence() {
-        let young = NodeReport::Measured(Evidence { observed_ms: 9000, ..evidence(3000, 1) });
+    fn nothing_changes_unless_all_nodes_have_measurements() {
+        let young =
+            NodeReport::Measured(Measurements { observed_ms: 9000, ..measurements(3000, 1) });
         for (second, chosen, expected) in [
-            (young, None, "too little evidence"),
+            (young, None, "too few measurements"),
             (NodeReport::Offline, Some(1000), "not in the ring: n2"),
             (NodeReport::OtherEngine, Some(1500), "set `token: 1500` and `token_coefficient: 0`"),
             (NodeReport::NoReply, None, "systemctl enable --now quorate-member"),
@@ -228,7 +235,7 @@ mod tests {
     #[test]
     fn the_watchdog_blocks_only_a_longer_timeout() {
         let facts = Facts { sbd_watchdog_s: Some(5), ..facts(&conf(2, "")) };
-        let second = NodeReport::Measured(evidence(3000, 10));
+        let second = NodeReport::Measured(measurements(3000, 10));
         assert_eq!(run(&facts, Some(2500), second).0, [2500]);
         let (set, _, text) = run(&facts, Some(4000), second);
         assert!(set.is_empty() && text.contains("SBD_WATCHDOG_TIMEOUT"), "{text}");

@@ -4,7 +4,7 @@ use crate::apply::{self, Nodes};
 use crate::facts::Facts;
 use crate::finding::{self, Finding, Level};
 use crate::probe::Probe;
-use crate::token::{self, Advice, Evidence};
+use crate::token::{self, Advice, Measurements};
 use crate::{checks, gather, problems};
 use admin::source::CibLocation;
 use base::json::Json;
@@ -165,8 +165,9 @@ pub fn run(argv: &[String], nodes: &mut dyn Nodes) -> i32 {
     }
     let findings = checks::all(&facts);
     if args.json {
-        let evidence = facts.engine.as_ref().and_then(|engine| engine.evidence);
-        let token = evidence.map(|evidence| token_json(&evidence, facts.node_count(), None));
+        let measurements = facts.engine.as_ref().and_then(|engine| engine.measurements);
+        let token =
+            measurements.map(|measurements| token_json(&measurements, facts.node_count(), None));
         println!("{}", finding::json(&facts.node, &findings, token));
     } else {
         print!("{}", finding::text(&findings, args.verbose));
@@ -179,9 +180,11 @@ fn run_apply(args: &Args, facts: &Facts, nodes: &mut dyn Nodes) -> i32 {
         eprintln!("quorate doctor: permission denied; run --apply as root");
         return NOT_ALLOWED;
     }
-    let apply::Outcome { findings, evidence, applied_ms } = apply::apply(facts, args.token, nodes);
+    let apply::Outcome { findings, measurements, applied_ms } =
+        apply::apply(facts, args.token, nodes);
     if args.json {
-        let token = evidence.map(|evidence| token_json(&evidence, facts.node_count(), applied_ms));
+        let token = measurements
+            .map(|measurements| token_json(&measurements, facts.node_count(), applied_ms));
         println!("{}", finding::json(&facts.node, &findings, token));
     } else {
         print!("{}", finding::lines(&findings, true));
@@ -189,11 +192,11 @@ fn run_apply(args: &Args, facts: &Facts, nodes: &mut dyn Nodes) -> i32 {
     exit_status(&findings)
 }
 
-fn token_json(evidence: &Evidence, nodes: usize, applied_ms: Option<u32>) -> Json {
+fn token_json(measurements: &Measurements, nodes: usize, applied_ms: Option<u32>) -> Json {
     let number = |value: u64| Json::Int(i64::try_from(value).unwrap_or(i64::MAX));
-    let advice = token::advise(evidence, nodes);
+    let advice = token::advise(measurements, nodes);
     let word = match advice {
-        Advice::TooLittleEvidence => "too-little-evidence",
+        Advice::TooFewMeasurements => "too-few-measurements",
         Advice::Keep => "keep",
         Advice::Shorten(_) => "shorten",
         Advice::Raise(_) => "raise",
@@ -201,9 +204,9 @@ fn token_json(evidence: &Evidence, nodes: usize, applied_ms: Option<u32>) -> Jso
     };
     let optional = |ms: Option<u32>| ms.map_or(Json::Null, |ms| number(ms.into()));
     Json::Object(vec![
-        ("timeout_ms", number(evidence.timeout_ms)),
-        ("observed_ms", number(evidence.observed_ms)),
-        ("longest_delay_ms", number(token::longest_delay_ms(evidence, nodes))),
+        ("timeout_ms", number(measurements.timeout_ms)),
+        ("observed_ms", number(measurements.observed_ms)),
+        ("longest_delay_ms", number(token::longest_delay_ms(measurements, nodes))),
         ("advice", word.into()),
         ("recommended_ms", optional(advice.timeout())),
         ("applied_ms", optional(applied_ms)),
@@ -238,7 +241,7 @@ mod tests {
 
     #[test]
     fn the_token_in_json() {
-        let json = token_json(&token::tests::evidence(3650, 12), 3, None);
+        let json = token_json(&token::tests::measurements(3650, 12), 3, None);
         assert_eq!(
             json.to_string().replace([' ', '\n'], ""),
             concat!(

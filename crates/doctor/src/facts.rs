@@ -6,7 +6,7 @@ use cib::connections::Connection;
 use cib::settings::{
     FENCING_ENABLED, HAVE_WATCHDOG, MAINTENANCE_MODE, NO_QUORUM_POLICY, NoQuorum, Values,
 };
-use corosync::evidence::Evidence;
+use corosync::measurements::Measurements;
 use corosync_conf::cmap::Map;
 use corosync_conf::host::LocalAddress;
 use std::collections::BTreeMap;
@@ -92,7 +92,7 @@ pub struct Engine {
     /// Links as `corosync-cfgtool -s` shows them: name and status.
     pub links: Vec<(String, String)>,
     /// `None` if the engine is Corosync's or that of an earlier release.
-    pub evidence: Option<Evidence>,
+    pub measurements: Option<Measurements>,
 }
 
 /// The relevant parts of the CIB.

@@ -10,7 +10,7 @@ use admin::source::{CibLocation, OpenMode};
 use base::{NodeId, paths};
 use cib::settings::Values;
 use corosync::daemon::Machine;
-use corosync::evidence::{self, Evidence};
+use corosync::measurements::{self, Measurements};
 use corosync_client::CsError;
 use corosync_conf::cmap::Map;
 use corosync_conf::host::Host as _;
@@ -89,10 +89,10 @@ fn is_virtual() -> bool {
 }
 
 /// Reads the local engine's measurements by key. Empty if it has none or cannot be reached.
-pub fn evidence_keys() -> BTreeMap<String, u64> {
+pub fn measurements_keys() -> BTreeMap<String, u64> {
     use corosync_client::cmap::{self, Cmap};
-    let entries =
-        Cmap::connect_to(cmap::Map::Stats).and_then(|mut stats| stats.entries(evidence::PREFIX));
+    let entries = Cmap::connect_to(cmap::Map::Stats)
+        .and_then(|mut stats| stats.entries(measurements::PREFIX));
     let number =
         |(key, value): (String, cmap::Value)| Some((key, u64::try_from(value.as_i128()?).ok()?));
     entries.unwrap_or_default().into_iter().filter_map(number).collect()
@@ -247,7 +247,7 @@ fn engine() -> Result<Engine, CsError> {
         members,
         addresses,
         links,
-        evidence: Evidence::from_keys(&evidence_keys()),
+        measurements: Measurements::from_keys(&measurements_keys()),
     })
 }
 

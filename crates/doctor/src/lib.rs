@@ -24,7 +24,7 @@ mod sys;
 pub mod token;
 
 pub use command::run;
-pub use gather::evidence_keys;
+pub use gather::measurements_keys;
 
 use std::path::Path;
 

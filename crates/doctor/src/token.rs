@@ -1,6 +1,6 @@
 //! Chooses a token timeout from the engine's measurements. No I/O.
 
-pub use corosync::evidence::Evidence;
+pub use corosync::measurements::Measurements;
 
 use crate::facts::Facts;
 
@@ -11,8 +11,8 @@ const ACCEPTED_MS: std::ops::RangeInclusive<u32> = 200..=300_000;
 /// A delay that needs a longer timeout is a fault to fix.
 const RECOMMENDED_MAX_MS: u32 = 30_000;
 /// The timeout must be this many times the longest delay. knet pings every quarter of the timeout
-/// and takes a link down after half of it, so a delay of more than a quarter can cost the links.
-pub(crate) const RESERVE: u64 = 4;
+/// and takes a link down after half of it, so a delay of more than a quarter can take links down.
+pub(crate) const SAFETY_FACTOR: u64 = 4;
 /// Recommendations are rounded up to this, so that a slightly longer delay does not change them.
 const STEP_MS: u64 = 500;
 /// A timeout is not shortened before the token was observed for this time.
@@ -31,7 +31,7 @@ pub const DERIVED_KEYS: [&str; 5] = [
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Advice {
-    TooLittleEvidence,
+    TooFewMeasurements,
     Keep,
     Shorten(u32),
     Raise(u32),
@@ -44,7 +44,7 @@ impl Advice {
     pub(crate) fn timeout(self) -> Option<u32> {
         match self {
             Advice::Shorten(ms) | Advice::Raise(ms) => Some(ms),
-            Advice::TooLittleEvidence | Advice::Keep | Advice::FixDelay => None,
+            Advice::TooFewMeasurements | Advice::Keep | Advice::FixDelay => None,
         }
     }
 }
@@ -59,20 +59,21 @@ pub fn parse_timeout(text: &str) -> Result<u32, String> {
 
 /// The longest delay that the timeout must cover, at least 1 ms. It includes a rotation over the
 /// slowest link, which may be a spare one that has not carried the token yet.
-pub(crate) fn longest_delay_ms(evidence: &Evidence, nodes: usize) -> u64 {
-    let rotation = evidence.link_round_trip_us.saturating_mul(nodes as u64) / 2000;
-    evidence.silence_max_ms.max(evidence.pause_max_ms).max(rotation).max(1)
+pub(crate) fn longest_delay_ms(measurements: &Measurements, nodes: usize) -> u64 {
+    // One hop per node, each half a round trip, converted to milliseconds.
+    let rotation = measurements.link_round_trip_us.saturating_mul(nodes as u64) / 2000;
+    measurements.silence_max_ms.max(measurements.pause_max_ms).max(rotation).max(1)
 }
 
-pub(crate) fn advise(evidence: &Evidence, nodes: usize) -> Advice {
-    let needed = longest_delay_ms(evidence, nodes).saturating_mul(RESERVE);
+pub(crate) fn advise(measurements: &Measurements, nodes: usize) -> Advice {
+    let needed = longest_delay_ms(measurements, nodes).saturating_mul(SAFETY_FACTOR);
     let rounded = needed.div_ceil(STEP_MS).saturating_mul(STEP_MS);
     let recommended = u32::try_from(rounded).unwrap_or(u32::MAX).max(LAN_MS);
-    if needed > evidence.timeout_ms {
+    if needed > measurements.timeout_ms {
         if recommended > RECOMMENDED_MAX_MS { Advice::FixDelay } else { Advice::Raise(recommended) }
-    } else if evidence.observed_ms < OBSERVED_MIN_MS {
-        Advice::TooLittleEvidence
-    } else if u64::from(recommended) < evidence.timeout_ms {
+    } else if measurements.observed_ms < OBSERVED_MIN_MS {
+        Advice::TooFewMeasurements
+    } else if u64::from(recommended) < measurements.timeout_ms {
         Advice::Shorten(recommended)
     } else {
         Advice::Keep
@@ -80,8 +81,8 @@ pub(crate) fn advise(evidence: &Evidence, nodes: usize) -> Advice {
 }
 
 /// Combines the measurements of two nodes into the less favourable ones.
-pub(crate) fn worst(a: Evidence, b: Evidence) -> Evidence {
-    Evidence {
+pub(crate) fn worst(a: Measurements, b: Measurements) -> Measurements {
+    Measurements {
         timeout_ms: a.timeout_ms.min(b.timeout_ms),
         consensus_ms: a.consensus_ms.min(b.consensus_ms),
         observed_ms: a.observed_ms.min(b.observed_ms),
@@ -140,8 +141,8 @@ pub(crate) mod tests {
     use crate::checks::tests::{conf, facts};
 
     /// An hour on a LAN.
-    pub(crate) fn evidence(timeout_ms: u64, silence_max_ms: u64) -> Evidence {
-        Evidence {
+    pub(crate) fn measurements(timeout_ms: u64, silence_max_ms: u64) -> Measurements {
+        Measurements {
             timeout_ms,
             consensus_ms: timeout_ms * 6 / 5,
             observed_ms: 3_600_000,
@@ -151,29 +152,33 @@ pub(crate) mod tests {
             link_round_trip_us: 200,
             is_real_time: true,
             is_memory_locked: true,
-            ..Evidence::default()
+            ..Measurements::default()
         }
     }
 
     #[test]
     fn the_timeout_is_four_times_the_longest_delay() {
-        let young = |evidence| Evidence { observed_ms: 59_999, ..evidence };
-        for (evidence, nodes, advice) in [
-            (evidence(3650, 12), 3, Advice::Shorten(1000)),
-            (evidence(22_500, 40), 32, Advice::Shorten(1000)),
-            (evidence(3650, 400), 3, Advice::Shorten(2000)),
-            (evidence(1000, 250), 3, Advice::Keep),
-            (evidence(1200, 260), 3, Advice::Keep),
-            (evidence(500, 10), 3, Advice::Keep),
-            (evidence(1000, 251), 3, Advice::Raise(1500)),
-            (Evidence { pause_max_ms: 700, ..evidence(1000, 5) }, 3, Advice::Raise(3000)),
-            (Evidence { link_round_trip_us: 100_000, ..evidence(1000, 5) }, 8, Advice::Raise(2000)),
-            (young(evidence(3650, 12)), 3, Advice::TooLittleEvidence),
-            (young(evidence(1000, 300)), 3, Advice::Raise(1500)),
-            (evidence(1000, 7501), 3, Advice::FixDelay),
-            (evidence(1000, u64::MAX), usize::MAX, Advice::FixDelay),
+        let young = |measurements| Measurements { observed_ms: 59_999, ..measurements };
+        for (measurements, nodes, advice) in [
+            (measurements(3650, 12), 3, Advice::Shorten(1000)),
+            (measurements(22_500, 40), 32, Advice::Shorten(1000)),
+            (measurements(3650, 400), 3, Advice::Shorten(2000)),
+            (measurements(1000, 250), 3, Advice::Keep),
+            (measurements(1200, 260), 3, Advice::Keep),
+            (measurements(500, 10), 3, Advice::Keep),
+            (measurements(1000, 251), 3, Advice::Raise(1500)),
+            (Measurements { pause_max_ms: 700, ..measurements(1000, 5) }, 3, Advice::Raise(3000)),
+            (
+                Measurements { link_round_trip_us: 100_000, ..measurements(1000, 5) },
+                8,
+                Advice::Raise(2000),
+            ),
+            (young(measurements(3650, 12)), 3, Advice::TooFewMeasurements),
+            (young(measurements(1000, 300)), 3, Advice::Raise(1500)),
+            (measurements(1000, 7501), 3, Advice::FixDelay),
+            (measurements(1000, u64::MAX), usize::MAX, Advice::FixDelay),
         ] {
-            assert_eq!(advise(&evidence, nodes), advice, "{evidence:?}");
+            assert_eq!(advise(&measurements, nodes), advice, "{measurements:?}");
         }
     }
 

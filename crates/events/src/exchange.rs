@@ -16,10 +16,10 @@ use crate::store::Journal;
 
 /// A period is 2^30 ticks, which is about 17 minutes.
 const PERIOD_BITS: u32 = 30;
-/// A question has checksums for at most this many periods. Later ones are asked for afterwards.
+/// A request has checksums for at most this many periods. Later ones are asked for afterwards.
 const PERIODS_MAX: usize = 1000;
-/// The limit on the records of one answer, in bytes.
-const ANSWER_MAX: usize = 64 << 10;
+/// The limit on the records of one reply, in bytes.
+const REPLY_MAX: usize = 64 << 10;
 
 type Checksums = BTreeMap<u64, u64>;
 
@@ -41,7 +41,7 @@ struct Request {
 struct Reply {
     /// Encoded records, which the answering node need not understand.
     records: Vec<String>,
-    /// Where the next question begins, if the answer is incomplete.
+    /// Where the next request begins, if the reply is incomplete.
     next: Option<EventId>,
 }
 
@@ -56,32 +56,32 @@ impl Journal {
         Ok(collection.into_events())
     }
 
-    /// Answers a [`Collection::question`].
+    /// Replies to a [`Collection::request`].
     ///
     /// # Errors
-    /// The question is invalid, or the journal cannot be read.
-    pub fn answer(&self, question: &str) -> io::Result<String> {
-        let question: Request = serde_json::from_str(question)
+    /// The request is invalid, or the journal cannot be read.
+    pub fn reply(&self, request: &str) -> io::Result<String> {
+        let request: Request = serde_json::from_str(request)
             .map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?;
-        let is_asked = |id| id >= question.from && question.until.is_none_or(|until| id < until);
+        let is_asked = |id| id >= request.from && request.until.is_none_or(|until| id < until);
         let mut differing = Checksums::new();
         self.scan(|id, _| {
             if is_asked(id) {
                 add(&mut differing, id);
             }
         })?;
-        differing.retain(|period, sum| question.checksums.get(period) != Some(sum));
-        let (mut page, mut size, mut next) = (BTreeMap::new(), 0, question.until);
+        differing.retain(|period, sum| request.checksums.get(period) != Some(sum));
+        let (mut page, mut size, mut next) = (BTreeMap::new(), 0, request.until);
         if !differing.is_empty() {
             self.scan(|id, line| {
-                let is_wanted = id >= question.from
+                let is_wanted = id >= request.from
                     && next.is_none_or(|next| id < next)
                     && differing.contains_key(&(id.tick >> PERIOD_BITS));
                 if is_wanted && line.len() <= record::RECORD_MAX && !page.contains_key(&id) {
                     size += line.len();
                     page.insert(id, line.to_vec());
                 }
-                while size > ANSWER_MAX
+                while size > REPLY_MAX
                     && let Some((id, line)) = page.pop_last()
                 {
                     (size, next) = (size - line.len(), Some(id));
@@ -89,9 +89,9 @@ impl Journal {
             })?;
         }
         let records = page.into_values().filter_map(|line| String::from_utf8(line).ok()).collect();
-        let answer = serde_json::to_string(&Reply { records, next })?;
-        // The answer travels in XML, which does not allow these two characters.
-        Ok(answer.replace('\u{fffe}', "\\ufffe").replace('\u{ffff}', "\\uffff"))
+        let reply = serde_json::to_string(&Reply { records, next })?;
+        // The reply travels in XML, which does not allow these two characters.
+        Ok(reply.replace('\u{fffe}', "\\ufffe").replace('\u{ffff}', "\\uffff"))
     }
 }
 
@@ -128,34 +128,33 @@ impl<'a> Collection<'a> {
     }
 
     /// Asks another journal for what is missing. `from` is `None` at first, and then what
-    /// [`add_answer`](Self::add_answer) returned.
-    pub fn question(&self, from: Option<EventId>) -> String {
+    /// [`add_reply`](Self::add_reply) returned.
+    pub fn request(&self, from: Option<EventId>) -> String {
         let from = from.unwrap_or_else(|| self.filter.first_id());
-        let mut question = Request { from, until: None, checksums: Checksums::new() };
+        let mut request = Request { from, until: None, checksums: Checksums::new() };
         for id in self.ids.range(from..) {
             let period = id.tick >> PERIOD_BITS;
-            if question.checksums.len() == PERIODS_MAX && !question.checksums.contains_key(&period)
-            {
-                question.until = Some(EventId { tick: period << PERIOD_BITS, origin: 0 });
+            if request.checksums.len() == PERIODS_MAX && !request.checksums.contains_key(&period) {
+                request.until = Some(EventId { tick: period << PERIOD_BITS, origin: 0 });
                 break;
             }
-            add(&mut question.checksums, *id);
+            add(&mut request.checksums, *id);
         }
-        serde_json::to_string(&question).unwrap_or_default()
+        serde_json::to_string(&request).unwrap_or_default()
     }
 
-    /// Adds the records of an answer. Returns where to continue, if that journal has more.
+    /// Adds the records of a reply. Returns where to continue, if that journal has more.
     ///
     /// # Errors
-    /// The answer is invalid.
-    pub fn add_answer(&mut self, answer: &str) -> io::Result<Option<EventId>> {
-        let answer: Reply = serde_json::from_str(answer)?;
-        for line in answer.records.iter().map(String::as_bytes) {
+    /// The reply is invalid.
+    pub fn add_reply(&mut self, reply: &str) -> io::Result<Option<EventId>> {
+        let reply: Reply = serde_json::from_str(reply)?;
+        for line in reply.records.iter().map(String::as_bytes) {
             if let Some(id) = record::id_of(line) {
                 self.add_line(id, line);
             }
         }
-        Ok(answer.next)
+        Ok(reply.next)
     }
 
     /// The events in causal order.

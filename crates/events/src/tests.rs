@@ -144,7 +144,7 @@ fn a_follower_wakes_up_and_resumes_by_position() {
 fn only_the_periods_that_differ_are_transferred() {
     let folder = Folder::new("exchange");
     let (ours, theirs, mut clock) = (folder.journal("n1"), folder.journal("n2"), Clock::new("n1"));
-    // More periods than one question holds, then more bytes than one answer holds.
+    // More periods than one request holds, then more bytes than one reply holds.
     let both: Vec<String> =
         (0..1100).map(|n| line(&mut clock, NOW + n * 3_600_000, "both")).collect();
     let missed: Vec<String> =
@@ -154,16 +154,16 @@ fn only_the_periods_that_differ_are_transferred() {
     let filter = Filter::default();
     let mut collection = Collection::new(&filter);
     collection.add_journal(&ours).unwrap();
-    let (mut from, mut answers) = (None, Vec::new());
-    while answers.is_empty() || from.is_some() {
-        let answer = theirs.answer(&collection.question(from)).unwrap();
-        from = collection.add_answer(&answer).unwrap();
-        answers.push(answer);
+    let (mut from, mut replies) = (None, Vec::new());
+    while replies.is_empty() || from.is_some() {
+        let reply = theirs.reply(&collection.request(from)).unwrap();
+        from = collection.add_reply(&reply).unwrap();
+        replies.push(reply);
     }
-    assert!(answers.len() > 2 && answers.iter().all(|one| one.len() < 100_000));
-    assert!(!answers.concat().contains("both") && !answers.concat().contains('\u{ffff}'));
+    assert!(replies.len() > 2 && replies.iter().all(|one| one.len() < 100_000));
+    assert!(!replies.concat().contains("both") && !replies.concat().contains('\u{ffff}'));
     assert_eq!(collection.into_events(), theirs.read(&filter).unwrap());
-    assert!(theirs.answer("{}").is_err());
+    assert!(theirs.reply("{}").is_err());
 }
 
 #[test]

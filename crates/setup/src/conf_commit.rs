@@ -62,9 +62,9 @@ pub enum CommitMessage {
     /// Asks the node `by` to remove the node `name`.
     Remove { by: u32, name: String },
     /// Asks all nodes for their engine's measurements.
-    RequestEvidence,
-    /// The reply to `RequestEvidence`: the keys of [`corosync::evidence`].
-    Evidence(BTreeMap<String, u64>),
+    RequestMeasurements,
+    /// The reply to `RequestMeasurements`: the keys of [`corosync::measurements`].
+    Measurements(BTreeMap<String, u64>),
 }
 
 /// An input of a [`Participant`].

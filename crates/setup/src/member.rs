@@ -127,8 +127,8 @@ pub(crate) fn run() -> Result<(), String> {
             {
                 spawn_removal(name, failed.clone());
             }
-            Some(GroupEvent::Message(_, CommitMessage::RequestEvidence)) => {
-                group.send(&CommitMessage::Evidence(doctor::evidence_keys()))?;
+            Some(GroupEvent::Message(_, CommitMessage::RequestMeasurements)) => {
+                group.send(&CommitMessage::Measurements(doctor::measurements_keys()))?;
             }
             Some(GroupEvent::Message(from, message)) => {
                 let input = Input::Message(from, message);

@@ -75,8 +75,8 @@ fn group_messages() {
         (CommitMessage::Left(2), r#"{"left":2}"#),
         (CommitMessage::LeaveFailed(2, "x".into()), r#"{"stays":[2,"x"]}"#),
         (CommitMessage::Remove { by: 1, name: "m2".into() }, r#"{"remove":{"by":1,"name":"m2"}}"#),
-        (CommitMessage::RequestEvidence, r#""request-evidence""#),
-        (CommitMessage::Evidence([("a".into(), 1)].into()), r#"{"evidence":{"a":1}}"#),
+        (CommitMessage::RequestMeasurements, r#""request-measurements""#),
+        (CommitMessage::Measurements([("a".into(), 1)].into()), r#"{"measurements":{"a":1}}"#),
     ] {
         assert_json(&message, recorded);
     }

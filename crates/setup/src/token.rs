@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use base::NodeId;
-use corosync::evidence::Evidence;
+use corosync::measurements::Measurements;
 use corosync_conf::file;
 use doctor::apply::{NodeReport, Nodes};
 
@@ -40,9 +40,9 @@ impl Nodes for LiveNodes {
     fn reports(&mut self) -> Result<Vec<(String, NodeReport)>, String> {
         let listed = nodes::from_conf(&file::read()?, None)?;
         let group = self.group()?;
-        let replies = request_evidence(group, &listed)?;
+        let replies = request_measurements(group, &listed)?;
         let report = |id: NodeId| match replies.get(&id) {
-            Some(Some(evidence)) => NodeReport::Measured(*evidence),
+            Some(Some(measurements)) => NodeReport::Measured(*measurements),
             Some(None) => NodeReport::OtherEngine,
             None if group.has_node(id) => NodeReport::NoReply,
             None => NodeReport::Offline,
@@ -79,17 +79,17 @@ impl Nodes for LiveNodes {
 }
 
 /// Returns the replies that arrive in time. An engine that measures nothing has `None`.
-fn request_evidence(
+fn request_measurements(
     group: &mut Group,
     listed: &BTreeMap<NodeId, String>,
-) -> Result<BTreeMap<NodeId, Option<Evidence>>, String> {
-    group.send(&CommitMessage::RequestEvidence)?;
+) -> Result<BTreeMap<NodeId, Option<Measurements>>, String> {
+    group.send(&CommitMessage::RequestMeasurements)?;
     let until = Instant::now() + REPLY_TIMEOUT;
     let mut replies = BTreeMap::new();
     while listed.keys().any(|id| group.has_participant(*id) && !replies.contains_key(id)) {
         match group.next(Some(until))? {
-            Some(GroupEvent::Message(from, CommitMessage::Evidence(keys))) => {
-                replies.insert(from.node, Evidence::from_keys(&keys));
+            Some(GroupEvent::Message(from, CommitMessage::Measurements(keys))) => {
+                replies.insert(from.node, Measurements::from_keys(&keys));
             }
             Some(_) => {}
             None => break,

@@ -127,15 +127,15 @@ impl Reader<'_> {
     }
 
     fn request<'n>(&self, node: Option<&'n str>, from: Option<EventId>) -> Request<'n> {
-        let mut question = Element::new("events");
-        question.push_text(self.collection.question(from));
+        let mut request = Element::new("events");
+        request.push_text(self.collection.request(from));
         let options = if node.is_none() { call::SCOPE_LOCAL } else { 0 };
-        Request { data: Some(question), host: node, options, ..Request::default() }
+        Request { data: Some(request), host: node, options, ..Request::default() }
     }
 
     fn add(&mut self, answer: Option<Element>) -> Result<Option<EventId>, String> {
         let text = answer.map(|answer| answer.text().to_string()).unwrap_or_default();
-        self.collection.add_answer(&text).map_err(|error| format!("its reply is invalid: {error}"))
+        self.collection.add_reply(&text).map_err(|error| format!("its reply is invalid: {error}"))
     }
 
     /// Reads what is missing from one node; `None` is this node.

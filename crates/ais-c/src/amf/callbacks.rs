@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use ais::Bytes;
-use ais::protocol::components::{Assignment, HaState, Order, ProtectionChange, Protector};
+use ais::protocol::components::{
+    Assignment, Callback, HaState, ProtectionChange, ProtectionMember,
+};
 use ais::protocol::{Notice, Topic};
 
 use crate::boundary::{Name, OK, Out, Status, Version, assert_sizes, fixed, guard};
@@ -114,7 +116,7 @@ impl From<Callbacks<ByPointer>> for Amf {
     }
 }
 
-pub fn item(member: &Protector, change: ProtectionChange) -> Item {
+pub fn item(member: &ProtectionMember, change: ProtectionChange) -> Item {
     let (state, change) = (member.state as u32, change as u32);
     Item { component: Name::new(&member.component), state, rank: member.rank, change }
 }
@@ -136,22 +138,22 @@ impl Amf {
         }
     }
 
-    fn obey(&self, invocation: u64, component: &Name, order: Order) -> Option<()> {
+    fn invoke(&self, invocation: u64, component: &Name, callback: Callback) -> Option<()> {
         let callbacks = &self.callbacks;
-        match order {
-            Order::Healthcheck { key } => {
+        match callback {
+            Callback::Healthcheck { key } => {
                 let (bytes, len) = fixed(&key);
                 callbacks.healthcheck?(invocation, component, &mut Key { bytes, len });
             }
-            Order::Assign(assignment) => {
+            Callback::Assign(assignment) => {
                 assign(callbacks.assign?, invocation, component, assignment)
             }
-            Order::Unassign { csi } => {
+            Callback::Unassign { csi } => {
                 callbacks.unassign?(invocation, component, &Name::new(&csi), TARGET_ONE)
             }
-            Order::Terminate => callbacks.terminate?(invocation, component),
-            Order::InstantiateProxied => callbacks.instantiate?(invocation, component),
-            Order::CleanUpProxied => callbacks.clean_up?(invocation, component),
+            Callback::Terminate => callbacks.terminate?(invocation, component),
+            Callback::InstantiateProxied => callbacks.instantiate?(invocation, component),
+            Callback::CleanUpProxied => callbacks.clean_up?(invocation, component),
         }
         Some(())
     }
@@ -194,8 +196,8 @@ impl Service for Amf {
     fn deliver(session: &Arc<Session<Amf>>, notice: Notice) {
         let amf = &session.service;
         match notice {
-            Notice::Order { invocation, component, order } => {
-                amf.obey(invocation, &Name::new(&component), order);
+            Notice::Callback { invocation, component, callback } => {
+                amf.invoke(invocation, &Name::new(&component), callback);
             }
             Notice::Protection { csi, members } => {
                 let count =

@@ -5,7 +5,7 @@ use std::os::unix::ffi::OsStringExt;
 use ais::protocol::components::{ComponentRequest, ProtectionChange, Response, exits};
 use ais::protocol::{Outcome, Reply, Request, Topic};
 use ais::{Bytes, Error};
-use ais_client::processes::family;
+use ais_client::processes::process_tree;
 
 use super::callbacks::{Amf, Callbacks, Items, Key, item};
 use crate::boundary::{
@@ -88,7 +88,7 @@ extern "C" fn saAmfPmStart(
         let (exits, recovery) = (exit_kinds(errors)?, enumerated(recovery)?);
         Session::<Amf>::get(handle)?;
         let depth = usize::try_from(depth).unwrap_or(usize::MAX);
-        let pids = u32::try_from(pid).map(|pid| family(pid, depth)).unwrap_or_default();
+        let pids = u32::try_from(pid).map(|pid| process_tree(pid, depth)).unwrap_or_default();
         Error::NotExist.when(pids.is_empty())?;
         Ok(ComponentRequest::StartMonitor { pids, exits, recovery })
     })
@@ -216,8 +216,8 @@ unsafe extern "C" fn saAmfProtectionGroupTrack(
         let Amf { callbacks, tracks } = &session.service;
         Error::Init.when(flags.needs_callback(buffer.is_some()) && callbacks.track.is_none())?;
         let (topic, query) =
-            (Topic::Protection(csi.clone()), Request::Protectors { csi: csi.clone() });
-        let Reply::Protectors(members) = tracks.start(&session, topic, query, flags)? else {
+            (Topic::Protection(csi.clone()), Request::ProtectionMembers { csi: csi.clone() });
+        let Reply::ProtectionMembers(members) = tracks.start(&session, topic, query, flags)? else {
             return Err(Error::Library);
         };
         let items: Vec<_> = members.iter().map(|it| item(it, ProtectionChange::None)).collect();

@@ -72,7 +72,7 @@ impl Component {
         self.definition.as_ref().map(|definition| &definition.csi)
     }
 
-    /// Records a failure, unless one with at least this recovery is recorded.
+    /// Records a failure, unless the recorded one has a recovery of the same or a higher rank.
     pub fn fail(&mut self, recovery: Recovery, reason: String) {
         let is_new = self.failure.as_ref().is_none_or(|old| old.recovery.rank() < recovery.rank());
         if is_new && !self.is_terminating {

@@ -9,8 +9,9 @@ use super::interests::Interests;
 use super::ledger::{Intent, Ledger};
 use crate::protocol::{Notice, Outcome, Reply, Request};
 
-/// A client's requests that are postponed or not yet ordered. At this number the daemon stops
-/// reading from it, so a client that floods the daemon slows down only itself.
+/// A client's requests that are postponed or not yet *ordered*: delivered by CPG and confirmed by
+/// all members. At this number the daemon stops reading from the client, so a client that floods
+/// the daemon slows down only itself.
 const IN_FLIGHT_MAX: usize = 8;
 
 /// Where the outcome of a request goes.
@@ -37,7 +38,7 @@ pub(super) struct Client {
     pub interests: Interests,
     /// Requests that wait for the round to begin, with their calls and times of arrival.
     pub postponed: VecDeque<(u64, Request, Time)>,
-    /// By ticket.
+    /// By request id.
     pending: BTreeMap<u64, Pending>,
     unordered: usize,
     /// The value of the last `Output::HasNotices`.
@@ -53,23 +54,23 @@ impl Client {
         self.pending.len()
     }
 
-    pub fn tickets(&self) -> Vec<u64> {
+    pub fn request_ids(&self) -> Vec<u64> {
         self.pending.keys().copied().collect()
     }
 
-    pub fn add(&mut self, ticket: u64, recipient: Recipient, intent: Intent) {
+    pub fn add(&mut self, request_id: u64, recipient: Recipient, intent: Intent) {
         self.unordered += 1;
         self.pending
-            .insert(ticket, Pending { recipient, intent, deadline: None, is_ordered: false });
+            .insert(request_id, Pending { recipient, intent, deadline: None, is_ordered: false });
     }
 
-    pub fn pending(&mut self, ticket: u64) -> Option<&mut Pending> {
-        self.pending.get_mut(&ticket)
+    pub fn pending(&mut self, request_id: u64) -> Option<&mut Pending> {
+        self.pending.get_mut(&request_id)
     }
 
     /// Records that a request waits. Returns the reply that is due now.
-    pub fn mark_waiting(&mut self, ticket: u64) -> Option<(u64, Outcome)> {
-        let pending = self.pending.get_mut(&ticket).filter(|pending| !pending.is_ordered)?;
+    pub fn mark_waiting(&mut self, request_id: u64) -> Option<(u64, Outcome)> {
+        let pending = self.pending.get_mut(&request_id).filter(|pending| !pending.is_ordered)?;
         pending.is_ordered = true;
         self.unordered -= 1;
         match pending.recipient {
@@ -79,8 +80,8 @@ impl Client {
     }
 
     /// Ends a request. Returns the reply that is due now.
-    pub fn finish(&mut self, ticket: u64, outcome: Outcome) -> Option<(u64, Outcome)> {
-        let pending = self.pending.remove(&ticket)?;
+    pub fn finish(&mut self, request_id: u64, outcome: Outcome) -> Option<(u64, Outcome)> {
+        let pending = self.pending.remove(&request_id)?;
         self.unordered -= usize::from(!pending.is_ordered);
         self.ledger.end(pending.intent, &outcome);
         let reply = self.answer(pending.recipient, outcome);

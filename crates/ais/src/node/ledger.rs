@@ -1,6 +1,7 @@
 //! What one client holds, according to the replies that it has received.
 //!
-//! After a partition the state may lack these claims, or have others. The ledger decides then.
+//! These are its *claims*. After a partition the replicated state may differ from them. It is then
+//! corrected to match them, except for objects that are gone and locks that were released.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -21,11 +21,11 @@ use crate::state::Operation;
 use crate::state::context::Effect;
 use crate::wire;
 
-/// Issues the tickets of requests, and keeps their deadlines.
+/// Numbers the requests, and keeps their deadlines.
 #[derive(Default)]
 pub(super) struct Timers {
-    last_ticket: u64,
-    /// With the client and the ticket.
+    last_request_id: u64,
+    /// With the client and the request id.
     deadlines: BTreeSet<(Time, u64, u64)>,
 }
 
@@ -34,15 +34,15 @@ impl Timers {
         self.deadlines.first().map(|(at, ..)| *at)
     }
 
-    /// The client and the ticket of a request that has timed out.
+    /// The client and the request id of a request that has timed out.
     pub fn pop_due(&mut self, now: Time) -> Option<(u64, u64)> {
         self.next_deadline().filter(|at| *at <= now)?;
-        self.deadlines.pop_first().map(|(_, client, ticket)| (client, ticket))
+        self.deadlines.pop_first().map(|(_, client, request_id)| (client, request_id))
     }
 
-    pub fn remove(&mut self, serial: u64, ticket: u64, client: &mut Client) {
-        if let Some(at) = client.pending(ticket).and_then(|pending| pending.deadline.take()) {
-            self.deadlines.remove(&(at, serial, ticket));
+    pub fn remove(&mut self, serial: u64, request_id: u64, client: &mut Client) {
+        if let Some(at) = client.pending(request_id).and_then(|pending| pending.deadline.take()) {
+            self.deadlines.remove(&(at, serial, request_id));
         }
     }
 }
@@ -118,7 +118,7 @@ impl Handler<'_> {
                 self.components.handle_response(self.now.mono, (self.serial, call), &response);
                 return None;
             }
-            Request::Protectors { csi } => self.protectors(&csi),
+            Request::ProtectionMembers { csi } => self.protection_members(&csi),
         };
         Some((call, outcome))
     }
@@ -131,10 +131,10 @@ impl Handler<'_> {
         Reply::View { local: self.replica.session().node, view: self.replica.view().clone() }
     }
 
-    fn protectors(&self, csi: &Bytes) -> Outcome {
+    fn protection_members(&self, csi: &Bytes) -> Outcome {
         let group = self.replica.state().and_then(|state| state.protection_group(csi));
         Error::NotExist.when(group.is_none() && !self.components.has_csi(csi))?;
-        Ok(Reply::Protectors(group.map(|group| group.members()).unwrap_or_default()))
+        Ok(Reply::ProtectionMembers(group.map(|group| group.members()).unwrap_or_default()))
     }
 
     fn read(&self, query: &Query) -> Outcome {
@@ -142,9 +142,9 @@ impl Handler<'_> {
     }
 
     fn add_pending(&mut self, recipient: Recipient, intent: Intent) -> u64 {
-        self.timers.last_ticket += 1;
-        self.client.add(self.timers.last_ticket, recipient, intent);
-        self.timers.last_ticket
+        self.timers.last_request_id += 1;
+        self.client.add(self.timers.last_request_id, recipient, intent);
+        self.timers.last_request_id
     }
 
     fn query(&mut self, call: u64, query: &Query) -> Option<(u64, Outcome)> {
@@ -152,8 +152,8 @@ impl Handler<'_> {
         if self.replica.availability() != Availability::Serving {
             return Some((call, outcome));
         }
-        let ticket = self.add_pending(Recipient::Call(call), Intent::Read);
-        self.replica.hold(Effect::Reply(Call { client: self.id(), ticket }, outcome));
+        let request_id = self.add_pending(Recipient::Call(call), Intent::Read);
+        self.replica.hold(Effect::Reply(Call { client: self.id(), request_id }, outcome));
         None
     }
 
@@ -164,7 +164,7 @@ impl Handler<'_> {
                 self.read(&Query::Queue(QueueQuery::Group { name: name.clone() }))?
             }
             Topic::Sections { .. } => Reply::Done,
-            Topic::Protection(csi) => self.protectors(csi)?,
+            Topic::Protection(csi) => self.protection_members(csi)?,
         };
         if self.client.interests.watch(topic.clone())? {
             self.replica.watch(&topic);
@@ -254,15 +254,16 @@ impl Handler<'_> {
             || !self.backlog_has_room_for(&command);
         Error::NoResources.when(is_full && !is_release)?;
         self.client.ledger.begin(&intent, self.max_locks)?;
-        let ticket = self.add_pending(recipient, intent);
+        let request_id = self.add_pending(recipient, intent);
         if timeout != Nanos::MAX
-            && let Some(pending) = self.client.pending(ticket)
+            && let Some(pending) = self.client.pending(request_id)
         {
             let at = self.arrived + Duration::from_nanos(timeout.max(0).unsigned_abs());
             pending.deadline = Some(at);
-            self.timers.deadlines.insert((at, self.serial, ticket));
+            self.timers.deadlines.insert((at, self.serial, request_id));
         }
-        self.replica.submit(self.now, Operation::Command { client: self.serial, ticket, command });
+        self.replica
+            .submit(self.now, Operation::Command { client: self.serial, request_id, command });
         Ok(())
     }
 }

@@ -124,11 +124,11 @@ wire! {
 }
 
 wire! {
-    /// A component's answer to an order.
+    /// A component's answer to a callback.
     pub struct Response {
         pub invocation: u64,
         pub is_ok: bool,
-        /// It reports the end of quiescing, which follows the response to the order.
+        /// It reports the end of quiescing, which follows the response to the callback.
         pub ends_quiescing: bool,
     }
 }
@@ -148,7 +148,7 @@ wire! {
 
 wire! {
     /// A callback that a component has to respond to.
-    pub enum Order {
+    pub enum Callback {
         Healthcheck { key: Bytes } = 0,
         Assign(Assignment) = 1,
         Unassign { csi: Bytes } = 2,
@@ -175,7 +175,7 @@ wire! {
 
 wire! {
     /// A member of a protection group: a component that has a service instance.
-    pub struct Protector {
+    pub struct ProtectionMember {
         pub component: Bytes,
         pub state: HaState,
         pub rank: u32,

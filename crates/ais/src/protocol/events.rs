@@ -54,7 +54,7 @@ wire! {
 }
 
 impl Event {
-    /// The event that takes the place of lost ones. Its texts are those of OpenAIS.
+    /// The event that takes the place of lost ones. Its texts are OpenAIS's, with the typo.
     pub(crate) fn lost(now: Stamp) -> Event {
         let content = Content {
             patterns: vec!["SA_EVT_LOST_EVENT_PATTERN\0".into()],

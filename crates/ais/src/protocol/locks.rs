@@ -20,7 +20,7 @@ wire! {
     /// The properties of a lock.
     #[derive(Copy)]
     pub struct Terms {
-        /// The handle of the resource.
+        /// The handle of the lock resource: the object that is locked, not a cluster resource.
         pub resource: u64,
         pub mode: Mode,
         /// The lock remains if its holder ends without unlocking it.

@@ -20,8 +20,8 @@ pub(super) fn elect(statuses: &Statuses) -> Option<Version> {
     let has_provider = statuses.values().all(|status| status.has_quorum_provider);
     let best = candidates.max_by_key(|(process, status)| {
         // Without a quorum provider every partition changes its state, and none is newer.
-        let age = status.version.filter(|_| has_provider);
-        (status.is_used, age, holders(status.version), Reverse(**process))
+        let recency = status.version.filter(|_| has_provider);
+        (status.is_used, recency, holders(status.version), Reverse(**process))
     });
     best.and_then(|(_, status)| status.version)
 }
@@ -50,8 +50,8 @@ pub(super) fn membership(
     let configured: BTreeSet<_> = configured.chain(group.ring_nodes()).collect();
     Membership {
         daemons: daemons.collect(),
-        vacant: group.vacant(),
-        silent: group.silent(),
+        without_daemon: group.without_daemon(),
+        excluded_nodes: group.excluded_nodes(),
         configured,
         is_state_outdated: statuses.values().any(|status| Some(status.received) > elected),
     }

@@ -85,14 +85,14 @@ impl Group {
     }
 
     /// The nodes in the ring on which no daemon runs.
-    pub fn vacant(&self) -> BTreeSet<NodeId> {
+    pub fn without_daemon(&self) -> BTreeSet<NodeId> {
         let has_process =
             |node: &NodeId| self.processes.iter().any(|process| process.node == *node);
         self.ring_nodes().filter(|node| !has_process(node)).collect()
     }
 
     /// The nodes whose daemon is excluded.
-    pub fn silent(&self) -> BTreeSet<NodeId> {
+    pub fn excluded_nodes(&self) -> BTreeSet<NodeId> {
         self.excluded.iter().map(|process| process.node).collect()
     }
 }

@@ -79,12 +79,12 @@ wire! {
 }
 
 /// Adds the header to an encoded message.
-pub(super) fn seal(round: u64, message: &[u8]) -> Vec<u8> {
+pub(super) fn add_header(round: u64, message: &[u8]) -> Vec<u8> {
     [&[VERSION], &round.to_le_bytes()[..], message].concat()
 }
 
 /// Returns a message and its round.
-pub(super) fn open(mut bytes: &[u8]) -> Option<(u64, Message)> {
+pub(super) fn split_header(mut bytes: &[u8]) -> Option<(u64, Message)> {
     u8::take(&mut bytes).filter(|version| *version == VERSION)?;
     wire::decode(bytes)
 }

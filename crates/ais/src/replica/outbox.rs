@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use super::message::{Message, seal};
+use super::message::{Message, add_header};
 use crate::wire;
 
 /// The bytes that may be sent but not yet confirmed by all members. This bounds what a slow daemon
@@ -32,7 +32,7 @@ pub(super) struct Outbox {
 
 impl Outbox {
     pub fn send_control(&mut self, round: u64, message: &Message) {
-        self.control.push_back(seal(round, &wire::encode(message)));
+        self.control.push_back(add_header(round, &wire::encode(message)));
     }
 
     pub fn send_operation(&mut self, message: &Message) {
@@ -94,11 +94,11 @@ impl Outbox {
             Some(operation) => {
                 self.sent += 1;
                 self.is_snapshot_next = true;
-                seal(round, operation)
+                add_header(round, operation)
             }
             None => {
                 self.is_snapshot_next = false;
-                seal(round, &wire::encode(&self.next_piece()?))
+                add_header(round, &wire::encode(&self.next_piece()?))
             }
         };
         self.in_flight += bytes.len() + OVERHEAD;

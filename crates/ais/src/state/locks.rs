@@ -225,7 +225,7 @@ impl Locks {
             context.reply(call, Ok(Reply::Lock(LockStatus::Granted { token })));
             granted.push((lock, terms));
         }
-        // A holder that releases its lock only on request would otherwise keep it.
+        // Notify the new holders of the next waiter: some unlock only when they get that notice.
         if let Some(next) = resource.queue.front() {
             granted.into_iter().for_each(|(lock, terms)| report_waiter(context, lock, terms, next));
         }
@@ -312,8 +312,8 @@ impl Locks {
         holder.is_some_and(|holder| holder.token == token)
     }
 
-    /// Adds a lock that another partition granted, unless a conflicting lock is newer. Older ones
-    /// were released there.
+    /// Adds a lock that another partition granted, unless a conflicting lock is newer. Older
+    /// conflicting locks are removed, because that partition must have released them.
     pub fn adopt(&mut self, lock: Handle, terms: Terms, token: Id) -> Option<()> {
         let id = self.resources.resolve(lock.client.handle(terms.resource)).ok()?;
         let resource = &mut self.resources.get_mut(id).ok()?.value;

@@ -8,7 +8,7 @@ use super::context::Context;
 use crate::ids::{Bytes, Session};
 use crate::limits;
 use crate::protocol::Notice;
-use crate::protocol::components::{HaState, ProtectionChange, Protector, Takeover};
+use crate::protocol::components::{HaState, ProtectionChange, ProtectionMember, Takeover};
 
 /// The state of each of a node's components, by service instance and component.
 pub(crate) type Assignments = BTreeMap<(Bytes, Bytes), HaState>;
@@ -20,14 +20,14 @@ fn is_working(state: HaState) -> bool {
 wire! {
     #[derive(Default)]
     pub(crate) struct ProtectionGroup {
-        members: BTreeMap<(Session, Bytes), Protector>,
+        members: BTreeMap<(Session, Bytes), ProtectionMember>,
         /// The last active component, and how it ended.
         former: Option<(Bytes, Takeover)>,
     }
 }
 
 impl ProtectionGroup {
-    pub fn members(&self) -> Vec<Protector> {
+    pub fn members(&self) -> Vec<ProtectionMember> {
         self.members.values().cloned().collect()
     }
 
@@ -54,7 +54,7 @@ impl ProtectionGroup {
         &mut self,
         key: (Session, Bytes),
         state: Option<HaState>,
-    ) -> Option<(Protector, ProtectionChange)> {
+    ) -> Option<(ProtectionMember, ProtectionChange)> {
         let old = self.members.get(&key).map(|member| member.state);
         if old == state {
             return None;
@@ -66,7 +66,8 @@ impl ProtectionGroup {
         let Some(state) = state else {
             return Some((self.members.remove(&key)?, ProtectionChange::Removed));
         };
-        let member = Protector { component: key.1.clone(), state, rank: self.rank(key.0, &key.1) };
+        let member =
+            ProtectionMember { component: key.1.clone(), state, rank: self.rank(key.0, &key.1) };
         self.members.insert(key, member.clone());
         Some((
             member,

@@ -37,9 +37,9 @@ pub(crate) enum Arrival {
 pub(crate) struct Membership {
     pub daemons: BTreeMap<Session, (Arrival, Fencing)>,
     /// The nodes in the ring on which no daemon runs.
-    pub vacant: BTreeSet<NodeId>,
+    pub without_daemon: BTreeSet<NodeId>,
     /// The nodes whose daemon was excluded because it does not respond.
-    pub silent: BTreeSet<NodeId>,
+    pub excluded_nodes: BTreeSet<NodeId>,
     pub configured: BTreeSet<NodeId>,
     /// A daemon has received changes that are missing from the state.
     pub is_state_outdated: bool,
@@ -52,39 +52,47 @@ wire! {
         /// Lost daemons, with the time at which their locks are released.
         absent: BTreeMap<Session, Option<Stamp>>,
         /// Nodes that may hold locks which are missing from the state.
-        suspects: BTreeSet<NodeId>,
-        vacant: BTreeSet<NodeId>,
-        silent: BTreeSet<NodeId>,
+        unreported_nodes: BTreeSet<NodeId>,
+        without_daemon: BTreeSet<NodeId>,
+        excluded_nodes: BTreeSet<NodeId>,
     }
 }
 
 impl Sessions {
     /// Returns the sessions whose waiting requests are void.
     pub fn enter(&mut self, now: Stamp, membership: Membership) -> Vec<Session> {
-        let Membership { daemons, vacant, silent, mut configured, is_state_outdated } = membership;
+        let Membership {
+            daemons,
+            without_daemon,
+            excluded_nodes,
+            mut configured,
+            is_state_outdated,
+        } = membership;
         // Without a node list, only the last membership shows which nodes exist.
         configured.extend(self.present.keys().map(|session| session.node));
         let arrival = |session: &Session| daemons.get(session).map(|(arrival, _)| *arrival);
-        // A majority of daemons that ran all the time would have taken part in any other quorate
-        // partition. Without it, such a partition may have granted locks, or may do so now.
-        let witnesses = self.present.keys().filter(|session| daemons.contains_key(session)).count();
-        if is_state_outdated || witnesses * 2 <= configured.len() {
+        // If a majority of the nodes has kept its daemon since the last membership, any other
+        // quorate partition included one of them. Otherwise such a partition may have granted locks
+        // that the state lacks, or may be granting them now.
+        let surviving_daemons =
+            self.present.keys().filter(|session| daemons.contains_key(session)).count();
+        if is_state_outdated || surviving_daemons * 2 <= configured.len() {
             let continues = |node: &NodeId| {
                 let mut sessions = daemons.keys().filter(|session| session.node == *node);
                 sessions.any(|session| arrival(session) == Some(Arrival::Continues))
             };
-            self.suspects.extend(configured.into_iter().filter(|node| !continues(node)));
+            self.unreported_nodes.extend(configured.into_iter().filter(|node| !continues(node)));
         }
         let void = |session: &Session| arrival(session) != Some(Arrival::Continues);
         let interrupted: Vec<Session> = self.present.keys().copied().filter(void).collect();
         self.absent.extend(interrupted.iter().map(|session| (*session, None)));
         self.absent.retain(|session, _| !daemons.contains_key(session));
         for (session, _) in daemons.iter().filter(|(_, (arrival, _))| *arrival == Arrival::New) {
-            self.suspects.remove(&session.node);
+            self.unreported_nodes.remove(&session.node);
         }
         self.present =
             daemons.into_iter().map(|(session, (_, report))| (session, report)).collect();
-        (self.vacant, self.silent) = (vacant, silent);
+        (self.without_daemon, self.excluded_nodes) = (without_daemon, excluded_nodes);
         self.review(now);
         interrupted
     }
@@ -94,20 +102,22 @@ impl Sessions {
         self.review(now);
     }
 
-    /// Records that a daemon has reported its clients' locks. Returns true if no lock was granted
-    /// while that report was outstanding.
+    /// Records that a daemon has reported its clients' locks. Returns true if granting was paused
+    /// for this report, so that its locks can be added to the state.
     pub fn restored(&mut self, session: Session) -> bool {
-        self.suspects.remove(&session.node)
+        self.unreported_nodes.remove(&session.node)
     }
 
     pub fn may_grant(&self) -> bool {
-        self.suspects.is_empty()
+        self.unreported_nodes.is_empty()
     }
 
     /// The nodes whose fencing delays locks.
     pub fn awaited(&self) -> BTreeSet<NodeId> {
-        let unsettled = self.absent.iter().filter(|(_, at)| at.is_none());
-        let nodes = unsettled.map(|(session, _)| session.node).chain(self.suspects.iter().copied());
+        let unreleased = self.absent.iter().filter(|(_, at)| at.is_none());
+        let nodes = unreleased
+            .map(|(session, _)| session.node)
+            .chain(self.unreported_nodes.iter().copied());
         nodes.filter(|node| !self.has_daemon(*node)).collect()
     }
 
@@ -126,21 +136,23 @@ impl Sessions {
     }
 
     /// Whether a node without a daemon in the membership can no longer use its locks.
-    fn is_settled(&self, node: NodeId) -> bool {
+    fn cannot_use_locks(&self, node: NodeId) -> bool {
         let reports = || self.present.values().filter(|report| report.is_enabled);
-        !self.silent.contains(&node)
-            && (self.vacant.contains(&node)
+        !self.excluded_nodes.contains(&node)
+            && (self.without_daemon.contains(&node)
                 || reports().next().is_none()
                 || reports().any(|report| report.down.contains(&node)))
     }
 
     fn review(&mut self, now: Stamp) {
-        let mut suspects = std::mem::take(&mut self.suspects);
-        suspects.retain(|node| !self.is_settled(*node));
-        self.suspects = suspects;
+        let mut unreported_nodes = std::mem::take(&mut self.unreported_nodes);
+        unreported_nodes.retain(|node| !self.cannot_use_locks(*node));
+        self.unreported_nodes = unreported_nodes;
         let mut absent = std::mem::take(&mut self.absent);
         for (session, at) in &mut absent {
-            if at.is_none() && (self.has_daemon(session.node) || self.is_settled(session.node)) {
+            if at.is_none()
+                && (self.has_daemon(session.node) || self.cannot_use_locks(session.node))
+            {
                 *at = Some(now.after(GRACE));
             }
         }

@@ -18,7 +18,7 @@ pub trait Disk: Debug + Send + Sync {
     /// Reads a text file. Fails with [`io::ErrorKind::InvalidData`] if it cannot be decoded.
     fn read(&self, path: &Path) -> io::Result<String>;
 
-    /// Lists a directory's files by modification time, oldest first.
+    /// Lists a directory's files by the time of their last status change (ctime), oldest first.
     fn list(&self, path: &Path) -> io::Result<Vec<PathBuf>>;
 
     /// Creates a file with this owner and mode, and syncs it. A failure may leave a partial file.

@@ -221,8 +221,8 @@ impl Daemon {
         let downcheck = self.wants_downcheck().then_some(self.downcheck_at);
         let (ring, engine) = (self.srp.next_deadline(), self.engine.next_deadline());
         let links = self.transport.next_deadline();
-        let (clients, probe) = (self.ipc.recheck_at, self.srp.probe_deadline());
-        [links, ring, engine, clients, self.watchdog.next_deadline(), downcheck, probe]
+        let (clients, wake) = (self.ipc.recheck_at, self.srp.wake_deadline());
+        [links, ring, engine, clients, self.watchdog.next_deadline(), downcheck, wake]
             .into_iter()
             .flatten()
             .min()

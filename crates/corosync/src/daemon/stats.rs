@@ -14,7 +14,7 @@ use super::ipc::Ipc;
 use crate::cmap::Value;
 use crate::config::totem::TotemConfig;
 use crate::engine::{ConnId, Environment, LinkStatus, NodeStatus};
-use crate::evidence::Evidence;
+use crate::measurements::Measurements;
 use crate::transport::{Link, Transport};
 
 /// A read-only view of the daemon.
@@ -49,8 +49,8 @@ impl Environment for View<'_> {
     fn stats(&self) -> Vec<(String, Value)> {
         let mut all = self.ring_stats();
         self.client_stats(&mut all);
-        let evidence = self.evidence().to_keys();
-        all.extend(evidence.into_iter().map(|(key, value)| (key, Value::U64(value))));
+        let measurements = self.measurements().to_keys();
+        all.extend(measurements.into_iter().map(|(key, value)| (key, Value::U64(value))));
         for (nth, (epoch, delay)) in self.sched_misses.iter().enumerate() {
             let base = format!("stats.schedmiss.{nth}");
             all.push((format!("{base}.timestamp"), Value::U64(*epoch)));
@@ -108,12 +108,12 @@ impl Environment for View<'_> {
 }
 
 impl View<'_> {
-    fn evidence(&self) -> Evidence {
+    fn measurements(&self) -> Measurements {
         let ms = |span: Duration| u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
         let delays = self.srp.delays(self.now);
         let links = self.transport.knet().into_iter().flat_map(|knet| knet.core().links());
         let slowest_link = links.map(|(_, _, link)| link.stats.latency_ave).max();
-        Evidence {
+        Measurements {
             timeout_ms: ms(self.srp.config().token),
             consensus_ms: ms(self.srp.config().consensus),
             observed_ms: ms(delays.observed),

@@ -13,7 +13,7 @@ use base::{NodeId, Time};
 
 use crate::cmap::{Change, Map, Value, is_for_root};
 use crate::engine::{ConnId, Ctx, Environment, Output, ServiceId, exec_id};
-use crate::evidence;
+use crate::measurements;
 use crate::wire::{CsError, Fields, Message};
 
 const SUBSYS: &str = "CMAP";
@@ -46,12 +46,12 @@ struct Iterator {
 }
 
 impl Iterator {
-    /// Skips the statistics below [`evidence::PREFIX`] unless the client asked for them.
+    /// Skips the statistics below [`measurements::PREFIX`] unless the client asked for them.
     fn next_in<'a>(&self, map: &'a Map) -> Option<(&'a str, &'a Value)> {
-        let is_requested = self.prefix.starts_with(evidence::PREFIX.trim_end_matches('.'));
+        let is_requested = self.prefix.starts_with(measurements::PREFIX.trim_end_matches('.'));
         let skips = self.map == MapKind::Stats && !is_requested;
         let mut next = map.next_after(&self.prefix, self.last.as_deref())?;
-        while skips && next.0.starts_with(evidence::PREFIX) {
+        while skips && next.0.starts_with(measurements::PREFIX) {
             next = map.next_after(&self.prefix, Some(next.0))?;
         }
         Some(next)

@@ -2,7 +2,7 @@
 
 use crate::facts::Facts;
 use crate::finding::Finding;
-use crate::token::{self, Advice, Evidence, OBSERVED_MIN_MS, RESERVE, seconds};
+use crate::token::{self, Advice, Measurements, OBSERVED_MIN_MS, SAFETY_FACTOR, seconds};
 
 pub(crate) const CHECK: &str = "token";
 /// Corosync's default, which was chosen to tolerate loaded hosts and virtual machines.
@@ -11,29 +11,29 @@ const HOUR_MS: u64 = 3_600_000;
 
 pub(crate) fn check(facts: &Facts) -> Vec<Finding> {
     let Some(engine) = &facts.engine else { return Vec::new() };
-    let Some(evidence) = &engine.evidence else {
+    let Some(measurements) = &engine.measurements else {
         let what = "the token timeout was not checked: the running engine measures no delays";
         return vec![Finding::note(CHECK, what)];
     };
-    let recommended = token::advise(evidence, facts.node_count()).timeout();
-    let timeout_ms = recommended.map_or(evidence.timeout_ms, u64::from);
-    let mut found = vec![reserve(facts, evidence)];
-    found.extend(scheduling(evidence));
+    let recommended = token::advise(measurements, facts.node_count()).timeout();
+    let timeout_ms = recommended.map_or(measurements.timeout_ms, u64::from);
+    let mut found = vec![judge_timeout(facts, measurements)];
+    found.extend(scheduling(measurements));
     found.extend(virtualization(facts.is_virtual, timeout_ms));
     found
 }
 
 /// Describes the reserve of the timeout in use, and recommends another if necessary.
-pub(crate) fn reserve(facts: &Facts, evidence: &Evidence) -> Finding {
-    let measured = measured(evidence, facts.node_count());
-    match token::advise(evidence, facts.node_count()) {
-        Advice::TooLittleEvidence => Finding::note(
+pub(crate) fn judge_timeout(facts: &Facts, measurements: &Measurements) -> Finding {
+    let measured = measured(measurements, facts.node_count());
+    match token::advise(measurements, facts.node_count()) {
+        Advice::TooFewMeasurements => Finding::note(
             CHECK,
             format!(
-                "too little evidence to judge the timeout of {} ms: the token has rotated between \
+                "too few measurements to judge the timeout of {} ms: the token has rotated between \
                  nodes for {}, and {} are needed",
-                evidence.timeout_ms,
-                span(evidence.observed_ms),
+                measurements.timeout_ms,
+                span(measurements.observed_ms),
                 span(OBSERVED_MIN_MS)
             ),
         ),
@@ -42,9 +42,9 @@ pub(crate) fn reserve(facts: &Facts, evidence: &Evidence) -> Finding {
             let what = format!(
                 "{measured}; with {ms} ms, a failed node is detected after {} instead of {}",
                 seconds(token::detection_ms(ms)),
-                seconds(evidence.timeout_ms.saturating_add(evidence.consensus_ms))
+                seconds(measurements.timeout_ms.saturating_add(measurements.consensus_ms))
             );
-            let first = match evidence.observed_ms < 24 * HOUR_MS {
+            let first = match measurements.observed_ms < 24 * HOUR_MS {
                 true => "wait until the measurements include your busiest hours; then ",
                 false => "",
             };
@@ -66,27 +66,28 @@ pub(crate) fn reserve(facts: &Facts, evidence: &Evidence) -> Finding {
 }
 
 fn too_short(measured: &str) -> String {
-    format!("{measured}; below {RESERVE} times, a working node may be lost and fenced")
+    format!("{measured}; below {SAFETY_FACTOR} times, a working node may be lost and fenced")
 }
 
-pub(crate) fn measured(evidence: &Evidence, nodes: usize) -> String {
-    let tenths = evidence.timeout_ms.saturating_mul(10) / token::longest_delay_ms(evidence, nodes);
+pub(crate) fn measured(measurements: &Measurements, nodes: usize) -> String {
+    let tenths =
+        measurements.timeout_ms.saturating_mul(10) / token::longest_delay_ms(measurements, nodes);
     let times = match tenths {
         0..100 => format!("{}.{}", tenths / 10, tenths % 10),
         _ => (tenths / 10).to_string(),
     };
-    let round_trip = evidence.round_trip_mean_us.max(evidence.link_round_trip_us);
-    let losses = match evidence.false_losses {
+    let round_trip = measurements.round_trip_mean_us.max(measurements.link_round_trip_us);
+    let losses = match measurements.false_losses {
         0 => String::new(),
         count => format!(", tokens lost without a node failure: {count}"),
     };
     format!(
         "the timeout of {} ms is {times} times the longest delay in {} (silence {} ms, pause {} \
          ms, round trip {}.{} ms{losses})",
-        evidence.timeout_ms,
-        span(evidence.observed_ms.min(7 * 24 * HOUR_MS)),
-        evidence.silence_max_ms,
-        evidence.pause_max_ms,
+        measurements.timeout_ms,
+        span(measurements.observed_ms.min(7 * 24 * HOUR_MS)),
+        measurements.silence_max_ms,
+        measurements.pause_max_ms,
         round_trip / 1000,
         round_trip % 1000 / 100
     )
@@ -109,14 +110,14 @@ fn span(ms: u64) -> String {
 }
 
 /// Without real-time priority and locked memory, load on the host delays the engine.
-pub(crate) fn scheduling(evidence: &Evidence) -> Option<Finding> {
-    let (what, advice) = if !evidence.is_real_time {
+pub(crate) fn scheduling(measurements: &Measurements) -> Option<Finding> {
+    let (what, advice) = if !measurements.is_real_time {
         (
             "corosync runs without real-time priority, so processor load can delay the token",
             "remove system.sched_rr from corosync.conf, or give its container CAP_SYS_NICE; then \
              restart corosync",
         )
-    } else if !evidence.is_memory_locked {
+    } else if !measurements.is_memory_locked {
         (
             "corosync's memory is not locked, so a lack of memory can delay the token",
             "give its container CAP_IPC_LOCK, then restart corosync",
@@ -124,7 +125,7 @@ pub(crate) fn scheduling(evidence: &Evidence) -> Option<Finding> {
     } else {
         return None;
     };
-    Some(if evidence.timeout_ms < TOLERANT_MS {
+    Some(if measurements.timeout_ms < TOLERANT_MS {
         Finding::warning(CHECK, what, advice)
     } else {
         Finding { advice: advice.into(), ..Finding::note(CHECK, what) }
@@ -152,15 +153,15 @@ mod tests {
     use super::*;
     use crate::checks::tests::{conf, facts, messages};
     use crate::facts::Engine;
-    use crate::token::tests::evidence;
+    use crate::token::tests::measurements;
 
-    fn running(evidence: Option<Evidence>) -> Facts {
-        Facts { engine: Some(Engine { evidence, ..Engine::default() }), ..facts(&conf(3, "")) }
+    fn running(measurements: Option<Measurements>) -> Facts {
+        Facts { engine: Some(Engine { measurements, ..Engine::default() }), ..facts(&conf(3, "")) }
     }
 
     #[test]
     fn the_reserve_and_the_recommendation_are_reported() {
-        let found = check(&running(Some(evidence(3650, 12))));
+        let found = check(&running(Some(measurements(3650, 12))));
         assert_eq!(
             messages(&found),
             ["note: the timeout of 3650 ms is 304 times the longest delay in 60 min (silence 12 \
@@ -168,7 +169,7 @@ mod tests {
               2.2 s instead of 8.0 s"]
         );
         assert!(found[0].advice.starts_with("wait until"), "{found:?}");
-        let mut slow = running(Some(evidence(1000, 600)));
+        let mut slow = running(Some(measurements(1000, 600)));
         slow.sbd_watchdog_s = Some(5);
         let found = check(&slow);
         assert!(messages(&found)[0].starts_with("warning: the timeout of 1000 ms is 1.6 times"));
@@ -177,9 +178,9 @@ mod tests {
     }
 
     #[test]
-    fn missing_evidence_is_reported() {
-        let young = Evidence { observed_ms: 5000, ..evidence(3650, 1) };
-        assert!(messages(&check(&running(Some(young))))[0].contains("too little evidence"));
+    fn missing_measurements_are_reported() {
+        let young = Measurements { observed_ms: 5000, ..measurements(3650, 1) };
+        assert!(messages(&check(&running(Some(young))))[0].contains("too few measurements"));
         assert!(messages(&check(&running(None)))[0].contains("was not checked"));
         assert_eq!(check(&facts(&conf(3, ""))), []);
     }
@@ -187,13 +188,13 @@ mod tests {
     #[test]
     fn load_and_virtualization_matter_with_a_short_timeout() {
         let second = |facts: &Facts| messages(&check(facts)).get(1).cloned().unwrap_or_default();
-        let normal = |timeout| Evidence { is_real_time: false, ..evidence(timeout, 1) };
+        let normal = |timeout| Measurements { is_real_time: false, ..measurements(timeout, 1) };
         assert!(second(&running(Some(normal(1000)))).starts_with("warning: corosync runs without"));
         assert!(second(&running(Some(normal(3000)))).starts_with("note: corosync runs without"));
-        let unlocked = Evidence { is_memory_locked: false, ..evidence(1000, 1) };
+        let unlocked = Measurements { is_memory_locked: false, ..measurements(1000, 1) };
         assert!(second(&running(Some(unlocked))).contains("not locked"));
-        let guest = |evidence| Facts { is_virtual: true, ..running(Some(evidence)) };
-        assert!(second(&guest(evidence(3650, 1))).ends_with("longer than 1000 ms"));
-        assert_eq!(second(&guest(evidence(3650, 800))), "");
+        let guest = |measurements| Facts { is_virtual: true, ..running(Some(measurements)) };
+        assert!(second(&guest(measurements(3650, 1))).ends_with("longer than 1000 ms"));
+        assert_eq!(second(&guest(measurements(3650, 800))), "");
     }
 }

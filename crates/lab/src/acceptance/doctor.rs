@@ -11,7 +11,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     before_the_start(runner)?;
     different_nodes(runner)?;
     while_the_engine_runs(runner)?;
-    too_little_evidence(runner)?;
+    too_few_measurements(runner)?;
     a_failed_link_is_not_a_delay(runner)?;
     the_timeout_is_changed(runner);
     a_failed_node_is_not_a_delay(runner)?;
@@ -133,7 +133,7 @@ fn start_member_service(runner: &Runner, n: usize) -> io::Result<()> {
 }
 
 /// Starts three engines with two links, a timeout of 3000 ms and an explicit `consensus`.
-fn too_little_evidence(runner: &mut Runner) -> io::Result<()> {
+fn too_few_measurements(runner: &mut Runner) -> io::Result<()> {
     for n in 1..=3 {
         runner.lab.power_off(n)?;
         runner.lab.reset(n, KNET_CONF)?;
@@ -142,9 +142,9 @@ fn too_little_evidence(runner: &mut Runner) -> io::Result<()> {
     }
     await_members(runner, 3);
     runner
-        .step("a new ring has too little evidence", 1, "quorate doctor")
+        .step("a new ring has too few measurements", 1, "quorate doctor")
         .any_status()
-        .has(&["token: too little evidence to judge the timeout of 3000 ms"])
+        .has(&["token: too few measurements to judge the timeout of 3000 ms"])
         .check();
     runner
         .step("the measurements are listed only on request", 1, "corosync-cmapctl -m stats")
@@ -160,9 +160,9 @@ fn too_little_evidence(runner: &mut Runner) -> io::Result<()> {
         .check();
     start_member_service(runner, 3)?;
     runner
-        .step("--apply changes nothing without evidence", 1, "quorate doctor --apply")
+        .step("--apply changes nothing without measurements", 1, "quorate doctor --apply")
         .fails()
-        .has(&["the timeout was not changed: too little evidence"])
+        .has(&["the timeout was not changed: too few measurements"])
         .within(20)
         .check();
     Ok(())

@@ -41,7 +41,7 @@ const SIGNALS: Token = Token(11);
 fn read_history(request: &xml::Element) -> Result<xml::Element, ResultCode> {
     let data = messages::field(request, "cib_calldata").ok_or(ResultCode::EINVAL)?;
     let answer = if data.name() == "events" {
-        events::Journal::local().answer(&data.text()).map(|answer| {
+        events::Journal::local().reply(&data.text()).map(|answer| {
             let mut reply = xml::Element::new("events");
             reply.push_text(answer);
             reply

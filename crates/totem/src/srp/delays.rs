@@ -2,15 +2,15 @@
 //! and pauses of this process. The measurements never affect the protocol.
 //!
 //! A silence lasts from forwarding the token until it returns, less the time for which the
-//! representative may have held it. A silence that ends without some member is a node failure, and
-//! is not recorded.
+//! ring's representative may have held it. If the next ring lacks a member, a node has failed, and
+//! the silence is not recorded.
 
 use base::Time;
 use std::time::Duration;
 
-/// The shell wakes up at least this often, so a pause is measured at most this much too short.
-const PROBE_INTERVAL: Duration = Duration::from_millis(200);
-/// A maximum is kept for seven full days, so that it covers weekly jobs such as backups.
+/// The engine wakes up at least this often, so a pause may be up to this much longer than measured.
+const WAKE_INTERVAL: Duration = Duration::from_millis(200);
+/// Today and seven full days, so that a maximum covers weekly jobs such as backups.
 const DAYS: usize = 8;
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
@@ -68,7 +68,7 @@ pub(super) struct DelayRecorder {
     wait: Option<Wait>,
     /// The wait that ended the last ring. The next membership shows whether a node failed.
     lost: Option<Wait>,
-    /// The longest recent silence and its end. A link failure can still explain it.
+    /// The longest recent silence and its end. It is discarded if a link failure follows.
     recent: Option<(Time, Duration)>,
     silences: WeekMax,
     pauses: WeekMax,
@@ -124,8 +124,8 @@ impl DelayRecorder {
         (self.wait, self.lost, self.recent) = (None, None, None);
     }
 
-    pub(super) fn probe_deadline(&self) -> Option<Time> {
-        self.woken_at.map(|at| at + PROBE_INTERVAL)
+    pub(super) fn wake_deadline(&self) -> Option<Time> {
+        self.woken_at.map(|at| at + WAKE_INTERVAL)
     }
 
     pub(super) fn woken(&mut self, now: Time, deadline: Time) {
@@ -163,7 +163,7 @@ mod tests {
     fn a_pause_is_the_time_after_the_deadline() {
         let mut recorder = DelayRecorder::default();
         recorder.woken(at(5000), at(0));
-        assert_eq!(recorder.probe_deadline(), Some(at(5200)));
+        assert_eq!(recorder.wake_deadline(), Some(at(5200)));
         recorder.woken(at(5010), Time::ZERO);
         assert_eq!(recorder.delays(at(5010)).pause_max, Duration::from_millis(10));
         recorder.woken(at(5100), at(5210));

@@ -378,8 +378,8 @@ impl Srp {
     }
 
     /// When to wake up at the latest, so that [`note_wakeup`](Self::note_wakeup) detects pauses.
-    pub fn probe_deadline(&self) -> Option<Time> {
-        self.delays.probe_deadline()
+    pub fn wake_deadline(&self) -> Option<Time> {
+        self.delays.wake_deadline()
     }
 
     /// Measures pauses of the process. Call it after each wait, with that wait's deadline.

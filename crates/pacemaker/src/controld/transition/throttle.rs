@@ -132,7 +132,7 @@ impl Throttle {
         limit.max(1) as usize
     }
 
-    /// The batch limit of a pass, from the graph's own and the peers' loads.
+    /// The graph's `batch-limit` (0 is unlimited), lowered while any node has a high load.
     pub fn batch_limit(&self, graph_limit: usize, n_peers: usize) -> usize {
         let mut limit = graph_limit;
         for (mode, _) in self.nodes.values() {

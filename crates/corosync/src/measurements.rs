@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 /// Keys with this prefix are listed only on request, so that a listing of the whole map has the
-/// same keys as before.
+/// same keys as in earlier releases.
 pub const PREFIX: &str = "stats.quorate.";
 
 /// What one engine has measured; see `totem::Delays` and cmap_keys(7).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Evidence {
+pub struct Measurements {
     /// The token timeout in use, including `token_coefficient`.
     pub timeout_ms: u64,
     pub consensus_ms: u64,
@@ -24,7 +24,7 @@ pub struct Evidence {
     pub is_memory_locked: bool,
 }
 
-impl Evidence {
+impl Measurements {
     pub fn to_keys(&self) -> BTreeMap<String, u64> {
         let keys = [
             ("token.timeout_ms", self.timeout_ms),
@@ -43,9 +43,9 @@ impl Evidence {
     }
 
     /// Returns `None` if a key is missing, as with Corosync's engine and earlier releases.
-    pub fn from_keys(keys: &BTreeMap<String, u64>) -> Option<Evidence> {
+    pub fn from_keys(keys: &BTreeMap<String, u64>) -> Option<Measurements> {
         let get = |key: &str| keys.get(&format!("{PREFIX}{key}")).copied();
-        Some(Evidence {
+        Some(Measurements {
             timeout_ms: get("token.timeout_ms")?,
             consensus_ms: get("token.consensus_ms")?,
             observed_ms: get("token.observed_ms")?,
@@ -67,7 +67,7 @@ mod tests {
 
     #[test]
     fn each_field_has_its_own_key() {
-        let evidence = Evidence {
+        let measurements = Measurements {
             timeout_ms: 2,
             consensus_ms: 3,
             observed_ms: 4,
@@ -80,7 +80,7 @@ mod tests {
             is_real_time: true,
             is_memory_locked: false,
         };
-        assert_eq!(Evidence::from_keys(&evidence.to_keys()), Some(evidence));
-        assert_eq!(Evidence::from_keys(&BTreeMap::new()), None);
+        assert_eq!(Measurements::from_keys(&measurements.to_keys()), Some(measurements));
+        assert_eq!(Measurements::from_keys(&BTreeMap::new()), None);
     }
 }

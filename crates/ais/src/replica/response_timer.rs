@@ -20,14 +20,14 @@ enum Stage {
 }
 
 /// The wait for the other daemons to reach a position. Position 0 is their status.
-pub(super) struct Watchdog {
+pub(super) struct ResponseTimer {
     pub position: u64,
     stage: Stage,
 }
 
-impl Watchdog {
-    pub fn start(now: Time, position: u64) -> Watchdog {
-        Watchdog { position, stage: Stage::ProbeAt(now + RESPONSE_TIMEOUT / 2) }
+impl ResponseTimer {
+    pub fn start(now: Time, position: u64) -> ResponseTimer {
+        ResponseTimer { position, stage: Stage::ProbeAt(now + RESPONSE_TIMEOUT / 2) }
     }
 
     pub fn next_deadline(&self) -> Option<Time> {
@@ -44,7 +44,7 @@ impl Watchdog {
             self.stage = Stage::Probing;
             return Some(Message::Probe);
         }
-        *self = Watchdog::start(now, self.position);
+        *self = ResponseTimer::start(now, self.position);
         Some(Message::Exclude { position: self.position })
     }
 
@@ -62,7 +62,7 @@ mod tests {
     #[test]
     fn no_daemon_is_excluded_while_the_ring_is_broken() {
         let at = |seconds: u64| Time::from_millis(seconds * 1000);
-        let mut watchdog = Watchdog::start(at(0), 7);
+        let mut watchdog = ResponseTimer::start(at(0), 7);
         assert_eq!(watchdog.handle_timeout(at(5)), Some(Message::Probe));
         assert_eq!(watchdog.handle_timeout(at(60)), None);
         watchdog.on_probe(at(60));
