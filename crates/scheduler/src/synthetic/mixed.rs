@@ -51,6 +51,7 @@ const SHARES: &[(&str, usize)] = &[
     ("colocation-anti", 20),
     ("location-rule", 20),
     ("location-role", 25),
+    ("constraint-loop", 30),
     ("fresh", 8),
     ("maintenance-mode", 4),
     ("stop-all", 4),
@@ -218,6 +219,15 @@ impl Generator<'_, '_> {
         self.members = (0..self.between(3, 5)).map(name).collect();
     }
 
+    /// The name of a role. Old schemas also accept the names of Pacemaker 2.0.
+    fn role(&mut self, role: &'static str) -> &'static str {
+        match role {
+            "Promoted" if self.uses("old-schema", 60) => "Master",
+            "Unpromoted" if self.uses("old-schema", 60) => "Slave",
+            role => role,
+        }
+    }
+
     fn root(&mut self) -> Element {
         let (features, schema) = if self.has("old-schema") {
             self.dice.pick(&[("3.2.0", "pacemaker-3.7"), ("3.16.2", "pacemaker-3.9")])
@@ -261,6 +271,8 @@ impl Generator<'_, '_> {
             ("stop-orphans", 60, "stop-orphan-actions", "false"),
             ("utilization", 100, "placement-strategy", "default utilization balanced minimal"),
             ("fence-options", 50, "stonith-action", "off reboot"),
+            ("fence-options", 20, "fencing-action", "off reboot"),
+            ("fence-options", 20, "fencing-timeout", "30s 2min"),
             ("fence-options", 50, "stonith-timeout", "30s 2min"),
             ("fence-options", 70, "concurrent-fencing", "true false"),
             ("fence-options", 70, "startup-fencing", "true false"),
@@ -313,15 +325,20 @@ impl Generator<'_, '_> {
         }
         let mut list = Element::new("nodes");
         for mut node in nodes {
+            if !node.has("type") && self.percent(10) {
+                node.set("type", "member");
+            }
             if self.uses("node-score", 40) {
                 node.set("score", self.word("-1000 -5 10 100"));
             }
             let mut attributes = self.settings(&[
                 ("node-attrs", 90, "rack", "r1 r2 r3"),
                 ("node-attrs", 50, "cpu", "4 5 6 10"),
+                ("node-attrs", 40, "load", "1.0 1.9 3.5"),
                 ("node-attrs", 25, "version", "1.2 1.10 2.0.1"),
                 ("node-attrs", 30, "prefer", "-50 5 100 INFINITY -INFINITY"),
                 ("health", 25, "#health-disk", "red yellow green -39"),
+                ("health", 20, "#health-cpu", "red yellow green 39"),
                 ("standby", 15, "standby", "true"),
                 ("node-maintenance", 25, "maintenance", "true"),
             ]);

@@ -51,6 +51,7 @@ fn plans_agree_with_pacemaker() {
         let wanted = simulators.pacemaker(&cib);
         if !wanted.has_plan {
             println!("{name}: Pacemaker computes no plan");
+            save(&simulators, &folder, &name, &cib);
             rejected += 1;
             continue;
         }

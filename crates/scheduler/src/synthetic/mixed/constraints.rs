@@ -7,7 +7,7 @@ use super::{Generator, Target};
 
 const LOCATION_SCORES: &str = "-INFINITY -INFINITY INFINITY INFINITY 100 100 10 0 50 200 -100 1000";
 const COLOCATION_SCORES: &str =
-    "INFINITY INFINITY INFINITY INFINITY INFINITY 10 10 100 100 50 200 0";
+    "INFINITY INFINITY INFINITY INFINITY INFINITY 10 10 100 100 50 200 1000 0";
 
 impl Generator<'_, '_> {
     pub(super) fn constraints(&mut self) -> Element {
@@ -108,14 +108,19 @@ impl Generator<'_, '_> {
         let mut location = self.element("rsc_location");
         let target = self.target();
         if has_sets {
-            self.add_sets(&mut location, |_, _, _| {});
+            self.add_sets(&mut location, |g, set, _| {
+                if g.uses("location-role", 40) {
+                    set.set("role", g.word("Promoted Unpromoted Started"));
+                }
+            });
         } else if self.uses("location-pattern", 50) {
             location.set("rsc-pattern", self.word("^c !Lock ^(db|ip) bundle [0-4]$"));
         } else {
             location.set("rsc", &target.id);
         }
-        if self.uses("location-role", if target.is_promotable { 90 } else { 20 }) {
-            location.set("role", self.word("Promoted Promoted Unpromoted Started"));
+        if !has_sets && self.uses("location-role", if target.is_promotable { 90 } else { 20 }) {
+            let role = self.word("Promoted Promoted Unpromoted Started");
+            location.set("role", self.role(role));
         }
         if self.uses("resource-discovery", 60) {
             location.set("resource-discovery", self.word("never never always exclusive"));
@@ -127,7 +132,7 @@ impl Generator<'_, '_> {
         }
         let mut rule = rule(self, Subject::NodeAndTime, 2);
         if by_attribute {
-            rule.set("score-attribute", self.word("pingd prefer cpu"));
+            rule.set("score-attribute", self.word("pingd prefer cpu rack"));
         } else {
             rule.set("score", self.word(LOCATION_SCORES));
         }
@@ -193,6 +198,9 @@ impl Generator<'_, '_> {
     fn order(&mut self) -> Element {
         let (first, then) = self.two_targets();
         let mut order = self.order_base().with("first", &first.id).with("then", &then.id);
+        if self.uses("clone-min", 15) {
+            order.set("require-all", "false");
+        }
         if self.uses("order-action", 70) {
             for (target, name) in [(first, "first-action"), (then, "then-action")] {
                 let tasks = if target.is_promotable {

@@ -109,8 +109,10 @@ impl Generator<'_, '_> {
                 let is_untouched = |history: &History| {
                     history.operations.iter().all(|op| !op.is_failure_entry && op.result != PENDING)
                 };
+                let may_repeat = self.percent(30);
                 let places: Vec<usize> = (0..histories.len())
-                    .filter(|at| fits(&histories[*at]) && is_untouched(&histories[*at]))
+                    .filter(|at| fits(&histories[*at]))
+                    .filter(|at| may_repeat || is_untouched(&histories[*at]))
                     .collect();
                 if !places.is_empty() {
                     let at = self.dice.pick(&places);
@@ -160,8 +162,10 @@ impl Generator<'_, '_> {
                 .operations
                 .push(Operation { result, ..Operation::new("monitor", interval, rc) });
         }
+        let age_s = self.dice.pick(&[2500, 8000, 20_000, 90_000]);
         for operation in &mut history.operations {
             operation.has_digest = self.percent(99);
+            operation.age_s = age_s;
         }
     }
 
@@ -203,6 +207,7 @@ impl Generator<'_, '_> {
             history.operations.retain(|op| op.interval_ms != failed.interval_ms);
         }
         if !is_probe || self.percent(50) {
+            history.operations.retain(|old| !old.is_failure_entry);
             history.operations.push(Operation { is_failure_entry: true, ..failed.clone() });
         }
         if !is_probe && self.percent(90) {
@@ -274,6 +279,9 @@ impl Generator<'_, '_> {
             for name in ["type", "class", "provider"] {
                 r.xml.get(name).into_iter().for_each(|value| resource.set(name, value));
             }
+            if r.launcher.is_none() && !r.is_connection && self.uses("agent-change", 3) {
+                resource.set("type", "Former");
+            }
             if let Some(launcher) = r.launcher {
                 resource.set("container", &cluster.rscs[launcher].id);
             }
@@ -315,7 +323,8 @@ impl Generator<'_, '_> {
             _ => key.clone(),
         };
         let call = self.id("");
-        let transition = format!("{call}:1:{expected}:0c0de000-0000-4000-8000-000000000001");
+        let number = if operation.result == PENDING { 9 } else { self.between(1, 8) };
+        let transition = format!("{call}:{number}:{expected}:0c0de000-0000-4000-8000-000000000001");
         let mut entry = Element::new("lrm_rsc_op")
             .with("id", entry_id)
             .with("operation_key", key)

@@ -153,12 +153,12 @@ impl Generator<'_, '_> {
         list
     }
 
-    fn operation(&mut self, name: &str, seconds: usize, role: Option<&str>) -> Element {
+    fn operation(&mut self, name: &str, seconds: usize, role: Option<&'static str>) -> Element {
         let mut op = self.element("op").with("name", name).with("interval", format!("{seconds}s"));
         if self.percent(90) {
             op.set("timeout", self.word("20s 40s 120s 30"));
         }
-        role.into_iter().for_each(|role| op.set("role", role));
+        role.into_iter().for_each(|role| op.set("role", self.role(role)));
         if self.uses("on-fail", 45) {
             let on_fail = match self.word("block fence ignore restart standby stop demote") {
                 "fence" if !self.has("stonith") => "block",
@@ -174,7 +174,15 @@ impl Generator<'_, '_> {
         ]) {
             op.set(&name, value);
         }
-        let parameters = self.settings(&[("op-attributes", 15, "OCF_CHECK_LEVEL", "0 10 20")]);
+        if self.uses("op-options", 15) {
+            let delays = [("start-delay", "5s"), ("interval-origin", "2026-01-01T02:00:07Z")];
+            let (name, value) = self.dice.pick(&delays);
+            op.set(name, value);
+        }
+        let parameters = self.settings(&[
+            ("op-attributes", 15, "OCF_CHECK_LEVEL", "0 10 20"),
+            ("op-attributes", 10, "fake", "6 18"),
+        ]);
         self.add_block(&mut op, "instance_attributes", parameters);
         let meta = self.settings(&[("op-options", 10, "timeout", "25s")]);
         self.add_block(&mut op, "meta_attributes", meta);
@@ -183,12 +191,22 @@ impl Generator<'_, '_> {
 
     fn primitive_of_template(&mut self, list: &mut Element) -> Element {
         let id = self.id("tmpl");
-        let template = with_agent(Element::new("template").with("id", &id), self.word(PLAIN));
+        let mut template = with_agent(Element::new("template").with("id", &id), self.word(PLAIN));
+        let parameters = self.settings(&[("template", 40, "state", "1 2")]);
+        self.add_block(&mut template, "instance_attributes", parameters);
+        if self.percent(30) {
+            self.add_meta(&mut template, Pairs::new());
+        }
         list.push(template.with_child(self.operations(false)));
         let mut primitive =
             Element::new("primitive").with("id", self.id("t")).with("template", &id);
         self.add_meta(&mut primitive, Pairs::new());
-        let tops = primitive.id().map(str::to_owned).into_iter().collect();
+        let mut tops: Vec<String> = primitive.id().map(str::to_owned).into_iter().collect();
+        if self.percent(50) {
+            let sibling = self.id("t");
+            list.push(Element::new("primitive").with("id", &sibling).with("template", &id));
+            tops.push(sibling);
+        }
         self.collections.push(Target { id, is_promotable: false, tops });
         primitive
     }
@@ -198,6 +216,7 @@ impl Generator<'_, '_> {
         let own = self.settings(&[
             ("group-options", 60, "ordered", "false"),
             ("group-options", 10, "collocated", "false"),
+            ("group-options", 30, "colocated", "false"),
         ]);
         self.add_meta(&mut group, own);
         for _ in 0..self.between(1, 4) {
@@ -226,7 +245,7 @@ impl Generator<'_, '_> {
         if is_unique {
             own.extend([pair("globally-unique", true), pair("clone-node-max", self.between(1, 3))]);
         } else {
-            own.extend(self.settings(&[("clone-limits", 30, "clone-node-max", "1 2")]));
+            own.extend(self.settings(&[("clone-limits", 30, "clone-node-max", "1 2 3")]));
         }
         if is_promotable {
             own.push(pair("promotable", true));
@@ -263,13 +282,19 @@ impl Generator<'_, '_> {
         let (replicas, has_inner, has_addresses) =
             (self.between(1, 4), self.percent(78), self.percent(35));
         let mut runtime = Element::new(self.word("podman docker")).with("image", "img:1");
-        runtime.set("replicas", replicas.to_string());
         if has_addresses && self.percent(30) {
-            runtime.set("replicas-per-host", "2");
+            runtime.set("replicas-per-host", self.word("1 2 2"));
+        }
+        if self.percent(15) {
+            runtime.set("options", "--log-driver=none");
         }
         let is_promotable = has_inner && self.uses("bundle-promotable", 60);
+        let promoted = if is_promotable { self.between(1, replicas.min(2)) } else { 0 };
         if is_promotable {
-            runtime.set("promoted-max", self.between(1, replicas.min(2)).to_string());
+            runtime.set("promoted-max", promoted.to_string());
+        }
+        if replicas != promoted.max(1) || self.percent(50) {
+            runtime.set("replicas", replicas.to_string());
         }
         bundle.push(runtime);
         if has_addresses {
@@ -299,7 +324,10 @@ impl Generator<'_, '_> {
         let name = self.id("remote");
         let mut remote =
             with_agent(Element::new("primitive").with("id", &name), "ocf:pacemaker:remote");
-        let parameters = self.settings(&[("remote", 40, "reconnect_interval", "30s 60 300")]);
+        let parameters = self.settings(&[
+            ("remote", 40, "reconnect_interval", "30s 60 300"),
+            ("remote", 40, "server", "10.2.0.5"),
+        ]);
         self.add_block(&mut remote, "instance_attributes", parameters);
         if self.percent(50) {
             self.add_meta(&mut remote, Pairs::new());
@@ -311,7 +339,12 @@ impl Generator<'_, '_> {
 
     fn guest(&mut self) -> Element {
         let name = self.id("guest");
-        let meta = vec![pair("remote-node", &name)];
+        let mut meta = vec![pair("remote-node", &name)];
+        meta.extend(self.settings(&[
+            ("guest", 40, "remote-addr", "10.1.0.5"),
+            ("guest", 20, "remote-port", "4321"),
+            ("guest", 10, "remote-connect-timeout", "90s"),
+        ]));
         self.remotes.push(name);
         self.primitive("ocf:heartbeat:VirtualDomain", meta)
     }
@@ -321,7 +354,10 @@ impl Generator<'_, '_> {
         let id = self.id(prefix);
         let mut device =
             with_agent(Element::new("primitive").with("id", &id), "stonith::fence_xvm");
-        let mut parameters = self.settings(&[("stonith", 20, "pcmk_delay_max", "5s")]);
+        let mut parameters = self.settings(&[
+            ("stonith", 20, "pcmk_delay_max", "5s"),
+            ("stonith", 15, "pcmk_reboot_action", "off"),
+        ]);
         if self.percent(80) {
             parameters.push(pair("pcmk_host_list", self.members.join(" ")));
         }

@@ -27,7 +27,7 @@ pub(super) fn rule(g: &mut Generator<'_, '_>, subject: Subject, depth: usize) ->
 
 fn expression(g: &mut Generator<'_, '_>) -> Element {
     let node = g.node();
-    let (attribute, value, kind) = match g.dice.roll(9) {
+    let (attribute, value, kind) = match g.dice.roll(11) {
         0 | 1 => ("rack", g.word("r1 r2 r3"), None),
         2 => ("cpu", g.word("5 6 7"), g.dice.pick(&[None, Some("integer"), Some("number")])),
         3 => ("version", g.word("1.2 2.0"), Some("version")),
@@ -35,6 +35,8 @@ fn expression(g: &mut Generator<'_, '_>) -> Element {
         5 => ("#uname", node.as_str(), None),
         6 => ("#is_dc", g.word("true false"), None),
         7 => ("pingd", g.word("0 100"), None),
+        8 => ("load", g.word("1.9 3"), g.dice.pick(&[None, Some("number"), Some("string")])),
+        9 => ("undef", "1", None),
         _ => ("#id", "2", None),
     };
     let operation = g.word("eq eq ne ne lt lte gt gte defined not_defined");
@@ -65,7 +67,13 @@ fn date_expression(g: &mut Generator<'_, '_>) -> Element {
         }
         _ => {
             let hours = g.element("date_spec").with("hours", g.word("22 0-22 6-"));
-            test.push(hours.with("weekdays", g.word("5-5 1-6")));
+            let (name, ranges) = g.dice.pick(&[
+                ("weekdays", "5-5 1-6"),
+                ("monthdays", "1-28 29-"),
+                ("years", "2025-2028 2027-"),
+                ("minutes", "59-59 0-30"),
+            ]);
+            test.push(hours.with(name, g.word(ranges)));
         }
     }
     test

@@ -54,8 +54,11 @@ impl Generator<'_, '_> {
             ));
         }
         let has_history = |state| matches!(state, Membership::Online | Membership::Lost);
-        let members: Vec<NodeIx> =
+        let mut members: Vec<NodeIx> =
             states.iter().filter(|(_, state)| has_history(*state)).map(|(node, _)| *node).collect();
+        if members.len() > 1 && self.has("new-node") {
+            members.pop();
+        }
         let mut layout = Layout { cluster, hosts: members.clone(), members, histories: Vec::new() };
         let mut nodes = Vec::new();
         if !self.has("fresh") {
@@ -155,7 +158,7 @@ impl Generator<'_, '_> {
             ("standby", 20, "standby", "on"),
         ]);
         if !cluster.is_remote_kind(node) {
-            pairs.extend(self.settings(&[("terminate", 25, "terminate", "true 1")]));
+            pairs.extend(self.settings(&[("terminate", 25, "terminate", "true 1 1779999000")]));
             let is_leaving =
                 state.get("join") == Some("member") && state.get("expected") == Some("down");
             if is_leaving || self.uses("shutdown", 20) || self.uses("shutdown-lock", 15) {
