@@ -34,6 +34,9 @@ pub mod flag {
     pub const DETECT_LOOP: u32 = 1 << 11;
     /// Clears a monitor failure that has expired or was recorded with other parameters.
     pub const CLEARS_MONITOR_FAILURE: u32 = 1 << 12;
+    /// A recurring operation whose failure expired before it was handled. It is scheduled again,
+    /// or cancelled if the role changes.
+    pub const FAILURE_UNHANDLED: u32 = 1 << 13;
 }
 
 /// Flags of a relation between two actions, which are called `first` and `then`.

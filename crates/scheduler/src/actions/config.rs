@@ -102,7 +102,7 @@ impl Scheduler {
         if is_wanted {
             let key = op_key(&self.cluster.rscs[rsc].id, task, interval);
             let action = self.action(Some(rsc), &key, task, Some(node), true);
-            self.actions[action].flags |= flag::RESCHEDULE;
+            self.actions[action].flags |= flag::FAILURE_UNHANDLED;
         }
     }
 

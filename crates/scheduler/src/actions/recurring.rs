@@ -125,6 +125,9 @@ impl Scheduler {
             return;
         }
         let monitor = self.action(Some(rsc), &op.key, &op.name, node, optional);
+        if self.actions[monitor].is(flag::FAILURE_UNHANDLED) {
+            self.actions[monitor].flags &= !flag::OPTIONAL;
+        }
         let lost =
             node.is_none_or(|n| !self.cluster.nodes[n].online || self.cluster.nodes[n].unclean);
         if self.actions[start].not(flag::RUNNABLE) || lost {
@@ -202,6 +205,10 @@ impl Scheduler {
         let mut runnable = true;
         let key = op_key(&self.cluster.rscs[rsc].id, "stop", 0);
         for stop in self.actions.find(rsc, &key, Some(node)) {
+            if !managed && self.actions[stop].is(flag::OPTIONAL) {
+                // The resource keeps running here, so the monitor would fail.
+                self.actions[monitor].flags |= flag::OPTIONAL;
+            }
             if self.actions[stop].not(flag::OPTIONAL | flag::RUNNABLE) {
                 runnable = false;
             }
