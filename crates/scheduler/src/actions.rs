@@ -33,7 +33,9 @@ impl Scheduler {
         if self.cluster.options.startup_probes {
             self.with_reason(|| Origin::Probe, Scheduler::schedule_probes);
         }
-        self.clear_failcounts_of_removed();
+        if self.cluster.options.stop_removed {
+            self.clear_failcounts_of_removed();
+        }
         for rsc in self.cluster.top.clone() {
             self.create_actions(rsc);
         }

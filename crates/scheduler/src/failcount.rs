@@ -1,6 +1,8 @@
 //! Reads fail counts: the node attributes that record how often and when an operation failed.
 //! Source: `spec/scheduler-history.md` §9.
 
+use xml::Element;
+
 use crate::Cluster;
 use crate::ids::{NodeIx, RscIx};
 use crate::score::{self, INFINITY};
@@ -45,20 +47,31 @@ impl Cluster {
     /// The effective fail count (0 once expired) and the time of the last failure. `launched` adds
     /// the failures of the resources that run inside this one.
     pub fn failcount(&self, rsc: RscIx, node: NodeIx, launched: bool) -> (i32, i64) {
+        self.failcount_for(rsc, node, launched, None)
+    }
+
+    /// If `entry` is given, no other history entry counts as a blocking failure.
+    fn failcount_for(
+        &self,
+        rsc: RscIx,
+        node: NodeIx,
+        launched: bool,
+        entry: Option<&Element>,
+    ) -> (i32, i64) {
         let (mut count, mut last) = self.raw_failcount(rsc, node);
 
         let timeout = ms_to_s(self.rscs[rsc].failure_timeout_ms);
         if timeout > 0
             && last > 0
             && self.now > last.saturating_add(timeout)
-            && !(count > 0 && self.failure_blocks(rsc))
+            && !(count > 0 && self.failure_blocks(rsc, entry))
         {
             count = 0;
         }
         // Failures of a bundle's connection do not count against its container.
         if launched && !self.is_bundled(rsc) {
             for inner in self.rscs[rsc].launched.iter().copied() {
-                let (inner_count, inner_last) = self.failcount(inner, node, false);
+                let (inner_count, inner_last) = self.failcount_for(inner, node, false, entry);
                 count = score::add(count, inner_count);
                 last = last.max(inner_last);
             }
@@ -67,7 +80,7 @@ impl Cluster {
     }
 
     /// Whether an operation of this resource with `on-fail=block` has failed.
-    fn failure_blocks(&self, rsc: RscIx) -> bool {
+    fn failure_blocks(&self, rsc: RscIx, entry: Option<&Element>) -> bool {
         let base = base_id(&self.rscs[rsc].id);
         let blocking: Vec<(String, u32)> = self
             .ops(rsc)
@@ -92,20 +105,23 @@ impl Cluster {
         if blocking.is_empty() {
             return false;
         }
+        let blocks = |op: &Element| {
+            let interval = crate::text::parse_interval_ms_attr(op);
+            let failed = op.id().is_some_and(|id| id.contains("_last_failure_0"))
+                || op.get("rc-code").and_then(scan_int).is_some_and(|rc| {
+                    let expected = target_rc(op);
+                    expected >= 0 && rc != expected
+                });
+            failed
+                && blocking
+                    .iter()
+                    .any(|(task, ms)| Some(task.as_str()) == op.get("operation") && *ms == interval)
+        };
+        if let Some(entry) = entry {
+            return !entry.id().is_some_and(|id| id.ends_with("_last_0")) && blocks(entry);
+        }
         self.histories().values().flatten().any(|(id, histories)| {
-            base_id(id) == base
-                && histories.iter().flat_map(|h| h.children()).any(|op| {
-                    let interval = crate::text::parse_interval_ms_attr(op);
-                    let failed = op.id().is_some_and(|id| id.contains("_last_failure_0"))
-                        || op.get("rc-code").and_then(scan_int).is_some_and(|rc| {
-                            let expected = target_rc(op);
-                            expected >= 0 && rc != expected
-                        });
-                    failed
-                        && blocking.iter().any(|(task, ms)| {
-                            Some(task.as_str()) == op.get("operation") && *ms == interval
-                        })
-                })
+            base_id(id) == base && histories.iter().flat_map(|h| h.children()).any(blocks)
         })
     }
 
@@ -117,19 +133,30 @@ impl Cluster {
         node: NodeIx,
         launched: bool,
     ) -> (i32, i64) {
-        self.disable_timeout_if_blocked(rsc, node);
-        if launched && !self.is_bundled(rsc) {
-            for inner in self.rscs[rsc].launched.clone() {
-                self.disable_timeout_if_blocked(inner, node);
-            }
-        }
-        self.failcount(rsc, node, launched)
+        self.check_failcount_for(rsc, node, launched, None)
     }
 
-    fn disable_timeout_if_blocked(&mut self, rsc: RscIx, node: NodeIx) {
+    /// If `entry` is given, no other history entry counts as a blocking failure.
+    pub(crate) fn check_failcount_for(
+        &mut self,
+        rsc: RscIx,
+        node: NodeIx,
+        launched: bool,
+        entry: Option<&Element>,
+    ) -> (i32, i64) {
+        self.disable_timeout_if_blocked(rsc, node, entry);
+        if launched && !self.is_bundled(rsc) {
+            for inner in self.rscs[rsc].launched.clone() {
+                self.disable_timeout_if_blocked(inner, node, entry);
+            }
+        }
+        self.failcount_for(rsc, node, launched, entry)
+    }
+
+    fn disable_timeout_if_blocked(&mut self, rsc: RscIx, node: NodeIx, entry: Option<&Element>) {
         if self.rscs[rsc].failure_timeout_ms > 0
             && self.raw_failcount(rsc, node).0 > 0
-            && self.failure_blocks(rsc)
+            && self.failure_blocks(rsc, entry)
         {
             self.rscs[rsc].failure_timeout_ms = 0;
         }
@@ -137,6 +164,6 @@ impl Cluster {
 }
 
 /// The result that the transition expected of an operation; −1 if not recorded.
-pub(crate) fn target_rc(op: &xml::Element) -> i64 {
+pub(crate) fn target_rc(op: &Element) -> i64 {
     op.get("transition-key").and_then(|key| key.split(':').nth(2)).and_then(scan_int).unwrap_or(-1)
 }

@@ -227,7 +227,8 @@ impl Scheduler {
             if self.cluster.now >= changed.saturating_add(timeout) {
                 expired = !self.remote_monitor_pending_fence(entry);
             }
-            let (count, last) = self.cluster.check_failcount(rsc, entry.node, true);
+            let (count, last) =
+                self.cluster.check_failcount_for(rsc, entry.node, true, Some(&entry.xml));
             unexpired_count = count;
             if count != 0 {
                 // This applies even if a blocking failure has just disabled the timeout.
