@@ -508,12 +508,14 @@ impl Cluster {
         self.feature_set.is_some_and(|set| !set.is_pacemaker_3())
     }
 
-    /// The instance attributes of a resource, with rules evaluated for `node`.
+    /// The instance attributes of a resource, with rules evaluated for `node`. Without a node,
+    /// every node attribute is undefined.
     pub fn params(&self, rsc: RscIx, node: Option<NodeIx>) -> Arc<Attrs> {
         if let Some(known) = self.evaluated.params.borrow().get(&(rsc, node)) {
             return known.clone();
         }
-        let found = Arc::new(self.params_with(rsc, node.map(|n| &self.nodes[n].attrs)));
+        let found =
+            Arc::new(self.params_with(rsc, node.map_or(&Attrs::new(), |n| &self.nodes[n].attrs)));
         self.evaluated.params.borrow_mut().insert((rsc, node), found.clone());
         found
     }
@@ -522,10 +524,11 @@ impl Cluster {
     /// rules.
     pub fn params_of_cluster(&self, rsc: RscIx) -> Attrs {
         let name = self.options.cluster_name.clone().unwrap_or_default();
-        self.params_with(rsc, Some(&Attrs::from([("#cluster-name".into(), name)])))
+        self.params_with(rsc, &Attrs::from([("#cluster-name".into(), name)]))
     }
 
-    fn params_with(&self, rsc: RscIx, node_attrs: Option<&Attrs>) -> Attrs {
+    fn params_with(&self, rsc: RscIx, node_attrs: &Attrs) -> Attrs {
+        let node_attrs = Some(node_attrs);
         let mut found = Attrs::new();
         let input = RuleInput { node_attrs, agent: Some(self.agent(rsc)), ..self.rule_input() };
         let mut at = Some(rsc);

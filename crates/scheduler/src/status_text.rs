@@ -657,12 +657,12 @@ impl Cluster {
             let child = r.children.first().copied().unwrap_or(clone);
             let failure = self.masked_failure(child, Some(node));
             let state = match failure {
-                _ if disabled => "Stopped (disabled)".to_owned(),
                 Some(rc) => {
                     let text =
                         base::CrmExit::from_code(rc).map_or("Unknown", base::CrmExit::description);
                     format!("Stopped ({text})")
                 }
+                None if disabled => "Stopped (disabled)".to_owned(),
                 None => "Stopped".to_owned(),
             };
             groups.entry(state).or_default().push(self.nodes[node].name.to_string());

@@ -7,8 +7,7 @@ use crate::ids::{NodeIx, RscIx};
 impl Scheduler {
     pub(crate) fn can_migrate(&self, rsc: RscIx, current: Option<NodeIx>) -> bool {
         let r = &self.cluster.rscs[rsc];
-        let clean =
-            current.is_some_and(|n| self.cluster.nodes[n].online && !self.cluster.nodes[n].unclean);
+        let clean = current.is_some_and(|n| !self.cluster.nodes[n].unclean);
         r.migratable
             && r.managed
             && !r.failed
