@@ -22,6 +22,7 @@ struct Progress {
     promotion_priority: i32,
     has_promotion_scores: bool,
     has_promotion_order: bool,
+    has_indifferent_dependents: bool,
 }
 
 #[derive(Clone, Default)]
@@ -52,6 +53,16 @@ impl Assignments {
 
     pub(crate) fn set_assigning(&mut self, rsc: RscIx, is_assigning: bool) {
         self.rscs[rsc].is_assigning = is_assigning;
+    }
+
+    /// Whether the resource's dependents cannot add anything to its node preferences. They are
+    /// placed after it, so this holds until the resource is decided.
+    pub(crate) fn has_indifferent_dependents(&self, rsc: RscIx) -> bool {
+        self.rscs[rsc].has_indifferent_dependents && self.is_open(rsc)
+    }
+
+    pub(crate) fn set_indifferent_dependents(&mut self, rsc: RscIx) {
+        self.rscs[rsc].has_indifferent_dependents = true;
     }
 
     /// The assignment of a primitive.

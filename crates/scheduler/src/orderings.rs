@@ -13,7 +13,6 @@ pub(crate) use limits::Limits;
 
 use crate::Scheduler;
 use crate::action::{End, flag, rel};
-use crate::constraint_table::Side;
 use crate::ids::{ActIx, RscIx};
 use crate::model::Role;
 use crate::text::{op_key, parse_op_key};
@@ -138,7 +137,7 @@ impl Scheduler {
             }
         }
         let reason = format!("colocation with {}", self.cluster.rscs[own].id);
-        for colocation in self.constraints.colocations_of(rsc, Side::WithThis).to_vec() {
+        for colocation in self.colocations().with_this(rsc) {
             let c = &self.constraints[colocation];
             if c.score < crate::score::INFINITY || (is_promote && c.primary_role != Role::Promoted)
             {

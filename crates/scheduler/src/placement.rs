@@ -6,6 +6,7 @@
 mod bundle;
 mod colocate;
 mod hash_order;
+mod indifferent;
 mod instances;
 mod lists;
 mod primitive;
@@ -202,6 +203,7 @@ impl Scheduler {
         if self.cluster.options.placement != Placement::Default {
             self.sort_by_placement();
         }
+        self.mark_indifferent_dependents();
         self.show_capacities("Original");
         let connections: Vec<RscIx> = if self.have_remote_nodes {
             self.cluster
@@ -275,15 +277,21 @@ impl Scheduler {
 
     /// Nodes in order of preference. Source: §2.
     pub(crate) fn sorted_nodes(&self, table: &NodeTable, active: Option<NodeIx>) -> Vec<NodeIx> {
-        let mut nodes = self.cluster.in_order(table);
         // With other strategies, the result does not depend on the initial order.
-        if self.cluster.options.placement == Placement::Balanced {
-            let ids: Vec<&str> =
-                nodes.iter().map(|node| self.cluster.nodes[*node].id.as_str()).collect();
-            nodes = hash_order::hash_order(&ids).into_iter().map(|at| nodes[at]).collect();
-        }
+        let mut nodes = if self.cluster.options.placement == Placement::Balanced {
+            self.nodes_in_hash_order(table)
+        } else {
+            self.cluster.in_order(table)
+        };
         stable_sort(&mut nodes, &mut |a, b| self.compare_nodes(table, a, b, active));
         nodes
+    }
+
+    fn nodes_in_hash_order(&self, table: &NodeTable) -> Vec<NodeIx> {
+        let nodes = self.cluster.in_order(table);
+        let ids: Vec<&str> =
+            nodes.iter().map(|node| self.cluster.nodes[*node].id.as_str()).collect();
+        hash_order::hash_order(&ids).into_iter().map(|at| nodes[at]).collect()
     }
 
     fn compare_nodes(
@@ -427,7 +435,7 @@ impl Scheduler {
         self.release_capacity(rsc, placed.node);
     }
 
-    fn colocations(&self) -> Colocations<'_> {
+    pub(crate) fn colocations(&self) -> Colocations<'_> {
         let Scheduler { cluster, constraints, assignments, .. } = self;
         Colocations { cluster, constraints, assignments }
     }

@@ -101,6 +101,14 @@ fn chained_colocations_scale_linearly() {
 }
 
 #[test]
+fn chained_mandatory_colocations_scale_linearly() {
+    assert_chain_scales_linearly(|first, then| {
+        let colocation = Element::new("rsc_colocation").with("rsc", then).with("with-rsc", first);
+        colocation.with("score", "INFINITY")
+    });
+}
+
+#[test]
 fn chained_orderings_scale_linearly() {
     assert_chain_scales_linearly(|first, then| {
         Element::new("rsc_order").with("first", first).with("then", then)

@@ -191,13 +191,14 @@ impl Scheduler {
     fn intersect(&mut self, dependent: RscIx, nodes: &[NodeIx], ix: ColIx) {
         let colocation = self.constraints[ix].clone();
         let attribute = colocation.node_attribute.as_str();
+        // Pacemaker 3 ignores the attribute here and requires the node of an instance.
+        let by_attribute = attribute != "#uname" && self.cluster.is_pacemaker_2();
         for node in self.cluster.in_order(&self.cluster.rscs[dependent].allowed) {
             // Nodes without the attribute match only themselves. Seen with Pacemaker 2.1.5.
             let value = self.colocations().attr(node, attribute, dependent);
             let matches = nodes.iter().any(|other| {
                 let theirs = || self.colocations().attr(*other, attribute, colocation.primary);
-                *other == node
-                    || (attribute != "#uname" && value.is_some() && same_value(value, theirs()))
+                *other == node || (by_attribute && value.is_some() && same_value(value, theirs()))
             });
             if !matches && let Some(entry) = self.cluster.rscs[dependent].allowed.get_mut(node) {
                 entry.score = -INFINITY;
@@ -260,21 +261,23 @@ impl Scheduler {
 
     fn compatible_container(&self, dependent: RscIx, bundle: RscIx) -> Option<RscIx> {
         let container_on = |node: NodeIx| {
+            // A bundle node stands for the host of its container.
+            let host = match self.cluster.guest_launcher(node) {
+                Some(container) if self.cluster.is_bundle_node(node) => {
+                    self.assignments.node(container)?
+                }
+                _ => node,
+            };
             self.cluster.rscs[bundle]
                 .bundle
                 .replicas
                 .iter()
                 .map(|r| r.container)
                 .filter(|c| !self.cluster.rscs[*c].blocked)
-                .find(|c| self.assignments.single_node(&self.cluster, *c) == Some(node))
+                .find(|c| self.assignments.single_node(&self.cluster, *c) == Some(host))
         };
         if let Some(node) = self.assignments.single_node(&self.cluster, dependent) {
-            let host = self
-                .cluster
-                .guest_launcher(node)
-                .filter(|_| self.cluster.is_bundle_node(node))
-                .and_then(|l| self.assignments.node(l));
-            return container_on(host.unwrap_or(node));
+            return container_on(node);
         }
         self.sorted_nodes(&self.cluster.rscs[dependent].allowed, None)
             .into_iter()
@@ -490,10 +493,12 @@ impl Scheduler {
         {
             return;
         }
+        // As in `intersect`, Pacemaker 3 requires the node of an instance.
+        let by_attribute = attribute != "#uname" && self.cluster.is_pacemaker_2();
         for node in self.cluster.in_order(&self.cluster.rscs[dependent].allowed) {
             let found = collected.iter().find(|(other, _)| {
                 *other == node
-                    || (attribute != "#uname"
+                    || (by_attribute
                         && same_value(
                             self.colocations().attr(*other, attribute, colocation.primary),
                             self.colocations().attr(node, attribute, dependent),

@@ -102,7 +102,7 @@ impl Scheduler {
         if !self.cluster.available(node, Some(self.cluster.nodes[node].base.score)) {
             return None;
         }
-        let count = self.cluster.rscs[collective].allowed.get(node)?.count;
+        let count = self.cluster.rscs[collective].allowed.get(node).map_or(0, |entry| entry.count);
         (count < optimal).then_some(node)
     }
 

@@ -10,7 +10,7 @@ use crate::score::INFINITY;
 
 /// Answers questions about colocations without changing anything.
 #[derive(Clone, Copy)]
-pub(super) struct Colocations<'a> {
+pub(crate) struct Colocations<'a> {
     pub(super) cluster: &'a Cluster,
     pub(super) constraints: &'a Constraints,
     pub(super) assignments: &'a Assignments,

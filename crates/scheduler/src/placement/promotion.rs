@@ -33,9 +33,9 @@ impl Scheduler {
                         entry.score = score::add(entry.score, value);
                     }
                     self.trace_addition(child, node, value, |_| Source::Promotion);
-                    let r = &mut self.cluster.rscs[child];
-                    r.priority = r.priority.max(value);
                 }
+                let r = &mut self.cluster.rscs[child];
+                r.priority = r.priority.max(value);
             }
         }
     }

@@ -75,7 +75,11 @@ impl<'a> Colocations<'a> {
         if self.cluster.any_available(&work) {
             // The factor shrinks with every optional colocation. Once it has underflowed to zero,
             // the rest of the chain cannot change any score.
-            let list = if factor == 0.0 {
+            let is_complete = factor == 1.0
+                && !mode.nonnegative
+                && !mode.this_with
+                && self.assignments.has_indifferent_dependents(source);
+            let list = if factor == 0.0 || is_complete {
                 Vec::new()
             } else if mode.this_with {
                 self.this_with(source)
@@ -195,7 +199,9 @@ impl<'a> Colocations<'a> {
     ) -> i32 {
         let bundled = self.cluster.is_bundled(source) || self.cluster.is_bundled(target);
         let named = self.cluster.nodes[node].attrs.contains_key("#uname");
-        if attribute == "#uname" && named && !bundled && !self.cluster.is_guest(node) {
+        let uses_hosts = self.cluster.rscs[source].meta.contains_key("container-attribute-target");
+        if attribute == "#uname" && named && !bundled && !uses_hosts && !self.cluster.is_guest(node)
+        {
             let own = table.get(node).filter(|_| self.cluster.available(node, None));
             return own.map_or(-INFINITY, |entry| entry.score.max(-INFINITY));
         }

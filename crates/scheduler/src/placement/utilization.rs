@@ -95,7 +95,9 @@ impl Scheduler {
         for node in self.cluster.node_order.iter().copied() {
             all.insert(node, self.cluster.nodes[node].base);
         }
-        let nodes = self.sorted_nodes(&all, None);
+        // Capacities have no total order, so it matters that this sort starts in name order.
+        let mut nodes = self.cluster.in_order(&all);
+        stable_sort(&mut nodes, &mut |a, b| self.compare_nodes(&all, a, b, None));
         let mut keyed: Vec<(RscIx, i32, Option<i32>, Vec<i32>)> = Vec::new();
         for rsc in self.cluster.top.iter().copied() {
             let mode = Mode { this_with: true, ..Mode::default() };
@@ -139,7 +141,8 @@ impl Scheduler {
         let mut any_capable = false;
         let (mut most_capable, mut incapable) = (None, Vec::new());
         let mut cannot_alone = Vec::new();
-        for node in self.cluster.in_order(&self.cluster.rscs[rsc].allowed) {
+        // Among equal capacities, the first node in the table wins. Lists have the reverse order.
+        for node in self.nodes_in_hash_order(&self.cluster.rscs[rsc].allowed).into_iter().rev() {
             let Some(entry) = self.cluster.rscs[rsc].allowed.get(node) else { continue };
             if !self.cluster.available(node, Some(entry.score)) {
                 continue;
