@@ -203,7 +203,9 @@ impl Scheduler {
         if self.cluster.options.placement != Placement::Default {
             self.sort_by_placement();
         }
-        self.mark_indifferent_dependents();
+        for rsc in indifferent::find(&self.cluster, &self.constraints) {
+            self.assignments.set_indifferent_dependents(rsc);
+        }
         self.show_capacities("Original");
         let connections: Vec<RscIx> = if self.have_remote_nodes {
             self.cluster
