@@ -6,6 +6,8 @@ use agents::exit_status::ocf;
 
 use super::*;
 
+pub(super) const BEING_CLEANED_UP: &str = "The resource is being cleaned up";
+
 impl Executor {
     // --- cancelling ---------------------------------------------------------------------------
 
@@ -136,7 +138,7 @@ impl Executor {
         // The daemon no longer knows the resource. The operation would fail, and a failed stop
         // causes fencing.
         if self.deletions.contains_key(&op.rsc) || self.calls.values().any(unregisters) {
-            return Some("The resource is being cleaned up");
+            return Some(BEING_CLEANED_UP);
         }
         // With only a monitor in the history, the scheduler would neither probe the resource nor
         // know its parameters, and would miss a later change.
@@ -150,6 +152,16 @@ impl Executor {
     }
 
     fn unregister(&mut self, rsc: &str, call: Call) {
+        // The daemon cancels the monitors. The DC would wait for a first result until its timeout.
+        let accepted = self.pending.of(rsc).filter(|it| !it.has_result).map(|it| &it.op);
+        let requested = self.calls.values().filter_map(|call| match call {
+            Call::Exec { op, .. } if op.rsc == rsc => Some(op),
+            _ => None,
+        });
+        let monitors = accepted.chain(requested).filter(|op| op.interval_ms > 0);
+        for op in monitors.cloned().collect::<Vec<_>>() {
+            self.refuse(op, &Requester::default(), (status::INVALID, BEING_CLEANED_UP));
+        }
         self.log(Priority::Info, format!("Removing resource {rsc} from executor"));
         let unregister = Element::new("lrmd_rsc")
             .with("lrmd_origin", "lrmd_api_unregister_rsc")

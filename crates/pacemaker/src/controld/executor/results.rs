@@ -193,7 +193,9 @@ impl Executor {
         self.output(Output::Ended(op.clone()));
         if op.status == status::CANCELLED {
             if op.interval_ms == 0 {
-                self.output(Output::Acknowledge(Requester::default(), op));
+                // Its exit status is 0, so the DC would take a cancelled stop for a successful one.
+                let refusal = (status::INVALID, cleanup::BEING_CLEANED_UP);
+                self.refuse(op, &Requester::default(), refusal);
             } else if removing.is_some() {
                 let key = op.op_key();
                 self.erase_entry(&op.rsc.clone(), &key, removing);
