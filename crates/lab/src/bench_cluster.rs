@@ -189,6 +189,9 @@ impl Cluster<'_> {
         for n in 1..=nodes {
             self.lab.reset(n, &engine_conf_with_token(nodes, token))?;
             self.lab.set_tree(n, tree, self.side == Side::Ours);
+            if self.only == Some(Only::Web) {
+                web::add_agents(self.lab, n)?;
+            }
             self.lab.power_on(n)?;
         }
         self.step("start of all daemons to an idle DC", |c| {

@@ -8,11 +8,24 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use super::daemons::Daemons;
 use super::{Cluster, IDLE_PERIOD, TIMEOUT};
 use crate::bench::median;
-use crate::lab::{address, wait_until};
+use crate::lab::{Lab, address, wait_until};
 
 const OPEN_PAGES: usize = 100;
 const ROUNDS: usize = 10;
 const DAY_MS: i64 = 86_400_000;
+/// Every host records each probe. One machine cannot do that for more than about this many.
+const PROBES_MAX: usize = 5000;
+
+/// An agent that starts no process. The monitors of 1,000 real ones would occupy two cores.
+const AGENT: &str = r#"#!/bin/sh
+state=/run/bench-${OCF_RESOURCE_INSTANCE%%:*}
+case $1 in
+    start) echo running >"$state" ;;
+    stop) : >"$state" ;;
+    monitor) [ -s "$state" ] || exit 7 ;;
+    meta-data) echo '<resource-agent name="bench"><parameters/><actions/></resource-agent>' ;;
+esac
+"#;
 
 /// Sends requests to the server on host 1.
 struct Client {
@@ -87,7 +100,18 @@ fn first<T>(
     found.ok_or_else(|| io::Error::other("a stream showed no change within 120 s"))
 }
 
+/// Replaces the agents of the generated resources on a powered-off host.
+pub(super) fn add_agents(lab: &Lab, n: usize) -> io::Result<()> {
+    ["Dummy", "Stateful"].iter().try_for_each(|name| {
+        lab.add_to_usr(n, &format!("lib/ocf/resource.d/pacemaker/{name}"), AGENT)
+    })
+}
+
 pub(super) fn measure(cluster: &mut Cluster<'_>, resources: usize) -> io::Result<()> {
+    if resources * cluster.size.nodes > PROBES_MAX {
+        println!("Probes are switched off, so the CIB's status is smaller than in a real cluster.");
+        cluster.run_checked(1, "crm_attribute -n enable-startup-probes -v false")?;
+    }
     cluster.configure(resources)?;
     cluster.run_checked(1, "crm configure primitive probe ocf:pacemaker:Dummy")?;
     cluster.idle(1)?;
