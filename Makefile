@@ -23,7 +23,7 @@ program:
 
 help:
 	@echo 'make demo [KEEP=1]   start three hosts, power one off, and show a web page failing over'
-	@echo 'make test            run the linters, unit tests, simulation and the demo (13 minutes)'
+	@echo 'make test            run the linters, unit tests, simulation and the demo (22 minutes on two cores)'
 	@echo 'make test-clusters, test-machines, test-more, test-all   run the other tests (docs/testing.md)'
 	@echo 'make acceptance      run all cluster scenarios, or one with SCENARIO=NAME (as root)'
 	@echo 'make fuzz            fuzz the parsers; select with TARGET=NAME TIME=SECONDS (docs/testing.md)'
