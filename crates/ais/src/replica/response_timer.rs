@@ -62,11 +62,11 @@ mod tests {
     #[test]
     fn no_daemon_is_excluded_while_the_ring_is_broken() {
         let at = |seconds: u64| Time::from_millis(seconds * 1000);
-        let mut watchdog = ResponseTimer::start(at(0), 7);
-        assert_eq!(watchdog.handle_timeout(at(5)), Some(Message::Probe));
-        assert_eq!(watchdog.handle_timeout(at(60)), None);
-        watchdog.on_probe(at(60));
-        assert_eq!(watchdog.handle_timeout(at(64)), None);
-        assert_eq!(watchdog.handle_timeout(at(65)), Some(Message::Exclude { position: 7 }));
+        let mut timer = ResponseTimer::start(at(0), 7);
+        assert_eq!(timer.handle_timeout(at(5)), Some(Message::Probe));
+        assert_eq!(timer.handle_timeout(at(60)), None);
+        timer.on_probe(at(60));
+        assert_eq!(timer.handle_timeout(at(64)), None);
+        assert_eq!(timer.handle_timeout(at(65)), Some(Message::Exclude { position: 7 }));
     }
 }
