@@ -91,7 +91,7 @@ pub struct Engine {
     pub addresses: Vec<(NodeId, IpAddr)>,
     /// Links as `corosync-cfgtool -s` shows them: name and status.
     pub links: Vec<(String, String)>,
-    /// `None` if the engine is Corosync's or that of an earlier release.
+    /// `None` if the engine is upstream Corosync or an earlier release of Quorate.
     pub measurements: Option<Measurements>,
 }
 

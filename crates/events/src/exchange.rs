@@ -14,7 +14,7 @@ use crate::id::EventId;
 use crate::record::{self, Record};
 use crate::store::Journal;
 
-/// A period is 2^30 ticks, which is about 17 minutes.
+/// A period is 2^30 ticks of an [`EventId`] (1,024 per millisecond), which is about 17 minutes.
 const PERIOD_BITS: u32 = 30;
 /// A request has checksums for at most this many periods. Later ones are asked for afterwards.
 const PERIODS_MAX: usize = 1000;

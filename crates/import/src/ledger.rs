@@ -56,7 +56,7 @@ pub struct Entry {
     pub text: String,
     /// `None` if no rule handled the directive.
     pub outcome: Option<Outcome>,
-    /// How often it was read.
+    /// The latest [`File::reading`] in which the directive was found.
     reads: usize,
 }
 
@@ -175,7 +175,7 @@ impl Ledger {
 #[derive(Clone, Copy, Debug)]
 pub struct File<'a> {
     pub name: &'a str,
-    /// Counts from 1 if the same file is read for several nodes.
+    /// Which pass over the file this is, from 1. A file can be read once for each of several nodes.
     pub reading: usize,
 }
 

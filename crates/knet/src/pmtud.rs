@@ -56,7 +56,7 @@ pub(crate) struct Discovery {
     kernel_mtu: Option<usize>,
     /// Size of the last probe's datagram.
     pub(crate) probe_bytes: usize,
-    /// Set if the path does not support the reported MTU; logged once.
+    /// The MTU that the kernel reported, if a probe of that size got no reply; logged once.
     pub(crate) is_misconfigured: Option<usize>,
 }
 

@@ -52,11 +52,11 @@ pub enum CommitMessage {
     /// Discards the new file, restoring the old one if necessary.
     #[serde(rename = "drop")]
     Abort,
-    /// Asks this node to stop its services and delete its cluster files.
+    /// Asks the node with this id to stop its services and delete its cluster files.
     Leave(u32),
-    /// This node has stopped its resources and is about to stop corosync.
+    /// The node with this id has stopped its resources and is about to stop corosync.
     Left(u32),
-    /// This node could not leave, for the given reason, and is still a member.
+    /// The node with this id could not leave, for the given reason, and is still in the cluster.
     #[serde(rename = "stays")]
     LeaveFailed(u32, String),
     /// Asks the node `by` to remove the node `name`.

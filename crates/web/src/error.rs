@@ -142,7 +142,7 @@ impl Error {
         Error { help: help.into(), ..self }
     }
 
-    /// The member or parameter `at` is invalid.
+    /// The JSON field or the parameter `at` is invalid.
     pub fn invalid(at: impl Into<String>, detail: impl Into<String>) -> Error {
         Error::new(ErrorKind::Invalid, detail).at(at)
     }
@@ -155,7 +155,8 @@ impl Error {
         error
     }
 
-    /// Attributes the error to a member or parameter. An unknown name there is an invalid request.
+    /// Attributes the error to a JSON field or a parameter. `Unknown` becomes `Invalid`, because
+    /// the unknown name is then part of the request's input.
     #[must_use]
     pub fn at(mut self, at: impl Into<String>) -> Error {
         if self.kind == ErrorKind::Unknown {

@@ -77,7 +77,7 @@ impl Sync {
         interrupted
     }
 
-    /// The members that stay together, from the transitional configuration.
+    /// Sets the nodes of the transitional configuration: those of the old ring that remain.
     pub fn set_transitional(&mut self, members: &[NodeId]) {
         self.trans = members.to_vec();
     }

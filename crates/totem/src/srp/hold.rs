@@ -3,9 +3,9 @@
 //! On a fast network a rotation takes tens of microseconds. A token that never pauses keeps a CPU
 //! busy on every member and delays other programs. It is held while any of these applies:
 //!
-//! - *Back-off.* While no node sends, the representative holds the token for the time since the
-//!   last message. After `seqno_unchanged_const` idle rotations it holds it for `hold`. A node with
-//!   messages requests the token with a hold cancel message.
+//! - *Back-off.* While no node sends, the representative holds the token for as long as the ring
+//!   has been idle. After `seqno_unchanged_const` idle rotations it holds it for `hold`. A node
+//!   with messages requests the token with a hold cancel message.
 //! - *Batching.* A node that is flooded by its clients holds the token until enough messages are
 //!   queued.
 //! - *Flow control.* Clients cannot keep up with the deliveries: see `Srp::set_token_delay`.
@@ -27,10 +27,10 @@ const BACK_OFF_MAX: Duration = Duration::from_millis(20);
 /// Minimum rotation time per member during a flood, since every visit has a fixed cost.
 /// (`quorate bench engine udpu:8 ordinary`, floods of 1 KiB; three-node rings do not need it.)
 const BATCH_ROTATION: Duration = Duration::from_micros(100);
-/// This many of our own messages in flight count as a flood. The shell also uses this state
-/// (`udpu:3`, 64 B).
+/// This many of our own messages in flight count as a flood. During a flood, the daemon also
+/// batches client requests. (`quorate bench engine udpu:3`, messages of 64 B.)
 const FLOOD_THRESHOLD: usize = 8;
-/// How long the flood state lasts after that.
+/// How long the flood state lasts after a queued message last reached [`FLOOD_THRESHOLD`].
 const FLOOD_LINGER: Duration = Duration::from_millis(5);
 /// Batching ends when this many frames are queued.
 pub(super) const BATCH_FRAMES: usize = 12;
