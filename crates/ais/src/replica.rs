@@ -426,6 +426,9 @@ impl Replica {
             return self.store.await_snapshot(start);
         };
         self.store.enter(start, status.now, election::membership(statuses, elected, &self.group));
+        if self.store.holds_unsafe_grant() {
+            self.reset();
+        }
         if **sender == self.process
             && holders.len() < statuses.len()
             && let Some(state) = self.store.state()

@@ -147,6 +147,10 @@ impl State {
         self.is_used
     }
 
+    pub fn may_grant(&self) -> bool {
+        self.sessions.may_grant()
+    }
+
     /// The nodes whose fencing delays locks.
     pub fn awaited(&self) -> BTreeSet<NodeId> {
         self.sessions.awaited()

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 use super::message::Version;
 use crate::ids::{Session, Stamp};
+use crate::protocol::Reply;
+use crate::protocol::locks::LockStatus;
 use crate::state::context::{Effect, Observer};
 use crate::state::sessions::Membership;
 use crate::state::{Operation, State};
@@ -107,6 +109,15 @@ impl Store {
     /// Holds a result until all members have received what it is based on.
     pub fn hold(&mut self, effect: Effect) {
         self.held.push_back((self.received.position(), effect));
+    }
+
+    /// Whether a lock was granted without the confirmation of a node that is now in another
+    /// quorate partition. That partition may have granted the same lock at the same moment.
+    pub fn holds_unsafe_grant(&self) -> bool {
+        let is_grant = |(_, effect): &(u64, Effect)| {
+            matches!(effect, Effect::Reply(_, Ok(Reply::Lock(LockStatus::Granted { .. }))))
+        };
+        self.state().is_some_and(|state| !state.may_grant()) && self.held.iter().any(is_grant)
     }
 
     pub fn release(&mut self, stable: u64) -> Option<Effect> {

@@ -68,3 +68,27 @@ fn the_invariants_hold_under_random_faults() {
     assert!(failures.is_empty(), "{failures:#?}");
     assert!(grants > runs && writes > runs, "only {grants} grants and {writes} writes");
 }
+
+/// Each side of the split receives its own request for a free lock, and neither confirms the other.
+#[test]
+fn two_nodes_that_split_during_their_requests_do_not_both_get_the_lock() {
+    let (resource, mode) = (0, Mode::Exclusive);
+    let terms = Terms { resource, mode, becomes_orphan: false, reports_waiters: false };
+    for seed in 0..100 {
+        let world = World::new(seed, 2, true, 0);
+        let mut cluster = Cluster { world, sides: vec![Some(0); 2], has_seen_all: vec![false; 2] };
+        cluster.apply();
+        cluster.world.run_until(Time::from_millis(1000));
+        for at in 0..2 {
+            cluster.world.with_daemon(at, |daemon, clock, _| {
+                for request in daemon.clients[0].lock(terms, i64::MAX) {
+                    daemon.request(clock, 0, request);
+                }
+            });
+        }
+        cluster.sides[1] = Some(1);
+        cluster.apply();
+        cluster.world.run_until(Time::from_millis(5000));
+        assert_eq!(cluster.world.finish(), Vec::<String>::new(), "seed {seed}");
+    }
+}
