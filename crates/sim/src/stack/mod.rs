@@ -427,9 +427,13 @@ impl Cluster {
                 self.agenda.push((self.now + BOOT_POLL, HostEvent::Boots(at)));
             }
             HostEvent::Boots(at) if self.supplies[at].contains(&true) => self.boot(at),
-            HostEvent::Thaws(at)
-                if self.hosts[at].daemons.is_some() && self.hosts[at].frozen_until <= self.now =>
-            {
+            // A second freeze has extended the first.
+            HostEvent::Thaws(at) if self.hosts[at].frozen_until > self.now => {
+                if !self.agenda.iter().any(|(_, event)| *event == plan) {
+                    self.agenda.push((self.hosts[at].frozen_until, plan));
+                }
+            }
+            HostEvent::Thaws(at) if self.hosts[at].daemons.is_some() => {
                 let mut partitions = self.partitions();
                 partitions[at] = Some(self.sides[at]);
                 self.repartition(partitions);
