@@ -369,8 +369,11 @@ impl FencingHandler<'_> {
             self.cx.log(Priority::Notice, format!("Fence operation {tag} for {target} passed"));
             self.fencing.failures.remove(&target);
             self.fencing.cancel_retry(&target);
-            let is_old = kind != "on" && outlived && reply.outlived != Some(false);
-            if kind != "on" && self.cx.flags.is_dc {
+            let is_old_for_remote =
+                reply.outlived == Some(true) && self.operations().is_remote_node(&target);
+            let is_old =
+                kind != "on" && (is_old_for_remote || outlived && reply.outlived != Some(false));
+            if kind != "on" && self.cx.flags.is_dc && !is_old_for_remote {
                 self.operations().drop_connection(&target, None);
                 self.fenced(&target, &uuid, Some(is_old));
             }

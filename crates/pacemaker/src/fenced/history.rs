@@ -2,6 +2,8 @@
 //!
 //! Source: `spec/pacemaker-cluster.md` §15.7, `spec/pacemaker-ipc.md` §9.7.
 
+use std::collections::BTreeSet;
+
 use agents::exit_status::ExecStatus;
 use base::Now;
 use xml::Element;
@@ -89,14 +91,14 @@ impl Core {
         let is_difference = list.get("st_differential").is_some_and(|value| value == "true");
         let mut known_there = Vec::new();
         let mut better_here = Vec::new();
-        let mut changed = false;
+        let mut changed_targets = BTreeSet::new();
         let mut ended = Vec::new();
         for entry in list.children() {
             let Some(theirs) = read_entry(entry) else { continue };
             known_there.push(theirs.id.clone());
             match self.operations.get_mut(&theirs.id) {
                 None => {
-                    changed = true;
+                    changed_targets.insert(theirs.target.clone());
                     let mut theirs = theirs;
                     if !theirs.state.is_final() && theirs.originator == self.own {
                         // An unknown operation with this node as originator belongs to an earlier
@@ -118,7 +120,7 @@ impl Core {
                         && theirs.state == State::Failed => {}
                 // This node presumed the failure, and the originator has succeeded since.
                 Some(ours) if ours.state == State::Failed && theirs.state == State::Done => {
-                    changed = true;
+                    changed_targets.insert(theirs.target);
                     ours.end(theirs.outcome, theirs.completed);
                     ours.delegate = theirs.delegate;
                 }
@@ -134,10 +136,13 @@ impl Core {
                 Some(_) => {}
             }
         }
+        // The history does not show which of two partitions fenced a target first.
+        changed_targets.iter().for_each(|target| self.mark_overtaken(target));
         // This node missed the result during a partition.
-        changed |= !ended.is_empty();
         for theirs in ended {
             self.finish_from_history(&theirs);
+            self.mark_overtaken(&theirs.target);
+            changed_targets.insert(theirs.target);
         }
         if !is_difference {
             let missing = self.operations.values().filter(|op| !known_there.contains(&op.id));
@@ -146,7 +151,7 @@ impl Core {
                 self.share_history(Some(&better_here));
             }
         }
-        if changed {
+        if !changed_targets.is_empty() {
             self.trim_history();
             self.notify("st_notify_history", &wire::done(), None);
         }

@@ -113,6 +113,8 @@ pub struct Operation {
     pub target_is_back: bool,
     /// The target is known to have been powered off after it last rejoined.
     pub off_after_rejoin: bool,
+    /// Another operation has fenced the target meanwhile, and the target can return unnoticed.
+    pub is_overtaken: bool,
 }
 
 impl Operation {
@@ -138,6 +140,7 @@ impl Operation {
             unseen: false,
             target_is_back: false,
             off_after_rejoin: false,
+            is_overtaken: false,
         }
     }
 
@@ -184,7 +187,12 @@ impl Operation {
     /// Whether the target may have rebooted and rejoined before the result arrived. The result then
     /// does not cover a later loss of the node.
     pub fn target_may_have_rejoined(&self) -> bool {
-        self.target_is_back && !self.off_after_rejoin
+        self.is_overtaken || (self.target_is_back && !self.off_after_rejoin)
+    }
+
+    /// Whether the operation has powered its target off or rebooted it.
+    pub fn has_fenced(&self) -> bool {
+        self.state == State::Done && self.action != "on"
     }
 
     /// Whether the operation is pending and this fencer is responsible for it.

@@ -250,11 +250,10 @@ impl Core {
             parsed.timeout_s,
             parsed.delay_s,
         );
-        let last = self.operations.values().filter(|op| {
-            op.state == State::Done
-                && op.action != "on"
-                && op.target.eq_ignore_ascii_case(&parsed.target)
-        });
+        let last = self
+            .operations
+            .values()
+            .filter(|op| op.has_fenced() && op.target.eq_ignore_ascii_case(&parsed.target));
         plan.needs_split =
             last.max_by_key(|op| op.completed).is_some_and(Operation::target_may_have_rejoined);
         let Some(op) = self.operations.get_mut(id) else { return };
@@ -302,9 +301,8 @@ impl Core {
             if client.is_controller() { self.down.take_unreported(&new.target) } else { None };
         let unread = client.unacknowledged.after(acknowledged).chain(unknown);
         unread.filter_map(|id| self.operations.get(id)).any(|op| {
-            op.state == State::Done
+            op.has_fenced()
                 && op.target.eq_ignore_ascii_case(&new.target)
-                && op.action != "on"
                 && !op.target_may_have_rejoined()
         })
     }

@@ -89,6 +89,11 @@ impl FencingHandler<'_> {
             self.engine().abort("Remote node was fenced");
             return;
         }
+        if ok && outlived(data) == Some(true) && self.operations().is_remote_node(&target) {
+            // If the agent cut the power after the node reconnected, the connection fails anyway.
+            let text = format!("{target} may have reconnected since; not marking it as down");
+            return self.cx.log(Priority::Notice, text);
+        }
         if ok {
             let ended = data.get("st_ended").and_then(|text| text.parse().ok());
             self.operations().drop_connection(&target, ended.map(Time::from_millis));
@@ -112,9 +117,13 @@ impl FencingHandler<'_> {
             return;
         }
         let Some(peer) = self.cx.group.peers().by_name(&target) else {
-            // The node was fenced before this controller (perhaps just restarted) saw it. Remember
+            // The node was fenced before this controller (perhaps just restarted) saw it. Record
             // that, or as DC we would fence it again as an unseen node.
-            if !self.cx.flags.is_dc && self.cx.dc_name.is_none() {
+            if self.cx.flags.is_dc && outlived(data) != Some(true) {
+                self.nodes.add_unrecorded(target);
+                self.record_unrecorded();
+                self.engine().abort("External Fencing Operation");
+            } else if !self.cx.flags.is_dc && self.cx.dc_name.is_none() {
                 self.nodes.add_unrecorded(target);
             }
             return;
@@ -196,7 +205,7 @@ impl FencingHandler<'_> {
         self.operations().delete_state("fenced node's state", xpath, scope);
     }
 
-    /// On takeover, marks down the nodes that were fenced while no DC could record it.
+    /// On the DC, marks down the fenced nodes that no DC has recorded yet.
     pub fn record_unrecorded(&mut self) {
         for target in self.nodes.take_unrecorded() {
             let Some(uuid) = self.cx.group.id_of(&target).map(|id| id.to_string()) else {

@@ -183,6 +183,18 @@ fn a_fencing_notification_makes_a_new_controller_mark_the_node_down() {
     assert_eq!(cluster.device.state.get("expected").map(String::as_str), Some("down"));
 }
 
+/// The controller restarted after the node was lost, and became DC during the fencing.
+#[test]
+fn a_dc_marks_a_fenced_node_down_that_it_has_never_seen() {
+    let mut cluster = Cluster::new(3);
+    (cluster.nodes[1].up, cluster.nodes[2].up) = (false, false);
+    cluster.start();
+    cluster.wait(Duration::from_secs(25));
+    assert_eq!(cluster.dcs(), [0]);
+    cluster.fencing_ends("pacemaker-controld.7");
+    assert_eq!(cluster.device.state.get("expected").map(String::as_str), Some("down"));
+}
+
 /// Each attempt would fail at once: all would be used up before the fencer is back.
 #[test]
 fn fencing_waits_for_the_fencer_to_reconnect() {

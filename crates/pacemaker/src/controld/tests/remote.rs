@@ -291,11 +291,15 @@ fn a_late_fencing_notification_does_not_disconnect_a_reconnected_node() {
     );
     cluster.drain(0);
     cluster.run();
-    for (client, is_lost) in [("pacemaker-controld.101", false), ("stonith_admin.7", true)] {
+    for (client, outlived, is_lost) in [
+        ("pacemaker-controld.101", false, false),
+        ("stonith_admin.7", true, false),
+        ("stonith_admin.7", false, true),
+    ] {
         let notification = format!(
             "<n t='st_notify' subt='st_notify_fence'><st_calldata><st_notify_fence op-status='0' \
-             st_target='rem1' st_device_action='reboot' st_origin='n1' st_clientname='{client}'/>\
-             </st_calldata></n>"
+             st_target='rem1' st_device_action='reboot' st_origin='n1' st_clientname='{client}' \
+             st_outlived='{outlived}'/></st_calldata></n>"
         );
         cluster.nodes[0].orders.clear();
         cluster.nodes[0].cib.clear();
@@ -307,7 +311,7 @@ fn a_late_fencing_notification_does_not_disconnect_a_reconnected_node() {
         let closes = cluster.nodes[0].orders.contains(&RemoteAction::Close);
         let mut data = cluster.nodes[0].cib.iter().filter_map(|request| request.data.as_ref());
         let is_marked = data.any(|data| data.to_text().contains("node_fenced"));
-        assert_eq!((closes, is_marked), (is_lost, is_lost), "{client}");
+        assert_eq!((closes, is_marked), (is_lost, is_lost), "{client} {outlived}");
     }
 }
 

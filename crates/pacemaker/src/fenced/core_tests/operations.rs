@@ -437,6 +437,41 @@ fn results_report_whether_the_target_rejoined() {
     }
 }
 
+/// The first result lets the DC reconnect a remote node, which the fencers do not see.
+#[test]
+fn only_the_first_of_two_overlapping_results_covers_a_remote_node() {
+    for (target, outlived) in [("rem1", ["false", "true"]), ("n3", ["false", "false"])] {
+        let mut net = Net::new(3);
+        net.device(&["n1"], "slow", "fence_x", "pcmk_host_list='n3 rem1' slow='8'");
+        net.send_hello("n3", "of-n3");
+        net.fence(("n2", 1), 5, "reboot", target);
+        net.wait(2);
+        net.fence(("n2", 1), 6, "reboot", target);
+        net.wait(30);
+        let messages = net.client_messages.iter().map(|(.., message)| message);
+        let received: Vec<&str> = messages.filter_map(|reply| reply.get("st_outlived")).collect();
+        assert_eq!(received, outlived, "{target}");
+    }
+}
+
+/// The other partition has fenced the remote node, and may have reconnected it.
+#[test]
+fn a_success_in_the_history_of_a_peer_outdates_a_pending_operation() {
+    let mut net = Net::new(3);
+    net.device(&["n1"], "slow", "fence_x", "pcmk_host_list='rem1' slow='8'");
+    net.fence(("n1", 1), 5, "reboot", "rem1");
+    let history = xml::parse(
+        "<stonith_command t='stonith-ng' st_op='st_fence_history'><st_history><st_execute \
+         st_remote_op='other' st_target='rem1' st_device_action='reboot' st_origin='n2' \
+         st_state='2' op-status='0' rc-code='0'/></st_history></stonith_command>",
+    );
+    let message = &history.unwrap();
+    net.input("n1", Input::Peer { from: "n2", message, fresh_id: String::new() });
+    net.wait(30);
+    let mut messages = net.client_messages.iter().map(|(.., message)| message);
+    assert_eq!(messages.find_map(|reply| reply.get("st_outlived")), Some("true"));
+}
+
 /// A target that rejoins after a partition has not been powered off, so the running agent will
 /// fence this same incarnation.
 #[test]

@@ -86,14 +86,35 @@ impl Core {
 
     /// Completes an operation and those that wait for it.
     pub(super) fn finish(&mut self, now: Now, id: &str, outcome: &Outcome, delegate: Option<&str>) {
-        let off_after_rejoin = self.operations.get(id).is_some_and(|op| op.off_after_rejoin);
+        let op = self.operations.get(id);
+        let off_after_rejoin = op.is_some_and(|op| op.off_after_rejoin);
+        let is_overtaken = op.is_some_and(|op| op.is_overtaken);
         for id in self.with_dependents(id) {
             if let Some(op) = self.operations.get_mut(&id) {
-                op.off_after_rejoin = off_after_rejoin;
+                (op.off_after_rejoin, op.is_overtaken) = (off_after_rejoin, is_overtaken);
             }
             self.finish_one(now, &id, outcome, delegate);
         }
+        if let Some(op) = self.operations.get(id).filter(|op| op.has_fenced()) {
+            self.mark_overtaken(&op.target.clone());
+        }
         self.trim_history();
+    }
+
+    /// Marks the pending operations of a target that has been fenced. The DC may then reconnect a
+    /// remote node and start resources there. A pending agent may have cut the power before that,
+    /// so its result does not prove that those resources are stopped. Fencers see the return of a
+    /// cluster node themselves.
+    pub(in crate::fenced) fn mark_overtaken(&mut self, target: &str) {
+        let is_target = |op: &Operation| op.target.eq_ignore_ascii_case(target);
+        if self.incarnations.of(target).is_some()
+            || !self.operations.values().any(|op| op.has_fenced() && is_target(op))
+        {
+            return;
+        }
+        for op in self.operations.values_mut().filter(|op| !op.state.is_final() && is_target(op)) {
+            op.is_overtaken = true;
+        }
     }
 
     /// Completes an operation from a peer's history. Waiting clients get a reply. Subscribers are
