@@ -18,9 +18,10 @@ shell_scripts() {
 
 python_scripts() {
     hash flake8 mypy 2>/dev/null || { skip 'no flake8 and mypy'; return; }
-    flake8 --max-line-length 120 crates/lab/agents/receivers.py &&
-        mypy --strict --cache-dir target/mypy crates/lab/agents/receivers.py || return
-    flake8 --max-line-length 120 .ci/wording && mypy --strict --cache-dir target/mypy .ci/wording
+    local script
+    for script in crates/lab/agents/receivers.py .ci/wording .ci/pgsql-failover; do
+        flake8 --max-line-length 120 $script && mypy --strict --cache-dir target/mypy $script || return
+    done
 }
 
 javascript() {
@@ -95,11 +96,14 @@ scenarios() {
 }
 
 service_test() { # SCRIPT EVENT…
-    local script=${QUORATE_SHARED:-../shared}/lab/services/$1
+    local script=${QUORATE_SHARED:-../shared}/lab/services/$1 runner=()
     [ -x "$script" ] || { skip "no $script"; return; }
     as_root unshare --mount --pid --net --fork true 2>/dev/null || { skip 'no namespaces, or no root'; return; }
-    [ "$1" != pgsql ] || [ -d /usr/lib/postgresql/15 ] || { skip 'no PostgreSQL 15'; return; }
-    as_root env PYTHONDONTWRITEBYTECODE=1 "$script" --tree "$PWD/target/tree" "${@:2}"
+    if [ "$1" = pgsql ]; then
+        [ -d /usr/lib/postgresql/15 ] || { skip 'no PostgreSQL 15'; return; }
+        runner=(.ci/pgsql-failover)
+    fi
+    as_root env PYTHONDONTWRITEBYTECODE=1 "${runner[@]}" "$script" --tree "$PWD/target/tree" "${@:2}"
 }
 
 acceptance() { # ARGUMENT…
