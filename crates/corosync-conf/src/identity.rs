@@ -23,8 +23,8 @@ pub struct Entry {
 
 /// The position of the local node's entry.
 ///
-/// A running engine must not block on DNS. If all entries have ids and none matches its name,
-/// address or id, it has been removed from the list.
+/// A running engine must not block on DNS. So if all entries have ids and none matches this node's
+/// name, address or id, the node counts as removed from the list, without a lookup.
 pub fn find_local(entries: &[Entry], host: &dyn Host) -> Option<u32> {
     find_literal(entries, host).or_else(|| match host.own_id() {
         None => find_resolved(entries, host),
@@ -38,7 +38,7 @@ pub fn find_local(entries: &[Entry], host: &dyn Host) -> Option<u32> {
 
 /// Names and addresses of the nodes' entries, with the entries' positions.
 fn words(entries: &[Entry]) -> Vec<(u32, &str)> {
-    // Candidates in key order of the map: node 10 before node 2, name before address.
+    // The order of cmap's keys, which sort as text: node 10 before node 2, name before address.
     let mut sorted: Vec<&Entry> = entries.iter().collect();
     sorted.sort_by_key(|entry| entry.pos.to_string());
     sorted

@@ -10,7 +10,7 @@ use crate::lab::{Lab, floating_address, wait_until};
 use crate::timeline;
 
 const PORT: u16 = 80;
-/// For plain hosts, where port 80 may be in use or require root.
+/// For hosts without namespaces ([`crate::plain`]), where port 80 may be in use or require root.
 const PLAIN_PORT: u16 = 8080;
 
 /// The engine's configuration of `n` hosts: unicast UDP, a token timeout of one second, times in

@@ -215,7 +215,8 @@ pub static PACKAGES: &[Package] = &[
     Package {
         name: "pacemaker-common",
         // pcs rejects output that does not match the installed schemas. The distribution's client
-        // libraries depend on this package in their own version.
+        // libraries require `pacemaker-schemas` with their own version number, which the
+        // unversioned `Provides` satisfies.
         rpm: Some("pacemaker-schemas"),
         rpm_provides: &["pacemaker-schemas"],
         summary: "schemas and samples of the resource manager",

@@ -35,7 +35,7 @@ impl Section {
     }
 }
 
-/// What a section adds to the total.
+/// The bytes that a section counts towards [`limits::CHECKPOINT_BYTES`].
 fn cost(id: &[u8], len: usize) -> u64 {
     (id.len() + len) as u64 + limits::OVERHEAD
 }

@@ -23,7 +23,8 @@ pub(crate) fn check(facts: &Facts) -> Vec<Finding> {
     found
 }
 
-/// Describes the reserve of the timeout in use, and recommends another if necessary.
+/// Reports the margin between the timeout in use and the longest delay, and recommends another
+/// timeout if necessary.
 pub(crate) fn judge_timeout(facts: &Facts, measurements: &Measurements) -> Finding {
     let measured = measured(measurements, facts.node_count());
     match token::advise(measurements, facts.node_count()) {

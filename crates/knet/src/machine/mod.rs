@@ -96,7 +96,7 @@ impl AsRef<[u8]> for Packet {
     }
 }
 
-/// An action for the shell. Outputs must be performed in order.
+/// An action for the caller, which performs all I/O. Outputs must be performed in order.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "some names need no comment")]
 pub enum Output {
