@@ -206,14 +206,19 @@ impl Daemon {
         }
     }
 
-    /// Describes the limit that another connection of this process would exceed.
+    /// Describes the limit that another connection of this process would exceed, with advice.
     fn reached_limit(&self, pid: i32) -> Option<String> {
         let of_process = self.clients.values().filter(|client| client.pid == pid).count();
         if of_process >= limits::PROCESS_CLIENTS {
-            return Some(format!("process {pid} has {of_process} connections"));
+            return Some(format!(
+                "process {pid} has {of_process} connections, the limit for one process. Check \
+                 that it closes those that it no longer uses"
+            ));
         }
         let all = self.clients.len();
-        (all >= limits::CLIENTS).then(|| format!("{all} are connected"))
+        (all >= limits::CLIENTS).then(|| {
+            format!("{all} are connected, the limit for one node. `ss -xp` lists their processes")
+        })
     }
 
     fn disconnect(&mut self, number: u64) {

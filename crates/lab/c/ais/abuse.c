@@ -1,6 +1,7 @@
 /*
- * A client that misuses the daemon's socket: abuse flood|deaf|garbage SOCKET
- * "flood" writes values without waiting, "deaf" never reads its replies.
+ * A client that misuses the daemon's socket: abuse flood|deaf|garbage|crowd SOCKET
+ * "flood" writes values without waiting, "deaf" never reads its replies, and "crowd" opens
+ * connections until one is rejected.
  */
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -38,6 +39,17 @@ static size_t put_request(char *frame)
 	return at - frame;
 }
 
+/* Connects, and returns whether the greeting reports no error. */
+static int is_accepted(const struct sockaddr_un *address)
+{
+	char greeting[2];
+	int another = socket(AF_UNIX, SOCK_STREAM, 0);
+
+	EQUAL(connect(another, (const struct sockaddr *)address, sizeof(*address)), 0);
+	EQUAL(read(another, greeting, sizeof(greeting)), sizeof(greeting));
+	return greeting[1] == 0;
+}
+
 int main(int argc, char **argv)
 {
 	static char frame[21000];
@@ -49,6 +61,14 @@ int main(int argc, char **argv)
 
 	EQUAL(argc, 3);
 	strncpy(address.sun_path, argv[2], sizeof(address.sun_path) - 1);
+	if (is_role(argv, "crowd")) {
+		int accepted = 0;
+
+		while (is_accepted(&address))
+			accepted++;
+		printf("%d accepted\n", accepted);
+		return pause();
+	}
 	connection = socket(AF_UNIX, SOCK_STREAM, 0);
 	EQUAL(connect(connection, (struct sockaddr *)&address, sizeof(address)), 0);
 	room = (struct pollfd){ connection, POLLOUT, 0 };

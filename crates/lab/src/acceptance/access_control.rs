@@ -35,6 +35,8 @@ const EXPECTED_STATUSES: &[(&str, [u8; 5])] = &[
     ("crm_node -l", [0, 0, 0, 0, 4]),
     ("crmadmin -D", [0, 0, 0, 0, 4]),
     ("crmadmin -P", [0, 0, 0, 0, 4]),
+    ("quorate lock marker true", [0, 0, 0, 0, 4]),
+    ("quorate kv put marker 1", [0, 0, 0, 0, 4]),
     ("stonith_admin -L", [0, 0, 0, 0, 102]),
     ("stonith_admin -C no-such-node", [0, 0, 0, 0, 102]),
     ("stonith_admin -D no-such-device", [0, 0, 4, 4, 102]),
@@ -43,6 +45,8 @@ const EXPECTED_STATUSES: &[(&str, [u8; 5])] = &[
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.start_all()?;
     runner.step("test users are created", 1, ACCOUNTS).check();
+    runner.lab.start(1, &["quorate-ais", "--foreground"], "/var/log/ais.out")?;
+    runner.step("quorate-ais serves", 1, "quorate kv put marker 0").within(40).check();
     for (command, wanted) in EXPECTED_STATUSES {
         let line = format!(
             "{USER_WRAPPERS} s=; for p in root cluster member helper stranger; do \

@@ -235,6 +235,9 @@ fn misbehaving_clients(runner: &mut Runner) -> io::Result<()> {
     expect(runner, "a client that sends garbage is disconnected", 1, &line, &["passed"]);
     spawn(runner, 1, "deaf", &format!("/run/lab/abuse deaf {SOCKET}"))?;
     prints(runner, "a client that never reads is blocked", 1, "deaf", &["blocked"]);
+    spawn(runner, 1, "crowd", &format!("/run/lab/abuse crowd {SOCKET}"))?;
+    prints(runner, "a process gets a limited number of connections", 1, "crowd", &["256 accepted"]);
+    prints(runner, "  the log names the limit", 1, "ais", &["has 256 connections, the limit"]);
     spawn(runner, 1, "flood", &format!("/run/lab/abuse flood {SOCKET}"))?;
     prints(runner, "a client floods the daemon", 1, "flood", &["flooding"]);
     for n in [1, 2] {
@@ -249,7 +252,7 @@ fn misbehaving_clients(runner: &mut Runner) -> io::Result<()> {
     let growth = memory(runner)?.saturating_sub(before);
     let result = if growth < GROWTH_KB { Ok(()) } else { Err(format!("it grew by {growth} kB")) };
     runner.verdict("  the daemon's memory is bounded", result);
-    ["flood", "deaf"].into_iter().try_for_each(|job| kill(runner, 1, job))?;
+    ["flood", "deaf", "crowd"].into_iter().try_for_each(|job| kill(runner, 1, job))?;
     runner.step("  no member was lost", 1, "cat /var/log/members.out").lacks(&["left"]).check();
     hold(runner, 1, "dying")?;
     let line = "quorate lock -n dying true; echo status $?; quorate lock -w 100ms dying true; echo status $?";
