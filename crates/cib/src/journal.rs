@@ -19,7 +19,7 @@ pub const HIDDEN: &str = "******";
 
 #[derive(Clone, PartialEq, Debug)]
 pub struct Change {
-    /// The version after the change. If the change did not raise the epoch (`spec/cib.md` §8.1),
+    /// The version after the change. If the change did not raise the epoch (`spec/cib.md` §5.2),
     /// `num_updates` is included to keep versions unique.
     pub version: CibVersion,
     /// The time of the change, from `cib-last-written`.

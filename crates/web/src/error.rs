@@ -97,7 +97,7 @@ pub struct Conflict {
     pub text: String,
 }
 
-/// The members that only some errors have.
+/// The fields that only some errors have.
 #[derive(Clone, Debug, Default, Serialize, ToSchema)]
 pub struct Details {
     /// For `invalid` and `refused`.

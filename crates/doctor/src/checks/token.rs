@@ -67,7 +67,10 @@ pub(crate) fn judge_timeout(facts: &Facts, measurements: &Measurements) -> Findi
 }
 
 fn too_short(measured: &str) -> String {
-    format!("{measured}; below {SAFETY_FACTOR} times, a working node may be lost and fenced")
+    format!(
+        "{measured}; with less than {SAFETY_FACTOR} times that delay, a working node may be lost and \
+         fenced"
+    )
 }
 
 pub(crate) fn measured(measurements: &Measurements, nodes: usize) -> String {
@@ -136,7 +139,7 @@ pub(crate) fn scheduling(measurements: &Measurements) -> Option<Finding> {
 pub(crate) fn virtualization(is_virtual: bool, timeout_ms: u64) -> Option<Finding> {
     (is_virtual && timeout_ms < TOLERANT_MS).then(|| Finding {
         advice: format!(
-            "if you use them, run `quorate doctor --apply --token {TOLERANT_MS}` or more, or set \
+            "if you use either, run `quorate doctor --apply --token {TOLERANT_MS}` or more, or set \
              maintenance-mode first"
         ),
         ..Finding::note(

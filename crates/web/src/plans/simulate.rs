@@ -28,7 +28,7 @@ pub(super) fn require_absent(state: &AppState, node: &str) -> Result<()> {
     }
     Err(Error::new(
         ErrorKind::Refused,
-        format!("{node} is a member of the cluster, so it is not off."),
+        format!("{node} is still in the cluster's membership, so it is not powered off."),
     )
     .with_help("Fence the node instead."))
 }

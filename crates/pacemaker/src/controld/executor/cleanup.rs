@@ -129,8 +129,9 @@ impl Executor {
     }
 
     /// The reason to reject an operation that the DC planned before it learned of a cleanup. A
-    /// rejection is not a failure: the DC plans again, beginning with a probe.
-    pub(super) fn conflict_with_cleanup(&mut self, op: &OpRecord) -> Option<&'static str> {
+    /// rejection is not a failure: the DC plans again, beginning with a probe. Erases history that
+    /// would prevent that probe.
+    pub(super) fn resolve_cleanup_conflict(&mut self, op: &OpRecord) -> Option<&'static str> {
         let unregisters = |call: &Call| match call {
             Call::Unregister { rsc, .. } | Call::Reprobe { rsc } => *rsc == op.rsc,
             _ => false,

@@ -333,7 +333,7 @@ impl Executor {
             Task::Cancel => self.cancel(&data, &info, requester),
             Task::Run(operation) => {
                 let op = self.new_op(&data, &info, &operation);
-                match refusal.or_else(|| self.conflict_with_cleanup(&op)) {
+                match refusal.or_else(|| self.resolve_cleanup_conflict(&op)) {
                     Some(reason) => self.refuse(op, &requester, (status::INVALID, reason)),
                     None => self.execute(op, &data, info),
                 }
