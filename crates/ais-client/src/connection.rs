@@ -105,7 +105,8 @@ impl Connection {
         }
     }
 
-    /// Applies a command that does not wait for other clients.
+    /// Applies a command without a timeout. Use it only for commands that never wait for another
+    /// client's lock, message or reply.
     pub fn change(&self, command: Command) -> Outcome {
         self.call(&Request::Change { command, timeout: Nanos::MAX })
     }

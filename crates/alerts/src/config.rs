@@ -91,7 +91,7 @@ impl fmt::Display for Target {
 /// An alert whose settings were parsed and validated.
 pub struct Alert {
     pub levels: Vec<Level>,
-    /// An address to append to each message, such as that of the page.
+    /// An address to append to each message, such as the URL of `quorate web`.
     pub link: Option<String>,
     pub target: Target,
 }
@@ -132,7 +132,8 @@ impl Entry {
         Element::new("alert").with("id", id).with("path", path.to_string_lossy()).with_child(set)
     }
 
-    /// The executor passes the settings to the program, but not the id.
+    /// The alert's name. It is stored as a setting, because the executor passes the settings to the
+    /// alert program, but not the id.
     pub fn name(&self) -> Result<Name, String> {
         Name::parse(self.settings.get(key::NAME).ok_or("the attribute `name` is missing")?)
     }

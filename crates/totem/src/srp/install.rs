@@ -1,8 +1,9 @@
 //! Installs a new ring once its members agree.
 //!
-//! In COMMIT, the commit token collects each member's position in its old ring. In RECOVERY, the
-//! members exchange the old messages that some of them missed. Entering OPERATIONAL delivers those
-//! messages and the two configuration changes. Source: `spec/totem.md` §5.5, §5.6.
+//! In COMMIT, the commit token collects how far each member has received and delivered the messages
+//! of its old ring. In RECOVERY, the members exchange the old messages that some of them missed.
+//! Entering OPERATIONAL delivers those messages and the two configuration changes. Source:
+//! `spec/totem.md` §5.5, §5.6.
 
 use super::deliver::Item;
 use super::{ConfigChange, ConfigKind, Event, Output, Recovery, SavedRing, Srp, State, Timer};

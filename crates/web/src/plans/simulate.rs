@@ -83,7 +83,8 @@ pub(super) fn forecast(
         }
     }
     let mut cib = Arc::new(cib);
-    // Only a node that the plan itself adds or removes can be unknown. It runs nothing.
+    // This fails only for an unknown node, which must be one that the plan itself adds or removes.
+    // Such a node runs no resources, so the error is ignored.
     drop(whatif::apply(&mut cib, &events, &was, input.now));
     let report = Report::new(Vec::new(), &was, &cib, input, &[]);
     let mut forecast = Forecast::of(&report, before);
