@@ -168,7 +168,7 @@ impl Scheduler {
             return false;
         }
         let entry = r.allowed.get(node).copied();
-        if r.exclusive_probes || self.cluster.rscs[top].exclusive_probes {
+        if r.exclusive_probes || self.cluster.rscs[outer].exclusive_probes {
             let Some(entry) = entry else { return false };
             if entry.probe_mode != ProbeMode::Exclusive {
                 return false;

@@ -55,8 +55,14 @@ impl Scheduler {
             return;
         }
         let demand = self.cluster.rscs[rsc].utilization.clone();
+        let is_pacemaker_2 = self.cluster.is_pacemaker_2();
+        let capacities = &mut self.cluster.nodes[node].utilization;
         for (name, value) in &demand {
-            if let Some(capacity) = self.cluster.nodes[node].utilization.get_mut(name) {
+            // An unspecified capacity is zero. In Pacemaker 2 it does not become negative.
+            if !is_pacemaker_2 {
+                capacities.entry(name.clone()).or_default();
+            }
+            if let Some(capacity) = capacities.get_mut(name) {
                 *capacity = capacity.saturating_add(value.saturating_mul(sign));
             }
         }
