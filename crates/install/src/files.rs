@@ -75,7 +75,8 @@ pub fn put(root: &Path, prefix: &Prefix, entries: &[Entry], program: &Path) -> i
             Content::Program => (digest(&program), true),
             Content::File { text, is_executable } => (digest(text), *is_executable),
         };
-        // Outside a non-default prefix, keep a file that another package has installed.
+        // With a non-default prefix, some files still go to standard locations. Keep a file that
+        // another package has installed there.
         let is_shared = !prefix.is_default() && !entry.path.starts_with(prefix.as_str());
         let is_ours = previous.contains_key(&entry.path);
         if found.as_ref().is_some_and(|found| *found != wanted) && is_shared && !is_ours {

@@ -232,8 +232,9 @@ pub static PACKAGES: &[Package] = &[
     },
 ];
 
-/// The package that a file belongs to. Settings belong to none: the scripts create missing ones, so
-/// the package manager never asks whether to overwrite them.
+/// The package that a file belongs to. Settings belong to none: the packages' installation scripts
+/// create missing ones, so the package manager never asks whether to overwrite them. For the
+/// exception on RPM systems, see [`Package::has_settings`].
 pub fn package_of(path: &str) -> Option<&'static Package> {
     if !path.starts_with("/usr/") || path == MANIFEST {
         return None;

@@ -11,7 +11,7 @@ use super::Daemon;
 pub use super::liveness::{Activity, Report};
 use super::liveness::{Liveness, Unresponsive};
 
-/// How often a daemon is respawned before pacemakerd gives up.
+/// How many times a daemon is respawned before pacemakerd gives up.
 const RESPAWN_MAX: u32 = 100;
 /// Interval between health checks. Each check covers one daemon.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -394,7 +394,7 @@ impl Core {
         self.stop_next(now);
     }
 
-    /// Stops the last daemon that is still running, or completes the shutdown if none is.
+    /// Stops the next daemon in reverse starting order, or completes the shutdown if none runs.
     fn stop_next(&mut self, now: Time) {
         let last = Daemon::ALL.into_iter().rev().find(|daemon| self.pid(*daemon).is_some());
         if let Some(daemon) = last {

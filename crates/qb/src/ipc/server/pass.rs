@@ -2,8 +2,10 @@
 //! messages.
 //!
 //! Wakeup bytes need careful counting. A client writes a request, posts the semaphore, and then
-//! sends one byte. A pass either reads no more bytes than requests, or empties the ring. Every
-//! unread request therefore still has an unread byte, and level-triggered epoll reports it.
+//! sends one byte. In a pass, each client has one turn of at most [`REQUESTS_PER_TURN`] requests.
+//! The server either reads at least one request for each byte that it has read, or empties the
+//! client's request ring. Every unread request therefore still has an unread byte, and
+//! level-triggered epoll reports it.
 
 use super::{
     Conn, ConnId, HANDSHAKES_MAX, KICK, LISTENER, REQUESTS_PER_TURN, RETRY_MAX_NANOS,
@@ -108,8 +110,8 @@ impl Server {
                     conn.hung_up = true;
                 }
                 if event.readable && !is_datagram && !in_turn {
-                    // Read no more bytes than a turn has requests, so that every unread request
-                    // keeps its wakeup byte.
+                    // Read at most one byte for each request that the turn allows, so that every
+                    // unread request keeps its wakeup byte.
                     let mut bytes = [0u8; REQUESTS_PER_TURN];
                     let reading = !open.is_stopped();
                     if reading {
