@@ -16,6 +16,10 @@ use std::time::Duration;
 const BACKOFF: u32 = 10;
 /// The multiplier drops by one at this interval.
 const BACKOFF_STEP: Duration = Duration::from_secs(1);
+/// The longest ping interval of a link that has never been up. The configured interval grows with
+/// the number of nodes. In a large cluster, every node would otherwise elect itself DC before its
+/// links are up.
+const FIRST_INTERVAL_MAX: Duration = Duration::from_secs(1);
 
 /// The link's heartbeat settings.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -101,6 +105,7 @@ pub(crate) struct Link {
     /// When path MTU discovery is due next.
     pub(crate) pmtud_at: Option<Time>,
     pub(crate) stats: LinkStats,
+    has_been_up: bool,
     pinged_at: Option<Time>,
     ponged_at: Option<Time>,
     pongs: u32,
@@ -133,6 +138,7 @@ impl Link {
             has_valid_mtu: true,
             pmtud_at: None,
             stats: LinkStats::default(),
+            has_been_up: false,
             pinged_at: None,
             ponged_at: None,
             pongs: 0,
@@ -157,7 +163,11 @@ impl Link {
 
     pub(crate) fn ping_deadline(&self) -> Option<Time> {
         self.remote?;
-        Some(self.pinged_at.map_or(Time::ZERO, |at| at + self.heartbeat.interval))
+        let interval = match self.has_been_up {
+            true => self.heartbeat.interval,
+            false => self.heartbeat.interval.min(FIRST_INTERVAL_MAX),
+        };
+        Some(self.pinged_at.map_or(Time::ZERO, |at| at + interval))
     }
 
     /// Changes the timers. A shorter timeout starts now, with a ping: the last pong may be as old
@@ -232,7 +242,7 @@ impl Link {
         } else if trip >= pong_timeout {
             Pong::Late
         } else if self.pongs >= self.heartbeat.pong_count {
-            self.connected = true;
+            (self.connected, self.has_been_up) = (true, true);
             self.stats.up_count = self.stats.up_count.saturating_add(1);
             Pong::Up
         } else {
@@ -306,6 +316,21 @@ mod tests {
         assert!(link.down(ms(13_502)));
         assert_eq!((link.stats.up_count, link.stats.down_count), (1, 1));
         assert_eq!(link.pong_deadline(), None);
+    }
+
+    #[test]
+    fn a_long_ping_interval_applies_only_after_the_link_was_up() {
+        let mut link = link();
+        link.heartbeat.interval = Duration::from_secs(11);
+        for second in 0..3 {
+            let now = ms(second * 1000);
+            assert_eq!(link.ping_deadline(), Some(now));
+            link.pinged(now);
+            link.pong(now, Some(now));
+        }
+        assert_eq!(link.ping_deadline(), Some(ms(13_000)));
+        assert!(link.down(ms(3000)));
+        assert_eq!(link.ping_deadline(), Some(ms(13_000)));
     }
 
     #[test]
