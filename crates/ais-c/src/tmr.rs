@@ -67,7 +67,7 @@ struct Timer {
     due: Option<i64>,
     /// The expiries before that one.
     count: u64,
-    /// The times of later expiries without a callback.
+    /// The expiries after `due` that `saTmrPeriodicTimerSkip` has skipped: they get no callback.
     skipped: BTreeSet<i64>,
 }
 
@@ -152,7 +152,7 @@ impl Session {
     fn with<T>(&self, work: impl FnOnce(&mut Timers) -> Result<T, Error>) -> Result<T, Error> {
         let mut timers = lock(&self.timers);
         let result = work(&mut timers);
-        // 0 disarms it.
+        // A time of 0 would disarm the timerfd, so it is used only when no timer is pending.
         let next = timers.agenda.first().map_or(0, |(due, _)| (*due).max(1));
         let next = if timers.is_finalized { 1 } else { next };
         let it_value = Timespec { tv_sec: next / SECOND, tv_nsec: (next % SECOND) as _ };

@@ -49,7 +49,7 @@ pub fn month_days(year: i64, month: i64) -> i64 {
     }
 }
 
-/// Fields of a [`DateTime`], each as `date_spec` names it.
+/// The calendar fields of a [`DateTime`] that a rule's `date_spec` can test.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Fields {
     /// Gregorian year.

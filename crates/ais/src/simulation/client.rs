@@ -11,7 +11,8 @@ use crate::protocol::locks::{LockCommand, LockStatus, Mode, Queueing, Terms};
 use crate::protocol::queues::{Message, Policy, QueueAttributes, QueueCommand};
 use crate::protocol::{Command, Notice, Outcome, Reply, Request, Topic};
 
-/// The handles of the lock resources are 0 and 1.
+/// The number of lock resources. Their handles are 0 and 1; the constants below are the other
+/// handles.
 pub(super) const RESOURCES: u64 = 2;
 const CHECKPOINT: u64 = 2;
 const CHANNEL: u64 = 3;
@@ -112,7 +113,7 @@ impl Client {
             8 => {
                 let handle = random.below(QUEUE as usize + 1) as u64;
                 self.locks.retain(|_, terms| terms.resource != handle);
-                // A grant that is under way is void.
+                // Closing the handle releases its locks, so ignore grants that still arrive.
                 for purpose in self.calls.values_mut() {
                     if matches!(purpose, Purpose::Lock { terms, .. } if terms.resource == handle) {
                         *purpose = Purpose::Other;

@@ -10,7 +10,7 @@ use base::Time;
 /// Value of one attribute on one node.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Value {
-    /// The node's name as it was written first (look-ups ignore letter case).
+    /// The node's name as the first update spelled it. Look-ups ignore letter case.
     pub host: String,
     /// `None` once deleted.
     pub current: Option<String>,
@@ -19,7 +19,8 @@ pub struct Value {
     /// The node's cluster id; 0 if unknown.
     pub node_id: u32,
     pub is_remote: bool,
-    /// Whether the writer's latest sync included this value.
+    /// Whether this value was received since the latest sync from the writer began. The writer is
+    /// the elected daemon that updates the CIB.
     pub seen: bool,
 }
 
@@ -68,7 +69,7 @@ pub struct Attribute {
     pub changed: bool,
     /// Write even though nothing changed.
     pub force_write: bool,
-    /// A value waits for its node's id.
+    /// The last write skipped a value, because the id of its node was unknown.
     pub unknown_peer: bool,
     pub in_flight: Option<u64>,
     /// Values by node name in lower case.
@@ -91,7 +92,7 @@ impl Attribute {
 /// Expands the literal forms `value++` and `value+=N` by score addition. Other text is returned
 /// unchanged.
 ///
-/// Source: `spec/pacemaker-ipc.md` §5, processing of update, 6.
+/// Source: `spec/pacemaker-ipc.md` §5, step 6 of "Processing of update".
 pub fn expand(text: &str, current: Option<&str>) -> String {
     let bytes = text.as_bytes();
     if bytes.len() < 7 || bytes[5] != b'+' || !matches!(bytes[6], b'+' | b'=') {
