@@ -186,6 +186,11 @@ if_full() { # COMMAND…
     "$@"
 }
 
+unless_brief() { # COMMAND…
+    [ -z "${BRIEF:-}" ] || { skip 'not with BRIEF=1'; return; }
+    "$@"
+}
+
 upgrade() { # SUITE
     local release
     release=$(sed -n 's/^release=//p' .ci/upgrade)
