@@ -32,7 +32,11 @@ impl From<Error> for Failure {
                 "Members of haclient may use the services. Only root and hacluster may read the \
                  cluster's events, and no user may publish there",
             ),
-            Error::TryAgain => (CrmExit::Quorum, "Use a node in the quorate partition"),
+            Error::TryAgain => (
+                CrmExit::Quorum,
+                "Use a node in the quorate partition. If this node is in it, a membership change \
+                 has interrupted the request; repeat it",
+            ),
             Error::Timeout => (
                 CrmExit::Indeterminate,
                 "The membership changed meanwhile; check whether the change was applied",

@@ -426,7 +426,8 @@ impl Replica {
             return self.store.await_snapshot(start);
         };
         self.store.enter(start, status.now, election::membership(statuses, elected, &self.group));
-        if self.store.holds_unsafe_grant() {
+        if self.store.holds_unconfirmed_grant() {
+            // The clients never get the grant, so restoring their claims releases the lock.
             self.reset();
         }
         if **sender == self.process

@@ -111,9 +111,9 @@ impl Store {
         self.held.push_back((self.received.position(), effect));
     }
 
-    /// Whether a lock was granted without the confirmation of a node that is now in another
+    /// Whether a lock was granted without the confirmation of a node that may now be in another
     /// quorate partition. That partition may have granted the same lock at the same moment.
-    pub fn holds_unsafe_grant(&self) -> bool {
+    pub fn holds_unconfirmed_grant(&self) -> bool {
         let is_grant = |(_, effect): &(u64, Effect)| {
             matches!(effect, Effect::Reply(_, Ok(Reply::Lock(LockStatus::Granted { .. }))))
         };
