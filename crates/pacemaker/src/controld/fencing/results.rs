@@ -91,7 +91,8 @@ impl FencingHandler<'_> {
         }
         if ok && outlived(data) == Some(true) && self.operations().is_remote_node(&target) {
             // If the agent cut the power after the node reconnected, the connection fails anyway.
-            let text = format!("{target} may have reconnected since; not marking it as down");
+            let text =
+                format!("Not marking {target} as down: it may have reconnected after this fencing");
             return self.cx.log(Priority::Notice, text);
         }
         if ok {

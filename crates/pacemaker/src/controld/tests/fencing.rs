@@ -4,7 +4,7 @@ use super::*;
 use crate::controld::fencing::FencerReply;
 
 /// The reply for a successful fencing.
-fn success(outlived: Option<bool>) -> FencerReply {
+pub(super) fn success(outlived: Option<bool>) -> FencerReply {
     FencerReply { status: 0, rc: 0, reason: String::new(), outlived, pending_targets: Vec::new() }
 }
 
@@ -12,13 +12,13 @@ fn success(outlived: Option<bool>) -> FencerReply {
 #[derive(Default)]
 pub(super) struct FenceDevice {
     /// Enables the simulation.
-    on: bool,
+    pub(super) on: bool,
     /// The attributes of node 3's `<node_state>`.
     state: BTreeMap<String, String>,
     /// Another client's fencing operation is in progress.
     busy: bool,
     /// Pending requests: node index and tag.
-    waiting: Vec<(usize, u64)>,
+    pub(super) waiting: Vec<(usize, u64)>,
     /// Fencing operations started by a controller.
     n_fencings: u32,
     options: u32,

@@ -378,3 +378,26 @@ fn pending_fencing_of_a_remote_node_is_recorded_in_the_cib() {
     cluster.drain(0);
     assert_eq!(marks(&cluster), ["1", "1", "0"]);
 }
+
+/// Another operation has fenced the node first, and the DC may have reconnected it since.
+#[test]
+fn an_outlived_reply_does_not_mark_a_remote_node_as_fenced() {
+    for (outlived, is_marked) in [(true, false), (false, true)] {
+        let mut cluster = Cluster::connected();
+        cluster.status = "<node_state remote_node='true' id='rem1' uname='rem1'/>".into();
+        cluster.device.on = true;
+        cluster.execute(
+            "<synapse><action_set><crm_event id='1' operation='stonith' \
+             operation_key='stonith-rem1-reboot' on_node='rem1' on_node_uuid='rem1'>\
+             <attributes CRM_meta_on_node='rem1' CRM_meta_stonith_action='reboot'/>\
+             </crm_event></action_set><inputs/></synapse>",
+        );
+        let (at, tag) = cluster.device.waiting.pop().expect("the DC requests fencing");
+        cluster.nodes[at].cib.clear();
+        let (now, reply) = (cluster.now(), &fencing::success(Some(outlived)));
+        cluster.nodes[at].core.handle_input(now, Input::FencerReply { tag, reply });
+        cluster.drain(at);
+        let mut data = cluster.nodes[at].cib.iter().filter_map(|request| request.data.as_ref());
+        assert_eq!(data.any(|data| data.to_text().contains("node_fenced")), is_marked);
+    }
+}
