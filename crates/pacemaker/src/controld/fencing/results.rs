@@ -119,12 +119,16 @@ impl FencingHandler<'_> {
         }
         let Some(peer) = self.cx.group.peers().by_name(&target) else {
             // The node was fenced before this controller (perhaps just restarted) saw it. Record
-            // that, or as DC we would fence it again as an unseen node.
-            if self.cx.flags.is_dc && outlived(data) != Some(true) {
+            // that, or as DC we would fence it again as an unseen node. A node that has rejoined
+            // since may be running, so it does need to be fenced again.
+            if outlived(data) == Some(true) {
+                return;
+            }
+            if self.cx.flags.is_dc {
                 self.nodes.add_unrecorded(target);
                 self.record_unrecorded();
                 self.engine().abort("External Fencing Operation");
-            } else if !self.cx.flags.is_dc && self.cx.dc_name.is_none() {
+            } else if self.cx.dc_name.is_none() {
                 self.nodes.add_unrecorded(target);
             }
             return;

@@ -195,6 +195,30 @@ fn a_dc_marks_a_fenced_node_down_that_it_has_never_seen() {
     assert_eq!(cluster.device.state.get("expected").map(String::as_str), Some("down"));
 }
 
+/// The node rejoined and was lost again before this controller started, so it may be running.
+#[test]
+fn an_outlived_notification_does_not_mark_an_unseen_node_down() {
+    let notification = xml::parse(
+        "<notify t='st_notify' subt='st_notify_fence' op-status='0' rc-code='0'><st_calldata>\
+         <st_notify_fence st_target='n3' st_device_action='reboot' st_outlived='true'/>\
+         </st_calldata></notify>",
+    )
+    .unwrap();
+    // Before and after this controller becomes DC.
+    for seconds in [0, 25] {
+        let mut cluster = Cluster::new(3);
+        (cluster.nodes[1].up, cluster.nodes[2].up) = (false, false);
+        cluster.start();
+        cluster.wait(Duration::from_secs(seconds));
+        let now = cluster.now();
+        cluster.nodes[0].core.handle_input(now, Input::FencerNotification(&notification));
+        cluster.drain(0);
+        cluster.wait(Duration::from_secs(25));
+        assert_eq!(cluster.dcs(), [0]);
+        assert_eq!(cluster.device.state.get("expected"), None, "after {seconds} s");
+    }
+}
+
 /// Each attempt would fail at once: all would be used up before the fencer is back.
 #[test]
 fn fencing_waits_for_the_fencer_to_reconnect() {
