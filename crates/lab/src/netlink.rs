@@ -31,6 +31,9 @@ const IFA_BROADCAST: u16 = 4;
 const RTA_GATEWAY: u16 = 5;
 const IFF_UP: u32 = 1;
 
+/// All bridges can share it, because they are not connected to each other.
+const BRIDGE_MAC: [u8; 6] = [0x52, 0x54, 0x00, 0x9b, 0xd4, 0x01];
+
 /// A socket that changes the network namespace it was opened in.
 #[derive(Debug)]
 pub struct Netlink(netlink::Netlink);
@@ -56,9 +59,13 @@ impl Netlink {
 
     /// Creates a bridge and brings it up. Disables forwarding delay, spanning tree and multicast
     /// snooping (which blocks multicast if there is no querier).
+    ///
+    /// Without a MAC address of its own, a bridge uses the lowest of its ports. Powering that
+    /// port's host off would then stall the client's open connections to all other hosts.
     pub fn add_bridge(&mut self, name: &str) -> io::Result<()> {
         let mut message = link(RTM_NEWLINK, Operation::CreateNew, 0, IFF_UP, IFF_UP);
         message.text(IFLA_IFNAME, name);
+        message.attribute(IFLA_ADDRESS, &BRIDGE_MAC);
         message.nest(IFLA_LINKINFO, |info| {
             info.text(IFLA_INFO_KIND, "bridge");
             info.nest(IFLA_INFO_DATA, |data| {
