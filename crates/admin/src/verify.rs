@@ -33,8 +33,11 @@ impl Findings {
     }
 }
 
-/// Checks a whole CIB. `words` selects the Pacemaker version whose wording is used. Advice uses
-/// the option names of the feature set `set`, or else the newest.
+/// Checks a whole CIB. `words` selects the Pacemaker version whose wording the messages use.
+///
+/// `set` matters only with [`Wording::Newest`]. The message about missing fence devices then names
+/// `stonith-enabled` or `fencing-enabled`, whichever that feature set has. `None` selects the newer
+/// name, `fencing-enabled`.
 pub fn verify(mut cib: Element, words: Wording, set: Option<cib::FeatureSet>) -> Findings {
     cib.child_or_new("status");
     if let Err(problems) = cib::schema::validate(&cib) {
@@ -42,7 +45,9 @@ pub fn verify(mut cib: Element, words: Wording, set: Option<cib::FeatureSet>) ->
     }
     let now = clock::now();
     let input = Input { now, local_offset: clock::local_offset(now), ..Input::default() };
-    // Pacemaker 2 ignores parts of rules that fail in 3; report what this cluster does.
+    // Pacemaker 2 ignores invalid parts of a rule expression; in 3, the expression does not pass.
+    // With Pacemaker 2's wording, the CIB's feature set selects the behaviour, as it does on the
+    // DC. Otherwise the scheduler uses the newest behaviour.
     let input = if words == Wording::Pacemaker2 { input.in_cluster(&cib) } else { input };
     let options = PlanOptions { input, compat_2_1: true, ..PlanOptions::default() };
     let broken = cib::acl::invalid_permissions(&cib).into_iter().map(|permission| Message {

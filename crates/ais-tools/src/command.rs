@@ -9,7 +9,7 @@ use crate::failure::Failure;
 
 pub(crate) const HELP: Opt = flag("help", 'h', "", "show this help");
 
-/// The exit statuses that all of these commands have.
+/// The exit statuses that `quorate lock`, `kv` and `events` have in common.
 const STATUSES: &[(CrmExit, &str)] = &[
     (CrmExit::InsufficientPriv, "permission denied"),
     (CrmExit::Usage, "invalid command line"),
@@ -28,6 +28,7 @@ pub struct Command {
     /// Paragraphs, separated by empty lines.
     pub description: &'static str,
     pub options: &'static [Opt],
+    /// This command's exit statuses in addition to `STATUSES`, each with its meaning.
     pub(crate) own_statuses: &'static [(CrmExit, &'static str)],
 }
 

@@ -1,6 +1,7 @@
 //! Parsers for configuration values: booleans, integers, durations and versions.
 //!
-//! As in C, text after a number is ignored unless it is a unit.
+//! As with C's `strtoll`, text after an integer is ignored. In a duration, that text is the unit,
+//! and an unknown unit makes the duration invalid.
 //! Source: `spec/cib.md` §13.
 
 use std::cmp::Ordering;
@@ -33,13 +34,14 @@ pub fn scan_int(text: &str) -> Option<i64> {
     Some(if negative { -value } else { value })
 }
 
-/// An integer not below `min`, which is also the default.
+/// Parses an integer. Returns `min` if the text is missing, invalid or a smaller number.
 pub fn scan_min_int(text: Option<&str>, min: i32) -> i32 {
     let value = text.and_then(scan_int).unwrap_or(i64::from(min));
     value.clamp(i64::from(min), i64::from(i32::MAX)) as i32
 }
 
-/// A duration with unit, in milliseconds (negative ones stay negative).
+/// Parses a duration such as `10s` or `2min` into milliseconds. A number without a unit means
+/// seconds. A fraction is dropped, and a negative duration stays negative.
 pub fn parse_ms(text: &str) -> Option<i64> {
     let number = scan_int(text)?;
     let rest = text.trim_start().trim_start_matches(['-', '+']);

@@ -1,5 +1,6 @@
-//! Generates CIBs of any size for benchmarks and tests: up to 16 nodes with groups, clones, rules
-//! and full resource history, at about 2.3 KB of XML per resource.
+//! Generates CIBs of any size for benchmarks and tests: primitives, groups, location rules and a
+//! full resource history. Each resource adds about 2.3 KB of XML, and more with many nodes, since
+//! every node has a history entry for it.
 
 use xml::Element;
 
@@ -42,7 +43,7 @@ pub fn document(resources: usize, nodes: usize) -> Element {
     cib
 }
 
-/// A document of about that many bytes.
+/// A document whose XML text has about `bytes` bytes. It has 4 nodes below 1 MB, otherwise 16.
 pub fn of_size(bytes: usize) -> Element {
     let nodes = if bytes < 1_000_000 { 4 } else { 16 };
     let of = |resources: usize| document(resources, nodes);

@@ -36,8 +36,9 @@ fn is_in_path(name: &str) -> bool {
 
 /// A folder or file of the conformance cases, such as `scheduler/xml`.
 ///
-/// The cases are not part of the repository. They are in `../shared/cases` or in
-/// `$QUORATE_SHARED/cases`.
+/// A conformance case is a test input with the result that Pacemaker gives for it. The cases are
+/// not part of the repository. They are in `$QUORATE_SHARED/cases`, or, if that variable is not
+/// set, in `../shared/cases` relative to the repository's root.
 #[must_use = "a test without what it needs has to return"]
 pub fn cases(name: &str) -> Option<PathBuf> {
     let path = shared().join("cases").join(name);

@@ -1,8 +1,8 @@
 //! A progress counter that lets a supervisor distinguish a busy daemon from a hung one.
 //!
 //! The counter is in a memfd that the daemon keeps open. The supervisor finds it in `/proc/PID/fd`,
-//! even if it did not start the daemon. Upstream's daemons and older releases have no counter,
-//! which is not an error.
+//! even if it did not start the daemon. Upstream's daemons and those of older Quorate releases have
+//! no counter, which is not an error.
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;

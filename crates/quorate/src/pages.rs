@@ -13,7 +13,7 @@ use tools::docs::Manual;
 use crate::completions;
 use crate::own::OWN;
 
-/// Everything that is installed below `/usr/share`.
+/// The generated files to install, as pairs of a path below `/usr/share` and the content.
 pub fn installed() -> Vec<(String, String)> {
     let pages = [
         ("quorate", quorate()),
@@ -51,6 +51,7 @@ fn quorate() -> String {
     page.finish("corosync(8), pacemakerd(8), crm(8), corosync.conf(5), pacemaker-options(7)")
 }
 
+/// The page of `quorate web` or `quorate token`.
 fn subcommand(help: &web::command::Help) -> String {
     let page = Manual::new(&format!("quorate-{}", help.name), help.about, help.usage);
     let page = help.description.split("\n\n").fold(page.section("Description"), Manual::text);
@@ -64,6 +65,7 @@ fn with_options(page: Manual, options: &[Opt]) -> Manual {
     options.iter().fold(page.section("Options"), |page, it| page.item(&spelling(it), it.help))
 }
 
+/// The page of a command that uses `quorate-ais`: `quorate lock`, `kv` or `events`.
 fn service_command(command: &Command) -> String {
     let page = Manual::new(&format!("quorate-{}", command.name), command.about, command.usage);
     let page = command.description.split("\n\n").fold(page.section("Description"), Manual::text);
@@ -73,6 +75,7 @@ fn service_command(command: &Command) -> String {
     page.finish("quorate-ais(8), quorate(8)")
 }
 
+/// The page of the daemon `quorate-ais`.
 fn services() -> String {
     let page = Manual::new("quorate-ais", ais_daemon::ABOUT, &["quorate-ais [OPTIONS]"])
         .section("Description")

@@ -1,5 +1,6 @@
-//! A marker file that exists while this host is being set up as a node. If the command is killed,
-//! the marker remains and the next command cleans up the partial set-up.
+//! A marker file that exists while this host is being set up as a node. If `quorate cluster create`
+//! or `join` is killed, the marker remains. The next `create`, `join` or `leave` then cleans up the
+//! partial set-up.
 
 use std::fs;
 use std::io;
@@ -9,7 +10,7 @@ use corosync_conf::file;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum State {
-    /// No command was interrupted.
+    /// The marker does not exist: no set-up is running, and none was interrupted.
     Free,
     /// A command with this process id is still running.
     Busy(u32),
@@ -53,6 +54,8 @@ fn state(path: &Path, is_running: &dyn Fn(u32) -> bool) -> State {
     }
 }
 
+/// Whether the process looks like a `quorate cluster` command: one of its arguments is `cluster`.
+/// The name refers to the program, not to quorum.
 fn is_quorate(pid: u32) -> bool {
     let line = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
     line.split(|byte| *byte == 0).any(|word| word == b"cluster")

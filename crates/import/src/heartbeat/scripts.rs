@@ -7,18 +7,21 @@ use crate::model::Primitive;
 use crate::rules;
 
 pub(super) enum Converted {
-    /// A resource, its preferred ID, and its kind.
+    /// A resource, its preferred ID, and a prefix such as `ip` or `fs`. The ID gets the prefix if
+    /// it is already taken or starts with a digit.
     Resource(Primitive, String, &'static str),
-    /// The service runs where this DRBD device is promoted.
+    /// The name of a DRBD device. The resources of the same `haresources` line run where it is
+    /// promoted.
     Drbd(String),
-    /// The new cluster has no equivalent.
+    /// The new cluster has no equivalent. The text explains this to the administrator.
     Nothing(&'static str),
-    /// A resource that the administrator must review or complete.
+    /// A resource that the administrator must review or complete: the fields of `Resource`, and a
+    /// note that says what to do.
     NeedsReview(Primitive, String, &'static str, String),
 }
 
-/// Scripts that map directly to an agent, with parameter names in argument order and the monitor
-/// interval.
+/// Scripts that map directly to an agent. Each entry has the script, the agent, the agent's
+/// parameters in the order of the script's arguments, and the monitor interval.
 const DIRECT_MAPPINGS: &[(&str, &str, &[&str], Option<&str>)] = &[
     ("MailTo", "MailTo", &["email", "subject"], None),
     ("apache", "apache", &["configfile"], Some("30s")),
@@ -44,6 +47,8 @@ const CUSTOM_SCRIPTS: &[(&str, &str)] = &[
 ];
 
 /// Converts one `haresources` entry. Fails on an invalid address.
+///
+/// `has_ldirectord` is true if any line of the file has an `ldirectord` entry.
 pub(super) fn convert(word: &str, has_ldirectord: bool) -> Result<Converted, String> {
     if word.split(['/', ':']).next().is_some_and(|first| first.parse::<IpAddr>().is_ok()) {
         return address(word, false);
@@ -64,7 +69,8 @@ pub(super) fn convert(word: &str, has_ldirectord: bool) -> Result<Converted, Str
         let params = names.iter().enumerate();
         let is_last = |at: usize| at + 1 == names.len();
         let mut primitive = params.fold(Primitive::new(agent), |primitive, (at, name)| {
-            // `LinuxSCSI::0:1:2` has one argument, and a mail subject may contain the separator.
+            // The last parameter takes all remaining arguments, since a value such as a mail
+            // subject may contain `::`. Single colons, as in `LinuxSCSI::0:1:2`, separate nothing.
             let value = if is_last(at) {
                 args.get(at..).unwrap_or_default().join("::")
             } else {
@@ -177,7 +183,8 @@ pub(super) fn convert(word: &str, has_ldirectord: bool) -> Result<Converted, Str
     }
 }
 
-/// `IP/MASK/INTERFACE:LABEL/BROADCAST`, parts may be missing.
+/// Converts `IP/MASK/INTERFACE:LABEL/BROADCAST`; all parts but `IP` are optional. `is_balanced`
+/// marks an address that LVS load-balances, and sets `lvs_support`.
 fn address(text: &str, is_balanced: bool) -> Result<Converted, String> {
     let mut parts = text.split('/').filter(|part| !part.is_empty());
     let ip = parts.next().unwrap_or("");

@@ -39,13 +39,14 @@ enum Condition<'x> {
 /// The steps that the current element may match.
 #[derive(Clone, Copy, Default)]
 struct Candidates {
-    /// At this depth only.
+    /// Child steps: the element may match them, but its descendants do not inherit them.
     here: MatcherSet,
-    /// At any depth.
+    /// Descendant steps: the element and all elements below it may match them.
     anywhere: MatcherSet,
 }
 
 impl<'x> Walk<'x> {
+    /// Returns `None` if the fast path cannot handle `expr`, or if it has more than 64 steps.
     pub(super) fn of(expr: &'x Expr) -> Option<Walk<'x>> {
         let mut walk = Walk::default();
         walk.add(expr)?;
@@ -70,7 +71,7 @@ impl<'x> Walk<'x> {
         }
     }
 
-    /// All matches, including the root, in document order.
+    /// All matching elements, in document order. `root` itself can be one of them.
     pub(super) fn paths(&self, root: &Element) -> Vec<NodePath> {
         let mut open = Candidates::default();
         for start in &self.starts {
@@ -81,6 +82,7 @@ impl<'x> Walk<'x> {
         found
     }
 
+    /// Adds the step with the index `matcher` to the candidates `open`.
     fn open(&self, matcher: usize, open: &mut Candidates) {
         match self.matchers.get(matcher) {
             Some(Matcher { is_child: true, .. }) => open.here |= 1 << matcher,

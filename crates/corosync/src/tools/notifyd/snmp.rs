@@ -1,4 +1,5 @@
-//! SNMP v2c traps, written by hand: a trap is a few nested tag-length-values in one datagram.
+//! Encodes SNMP v2c traps without an SNMP library: a trap is only a few nested tag-length-values in
+//! one datagram.
 //!
 //! Source: RFC 3416; the objects as Debian's `corosync-notifyd` was seen to send them.
 
@@ -17,6 +18,7 @@ const TRAP_OID: &[u32] = &[1, 3, 6, 1, 6, 3, 1, 1, 4, 1, 0];
 /// The enterprise number of corosync's objects.
 const COROSYNC: &[u32] = &[1, 3, 6, 1, 4, 1, 35488];
 
+// The last number of each object's OID: see `object`.
 const NODE_NAME: u32 = 1;
 const NODE_ID: u32 = 2;
 const NODE_STATUS: u32 = 3;
@@ -27,6 +29,9 @@ const LINK: u32 = 60;
 const LINK_STATUS: u32 = 61;
 
 /// Encodes an event as a trap. Returns `None` if upstream sends no trap for it.
+///
+/// `host` and `me` are the local node's name and id. `request` is the PDU's request id, and
+/// `uptime` is sent as `sysUpTime.0`.
 pub(super) fn trap(
     event: &Event,
     host: &str,
@@ -71,12 +76,14 @@ pub(super) fn trap(
     let mut bindings = bind(UPTIME.to_vec(), value_of(TIME_TICKS, &unsigned(uptime)));
     bindings.extend(bind(TRAP_OID.to_vec(), value_of(OBJECT, &oid(&trap_oid))));
     bindings.extend(objects.concat());
+    // The request id, the error status, the error index and the variable bindings.
     let pdu = [
         value_of(INTEGER, &unsigned(request & 0x7fff_ffff)),
         value_of(INTEGER, &[0]),
         value_of(INTEGER, &[0]),
         value_of(SEQUENCE, &bindings),
     ];
+    // The version comes first: 1 means v2c.
     let message = [
         value_of(INTEGER, &[1]),
         value_of(STRING, community.as_bytes()),
@@ -93,6 +100,7 @@ fn bind(name: Vec<u32>, value: Vec<u8>) -> Vec<u8> {
     value_of(SEQUENCE, &[value_of(OBJECT, &oid(&name)), value].concat())
 }
 
+/// Encodes one BER tag-length-value.
 fn value_of(tag: u8, content: &[u8]) -> Vec<u8> {
     let mut value = vec![tag];
     let length = content.len();
