@@ -14,7 +14,7 @@ use rustix::net::{RecvFlags, SendAncillaryBuffer, SendAncillaryMessage, SendFlag
 
 /// The most bytes to read from a client in one turn of the loop.
 const READ_MAX: usize = 64 << 10;
-/// A buffer above this size is freed once it is empty.
+/// Once a buffer is empty, its capacity shrinks to at most this many bytes.
 const BUFFER_KEPT: usize = 128 << 10;
 
 const NOW: SendFlags = SendFlags::DONTWAIT.union(SendFlags::NOSIGNAL);
@@ -46,7 +46,8 @@ pub(crate) struct Client {
     socket: UnixStream,
     pub pid: i32,
     pub is_privileged: bool,
-    /// The daemon's and the client's end of the descriptor that signals notices.
+    /// The daemon's and the client's end of a socket pair. The client's end is readable while the
+    /// daemon has [notices](ais::protocol::Notice) that the client has not fetched.
     signal: (UnixStream, UnixStream),
     input: Buffer,
     output: Buffer,
@@ -101,13 +102,15 @@ impl Client {
         }
     }
 
-    /// Whether [`next_request`](Self::next_request) has a result without another read.
+    /// Whether the input holds a complete frame or the header of an oversized one. If so, `None`
+    /// from [`next_request`](Self::next_request) means an invalid request.
     pub fn has_request(&self) -> bool {
         let rest = self.input.rest();
         frame_len(rest).is_some_and(|len| len > limits::REQUEST_LEN || rest.len() >= HEADER + len)
     }
 
-    /// The next request and its call. `None` if the input is invalid or incomplete.
+    /// The next request, with the call number that its reply must repeat. `None` if the input is
+    /// invalid or incomplete.
     pub fn next_request(&mut self) -> Option<(u64, Request)> {
         let len = frame_len(self.input.rest()).filter(|len| *len <= limits::REQUEST_LEN)?;
         let request = wire::decode(self.input.rest().get(HEADER..HEADER + len)?);

@@ -6,7 +6,7 @@ use qb::ipc::{Client, wire};
 use std::os::fd::BorrowedFd;
 use std::time::{Duration, Instant};
 
-/// The largest message corosync's libraries ask for.
+/// The message size limit, in bytes, that is requested when connecting, as Corosync's libraries do.
 const MESSAGE_MAX: u32 = 1 << 20;
 
 #[derive(Debug)]
@@ -57,8 +57,8 @@ impl Connection {
     }
 }
 
-/// Reads message fields at the offsets in the specification. A truncated message results in
-/// `CS_ERR_LIBRARY`.
+/// Reads message fields at the offsets in `spec/corosync-services.md`. A truncated message results
+/// in `CS_ERR_LIBRARY`.
 pub(crate) struct Fields<'a>(pub(crate) &'a [u8]);
 
 impl<'a> Fields<'a> {

@@ -1,7 +1,8 @@
-//! Passes drafts from any process to this node's recorder.
+//! Passes drafts (events that have no id yet) from any process to this node's recorder, which runs
+//! in the controller and writes the journal.
 //!
-//! Each draft has a connection of its own. The kernel queues thousands of connections, but by
-//! default only ten datagrams.
+//! Each draft is sent on a stream connection of its own, not as a datagram: the kernel queues
+//! thousands of connections, but by default only ten datagrams.
 
 use std::collections::VecDeque;
 use std::io::{self, Read};
@@ -19,11 +20,12 @@ use crate::id::Clock;
 use crate::record::{RECORD_MAX, Record, Repeats};
 use crate::store::Journal;
 
-/// Without a recorder, this many records are checked for a repeat and for the latest id.
+/// A direct write to the journal first reads this many of its last records, to skip an event that
+/// is already recorded and to issue an id later than theirs.
 const TAIL: usize = 256;
 /// A sender must complete its draft within this time after connecting.
 const SENDER_TIMEOUT: Duration = Duration::from_secs(10);
-/// The limit on open connections.
+/// The most connections that stay open for the rest of an incomplete draft.
 const SENDERS_MAX: usize = 16;
 
 fn too_large() -> io::Error {
@@ -124,7 +126,8 @@ impl Inbox {
         self.listener.as_fd()
     }
 
-    /// Whether a draft is incomplete. The descriptor does not signal the rest of it.
+    /// Whether a draft is incomplete. [`fd`](Self::fd) does not become readable when the rest
+    /// arrives, so the caller must call [`receive`](Self::receive) again after a delay.
     pub fn expects_more(&self) -> bool {
         !self.incomplete.is_empty()
     }

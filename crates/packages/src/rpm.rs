@@ -13,8 +13,8 @@ use crate::tree::{Content, File, required_glibc};
 const EPOCH: u32 = 1;
 const IS_64_BIT: bool = cfg!(target_pointer_width = "64");
 
-/// Writes the packages to `folder` and returns their file names. `files` is the whole tree,
-/// including settings.
+/// Writes the packages to `folder` and returns their file names. `files` is the whole installed
+/// tree. It includes the settings in `/etc`, which the lists in `packages` omit.
 pub fn write_all(
     packages: &[(&'static Package, Vec<File>)],
     files: &[File],
@@ -58,7 +58,8 @@ fn build(
     builder.pre_trans_script(pretrans(name == PROGRAM));
     if name == PROGRAM {
         builder
-            // Lua is built into rpm, but the `rpm` crate adds a dependency on it by name.
+            // Lua is built into rpm, but the `rpm` crate adds a dependency on `<lua>`. This
+            // package provides that name to satisfy it.
             .provides(Dependency::any("<lua>"))
             .post_install_script("/usr/bin/quorate install --no-files\n")
             .pre_uninstall_script(format!(
@@ -137,9 +138,9 @@ fn build(
     builder.build()
 }
 
-/// The compatibility check that runs before rpm changes anything. rpm only skips the packages whose
-/// script fails, so every package has it, but only one prints the reason. It is wrapped in Lua
-/// because a system that is being bootstrapped has no shell yet.
+/// The compatibility check that runs before rpm changes anything. rpm skips a package whose script
+/// fails but still installs the others, so every package has the check. Only one prints the reason.
+/// It is wrapped in Lua because a system that is being bootstrapped has no shell yet.
 fn pretrans(is_verbose: bool) -> Scriptlet {
     let quiet = if is_verbose { "" } else { "exec >/dev/null 2>&1\n" };
     let script = format!("{quiet}{}: >{TRANSACTION_MARKER}\n", scripts::can_join());
@@ -182,7 +183,8 @@ fn packaged_path(path: &str) -> String {
     path.replace("/usr/lib/pacemaker/", "/usr/libexec/pacemaker/")
 }
 
-/// What rpm records as the requirements of a program that is linked with this library.
+/// The capabilities that this library's package must provide: those that rpm records as
+/// requirements of a program that is linked with it. Empty for other files.
 fn library_capabilities(path: &str, bytes: &[u8]) -> Vec<String> {
     let Some(soname) = path.strip_prefix("/usr/lib/").and_then(|it| it.strip_suffix(".0.0")) else {
         return Vec::new();
@@ -195,7 +197,8 @@ fn library_capabilities(path: &str, bytes: &[u8]) -> Vec<String> {
     }
 }
 
-/// A relative link stays valid if it moves to a folder of the same depth.
+/// The target for a link that packaging has moved from `before` to `path`. It is unchanged, because
+/// a relative link stays valid in a folder of the same depth.
 fn target_from(path: &str, before: &str, target: &str) -> String {
     debug_assert_eq!(path.matches('/').count(), before.matches('/').count());
     target.to_owned()

@@ -103,6 +103,7 @@ extern "C" fn saAmfPmStop(
     errors: u32,
 ) -> Status {
     request(handle, component, || {
+        // 1 is `SA_AMF_PM_PROC`, 2 `SA_AMF_PM_PROC_AND_DESCENDENTS`, 3 `SA_AMF_PM_ALL_PROCESSES`.
         let pid = match qualifier {
             1 | 2 => Some(u32::try_from(pid).map_err(|_| Error::NotExist)?),
             3 => None,
@@ -125,6 +126,7 @@ extern "C" fn saAmfHealthcheckStart(
     recovery: u32,
 ) -> Status {
     request(handle, component, || {
+        // 1 is `SA_AMF_HEALTHCHECK_AMF_INVOKED`, 2 `SA_AMF_HEALTHCHECK_COMPONENT_INVOKED`.
         let (key, recovery, is_invoked) = (key(check)?, enumerated(recovery)?, invoker == 1);
         Error::InvalidParam.when(!matches!(invoker, 1 | 2))?;
         let callback = Session::<Amf>::get(handle)?.service.callbacks.healthcheck;
@@ -224,7 +226,7 @@ unsafe extern "C" fn saAmfProtectionGroupTrack(
         match buffer {
             _ if !flags.wants_current() => Ok(()),
             None => session.defer(move |amf| amf.report(&csi, items, members.len())),
-            // SAFETY: the contract.
+            // SAFETY: by the contract in `lib.rs`, the array is NULL or has room for `count` items.
             Some(buffer) => unsafe { buffer.fill(&items) },
         }
     })

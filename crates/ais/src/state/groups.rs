@@ -21,6 +21,7 @@ wire! {
 pub(super) struct Candidate {
     /// Whether it is open on the sender's node.
     pub is_local: bool,
+    /// Its free bytes for the message's priority.
     pub room: u64,
 }
 
@@ -88,7 +89,8 @@ impl Groups {
         }
     }
 
-    /// The queues that receive a message for a group.
+    /// The queues that receive a message for a group. `candidate` returns `None` for a queue that
+    /// cannot take the message.
     pub fn select(
         &mut self,
         name: &Bytes,

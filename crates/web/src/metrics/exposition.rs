@@ -1,7 +1,7 @@
 //! Writes Prometheus' text format, version 0.0.4.
 //!
 //! The crate `prometheus-client` writes only OpenMetrics, which `promtool check metrics` does not
-//! read, and it writes infinity as `inf` where the exporter has `+Inf`.
+//! read, and it writes infinity as `inf` where `ha_cluster_exporter` has `+Inf`.
 
 use std::collections::HashSet;
 use std::fmt::Write;

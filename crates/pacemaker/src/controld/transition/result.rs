@@ -45,6 +45,7 @@ impl Record {
             key: Key::parse(key).ok_or_else(|| RecordError::BadKey(key.to_owned()))?,
             op_key: op.get("operation_key").unwrap_or("").to_owned(),
             rc: match number("rc-code") {
+                // "Degraded" counts as success, and "degraded promoted" as promoted.
                 190 => 0,
                 191 => 8,
                 rc => rc,
@@ -78,7 +79,8 @@ pub enum ResultKind {
 }
 
 impl Graph {
-    /// Classifies a result from `node`. `engine` is our UUID in transition keys.
+    /// Classifies a result from the node with the id `node`. `engine` is the UUID that this
+    /// controller's transition engine writes into its transition keys.
     pub fn classify(&self, engine: &str, node: &str, record: &Record) -> ResultKind {
         let key = &record.key;
         if key.transition == -1 {
