@@ -21,7 +21,7 @@ fn optional<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {
 }
 
 impl Connection {
-    /// Lists the sections of a checkpoint whose ids have a prefix, page by page.
+    /// Lists a checkpoint's sections whose ids start with `prefix`. They are fetched page by page.
     pub fn sections(
         &self,
         target: &Target,
@@ -76,7 +76,7 @@ impl Connection {
 
 /// A named key-value store. The first [`put`](Self::put) creates it.
 ///
-/// A read returns every change that was acknowledged before it, on any node. Without quorum it
+/// A read reflects every change that any node acknowledged before the read began. Without quorum it
 /// returns this node's last state.
 pub struct Store {
     connection: Connection,
@@ -192,7 +192,8 @@ impl Watch {
         })
     }
 
-    /// Once [`receive`](Self::receive) has returned `None`, this is readable when it has more.
+    /// A descriptor that becomes readable when another change arrives. Poll it only after
+    /// [`receive`](Self::receive) has returned `None`: it does not signal buffered changes.
     pub fn fd(&self) -> BorrowedFd<'_> {
         self.store.connection.fd()
     }

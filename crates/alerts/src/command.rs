@@ -43,7 +43,8 @@ const TOOL: &str = "quorate-alert";
 const PASSWORD_FILE: &str = "password-file";
 const PASSWORD_FILE_MAX: u64 = 4096;
 
-/// The help text describes these. Most have the names of the settings.
+/// `USAGE` describes these options, so the rows have no help of their own. Most options are named
+/// after the alert's setting that they set.
 const OPTIONS: &[Opt] = &[
     value(key::LEVEL, ' ', "LEVELS", "", ""),
     value(key::NAME, ' ', "NAME", "", ""),

@@ -151,7 +151,7 @@ fn do_install(args: &Args) -> io::Result<()> {
             )));
         }
     }
-    // Do not replace anything if the node could not rejoin its cluster after a restart.
+    // Replace nothing if the node would be unable to rejoin its cluster with this release.
     if !args.no_files && machine.as_ref().is_some_and(Machine::is_running) {
         match crate::can_join() {
             Ok(None) => {}

@@ -145,7 +145,8 @@ impl Buffer {
         if self.count < self.fragments {
             return Progress::Incomplete;
         }
-        // Only a corrupt message has an oversized last fragment; the total size is still limited.
+        // The last fragment is not compared with `size`, so a corrupt one may be longer than the
+        // others. Only the total size is checked.
         match self.last.take() {
             Some(last) if self.bytes.len() + last.len() <= SIZE_MAX => {
                 self.bytes.extend_from_slice(&last);

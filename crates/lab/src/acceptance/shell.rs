@@ -47,7 +47,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
-/// The shell on the first host.
+/// A `crm` command line that uses the lab's substitutes for `ssh`, `scp` and `systemctl`.
 fn crm(words: &str) -> String {
     format!("{PATH} crm {words}")
 }

@@ -78,15 +78,15 @@ pub struct Target {
 pub enum Security {
     /// Certificates on both sides.
     Certificates(Files),
-    /// The cluster's key, in this file.
+    /// The path of a file with the Pacemaker Remote key.
     Key(String),
     /// Encryption without authentication.
     Anonymous,
 }
 
 impl Security {
-    /// `CIB_key_file` names a certificate's private key if `CIB_ca_file` or `CIB_cert_file` is set too,
-    /// else the cluster's key.
+    /// `CIB_key_file` names a certificate's private key if `CIB_ca_file` or `CIB_cert_file` is set
+    /// too. Otherwise it names the Pacemaker Remote key.
     fn from_environment(get: impl Fn(&str) -> Option<String>) -> Security {
         let filled = |name: &str| get(name).filter(|value| !value.is_empty());
         match filled("CIB_key_file") {

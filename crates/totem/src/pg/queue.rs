@@ -10,13 +10,13 @@ use std::collections::VecDeque;
 /// If fewer bytes than this are left in a frame, no fragment is started in it.
 const SMALLEST_FRAGMENT: usize = 16;
 
-/// Messages of at most this many frames are kept together where possible.
+/// A message of at most this many frames is short: it is sent within one token visit if possible.
 const SHORT_FRAMES: usize = 4;
 
 /// Whether the send queue accepts a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Admission {
-    /// Accepted; the message needs this many queue slots.
+    /// Accepted; the message needs this many queue slots. A slot holds one frame.
     Room(usize),
     /// The queue is full; retry later.
     Full,
@@ -60,7 +60,8 @@ pub struct SendQueue {
     /// Bytes of the first message already sent. They stay in `data` until the whole message is
     /// sent, so that it can be restarted.
     head_sent: usize,
-    /// The fragment number that the next frame continues; 0 if it starts a message.
+    /// The number of the fragment that ended the previous frame; 0 if the next frame starts with a
+    /// new message.
     continuation: u8,
     rest: Rest,
 }
@@ -116,7 +117,9 @@ impl SendQueue {
     /// complete message or a first fragment. It then waits for a frame that starts with a new
     /// message. Upstream sends such a frame after every large message, but we fill our frames, so
     /// an upstream node could lose dozens of consecutive large messages. The remainder is therefore
-    /// sent in at least two frames, with no other message after it.
+    /// sent in at least two frames, with no other message in the last one. The first of them makes
+    /// such a receiver start discarding, and the last one makes it stop. The frame after that
+    /// starts with a new message.
     pub fn membership_changed(&mut self) {
         self.rest = if self.head_sent > 0 { Rest::Cut } else { Rest::Shared };
     }
