@@ -520,6 +520,19 @@ impl Cluster {
         found
     }
 
+    /// Lowers [`recheck_by`](Self::recheck_by) to the next time at which a rule changes the
+    /// instance attributes of the resource.
+    pub(crate) fn evaluate_param_rules(&self, rsc: RscIx, node: Option<NodeIx>) {
+        let mut ancestry = std::iter::successors(Some(rsc), |rsc| self.rscs[*rsc].parent);
+        let has_rules = ancestry.any(|rsc| {
+            let mut blocks = self.rscs[rsc].xml.children_named("instance_attributes");
+            blocks.any(|block| block.child("rule").is_some())
+        });
+        if has_rules {
+            self.params(rsc, node);
+        }
+    }
+
     /// The instance attributes of a resource, with `#cluster-name` as the only node attribute for
     /// rules.
     pub fn params_of_cluster(&self, rsc: RscIx) -> Attrs {

@@ -299,6 +299,9 @@ impl Scheduler {
         let interval = crate::text::parse_interval_ms_attr(history);
         let task = history.get("operation").unwrap_or("");
         let secure = self.sanitized;
+        // Pacemaker also evaluates the rules without a node here. That can reach a date expression
+        // which the node's attributes made irrelevant.
+        self.cluster.evaluate_param_rules(rsc, None);
         self.digests(rsc, node, task, interval, Some(history), secure)
     }
 }

@@ -82,9 +82,6 @@ impl Scheduler {
         if let Some(limit) = &o.migration_limit {
             root.set("migration-limit", limit.clone());
         }
-        if let Some(at) = self.cluster.recheck_by().filter(|at| *at > 0) {
-            root.set("recheck-by", at.to_string());
-        }
         let mut builder = Graph { root, ..Graph::default() };
         for rsc in self.cluster.top.clone() {
             self.add_resource(rsc, &mut builder);
@@ -93,6 +90,15 @@ impl Scheduler {
         let all: Vec<ActIx> = self.actions.ids().rev().collect();
         for ix in all {
             self.add_action(ix, &mut builder);
+        }
+        // The actions' parameters are read only when the graph is written, after `recheck-by`.
+        for action in builder.steps().map(|step| &self.actions[step.action]) {
+            if let Some(rsc) = action.rsc.filter(|_| action.not(flag::PSEUDO)) {
+                self.cluster.evaluate_param_rules(rsc, action.node);
+            }
+        }
+        if let Some(at) = self.cluster.recheck_by().filter(|at| *at > 0) {
+            builder.root.set("recheck-by", at.to_string());
         }
         builder
     }

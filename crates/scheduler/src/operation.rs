@@ -228,7 +228,7 @@ impl Scheduler {
                 expired = !self.remote_monitor_pending_fence(entry);
             }
             let (count, last) =
-                self.cluster.check_failcount_for(rsc, entry.node, true, Some(&entry.xml));
+                self.cluster.check_failcount_for(rsc, entry.node, false, Some(&entry.xml));
             unexpired_count = count;
             if count != 0 {
                 // This applies even if a blocking failure has just disabled the timeout.

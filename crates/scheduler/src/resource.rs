@@ -332,19 +332,7 @@ impl Scheduler {
         {
             self.force_anonymous(outer, ix);
         }
-        if self.params_have_rules(ix) {
-            // Evaluate the rules now, so that the graph's `recheck-by` includes their next change.
-            self.cluster.params(ix, None);
-        }
         true
-    }
-
-    /// Whether the instance attributes of a resource or its ancestors have rules.
-    fn params_have_rules(&self, ix: RscIx) -> bool {
-        std::iter::successors(Some(ix), |rsc| self.cluster.rscs[*rsc].parent).any(|rsc| {
-            let blocks = self.cluster.rscs[rsc].xml.children_named("instance_attributes");
-            blocks.into_iter().any(|block| block.child("rule").is_some())
-        })
     }
 
     fn force_anonymous(&mut self, clone: RscIx, member: RscIx) {

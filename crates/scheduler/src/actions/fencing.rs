@@ -185,7 +185,7 @@ impl Scheduler {
                     if self.actions[ix].task == "start"
                         && r.allowed.get(node).is_some()
                         && !self.is_known_on(rsc, node)
-                        && !self.probes_launcher_through(rsc, node)
+                        && !(self.follows_stop(fence) && self.probes_launcher_through(rsc, node))
                     {
                         self.relate(fence, ix, rel::ORDERED | rel::FIRST_BLOCKS_THEN);
                     }
@@ -194,8 +194,15 @@ impl Scheduler {
         }
     }
 
-    /// Whether the guest's launcher will be probed through this connection. The probe precedes the
-    /// fencing of the guest, so the connection must not wait for that fencing.
+    /// Whether the fencing of a guest waits for a stop of its launcher or its connection.
+    fn follows_stop(&self, fence: ActIx) -> bool {
+        let earlier = &self.actions[fence].before;
+        earlier.iter().any(|relation| self.actions[relation.action].task == "stop")
+    }
+
+    /// Whether the guest's launcher will be probed through this connection. The probe precedes any
+    /// stop that fences the guest. If the connection waited for that fencing, the graph would have
+    /// a cycle.
     fn probes_launcher_through(&self, connection: RscIx, guest: NodeIx) -> bool {
         let launcher = self.cluster.guest_launcher(guest);
         let Some(launcher) = launcher.filter(|it| self.cluster.rscs[*it].managed) else {

@@ -144,6 +144,31 @@ impl Scheduler {
         self.cluster.nodes.ids().any(|node| self.cluster.nodes[node].online && !is_probed(node))
     }
 
+    /// The task that would create a conflicting second copy of a resource, if the resource is
+    /// running undetected in the guest.
+    fn task_unsafe_until_probed(&self, rsc: RscIx, guest: NodeIx) -> Option<&'static str> {
+        let outer = self.cluster.top_below_bundle(rsc);
+        let o = &self.cluster.rscs[outer];
+        if o.variant == Variant::Clone && !o.unique {
+            // Instances are made to run on several nodes, unless the clone allows only one.
+            if o.clone.clone_max <= 1 {
+                return Some("start");
+            }
+            let will_be_promoted =
+                |leaf: RscIx| self.cluster.rscs[leaf].next_role == Role::Promoted;
+            let promotes =
+                o.promotable && self.cluster.leaves(outer).into_iter().any(will_be_promoted);
+            return promotes.then_some("promote");
+        }
+        let is_healthy = |node: &NodeIx| {
+            let node = &self.cluster.nodes[*node];
+            node.online && !node.unclean
+        };
+        let starts_elsewhere = self.assignments.node(rsc).is_some_and(|assigned| assigned != guest)
+            && !self.cluster.rscs[rsc].active.iter().any(is_healthy);
+        starts_elsewhere.then_some("start")
+    }
+
     /// Whether the guest's launcher will be stopped, recovered or moved.
     fn guest_will_stop(&self, node: NodeIx, launcher: RscIx) -> bool {
         let n = &self.cluster.nodes[node];
@@ -182,10 +207,13 @@ impl Scheduler {
                 let unprobed = self.assignments.node(launcher).is_some_and(|assigned| {
                     self.cluster.rscs[launcher].probed.get(assigned).is_none()
                 });
-                if unprobed
-                    || (!self.cluster.is_bundle_node(node) && self.has_unprobed_node(launcher))
-                {
+                if unprobed {
                     self.order_tasks(launcher, "monitor", outer, "start", rel::ORDERED);
+                } else if !self.cluster.is_bundle_node(node)
+                    && self.has_unprobed_node(launcher)
+                    && let Some(task) = self.task_unsafe_until_probed(rsc, node)
+                {
+                    self.order_tasks(launcher, "monitor", outer, task, rel::ORDERED);
                 }
                 return false;
             }

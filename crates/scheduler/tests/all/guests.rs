@@ -16,8 +16,15 @@ fn history(rsc: &str, task: &str, rc: u32) -> String {
     )
 }
 
+const PRIMITIVE: &str = "<primitive id='b' class='ocf' provider='heartbeat' type='Dummy'/>";
+
 /// What the start of `b`, which prefers the second node, waits for.
 fn awaited(histories: [&str; 2], guest: &str) -> Vec<String> {
+    awaited_by("b_start_0", PRIMITIVE, histories, guest)
+}
+
+/// What an action waits for. `resource` defines `b`, which has a promotion score on the second node.
+fn awaited_by(action: &str, resource: &str, histories: [&str; 2], guest: &str) -> Vec<String> {
     let member = |id: u32, history: &str| {
         format!(
             "<node_state id='{id}' uname='n{id}' in_ccm='true' crmd='online' join='member' \
@@ -28,11 +35,12 @@ fn awaited(histories: [&str; 2], guest: &str) -> Vec<String> {
     let text = format!(
         "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' have-quorum='1' \
          admin_epoch='0' epoch='1' num_updates='1'><configuration><crm_config/><nodes>\
-         <node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources>\
+         <node id='1' uname='n1'/><node id='2' uname='n2'><instance_attributes id='a'>\
+         <nvpair id='a1' name='master-b' value='5'/></instance_attributes></node></nodes><resources>\
          <primitive id='f' class='stonith' type='fence_ipmilan'/>\
          <primitive id='vm' class='ocf' provider='heartbeat' type='Dummy'><meta_attributes id='m'>\
          <nvpair id='m1' name='remote-node' value='inside'/></meta_attributes></primitive>\
-         <primitive id='b' class='ocf' provider='heartbeat' type='Dummy'/></resources><constraints>\
+         {resource}</resources><constraints>\
          <rsc_location id='l' rsc='b' node='n2' score='50'/></constraints></configuration>\
          <status>{}{}{guest}</status></cib>",
         member(1, histories[0]),
@@ -47,9 +55,8 @@ fn awaited(histories: [&str; 2], guest: &str) -> Vec<String> {
         keys.map(str::to_owned).collect()
     };
     let mut synapses = graph.children_named("synapse");
-    let start =
-        synapses.find(|synapse| keys(synapse.child("action_set").unwrap()) == ["b_start_0"]);
-    keys(start.expect("b is started").child("inputs").unwrap())
+    let synapse = synapses.find(|synapse| keys(synapse.child("action_set").unwrap()) == [action]);
+    keys(synapse.expect("the action is planned").child("inputs").unwrap())
 }
 
 #[test]
@@ -76,6 +83,29 @@ fn start_waits_for_virtual_machine_probes() {
             assert!(awaited.iter().any(|key| key == "vm_monitor_0"), "{guest}: {awaited:?}");
         }
     }
+}
+
+/// A further instance does no harm, unless the clone allows only one or it would be promoted.
+#[test]
+fn clone_waits_for_virtual_machine_probes_only_if_instances_conflict() {
+    let b = history("b", "monitor", 7);
+    let both = history("vm", "monitor", 7) + &b;
+    // Whether one of the actions waits, whichever node is the unprobed one.
+    let waits = |actions: &[&str], name: &str, value: &str| {
+        let clone = format!(
+            "<clone id='c'><meta_attributes id='cm'><nvpair id='cm1' name='{name}' \
+             value='{value}'/></meta_attributes>{PRIMITIVE}</clone>"
+        );
+        [[&b, &both], [&both, &b]].into_iter().all(|histories| {
+            let awaited =
+                |action: &&str| awaited_by(action, &clone, histories.map(String::as_str), "");
+            actions.iter().flat_map(awaited).any(|key| key == "vm_monitor_0")
+        })
+    };
+    assert!(waits(&["c_start_0"], "clone-max", "1"));
+    assert!(!waits(&["c_start_0"], "clone-max", "3"));
+    assert!(!waits(&["c_start_0"], "promotable", "true"));
+    assert!(waits(&["c_start_0", "c_promote_0"], "promotable", "true"));
 }
 
 #[test]
