@@ -180,12 +180,14 @@ fn do_install(args: &Args) -> io::Result<()> {
     }
     if !args.enable.is_empty() {
         let mut words = vec!["enable"];
-        if args.now && machine.is_running() {
+        // The services of another root folder cannot be started from here.
+        let starts = args.now && machine.is_running();
+        if starts {
             words.push("--now");
         }
         words.extend(args.enable.iter().map(String::as_str));
         machine.systemctl(&words)?;
-        print_list(if args.now { "enabled and started" } else { "enabled" }, &args.enable);
+        print_list(if starts { "enabled and started" } else { "enabled" }, &args.enable);
     }
     Ok(())
 }
