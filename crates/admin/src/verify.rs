@@ -33,12 +33,16 @@ impl Findings {
     }
 }
 
-/// Checks a whole CIB. `words` selects the Pacemaker version whose wording the messages use.
+/// Checks a whole CIB. `wording` selects the Pacemaker version whose wording the messages use.
 ///
-/// `set` matters only with [`Wording::Newest`]. The message about missing fence devices then names
-/// `stonith-enabled` or `fencing-enabled`, whichever that feature set has. `None` selects the newer
-/// name, `fencing-enabled`.
-pub fn verify(mut cib: Element, words: Wording, set: Option<cib::FeatureSet>) -> Findings {
+/// `feature_set` matters only with [`Wording::Newest`]. The message about missing fence devices
+/// then names `stonith-enabled` or `fencing-enabled`, whichever that feature set has. `None`
+/// selects the newer name, `fencing-enabled`.
+pub fn verify(
+    mut cib: Element,
+    wording: Wording,
+    feature_set: Option<cib::FeatureSet>,
+) -> Findings {
     cib.child_or_new("status");
     if let Err(problems) = cib::schema::validate(&cib) {
         return Findings { problems, messages: Vec::new() };
@@ -48,7 +52,7 @@ pub fn verify(mut cib: Element, words: Wording, set: Option<cib::FeatureSet>) ->
     // Pacemaker 2 ignores invalid parts of a rule expression; in 3, the expression does not pass.
     // With Pacemaker 2's wording, the CIB's feature set selects the behaviour, as it does on the
     // DC. Otherwise the scheduler uses the newest behaviour.
-    let input = if words == Wording::Pacemaker2 { input.in_cluster(&cib) } else { input };
+    let input = if wording == Wording::Pacemaker2 { input.in_cluster(&cib) } else { input };
     let options = PlanOptions { input, compat_2_1: true, ..PlanOptions::default() };
     let broken = cib::acl::invalid_permissions(&cib).into_iter().map(|permission| Message {
         kind: MessageKind::Other,
@@ -59,9 +63,9 @@ pub fn verify(mut cib: Element, words: Wording, set: Option<cib::FeatureSet>) ->
     let broken: Vec<Message> = broken.collect();
     let mut found = scheduler::schedule(&Arc::new(cib), options).messages;
     found.extend(broken);
-    let messages = match words {
+    let messages = match wording {
         Wording::Pacemaker2 => found,
-        Wording::Newest => messages::in_newest_wording(&found, set),
+        Wording::Newest => messages::in_newest_wording(&found, feature_set),
     };
     Findings { problems: Vec::new(), messages }
 }
