@@ -138,7 +138,7 @@ unsafe extern "C" fn saClmClusterTrack(
             None => session.defer(move |clm| clm.report(view.number, items)),
             Some((number, buffer)) => {
                 *number = view.number;
-                // SAFETY: the contract.
+                // SAFETY: the contract in `lib.rs` covers these pointers.
                 unsafe { buffer.fill(&items) }
             }
         }

@@ -231,7 +231,7 @@ unsafe extern "C" fn saEvtEventAttributesSet(
         Error::InvalidParam.when(priority > LOWEST_PRIORITY)?;
         let read = |list: &Patterns| {
             Error::TooBig.when(list.count > PATTERNS as u64)?;
-            // SAFETY: the contract.
+            // SAFETY: the contract in `lib.rs` covers these pointers.
             unsafe { array(list.patterns, list.count)?.iter().map(|it| it.read()).collect() }
         };
         let (patterns, publisher) = (patterns.map(read).transpose()?, optional_name(publisher)?);
@@ -263,7 +263,7 @@ unsafe extern "C" fn saEvtEventAttributesGet(
         store(publisher, Name::new(&event.content.publisher));
         store(published, event.published.0);
         store(id, event.id);
-        // SAFETY: the contract.
+        // SAFETY: the contract in `lib.rs` covers these pointers.
         patterns.map_or(Ok(()), |patterns| unsafe { patterns.fill(&event.content.patterns) })
     })
 }
@@ -280,7 +280,7 @@ unsafe extern "C" fn saEvtEventDataGet(
         let data = &lock(&owned.event).content.data;
         let capacity = std::mem::replace(size, data.len() as u64);
         Error::NoSpace.when(buffer.is_null())?;
-        // SAFETY: the contract.
+        // SAFETY: the contract in `lib.rs` covers these pointers.
         unsafe { copy_out(data, buffer.cast(), capacity) }
     })
 }
@@ -294,7 +294,7 @@ unsafe extern "C" fn saEvtEventPublish(
 ) -> Status {
     answer(id, || {
         Error::TooBig.when(size > EVENT_LEN as u64)?;
-        // SAFETY: the contract.
+        // SAFETY: the contract in `lib.rs` covers these pointers.
         let data = unsafe { copy_in(data, if data.is_null() { 0 } else { size }, EVENT_LEN) }?;
         let owned = EVENTS.get(event)?;
         owned.channel.require(PUBLISHER)?;
@@ -321,10 +321,10 @@ unsafe extern "C" fn saEvtEventSubscribe(
                 4 => return Ok(Filter::All),
                 _ => return Err(Error::InvalidParam),
             };
-            // SAFETY: the contract.
+            // SAFETY: the contract in `lib.rs` covers these pointers.
             unsafe { filter.pattern.read() }.map(kind)
         };
-        // SAFETY: the contract.
+        // SAFETY: the contract in `lib.rs` covers these pointers.
         let filters = unsafe { array(list.filters, list.count) }?.iter().map(read);
         let (filters, channel) = (filters.collect::<Result<_, _>>()?, CHANNELS.get(handle)?);
         Error::Init.when(channel.session.service.deliver.is_none())?;

@@ -192,7 +192,7 @@ unsafe extern "C" fn saLckResourceLock(
     guard(|| {
         let (out, arguments) =
             (required(lock_status)?, Arguments { resource, id, mode, flags, signal });
-        // SAFETY: the contract.
+        // SAFETY: the contract in `lib.rs` covers these pointers.
         let (session, lock, command) = unsafe { arguments.register(Queueing::Blocking) }?;
         let outcome = session.call(Request::Change { command, timeout });
         out.write(conclude(lock, &outcome));
@@ -211,7 +211,7 @@ unsafe extern "C" fn saLckResourceLockAsync(
 ) -> Status {
     guard(|| {
         let arguments = Arguments { resource, id, mode, flags, signal };
-        // SAFETY: the contract.
+        // SAFETY: the contract in `lib.rs` covers these pointers.
         let (session, lock, command) = unsafe { arguments.register(Queueing::Asynchronous) }?;
         let submitted = session.submit(command, move |session, outcome| {
             let lock_status = conclude(lock, &outcome);

@@ -71,7 +71,7 @@ unsafe extern "C" fn saCkptSectionCreate(
 ) -> Status {
     guard(|| {
         let creation = required(creation)?;
-        // SAFETY: the contract.
+        // SAFETY: the contract in `lib.rs` covers these pointers.
         let (id, data) = unsafe {
             (SectionId::read(creation.id.as_ref())?, copy_in(data, size.into(), REQUEST_LEN)?)
         };
@@ -98,7 +98,7 @@ unsafe fn change(handle: u64, id: Option<&SectionId>, change: SectionChange) -> 
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn saCkptSectionDelete(handle: u64, id: Option<&SectionId>) -> Status {
-    // SAFETY: the contract.
+    // SAFETY: the contract in `lib.rs` covers these pointers.
     guard(|| unsafe { change(handle, id, SectionChange::Delete) })
 }
 
@@ -108,7 +108,7 @@ unsafe extern "C" fn saCkptSectionExpirationTimeSet(
     id: Option<&SectionId>,
     time: i64,
 ) -> Status {
-    // SAFETY: the contract.
+    // SAFETY: the contract in `lib.rs` covers these pointers.
     guard(|| unsafe { change(handle, id, SectionChange::Expire(Stamp(time))) })
 }
 
@@ -119,7 +119,7 @@ unsafe extern "C" fn saCkptSectionOverwrite(
     data: *const c_void,
     size: u64,
 ) -> Status {
-    // SAFETY: the contract.
+    // SAFETY: the contract in `lib.rs` covers these pointers.
     guard(|| unsafe {
         change(handle, id, SectionChange::Overwrite(copy_in(data, size, REQUEST_LEN)?))
     })
@@ -127,13 +127,13 @@ unsafe extern "C" fn saCkptSectionOverwrite(
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn saCkptSectionIdFree(handle: u64, id: *mut c_void) -> Status {
-    // SAFETY: the contract.
+    // SAFETY: the contract in `lib.rs` covers these pointers.
     guard(|| CHECKPOINTS.get(handle).and_then(|_| unsafe { release(id) }))
 }
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn saCkptIOVectorElementDataFree(handle: u64, data: *mut c_void) -> Status {
-    // SAFETY: the contract.
+    // SAFETY: the contract in `lib.rs` covers these pointers.
     unsafe { saCkptSectionIdFree(handle, data) }
 }
 
@@ -169,7 +169,7 @@ unsafe extern "C" fn saCkptCheckpointWrite(
         };
         Error::InvalidParam
             .when(element.size == 0 || element.size > ais::limits::CHECKPOINT_BYTES)?;
-        // SAFETY: the contract.
+        // SAFETY: the contract in `lib.rs` covers these pointers.
         let data = unsafe { array(element.buffer.cast::<u8>(), element.size) }?;
         // The last piece goes first: if the section cannot grow that far, nothing is written.
         for (index, piece) in data.chunks(PIECE).enumerate().rev() {
@@ -203,7 +203,7 @@ unsafe extern "C" fn saCkptCheckpointRead(
             (element.buffer, element.size) = (allocate(&data)?.cast(), element.read);
             return Ok(());
         }
-        // SAFETY: the contract.
+        // SAFETY: the contract in `lib.rs` covers these pointers.
         unsafe { copy_out(&data, element.buffer.cast(), element.size) }
     })
 }

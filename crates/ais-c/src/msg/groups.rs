@@ -66,7 +66,7 @@ unsafe extern "C" fn saMsgQueueGroupTrack(
             None => session.defer(move |msg| msg.report(&name, &group, items(&group, None), OK)),
             Some((policy, buffer)) => {
                 *policy = group.policy as u32;
-                // SAFETY: the contract.
+                // SAFETY: the contract in `lib.rs` covers these pointers.
                 unsafe { buffer.fill(&items(&group, None)) }
             }
         }
@@ -83,6 +83,6 @@ extern "C" fn saMsgQueueGroupTrackStop(handle: u64, group: Option<&Name>) -> Sta
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn saMsgQueueGroupNotificationFree(handle: u64, items: *mut c_void) -> Status {
-    // SAFETY: the contract.
+    // SAFETY: the contract in `lib.rs` covers these pointers.
     guard(|| Session::<Msg>::get(handle).and_then(|_| unsafe { release(items) }))
 }

@@ -125,7 +125,7 @@ unsafe extern "C" fn saMsgMessageSend(
     message: *const Envelope,
     _timeout: i64,
 ) -> Status {
-    // SAFETY: the contract.
+    // SAFETY: the contract in `lib.rs` covers these pointers.
     change(session, || unsafe { send(to, message, None) })
 }
 
@@ -137,7 +137,7 @@ unsafe extern "C" fn saMsgMessageSendAsync(
     message: *const Envelope,
     flags: u32,
 ) -> Status {
-    // SAFETY: the contract.
+    // SAFETY: the contract in `lib.rs` covers these pointers.
     guard(|| submit(session, invocation, flags, unsafe { send(to, message, None) }?))
 }
 
@@ -148,7 +148,7 @@ unsafe extern "C" fn saMsgMessageReply(
     requester: Option<&u64>,
     _timeout: i64,
 ) -> Status {
-    // SAFETY: the contract.
+    // SAFETY: the contract in `lib.rs` covers these pointers.
     change(session, || unsafe { reply(message, requester) })
 }
 
@@ -160,7 +160,7 @@ unsafe extern "C" fn saMsgMessageReplyAsync(
     requester: Option<&u64>,
     flags: u32,
 ) -> Status {
-    // SAFETY: the contract.
+    // SAFETY: the contract in `lib.rs` covers these pointers.
     guard(|| submit(session, invocation, flags, unsafe { reply(message, requester) }?))
 }
 
@@ -176,7 +176,7 @@ unsafe extern "C" fn saMsgMessageGet(
         let envelope = required(envelope)?;
         let command = Command::Queue(QueueCommand::Get { handle, capacity: envelope.capacity() });
         let outcome = QUEUES.get(handle)?.call(Request::Change { command, timeout });
-        // SAFETY: the contract.
+        // SAFETY: the contract in `lib.rs` covers these pointers.
         let received = unsafe { envelope.fill(outcome) }?;
         store(sent, received.sent.0);
         store(requester, received.requester.unwrap_or(0));
@@ -195,11 +195,11 @@ unsafe extern "C" fn saMsgMessageSendReceive(
     timeout: i64,
 ) -> Status {
     guard(|| {
-        // SAFETY: the contract.
+        // SAFETY: the contract in `lib.rs` covers these pointers.
         let command = unsafe { send(to, message, Some(required(reply.as_ref())?.capacity())) }?;
         let request = Request::Change { command: Command::Queue(command), timeout };
         let outcome = Session::<Msg>::get(session)?.call(request);
-        // SAFETY: the contract. `reply` was checked for NULL; `message` is no longer borrowed.
+        // SAFETY: the contract in `lib.rs`. `reply` is not NULL; `message` is no longer borrowed.
         store(sent, unsafe { (*reply).fill(outcome) }?.sent.0);
         Ok(())
     })
@@ -214,6 +214,6 @@ extern "C" fn saMsgMessageCancel(handle: u64) -> Status {
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn saMsgMessageDataFree(session: u64, data: *mut c_void) -> Status {
-    // SAFETY: the contract.
+    // SAFETY: the contract in `lib.rs` covers these pointers.
     guard(|| Session::<Msg>::get(session).and_then(|_| unsafe { release(data) }))
 }
