@@ -17,7 +17,7 @@ const READ_MAX: usize = 64 << 10;
 /// Once a buffer is empty, its capacity shrinks to at most this many bytes.
 const BUFFER_KEPT: usize = 128 << 10;
 
-const NOW: SendFlags = SendFlags::DONTWAIT.union(SendFlags::NOSIGNAL);
+const SEND_NONBLOCKING: SendFlags = SendFlags::DONTWAIT.union(SendFlags::NOSIGNAL);
 
 /// Bytes that are consumed from the front.
 #[derive(Default)]
@@ -58,7 +58,7 @@ pub(crate) struct Client {
 /// Reports to a new client why it is not accepted.
 pub(crate) fn reject(socket: &UnixStream, error: Error) {
     // The client sees a lost connection if this fails.
-    let _ = rustix::net::send(socket, &[VERSION, error as u8], NOW);
+    let _ = rustix::net::send(socket, &[VERSION, error as u8], SEND_NONBLOCKING);
 }
 
 impl Client {
@@ -69,7 +69,12 @@ impl Client {
         let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
         let (mut control, descriptors) = (SendAncillaryBuffer::new(&mut space), [signal.1.as_fd()]);
         control.push(SendAncillaryMessage::ScmRights(&descriptors));
-        rustix::net::sendmsg(&socket, &[IoSlice::new(&[VERSION, 0])], &mut control, NOW)?;
+        rustix::net::sendmsg(
+            &socket,
+            &[IoSlice::new(&[VERSION, 0])],
+            &mut control,
+            SEND_NONBLOCKING,
+        )?;
         let own = rustix::process::geteuid();
         Ok(Client {
             socket,
@@ -130,7 +135,7 @@ impl Client {
     /// Sends what the socket accepts.
     pub fn flush(&mut self) -> io::Result<()> {
         if self.backlog() > 0 {
-            match rustix::net::send(&self.socket, self.output.rest(), NOW) {
+            match rustix::net::send(&self.socket, self.output.rest(), SEND_NONBLOCKING) {
                 Ok(sent) => self.output.consume(sent),
                 Err(Errno::AGAIN | Errno::INTR) => {}
                 Err(error) => return Err(error.into()),
@@ -143,7 +148,7 @@ impl Client {
     pub fn signal(&self, has_notices: bool) {
         // These fail only if the client has read or shut down its descriptor.
         let _ = match has_notices {
-            true => rustix::net::send(&self.signal.0, &[1], NOW),
+            true => rustix::net::send(&self.signal.0, &[1], SEND_NONBLOCKING),
             false => {
                 rustix::net::recv(&self.signal.1, &mut [0; 8], RecvFlags::DONTWAIT).map(|it| it.0)
             }
