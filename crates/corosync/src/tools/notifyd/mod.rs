@@ -320,8 +320,8 @@ impl<'a> Notifier<'a> {
             self.request = self.request.wrapping_add(1);
             let epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
             let community = self.options.community.as_deref().unwrap_or("public");
-            let (host, me, uptime) = (&self.host, self.me, epoch.as_secs() as u32);
-            if let Some(trap) = snmp::trap(event, host, me, community, self.request, uptime)
+            let (host, me, timestamp) = (&self.host, self.me, epoch.as_secs() as u32);
+            if let Some(trap) = snmp::trap(event, host, me, community, self.request, timestamp)
                 && let Err(error) = socket.send_to(&trap, manager)
             {
                 self.log.write(Priority::Error, &format!("error sending a trap: {error}"));

@@ -31,17 +31,17 @@ const LINK_STATUS: u32 = 61;
 /// Encodes an event as a trap. Returns `None` if upstream sends no trap for it.
 ///
 /// `host` and `me` are the local node's name and id. `request` is the PDU's request id, and
-/// `uptime` is sent as `sysUpTime.0`.
+/// `timestamp` is sent as `sysUpTime.0`.
 pub(super) fn trap(
     event: &Event,
     host: &str,
     me: u32,
     community: &str,
     request: u32,
-    uptime: u32,
+    timestamp: u32,
 ) -> Option<Vec<u8>> {
-    let text = |id, value: &str| bind(object(id), value_of(STRING, value.as_bytes()));
-    let number = |id, value| bind(object(id), value_of(UNSIGNED, &unsigned(value)));
+    let text = |id, value: &str| bind(object(id), tlv(STRING, value.as_bytes()));
+    let number = |id, value| bind(object(id), tlv(UNSIGNED, &unsigned(value)));
     let (kind, objects) = match event {
         Event::Node { name, id, ip, state } => (
             1,
@@ -66,30 +66,27 @@ pub(super) fn trap(
                 text(NODE_NAME, host),
                 number(LOCAL_ID, me),
                 number(NODE_ID, *id),
-                bind(object(LINK), value_of(INTEGER, &unsigned(*link))),
+                bind(object(LINK), tlv(INTEGER, &unsigned(*link))),
                 text(LINK_STATUS, link_word(*is_connected)),
             ],
         ),
         Event::Application { .. } => return None,
     };
     let trap_oid = [COROSYNC, &[0, kind]].concat();
-    let mut bindings = bind(UPTIME.to_vec(), value_of(TIME_TICKS, &unsigned(uptime)));
-    bindings.extend(bind(TRAP_OID.to_vec(), value_of(OBJECT, &oid(&trap_oid))));
+    let mut bindings = bind(UPTIME.to_vec(), tlv(TIME_TICKS, &unsigned(timestamp)));
+    bindings.extend(bind(TRAP_OID.to_vec(), tlv(OBJECT, &oid(&trap_oid))));
     bindings.extend(objects.concat());
     // The request id, the error status, the error index and the variable bindings.
     let pdu = [
-        value_of(INTEGER, &unsigned(request & 0x7fff_ffff)),
-        value_of(INTEGER, &[0]),
-        value_of(INTEGER, &[0]),
-        value_of(SEQUENCE, &bindings),
+        tlv(INTEGER, &unsigned(request & 0x7fff_ffff)),
+        tlv(INTEGER, &[0]),
+        tlv(INTEGER, &[0]),
+        tlv(SEQUENCE, &bindings),
     ];
     // The version comes first: 1 means v2c.
-    let message = [
-        value_of(INTEGER, &[1]),
-        value_of(STRING, community.as_bytes()),
-        value_of(TRAP_V2, &pdu.concat()),
-    ];
-    Some(value_of(SEQUENCE, &message.concat()))
+    let message =
+        [tlv(INTEGER, &[1]), tlv(STRING, community.as_bytes()), tlv(TRAP_V2, &pdu.concat())];
+    Some(tlv(SEQUENCE, &message.concat()))
 }
 
 fn object(id: u32) -> Vec<u32> {
@@ -97,11 +94,11 @@ fn object(id: u32) -> Vec<u32> {
 }
 
 fn bind(name: Vec<u32>, value: Vec<u8>) -> Vec<u8> {
-    value_of(SEQUENCE, &[value_of(OBJECT, &oid(&name)), value].concat())
+    tlv(SEQUENCE, &[tlv(OBJECT, &oid(&name)), value].concat())
 }
 
 /// Encodes one BER tag-length-value.
-fn value_of(tag: u8, content: &[u8]) -> Vec<u8> {
+fn tlv(tag: u8, content: &[u8]) -> Vec<u8> {
     let mut value = vec![tag];
     let length = content.len();
     if length < 0x80 {
@@ -197,6 +194,6 @@ mod tests {
         assert_eq!(unsigned(128), [0, 128]);
         assert_eq!(unsigned(u32::MAX), [0, 255, 255, 255, 255]);
         assert_eq!(oid(&[1, 3, 127, 128, 35488]), [0x2b, 0x7f, 0x81, 0x00, 0x82, 0x95, 0x20]);
-        assert_eq!(value_of(4, &[7; 300])[..4], [4, 0x82, 1, 44]);
+        assert_eq!(tlv(4, &[7; 300])[..4], [4, 0x82, 1, 44]);
     }
 }
