@@ -22,7 +22,7 @@ use crate::store::Journal;
 
 /// A direct write to the journal first reads this many of its last records, to skip an event that
 /// is already recorded and to issue an id later than theirs.
-const TAIL: usize = 256;
+const TAIL_RECORDS: usize = 256;
 /// A sender must complete its draft within this time after connecting.
 const SENDER_TIMEOUT: Duration = Duration::from_secs(10);
 /// The most connections that stay open for the rest of an incomplete draft.
@@ -70,7 +70,7 @@ impl Journal {
     pub fn append(&self, draft: Draft, node: &str) -> io::Result<()> {
         let mut writer = self.writer()?;
         let (mut clock, mut repeats) = (Clock::new(node), Repeats::default());
-        for record in self.tail(TAIL)? {
+        for record in self.tail(TAIL_RECORDS)? {
             clock.observe(record.event.id);
             repeats.note(&record);
         }
