@@ -56,7 +56,7 @@ impl Defrag {
     }
 
     /// Adds a fragment, and returns the message if it is now complete.
-    pub fn take(
+    pub fn add_fragment(
         &mut self,
         now: Time,
         window: &mut Window,
@@ -179,9 +179,9 @@ mod tests {
             for nth in order {
                 assert_eq!(done, None);
                 let data = parts[usize::from(nth) - 1];
-                done = defrag.take(at(1), &mut window, &header(7, 3, nth), data);
+                done = defrag.add_fragment(at(1), &mut window, &header(7, 3, nth), data);
                 if done.is_none() {
-                    let again = defrag.take(at(1), &mut window, &header(7, 3, nth), data);
+                    let again = defrag.add_fragment(at(1), &mut window, &header(7, 3, nth), data);
                     assert_eq!(again, None);
                 }
             }
@@ -194,13 +194,13 @@ mod tests {
     fn memory_is_bounded_and_evicted_messages_stay_dropped() {
         let (mut defrag, mut window) = (Defrag::default(), Window::default());
         for seq in 1..=100u16 {
-            let none = defrag.take(at(seq.into()), &mut window, &header(seq, 2, 1), b"ab");
+            let none = defrag.add_fragment(at(seq.into()), &mut window, &header(seq, 2, 1), b"ab");
             assert_eq!(none, None);
         }
         assert_eq!(defrag.len(), BUFFERS);
-        assert_eq!(defrag.take(at(200), &mut window, &header(1, 2, 2), b"c"), None);
-        assert_eq!(defrag.take(at(200), &mut window, &header(1, 2, 1), b"ab"), None);
-        let last = defrag.take(at(200), &mut window, &header(100, 2, 2), b"c");
+        assert_eq!(defrag.add_fragment(at(200), &mut window, &header(1, 2, 2), b"c"), None);
+        assert_eq!(defrag.add_fragment(at(200), &mut window, &header(1, 2, 1), b"ab"), None);
+        let last = defrag.add_fragment(at(200), &mut window, &header(100, 2, 2), b"c");
         assert_eq!(last.as_deref(), Some(b"abc".as_slice()));
     }
 
@@ -216,7 +216,7 @@ mod tests {
             for (fragments, nth, len) in [first, second] {
                 let data = vec![0; len];
                 let part = header(9, fragments, nth);
-                assert_eq!(defrag.take(at(1), &mut window, &part, &data), None);
+                assert_eq!(defrag.add_fragment(at(1), &mut window, &part, &data), None);
             }
             assert!(defrag.is_empty(), "{first:?} {second:?}");
         }

@@ -146,8 +146,8 @@ impl Knet {
         let mut clear = std::mem::take(&mut self.clear);
         let source = self.open(now, from, datagram, &mut clear);
         let found = match source {
-            Source::Raw => self.take(now, from, datagram, datagram.len()),
-            Source::Decrypted => self.take(now, from, &clear, datagram.len()),
+            Source::Raw => self.handle_cleartext(now, from, datagram, datagram.len()),
+            Source::Decrypted => self.handle_cleartext(now, from, &clear, datagram.len()),
             Source::Dropped => None,
         };
         self.clear = clear;
@@ -204,7 +204,7 @@ impl Knet {
     }
 
     /// Processes a plaintext packet that was `bytes` long on the wire.
-    fn take(
+    fn handle_cleartext(
         &mut self,
         now: Time,
         from: IpAddr,
@@ -285,7 +285,7 @@ impl Knet {
         }
         peer.defrag.expire(&peer.window);
         let whole = if header.fragments > 1 {
-            self.assembled = peer.defrag.take(now, &mut peer.window, header, data)?;
+            self.assembled = peer.defrag.add_fragment(now, &mut peer.window, header, data)?;
             None
         } else {
             Some(data)
