@@ -61,7 +61,9 @@ fn services(runner: &mut Runner) {
         .step("crm cluster enable --all", 1, &crm("cluster enable --all"))
         .has(&["INFO: Cluster services enabled on pacemaker03"])
         .check();
-    runner.step("  it is", 3, "ls /run/lab/enabled-pacemakerd").check();
+    runner
+        .step("  the service is enabled on that node", 3, "ls /run/lab/enabled-pacemakerd")
+        .check();
     runner
         .step("crm cluster stop NODE", 1, &crm("cluster stop pacemaker03"))
         .has(&["INFO: Cluster services stopped on pacemaker03"])
