@@ -79,14 +79,14 @@ pub enum ResultKind {
 }
 
 impl Graph {
-    /// Classifies a result from the node with the id `node`. `engine` is the UUID that this
+    /// Classifies a result from a node. `te_uuid` is the UUID that this
     /// controller's transition engine writes into its transition keys.
-    pub fn classify(&self, engine: &str, node: &str, record: &Record) -> ResultKind {
+    pub fn classify(&self, te_uuid: &str, node_id: &str, record: &Record) -> ResultKind {
         let key = &record.key;
         if key.transition == -1 {
             return ResultKind::Unexpected("Unexpected event");
         }
-        if key.action < 0 || key.uuid != engine {
+        if key.action < 0 || key.uuid != te_uuid {
             return ResultKind::Unexpected("Foreign event");
         }
         if key.transition != self.id || self.complete {
@@ -94,7 +94,7 @@ impl Graph {
                 0 if key.transition != self.id => ResultKind::Unexpected("Old event"),
                 0 => ResultKind::Unexpected("Inactive graph"),
                 _ if record.status == status::CANCELLED => {
-                    ResultKind::Cancelled(self.cancellation(node, &record.op_key))
+                    ResultKind::Cancelled(self.cancellation(node_id, &record.op_key))
                 }
                 _ => ResultKind::Unexpected("Change in recurring result"),
             };
@@ -109,17 +109,17 @@ impl Graph {
     }
 
     /// Whether the key belongs to a running action.
-    pub fn awaits(&self, engine: &str, key: &Key) -> bool {
+    pub fn awaits(&self, te_uuid: &str, key: &Key) -> bool {
         !self.complete
-            && key.uuid == engine
+            && key.uuid == te_uuid
             && key.transition == self.id
             && self.action(key.action).is_some_and(|a| a.executed && !a.confirmed)
     }
 
     /// The running action that cancels a recurring operation.
-    pub fn cancellation(&self, node: &str, op_key: &str) -> Option<i32> {
+    pub fn cancellation(&self, node_id: &str, op_key: &str) -> Option<i32> {
         let cancels = |action: &&GraphAction| {
-            action.task() == "cancel" && action.on_node_uuid() == node && action.key() == op_key
+            action.task() == "cancel" && action.on_node_uuid() == node_id && action.key() == op_key
         };
         self.running().find(cancels).map(|action| action.id)
     }
