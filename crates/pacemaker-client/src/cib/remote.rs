@@ -203,7 +203,9 @@ impl Remote {
             .with("user", target.user.as_str())
             .with("password", password)
             .with("hidden", "password");
-        let refused = || ClientError::Protocol("the login is refused".to_owned());
+        let refused = || {
+            ClientError::Protocol("the login is refused; check CIB_user and CIB_passwd".to_owned())
+        };
         self.send(&login, deadline)?;
         let answer = match self.receive(deadline) {
             Ok(Some(answer)) => answer,
