@@ -96,7 +96,7 @@ fn build(
             let path = packaged_path(&file.path);
             match &file.content {
                 Content::Link(target) => {
-                    let target = target_from(&path, &file.path, target);
+                    let target = moved_link_target(&path, &file.path, target);
                     builder.with_symlink(FileOptions::symlink(path, target))?;
                 }
                 Content::Regular { bytes, is_executable } => {
@@ -199,7 +199,7 @@ fn library_capabilities(path: &str, bytes: &[u8]) -> Vec<String> {
 
 /// The target for a link that packaging has moved from `before` to `path`. It is unchanged, because
 /// a relative link stays valid in a folder of the same depth.
-fn target_from(path: &str, before: &str, target: &str) -> String {
+fn moved_link_target(path: &str, before: &str, target: &str) -> String {
     debug_assert_eq!(path.matches('/').count(), before.matches('/').count());
     target.to_owned()
 }
