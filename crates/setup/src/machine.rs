@@ -141,7 +141,7 @@ impl corosync_conf::host::Host for WithKey<'_> {
     }
 }
 
-/// Corosync does not start if its log folder is missing. An imported configuration may use one,
+/// The engine does not start if its log folder is missing. An imported configuration may use one,
 /// such as `/var/log/cluster`, that only the old packages created.
 fn make_log_folder(conf: &[u8]) -> Result<(), String> {
     let logs = Conf::parse(conf).ok().and_then(|conf| conf.get("logging.logfile").ok());
@@ -354,7 +354,7 @@ pub(crate) fn leave(
 /// Such a command is still running, or the clean-up failed.
 pub(crate) fn clear_unfinished() -> Result<bool, String> {
     match unfinished::current_state() {
-        State::Free => Ok(false),
+        State::Absent => Ok(false),
         State::Busy(pid) => Err(format!(
             "another `quorate cluster` command (process {pid}) is running on this host; wait \
              until it finishes"

@@ -59,7 +59,7 @@ pub fn remove_node(word: &str, force: bool) -> Result<String, String> {
     })?;
     admin::nodes::purge(&CibLocation::from_environment(), TOOL, &name).map_err(|error| {
         format!(
-            "{name} was removed from corosync.conf, but not from Pacemaker: {error}. Run \
+            "{name} was removed from corosync.conf, but not from the CIB: {error}. Run \
              `crm_node --force --remove {name}`"
         )
     })?;

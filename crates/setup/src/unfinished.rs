@@ -11,7 +11,7 @@ use corosync_conf::file;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum State {
     /// The marker does not exist: no set-up is running, and none was interrupted.
-    Free,
+    Absent,
     /// A command with this process id is still running.
     Busy(u32),
     /// The command was killed.
@@ -46,7 +46,7 @@ impl Drop for Marker {
 
 fn state(path: &Path, is_running: &dyn Fn(u32) -> bool) -> State {
     match fs::read_to_string(path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => State::Free,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => State::Absent,
         text => match text.ok().and_then(|text| text.trim().parse().ok()) {
             Some(pid) if is_running(pid) => State::Busy(pid),
             _ => State::Interrupted,
@@ -55,14 +55,13 @@ fn state(path: &Path, is_running: &dyn Fn(u32) -> bool) -> State {
 }
 
 /// Whether the process looks like a `quorate cluster` command: one of its arguments is `cluster`.
-/// The name refers to the program, not to quorum.
-fn is_quorate(pid: u32) -> bool {
+fn is_cluster_command(pid: u32) -> bool {
     let line = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
     line.split(|byte| *byte == 0).any(|word| word == b"cluster")
 }
 
 pub(crate) fn current_state() -> State {
-    state(&path(), &is_quorate)
+    state(&path(), &is_cluster_command)
 }
 
 pub(crate) fn remove_marker() {
@@ -77,7 +76,7 @@ mod tests {
     fn a_killed_command_is_recognized() {
         let path = std::env::temp_dir().join(format!("unfinished-{}", std::process::id()));
         let state = |is_running| state(&path, &move |_| is_running);
-        assert_eq!(state(true), State::Free);
+        assert_eq!(state(true), State::Absent);
         fs::write(&path, "4711").unwrap();
         assert_eq!((state(true), state(false)), (State::Busy(4711), State::Interrupted));
         // A full disk can leave the marker empty.
