@@ -51,14 +51,14 @@ pub(super) fn restart(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
     let span = timeout(job.parsed)?.unwrap_or(wait_idle::DEFAULT_TIMEOUT);
     let signals = Signals::new(&INTERRUPTS)
         .map_err(|error| Fail::new(CrmExit::Error, format!("cannot watch signals: {error}")))?;
-    let move_request = Restart {
+    let request = Restart {
         resource: job.required_name()?,
         node: job.parsed.value("node"),
         deadline: Instant::now() + span,
         is_interrupted: &|| signals.read().is_some(),
     };
     let out = &mut *job.out;
-    let restarted = restart::restart(&mut job.cluster, &move_request, &mut |progress| {
+    let restarted = restart::restart(&mut job.cluster, &request, &mut |progress| {
         print_progress(out, &progress)
     });
     signals.release(&INTERRUPTS);
