@@ -171,9 +171,9 @@ impl SendQueue {
                 let first = finished == 0;
                 let per_frame = self.max_frame - FRAME_HEADER - 2;
                 let short = left <= SHORT_FRAMES * per_frame;
-                let further = (left - space).div_ceil(per_frame) + 1;
-                let in_time = further <= frames_left as usize;
-                if !first && (space < SMALLEST_FRAGMENT || (short && !in_time)) {
+                let frames_needed = (left - space).div_ceil(per_frame) + 1;
+                let fits_token_visit = frames_needed <= frames_left as usize;
+                if !first && (space < SMALLEST_FRAGMENT || (short && !fits_token_visit)) {
                     break;
                 }
                 // A message's first fragment is number 1, where receivers resume after a gap. Later
