@@ -79,7 +79,8 @@ pub(super) async fn make_plan(
     let configuration: usize = ops.iter().map(configuration).sum();
     // JSON needs two bytes for a quote or a line break.
     if configuration > CONFIGURATION_MAX || body.len() > REQUEST_MAX + 2 * configuration {
-        let detail = "A request is limited to 1 MiB, plus 16 MiB of configuration.";
+        let detail = "The request is too large. The fields `text` and `xml` may total 16 MiB, and \
+                      the rest 1 MiB.";
         return Err(Error::new(ErrorKind::Size, detail));
     }
     drop(body);
