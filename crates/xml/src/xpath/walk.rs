@@ -73,20 +73,20 @@ impl<'x> Walk<'x> {
 
     /// All matching elements, in document order. `root` itself can be one of them.
     pub(super) fn paths(&self, root: &Element) -> Vec<NodePath> {
-        let mut open = Candidates::default();
+        let mut candidates = Candidates::default();
         for start in &self.starts {
-            self.open(*start, &mut open);
+            self.add_candidate(*start, &mut candidates);
         }
         let mut found = Vec::new();
-        self.descend(root, open, &mut NodePath::root(), &mut found);
+        self.descend(root, candidates, &mut NodePath::root(), &mut found);
         found
     }
 
-    /// Adds the step with the index `matcher` to the candidates `open`.
-    fn open(&self, matcher: usize, open: &mut Candidates) {
+    /// Adds the step with the index `matcher` to `candidates`.
+    fn add_candidate(&self, matcher: usize, candidates: &mut Candidates) {
         match self.matchers.get(matcher) {
-            Some(Matcher { is_child: true, .. }) => open.here |= 1 << matcher,
-            Some(_) => open.anywhere |= 1 << matcher,
+            Some(Matcher { is_child: true, .. }) => candidates.here |= 1 << matcher,
+            Some(_) => candidates.anywhere |= 1 << matcher,
             None => {}
         }
     }
@@ -94,18 +94,18 @@ impl<'x> Walk<'x> {
     fn descend(
         &self,
         element: &Element,
-        open: Candidates,
+        candidates: Candidates,
         path: &mut NodePath,
         found: &mut Vec<NodePath>,
     ) {
-        let mut below = Candidates { here: 0, anywhere: open.anywhere };
+        let mut below = Candidates { here: 0, anywhere: candidates.anywhere };
         let mut is_found = false;
         for (at, matcher) in self.matchers.iter().enumerate() {
-            if (open.here | open.anywhere) & (1 << at) != 0 && matcher.fits(element) {
+            if (candidates.here | candidates.anywhere) & (1 << at) != 0 && matcher.fits(element) {
                 if matcher.is_last {
                     is_found = true;
                 } else {
-                    self.open(at + 1, &mut below);
+                    self.add_candidate(at + 1, &mut below);
                 }
             }
         }
