@@ -1,8 +1,9 @@
 //! Removes stale transient attributes: those that are in the CIB but unknown to the attribute
 //! managers.
 //!
-//! The attribute managers drop a node's attributes when it leaves. If one remains in the CIB, it
-//! must be deleted directly, because they ignore requests to delete unknown attributes.
+//! The attribute managers (`pacemaker-attrd`) drop a node's attributes when the node leaves. An
+//! attribute that remains in the CIB must be deleted there directly, because they ignore requests
+//! to delete unknown attributes.
 
 use cib::ResultCode;
 use pacemaker_client::attrd::Attrd;
@@ -50,7 +51,7 @@ pub(crate) fn in_document(
 }
 
 /// Removes a node's matching stale attributes. Call this before deleting through the attribute
-/// manager; afterwards, all of them would look stale.
+/// manager; afterwards, the attributes that it is still removing from the CIB would look stale.
 pub fn remove(
     source: &mut Source,
     tool: &'static str,

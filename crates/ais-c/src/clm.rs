@@ -60,6 +60,7 @@ assert_sizes!(Address = 72, Node = 360, Item = 368, Items = 24, Callbacks = 16);
 fn item(member: &Member, change: Change) -> Item {
     let identity = &member.identity;
     let (value, length) = fixed(identity.address.as_bytes());
+    // The family is 1 for IPv4 (`SA_CLM_AF_INET`) and 2 for IPv6 (`SA_CLM_AF_INET6`).
     let node = Node {
         id: member.node.0,
         address: Address { family: 1 + u32::from(identity.address.contains(':')), length, value },
@@ -111,7 +112,7 @@ impl Service for Clm {
 
 export_life_cycle!(Clm, Callbacks: saClmInitialize, saClmSelectionObjectGet, saClmDispatch, saClmFinalize);
 
-/// The local node's id and the view.
+/// Extracts the local node's id and the view, which is the current membership, from a reply.
 fn view(outcome: Outcome) -> Result<(u32, View), Error> {
     match outcome? {
         Reply::View { local, view } => Ok((local.0, view)),
@@ -177,7 +178,7 @@ extern "C" fn saClmClusterNodeGetAsync(handle: u64, invocation: u64, id: u32) ->
         let session = Session::<Clm>::get(handle)?;
         let callback = session.service.callbacks.node_get.ok_or(Error::Init)?;
         let node = find(&session, id)?.ok_or(Error::NotExist);
-        // Programs read the node even after an error.
+        // Callbacks read their node argument even after an error, so they get a placeholder.
         let unknown = Member { node: Default::default(), identity: Default::default(), since: 0 };
         let unknown = item(&unknown, Change::Left).node;
         session.defer(move |_| callback(invocation, &node.unwrap_or(unknown), status(&node)))

@@ -20,8 +20,8 @@ impl Channel {
     /// Opens a channel, and creates it if necessary.
     ///
     /// # Errors
-    /// As [`Connection::open`]. [`Error::Access`] if this user may not read
-    /// [`CLUSTER_CHANNEL`](crate::CLUSTER_CHANNEL).
+    /// As [`Connection::open`]. [`Error::Access`] if `name` is
+    /// [`CLUSTER_CHANNEL`](crate::CLUSTER_CHANNEL) and this user may not read that channel.
     pub fn open(name: impl AsRef<[u8]>) -> Result<Channel, Error> {
         let (connection, handle, name) = (Connection::open()?, next_number(), name.as_ref().into());
         connection.change(Command::Event(EventCommand::Open { handle, name, create: true }))?;

@@ -49,7 +49,7 @@ struct Args {
     help: bool,
 }
 
-/// The help text describes these, so the rows have no help of their own.
+/// The options' help strings are empty because [`INSTALL`] and [`UNINSTALL`] are the help texts.
 const OPTIONS: &[Opt] = &[
     value("root", ' ', "DIR", "", ""),
     value("prefix", ' ', "PREFIX", "", ""),

@@ -13,8 +13,9 @@ use crate::tree::{Content, File, required_glibc};
 const EPOCH: u32 = 1;
 const IS_64_BIT: bool = cfg!(target_pointer_width = "64");
 
-/// Writes the packages to `folder` and returns their file names. `files` is the whole installed
-/// tree. It includes the settings in `/etc`, which the lists in `packages` omit.
+/// Writes the packages to `folder` and returns their file names. `packages` has the Debian packages
+/// with their files; those with the same RPM name are the parts of one RPM package. `files` is the
+/// whole installed tree. It includes the settings in `/etc`, which the lists in `packages` omit.
 pub fn write_all(
     packages: &[(&'static Package, Vec<File>)],
     files: &[File],
@@ -90,8 +91,8 @@ fn build(
         for conflict in package.conflicts {
             builder.conflicts(Dependency::any(*conflict));
         }
-        // Given a sysusers file, rpm 4.20 creates the account with an arbitrary id, before
-        // `quorate install` can use the id that the distribution reserves.
+        // Omit the sysusers file. With it, rpm 4.20 would create the account with an arbitrary id,
+        // before `quorate install` can use the id that the distribution reserves.
         for file in files.iter().filter(|file| !file.path.contains("/sysusers.d/")) {
             let path = packaged_path(&file.path);
             match &file.content {
@@ -138,9 +139,10 @@ fn build(
     builder.build()
 }
 
-/// The compatibility check that runs before rpm changes anything. rpm skips a package whose script
-/// fails but still installs the others, so every package has the check. Only one prints the reason.
-/// It is wrapped in Lua because a system that is being bootstrapped has no shell yet.
+/// The check that Quorate supports the cluster's feature set. It runs before rpm changes anything.
+/// rpm skips a package whose script fails but still installs the others, so every package has the
+/// check. Only the package `quorate` prints the reason (`is_verbose`).
+/// The script is wrapped in Lua because a system that is being bootstrapped has no shell yet.
 fn pretrans(is_verbose: bool) -> Scriptlet {
     let quiet = if is_verbose { "" } else { "exec >/dev/null 2>&1\n" };
     let script = format!("{quiet}{}: >{TRANSACTION_MARKER}\n", scripts::can_join());

@@ -1,5 +1,5 @@
-//! Generates the completions of `quorate`: its own commands, and the words and options of those
-//! that describe them.
+//! Generates the shell completions of `quorate`. They complete the names of its commands. For the
+//! commands in [`COMMANDS`] (`lock`, `kv`, `events`), they also complete subcommands and options.
 
 use ais_tools::COMMANDS;
 use ais_tools::command::Command;

@@ -18,15 +18,15 @@ pub(crate) struct CibBackup(Option<Moved>);
 struct Moved {
     dir: PathBuf,
     backup_dir: PathBuf,
-    /// Whether the CIB contains anything that an administrator configured.
+    /// Whether the CIB has more than nodes and cluster options, or fails to parse.
     is_worth_keeping: bool,
 }
 
 impl CibBackup {
-    /// Moves the CIB folder to `cib.before` and creates an empty one in its place.
+    /// Moves the CIB folder to `cib.before` and creates an empty one in its place. A CIB with only
+    /// nodes and cluster options goes to `cib.empty` instead, which [`CibBackup::commit`] deletes.
     ///
-    /// An existing `cib.before` gets a timestamp added to its name, so no configuration is ever
-    /// deleted.
+    /// If an existing backup has more than that, it is kept, with a timestamp added to its name.
     pub(crate) fn move_aside(dir: &Path) -> io::Result<CibBackup> {
         let meta = match fs::metadata(dir) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(CibBackup(None)),

@@ -136,6 +136,7 @@ pub struct Remote {
     channel: Channel,
     decoder: Decoder,
     inbox: VecDeque<Element>,
+    /// The number of messages sent, which is also the id of the latest one.
     sent: u64,
     connected: bool,
     /// Readable when the socket or `wakeup` is.
@@ -234,6 +235,7 @@ impl Remote {
     pub fn send(&mut self, message: &Element, deadline: Instant) -> Result<(), ClientError> {
         self.sent += 1;
         let bytes = encode(self.sent, &message.to_text());
+        // The header needs its own TLS record, see `encode`.
         let (header, body) = bytes.split_at_checked(HEADER_LEN).unwrap_or((&bytes, &[]));
         self.write_all(header, deadline)?;
         self.write_all(body, deadline)

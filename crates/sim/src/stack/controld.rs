@@ -1,4 +1,5 @@
-//! Connects the controller core to a simulated host, mirroring the real daemon's shell.
+//! Connects the controller core to a simulated host. It mirrors `pacemaker::controld::shell`, which
+//! does the real daemon's I/O.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -26,7 +27,9 @@ pub(super) struct ControldSide {
     pub(super) core: Controller,
     pid: u32,
     cib: Option<Calls>,
+    /// Maps the call id of each pending CIB request to the tag that the core gave the request.
     cib_calls: BTreeMap<u32, u64>,
+    /// Like `cib_calls`, for the fencer. `None` while there is no connection to it.
     fencer_calls: Option<BTreeMap<u32, u64>>,
     last_fencer_call: u32,
     updates: VecDeque<Element>,
@@ -168,6 +171,7 @@ impl Host {
                 let Some(side) = self.controld() else { return };
                 match side.cib.as_mut() {
                     None => {
+                        // -107 is `-ENOTCONN`.
                         self.feed_controld(env, Input::CibReply { tag, rc: -107, output: None })
                     }
                     Some(cib) => {
@@ -185,6 +189,7 @@ impl Host {
                 self.send_updates(env);
             }
             Output::Executor(tag, command) => {
+                // Without a valid reply, the result is `-EPROTO`.
                 let rc = self
                     .ask_executor(env, &command)
                     .and_then(|reply| reply.get("lrmd_rc")?.parse().ok())
@@ -270,6 +275,7 @@ impl Host {
     fn send_controld_to_fencer(&mut self, env: &mut Env<'_>, tag: u64, mut command: Element) {
         let Some(side) = self.controld() else { return };
         let Some(calls) = &mut side.fencer_calls else {
+            // 8 is the execution status "not connected".
             let answer = FencerReply::failure(8, "the fencer is not connected");
             return self.feed_controld(env, Input::FencerReply { tag, reply: &answer });
         };
@@ -333,7 +339,7 @@ impl Host {
         }
     }
 
-    /// Handles a CPG event. As in the real shell, pending quorum events are processed first.
+    /// Handles a CPG event. As in the real daemon, pending quorum events are processed first.
     pub(super) fn on_controld_group_event(&mut self, env: &mut Env<'_>, event: EngineEvent) {
         while let Some(mail) = self.take(Port::Quorum) {
             if let Queued::Engine(event) = mail {
