@@ -113,7 +113,7 @@ pub mod ocf {
     pub const DEGRADED_PROMOTED: i32 = 191;
 }
 
-/// How a process or a plan ended.
+/// How an action's process ended, or why it was not started.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Ended {
     /// It exited with this status.
@@ -141,7 +141,7 @@ pub enum Rules {
     Lsb,
     /// Init scripts, `status`.
     LsbStatus,
-    /// The process that talks to systemd.
+    /// systemd resources: the exit code comes from the helper process in [`crate::unit`].
     Systemd,
     /// 0 is success, anything else an error (fence agents).
     Plain,

@@ -98,7 +98,7 @@ pub struct Clock {
 impl Clock {
     /// The clock of the named node.
     pub fn new(node: &str) -> Clock {
-        // FNV-1a, which is the same in every release.
+        // FNV-1a. Unlike the standard library's hasher, its result is the same in every release.
         let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
         let origin = u64::from(node.bytes().fold(0x811c_9dc5, step) >> 2);
         Clock { latest: EventId { tick: 0, origin } }
@@ -109,7 +109,7 @@ impl Clock {
         self.latest.tick = self.latest.tick.max(id.tick);
     }
 
-    /// The last id that was issued, advanced by what was observed since.
+    /// An id with this node's origin and the greatest tick that was issued or observed so far.
     pub fn latest(&self) -> EventId {
         self.latest
     }

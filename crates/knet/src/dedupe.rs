@@ -9,7 +9,7 @@ const WORDS: usize = SLOTS as usize / 64;
 /// Selects one of the two bitmaps.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Bitmap {
-    /// Messages handed to the user.
+    /// Messages passed to the layer above knet.
     Delivered,
     /// Messages of which a fragment was received.
     Started,
@@ -39,13 +39,14 @@ impl Window {
         self.newest
     }
 
-    /// Whether `seq` is unmarked in a bitmap. Advances the window if `seq` is ahead of it.
+    /// Whether `seq` is unmarked in a bitmap. Advances the window if `seq` is at most 4096
+    /// ahead of it. Any other number outside the window resets the window and counts as new.
     pub fn is_new(&mut self, seq: u16, bitmap: Bitmap) -> bool {
         if self.newest == 0 {
             self.newest = seq;
         }
         let behind = if seq < self.newest {
-            // Modulo 2^16, less one: numbers skip 0 when they wrap.
+            // One less than the distance, even without a wrap, as in step 4 of the specification.
             self.newest.wrapping_sub(seq).wrapping_sub(1)
         } else {
             self.newest.wrapping_sub(seq)
@@ -71,7 +72,7 @@ impl Window {
         self.rings[bitmap as usize][word] |= bit;
     }
 
-    /// Whether a number lies among the newest `count` + 1.
+    /// Whether `seq` is one of the `count` numbers that end at the newest, modulo 2^16.
     pub fn is_recent(&self, seq: u16, count: u16) -> bool {
         self.newest.wrapping_sub(seq) < count
     }

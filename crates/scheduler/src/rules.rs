@@ -19,19 +19,20 @@ pub struct RuleInput<'a> {
     pub now: i64,
     /// Seconds east of UTC.
     pub local_offset: i32,
-    /// Ignore invalid parts of an expression, as Pacemaker 2 does. Otherwise it does not pass.
+    /// Ignore invalid parts of an expression, as Pacemaker 2 does. If false, an expression with an
+    /// invalid part does not pass.
     pub lenient: bool,
     /// Attributes of the node in question.
     pub node_attrs: Option<&'a Attrs>,
     /// Class, provider and type of the resource.
     pub agent: Option<(&'a str, Option<&'a str>, &'a str)>,
-    /// Name and interval of the operation.
+    /// Name and interval (in milliseconds) of the operation.
     pub op: Option<(&'a str, u32)>,
     /// Instance attributes of the resource.
     pub params: Option<&'a Attrs>,
     /// Meta attributes of the resource.
     pub meta: Option<&'a Attrs>,
-    /// The values of `%0` to `%9`.
+    /// The values of `%0` to `%9`: the captures of a location constraint's `rsc-pattern`.
     pub submatches: &'a [EcoString],
     /// The earliest time at which the result of an evaluated rule may change; 0 for never.
     pub next_change: Cell<i64>,
@@ -326,8 +327,11 @@ pub fn options(found: &Element, clock: crate::Input) -> Values<'_> {
     Values::of(found, |rule| passes(rule, &input))
 }
 
-/// Adds the name/value pairs of all blocks whose rules pass. Existing values are kept unless
-/// `overwrite` is set. The value `#default` removes a name.
+/// Adds the name/value pairs of all blocks whose rules pass. The value `#default` removes a name.
+///
+/// The block with the id `always_first` is read first, then the others by descending score; with
+/// equal scores, in reverse document order. A name that is already in `into` keeps its value, so
+/// the block that is read first wins. With `overwrite`, the block that is read last wins.
 pub fn unpack_blocks(
     parent: &Element,
     block_name: &str,

@@ -1,7 +1,7 @@
 //! Renders the cluster status as [`text`], XML ([`xml_view`]) or [`html`].
 //!
 //! A [`View`] holds the state and [`Show`] the display options. This crate neither queries daemons
-//! nor prints: `admin` collects the state, and the caller prints the result.
+//! nor prints: the crate `admin` collects the state, and the caller prints the result.
 //!
 //! Source: `spec/cli-pacemaker.md` §6.
 
@@ -56,7 +56,8 @@ pub struct Show {
     pub timing: bool,
     /// Show pending operations.
     pub pending: bool,
-    /// The fencing history to show: 0 none, 1 failed and pending, 2 also successful, 3 everything.
+    /// The fencing history to show (`crm_mon --fence-history`). 0: none. 1: pending events, and the
+    /// newest failure for each action, target and requester. 2 and 3: all events.
     pub fence_level: u8,
     /// Show only bans whose id has this prefix.
     pub ban_prefix: String,
@@ -99,7 +100,7 @@ impl Show {
 /// State that comes from running daemons rather than the CIB.
 #[derive(Clone, Debug)]
 pub struct Live {
-    /// The state of pacemakerd: its description and its keyword.
+    /// The state of pacemakerd: a description for text output, and a keyword for XML output.
     pub pacemakerd: Option<(String, String)>,
     /// The local node's name.
     pub node: Option<String>,
@@ -107,7 +108,8 @@ pub struct Live {
     pub fencing: Result<Vec<FenceEvent>, String>,
     /// Set while the DC is delaying retries of an action.
     pub repeated: Option<Notice>,
-    /// The exit reason of that action, if it is a notification.
+    /// The exit reason of that action, if it is a clone's `notify` action. The CIB does not
+    /// record the exit reasons of those.
     pub repeated_reason: Option<String>,
 }
 
@@ -144,9 +146,9 @@ impl View {
 pub struct View {
     pub sched: ClusterState,
     pub cib: Arc<Element>,
-    /// Effective time.
+    /// The time at which rules and timeouts are evaluated, in seconds since 1970.
     pub now: i64,
-    /// `None` unless the state is that of the local cluster.
+    /// `None` if the daemons were not queried, as for a CIB from a file.
     pub live: Option<Live>,
 }
 
@@ -162,7 +164,8 @@ impl View {
         if is_live { input.in_cluster(cib) } else { input }
     }
 
-    /// The tickets to show, by id. A ticket without a state is revoked.
+    /// The tickets to show, by id. A ticket that a constraint names but that has no `ticket_state`
+    /// is shown as revoked.
     fn tickets(&self) -> BTreeMap<String, Ticket> {
         let ids = tickets::without_state(&self.cib).into_iter();
         let revoked = ids.map(|state| (state.id().unwrap_or("").to_owned(), Ticket::default()));
@@ -296,7 +299,7 @@ impl View {
         text
     }
 
-    /// Whether a node has fully joined the cluster. Its CIB manager responds well before that.
+    /// Whether a node has fully joined the cluster. Its CIB manager starts responding much earlier.
     pub fn has_joined(&self, node: &str) -> bool {
         let found = self.sched.node_by_name(node).map(|node| &self.sched.nodes[node]);
         found.is_some_and(|node| node.online && !node.pending)

@@ -2,8 +2,9 @@
 //! ping, and pacemakerd does not exit until sbd has seen that shutdown is complete. Without that
 //! confirmation, sbd would reset the host.
 //!
-//! `SBD_SYNC_RESOURCE_STARTUP` enables it. The two programs have different defaults, and pcs does
-//! not set the variable. If it is unset, shutdown waits for sbd only if sbd has been pinging.
+//! `SBD_SYNC_RESOURCE_STARTUP` enables it. sbd and Pacemaker have different defaults for this
+//! variable, and pcs does not set it. So if it is unset, startup does not wait, and shutdown waits
+//! only while sbd's last ping is more recent than `PING_TIMEOUT`.
 
 use std::time::Duration;
 

@@ -3,6 +3,8 @@
 //! All structures are packed and in the *sender's* byte order; a receiver sees the order in the
 //! magic number. A decoder here never panics and never trusts an announced length.
 //!
+//! A *frame* is the payload of a multicast: packed messages, or fragments of them.
+//!
 //! Source: `spec/totem.md` §2.
 
 mod commit;
@@ -41,7 +43,7 @@ pub const MAX_PACKET: usize = 65536;
 pub enum Kind {
     /// The token of a formed ring.
     Token = 0,
-    /// A sequenced frame.
+    /// A frame with its sequence number.
     Mcast = 1,
     /// Announces a ring to other rings.
     MergeDetect = 2,
@@ -62,7 +64,7 @@ pub struct Header {
     pub kind: Kind,
     /// For multicasts: 1 if an old ring's message is encapsulated, 2 if not. Otherwise 0.
     pub encapsulated: u8,
-    /// The sender; 0 in a leave message.
+    /// The sender. A [`Kind::Join`] message with 0 here announces that its sender leaves.
     pub nodeid: u32,
     /// knet's destination; meaningless on udp and udpu.
     pub target: u32,
@@ -200,7 +202,8 @@ pub fn decode(data: &[u8]) -> Result<(Header, Message), DecodeError> {
     Ok((header, message))
 }
 
-/// Writes a message other than a multicast (see [`seal_mcast`] for those).
+/// Encodes a message. For a multicast, this writes only the headers; [`seal_mcast`] adds them to
+/// a packet that contains a frame.
 pub fn encode(header: &Header, message: &Message) -> Vec<u8> {
     let mut out = Vec::with_capacity(128);
     let mut w = Writer::new(&mut out, header.order);
