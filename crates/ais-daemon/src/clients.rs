@@ -62,7 +62,8 @@ pub(crate) fn reject(socket: &UnixStream, error: Error) {
 }
 
 impl Client {
-    /// Greets a new client. `cluster_uid` is the user that is privileged in addition to root.
+    /// Sends a new client the protocol version and its end of the `signal` pair. The client is
+    /// privileged if it runs as root, as the daemon's user or as `cluster_uid`.
     pub fn accept(socket: UnixStream, peer: UCred, cluster_uid: u32) -> io::Result<Client> {
         socket.set_nonblocking(true)?;
         let signal = UnixStream::pair()?;
@@ -127,7 +128,7 @@ impl Client {
         put_frame(&mut self.output.bytes, call, outcome);
     }
 
-    /// The bytes of replies that the client has not read yet.
+    /// The number of reply bytes that have not been written to the socket yet.
     pub fn backlog(&self) -> usize {
         self.output.rest().len()
     }
@@ -144,9 +145,9 @@ impl Client {
         Ok(())
     }
 
-    /// Makes the client's descriptor readable, or not.
+    /// Makes the client's end of the `signal` pair readable if `has_notices`, else drains it.
     pub fn signal(&self, has_notices: bool) {
-        // These fail only if the client has read or shut down its descriptor.
+        // These fail only if the client has read or shut down its end.
         let _ = match has_notices {
             true => rustix::net::send(&self.signal.0, &[1], SEND_NONBLOCKING),
             false => {

@@ -48,7 +48,8 @@ after it is fenced.",
     ],
 };
 
-/// The time between SIGTERM and SIGKILL. Other nodes wait 1 s before they release a lost lock.
+/// The time between SIGTERM and SIGKILL. It must be less than the 1 s after which the other nodes
+/// release the locks of a lost daemon, so that the command has ended by then.
 const KILL_DELAY: Duration = Duration::from_millis(500);
 
 /// Parses the words up to the command's name. The rest belong to the command.
@@ -154,6 +155,7 @@ fn stop(child: &ChildWatch) {
     };
     let (pids, deadline) = (process_tree(child.pid(), usize::MAX), Instant::now() + KILL_DELAY);
     send(&pids, Signal::TERM);
+    // Only the command's own exit can be watched, so descendants always get the whole delay.
     if pids.len() > 1 || wait_readable(child.as_fd(), Some(deadline)).is_err() {
         std::thread::sleep(deadline.saturating_duration_since(Instant::now()));
     }

@@ -16,6 +16,8 @@ pub struct DateTime {
 
 /// Days since 1970-01-01 of a date.
 pub fn days_from_civil(year: i64, month: i64, day: i64) -> i64 {
+    // Years start on 1 March here, so that the leap day is last. An era is 400 years (146,097
+    // days). `yoe` is the year of the era, `doy` the day of the year. Day 719,468 is 1970-01-01.
     let y = if month <= 2 { year - 1 } else { year };
     let era = y.div_euclid(400);
     let yoe = y - era * 400;
@@ -25,6 +27,8 @@ pub fn days_from_civil(year: i64, month: i64, day: i64) -> i64 {
 
 /// Year, month and day of a number of days since 1970-01-01.
 pub fn civil_from_days(days: i64) -> (i64, i64, i64) {
+    // The inverse of `days_from_civil`. `z` counts days from 0000-03-01, `doe` is the day of the
+    // era, and `mp` the month, with 0 for March.
     let z = days + 719_468;
     let era = z.div_euclid(146_097);
     let doe = z - era * 146_097;

@@ -3,7 +3,7 @@
 //! The tables of the specification give every member's offset; code that uses [`Fields`] and
 //! [`Message`] repeats exactly those numbers, so the two can be compared side by side. Integers
 //! are in host order; a cluster message of a node of the other byte order is read with `swapped`
-//! set. Nothing here panics: reading past the end gives `None`.
+//! set. Reading never panics: past the end, it gives `None`.
 //!
 //! Source: `spec/corosync-services.md` §2.4, `spec/libqb-ipc.md` §2.
 
@@ -104,22 +104,23 @@ impl<'a> Fields<'a> {
 pub struct Message(Vec<u8>);
 
 impl Message {
-    /// A request-shaped message: `id` at 0, `size` at 8.
+    /// A zeroed message of `size` bytes with a request header: `id` at offset 0, `size` at 8.
     pub fn request(id: i32, size: usize) -> Message {
         Message::request_with(id, size, &[])
     }
 
-    /// The same, with `body` appended after `fields` bytes.
+    /// Like [`request`](Self::request): `fields` bytes of header and fixed fields, then `body`.
     pub fn request_with(id: i32, fields: usize, body: &[u8]) -> Message {
         Message::new(id, fields.max(REQUEST_HEADER), body)
     }
 
-    /// A response- or event-shaped message: `id` at 0, `size` at 8, `error` at 16.
+    /// A zeroed message of `size` bytes with a response or event header: `id` at offset 0, `size`
+    /// at 8, `error` at 16.
     pub fn response(id: i32, size: usize, error: CsError) -> Message {
         Message::response_with(id, size, error, &[])
     }
 
-    /// The same, with `body` appended after `fields` bytes.
+    /// Like [`response`](Self::response): `fields` bytes of header and fixed fields, then `body`.
     pub fn response_with(id: i32, fields: usize, error: CsError, body: &[u8]) -> Message {
         let mut message = Message::new(id, fields.max(RESPONSE_HEADER), body);
         message.put(16, &(error as i32).to_ne_bytes());
@@ -194,11 +195,11 @@ pub enum CsError {
     /// Interrupted by a membership change.
     Interrupt = 16,
     NameNotFound = 17,
-    /// Could not be sent.
+    /// The engine has too few free file descriptors for a zero-copy buffer.
     NoResources = 18,
     NotSupported = 19,
     FailedOperation = 21,
-    /// Belongs to another ring.
+    /// The ring id in a quorum device's poll is not the current one.
     MessageError = 22,
     /// End of an iteration.
     NoSections = 27,

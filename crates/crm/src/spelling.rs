@@ -200,7 +200,7 @@ fn operation(owner: &str, op: &Element, found: &mut Vec<Finding>) {
     }
 }
 
-/// The known word closest to `word`, if any is close enough.
+/// The known word closest to `word`, if any is close enough. `word` itself is never returned.
 pub(crate) fn nearest(
     word: &str,
     known: impl Iterator<Item = &'static str>,

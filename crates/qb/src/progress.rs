@@ -1,6 +1,6 @@
-//! A progress counter that lets a supervisor distinguish a busy daemon from a hung one.
+//! A progress counter that lets `pacemakerd` distinguish a busy daemon from a hung one.
 //!
-//! The counter is in a memfd that the daemon keeps open. The supervisor finds it in `/proc/PID/fd`,
+//! The counter is in a memfd that the daemon keeps open. `pacemakerd` finds it in `/proc/PID/fd`,
 //! even if it did not start the daemon. Upstream's daemons and those of older Quorate releases have
 //! no counter, which is not an error.
 
@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use rustix::fs::MemfdFlags;
 
-/// The file's name, as the kernel shows it in `/proc/PID/fd`.
+/// The memfd's name. Its link in `/proc/PID/fd` shows it after `/memfd:`.
 const NAME: &str = "quorate-progress";
 
 static FILE: OnceLock<File> = OnceLock::new();

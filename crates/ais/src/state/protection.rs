@@ -1,6 +1,8 @@
-//! Protection groups: the components of all nodes that have each service instance.
+//! Protection groups. A service instance (`csi`, component service instance) is a named workload.
+//! Its protection group lists the components, on all nodes, that it is assigned to.
 //!
-//! Each daemon is the authority on its own components and publishes their states here.
+//! Each daemon, identified by its [`Session`], is the authority on its own components and publishes
+//! their states here.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +23,8 @@ wire! {
     #[derive(Default)]
     pub(crate) struct ProtectionGroup {
         members: BTreeMap<(Session, Bytes), ProtectionMember>,
-        /// The last active component, and how it ended.
+        /// The component that last stopped being active or quiescing, and whether it stayed a
+        /// member (`Quiesced`) or was removed (`NotQuiesced`).
         former: Option<(Bytes, Takeover)>,
     }
 }
@@ -31,14 +34,15 @@ impl ProtectionGroup {
         self.members.values().cloned().collect()
     }
 
-    /// A component's rank, or the one that it gets when it joins.
+    /// A component's rank: the lowest number from 1 that was free when it joined the group. If it
+    /// is not a member, the rank that it would get.
     pub fn rank(&self, session: Session, component: &Bytes) -> u32 {
         let is_free = |rank: &u32| self.members.values().all(|member| member.rank != *rank);
         let own = self.members.get(&(session, component.clone())).map(|member| member.rank);
         own.or_else(|| (1..).find(is_free)).unwrap_or(1)
     }
 
-    /// A component other than this one that is active.
+    /// A member other than `component` of `session` that is active or quiescing.
     pub fn other_active(&self, session: Session, component: &Bytes) -> Option<&Bytes> {
         let mut others =
             self.members.iter().filter(|((at, name), _)| (*at, name) != (session, component));
@@ -49,7 +53,8 @@ impl ProtectionGroup {
         self.former.as_ref()
     }
 
-    /// Sets or removes a member. Returns it with the kind of change.
+    /// Sets a member's state; a `state` of `None` removes the member. Returns the member and the
+    /// kind of change, or `None` if nothing changed.
     fn set(
         &mut self,
         key: (Session, Bytes),
@@ -105,6 +110,7 @@ impl Protection {
             context
                 .broadcast(Notice::Protection { csi, members: others.chain([change]).collect() });
         }
+        // An empty group still holds `former`, so it is dropped only above the limit.
         if self.groups.len() > limits::OBJECTS {
             self.groups.retain(|_, group| !group.members.is_empty());
         }

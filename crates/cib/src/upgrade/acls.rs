@@ -1,4 +1,4 @@
-//! 1.3 → 2.0: converts access control lists to the new syntax.
+//! Upgrades a CIB from schema 1.3 to 2.0: converts access control lists to the new syntax.
 //!
 //! Source: `spec/cib.md` §12.1.
 

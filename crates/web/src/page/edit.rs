@@ -18,11 +18,12 @@ const SHOWN: &str = "shown.";
 
 /// What a form edits.
 pub struct Subject<'a> {
-    /// `None` for the whole configuration.
+    /// The resource; `None` for the whole configuration.
     pub id: Option<&'a str>,
-    /// The primitive whose parameters the form has, and the metadata of its agent.
+    /// The primitive whose parameters the form has, and the metadata of its agent. If `id` is a
+    /// clone or bundle, this is the primitive inside it.
     pub primitive: Option<(&'a Resource, Result<Agent>)>,
-    /// The current output of `crm configure show`.
+    /// The current output of `crm configure show` for `id`.
     pub text: &'a str,
 }
 
@@ -38,6 +39,7 @@ fn digest(text: &str) -> String {
     format!("{:x}", hasher.finish())
 }
 
+/// Whether the fields come from the text form rather than the parameter form.
 pub fn is_text(fields: &Fields) -> bool {
     fields.get("digest").is_some()
 }
@@ -133,7 +135,8 @@ pub fn view(context: Context<'_>, subject: &Subject<'_>, rejected: Option<&Rejec
     })
 }
 
-/// The parameters that are set or required come first. The others are folded.
+/// The parameters that are set or required come first. The others are folded. `typed` is the input
+/// of a rejected form, which is shown in place of the current values.
 fn parameters(primitive: &Resource, agent: Option<&Agent>, typed: Option<&Fields>) -> Markup {
     let known = agent.map_or(&[][..], |agent| &agent.parameters);
     let is_set = |it: &AgentParameter| primitive.parameters.contains_key(&it.name);

@@ -1,7 +1,8 @@
-//! Uses the page in headless Chromium. `crates/web/browser/journey.js` drives the browser, reports
-//! its steps, and asks this scenario to read parameters and cut the power.
+//! Tests the web page in headless Chromium. `crates/web/browser/journey.js` drives the browser,
+//! reports its steps, and asks this scenario to read parameters and cut the power.
 //!
-//! The screenshots are saved in `acceptance-logs/web-page`, next to the tree.
+//! The screenshots are saved in `acceptance-logs/web-page`, next to the installed tree
+//! (`target/tree`).
 
 use std::io::{self, BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
@@ -18,7 +19,8 @@ const SCRIPTS: [(&str, &str); 2] = [
 const AGENT: &str = include_str!("../../../agents/Site");
 const SECRET: &str = "never-on-the-page";
 
-/// The fence device always fails, so a lost node stays lost until the page confirms that it is off.
+/// The fence device always fails, so a lost node stays unclean until the test confirms on the page
+/// that it is off.
 const CONFIGURATION: &str = r#"
 rsc_defaults resource-stickiness=100
 op_defaults timeout=120s
@@ -119,9 +121,10 @@ fn perform(runner: &mut Runner, request: &[&str]) -> io::Result<String> {
     let host = |number: &str| number.parse::<usize>().map_err(io::Error::other);
     match request {
         ["parameter", name] => output(runner, 1, &format!("crm_resource -r web-server -g {name}")),
+        // A read-only login link, as for a screen on a wall.
         ["wall-link"] => output(runner, 1, "quorate token add wall --role read --link 2>/dev/null"),
         ["power-off", n] => runner.lab.power_off(host(n)?).map(|()| String::new()),
-        // The lab's hosts have their own process namespaces.
+        // Each host has its own PID namespace, so `pgrep` finds only this host's engine.
         ["end-cluster", n] => output(runner, host(n)?, "kill -9 $(pgrep -o -x corosync)"),
         _ => Err(io::Error::other(format!("unknown request: {request:?}"))),
     }
