@@ -18,7 +18,7 @@ pub(crate) struct CibBackup(Option<Moved>);
 struct Moved {
     dir: PathBuf,
     backup_dir: PathBuf,
-    /// Whether the CIB has more than nodes and cluster options, or fails to parse.
+    /// Whether the CIB has more than nodes and cluster options, or is damaged.
     is_worth_keeping: bool,
 }
 
@@ -83,15 +83,24 @@ fn remove(dir: &Path) -> io::Result<()> {
     }
 }
 
-/// Whether the folder holds a configured CIB. One that fails to parse also counts, because an
-/// administrator may be able to repair it.
+/// Whether the folder holds a configured CIB. One that cannot be read or parsed also counts, and
+/// so do earlier revisions without a `cib.xml`: an administrator may be able to recover them.
 fn has_configuration(dir: &Path) -> bool {
-    let Ok(text) = fs::read_to_string(dir.join("cib.xml")) else { return false };
-    xml::parse(&text).map_or(true, |cib| is_configured(&cib))
+    match fs::read_to_string(dir.join("cib.xml")) {
+        Ok(text) => xml::parse(&text).map_or(true, |cib| is_configured(&cib)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => has_revisions(dir),
+        Err(_) => true,
+    }
+}
+
+/// Whether the folder has a file `cib-N.raw`.
+fn has_revisions(dir: &Path) -> bool {
+    let mut files = fs::read_dir(dir).into_iter().flatten().flatten();
+    files.any(|file| file.path().extension().is_some_and(|extension| extension == "raw"))
 }
 
 /// Whether a CIB has more than the sections that the cluster fills in itself: nodes and options.
-pub(crate) fn is_configured(cib: &Element) -> bool {
+fn is_configured(cib: &Element) -> bool {
     let sections = cib.at(&["configuration"]).into_iter().flat_map(Element::children);
     sections
         .filter(|section| !matches!(section.name(), "crm_config" | "nodes"))
@@ -100,7 +109,8 @@ pub(crate) fn is_configured(cib: &Element) -> bool {
 
 /// Returns an unused name that includes the CIB's modification time.
 fn timestamped_name(dir: &Path) -> io::Result<PathBuf> {
-    let changed = Timestamp::try_from(fs::metadata(dir.join("cib.xml"))?.modified()?);
+    let meta = fs::metadata(dir.join("cib.xml")).or_else(|_| fs::metadata(dir))?;
+    let changed = Timestamp::try_from(meta.modified()?);
     let changed = changed.map_err(io::Error::other)?.to_zoned(TimeZone::system());
     let name = format!("{}-{}", dir.display(), changed.strftime("%Y%m%d-%H%M%S"));
     let names = (2..).map(|count| format!("{name}-{count}"));
@@ -207,6 +217,24 @@ mod tests {
         let ids: Vec<&str> = kept.iter().map(|(_, id)| id.as_str()).collect();
         assert_eq!(ids, ["three", "one", "two"]);
         assert!(kept[1].0.starts_with("cib.before-20"), "{kept:?}");
+    }
+
+    #[test]
+    fn a_damaged_cib_is_kept_for_repair() {
+        let latin_1: &[u8] =
+            b"<cib><configuration><resources><primitive id='w' description='\xe4'/>";
+        for (file, content) in
+            [("cib.xml", latin_1), ("cib.xml", b"<cib"), ("cib-7.raw", b"<cib/>")]
+        {
+            let temp = TempDir::new("damaged");
+            // The second backup must not replace the first.
+            for _ in 0..2 {
+                fs::write(temp.0.join("cib").join(file), content).unwrap();
+                CibBackup::move_aside(&temp.0.join("cib")).unwrap().commit();
+            }
+            let folders = fs::read_dir(&temp.0).unwrap().flatten();
+            assert_eq!(folders.filter(|it| it.path().join(file).exists()).count(), 2, "{file}");
+        }
     }
 
     #[test]
