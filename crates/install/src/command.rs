@@ -288,11 +288,24 @@ fn do_uninstall(args: &Args) -> io::Result<()> {
     if !owners.is_empty() {
         println!(
             "The installation had replaced files of the packages {names}. To restore them: \
-             apt-get install --reinstall {names}",
+             {reinstall} {names}",
+            reinstall = reinstall_command(&root),
             names = owners.join(" ")
         );
     }
     Ok(())
+}
+
+/// The command that reinstalls packages on the system at `root`.
+fn reinstall_command(root: &Path) -> &'static str {
+    let has = |program: &str| root.join("usr/bin").join(program).exists();
+    if has("apt-get") {
+        "apt-get install --reinstall"
+    } else if has("zypper") {
+        "zypper install --force"
+    } else {
+        "dnf reinstall"
+    }
 }
 
 /// The prefix that this executable is installed in, or the default.
@@ -359,6 +372,18 @@ fn print_list(label: &str, items: &[String]) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn reinstall_advice_names_the_package_manager_of_the_system() {
+        for program in ["apt-get", "zypper", "dnf"] {
+            let root = std::env::temp_dir().join(format!("root-{program}-{}", std::process::id()));
+            fs::create_dir_all(root.join("usr/bin")).unwrap();
+            fs::write(root.join("usr/bin").join(program), "").unwrap();
+            let command = reinstall_command(&root);
+            fs::remove_dir_all(&root).unwrap();
+            assert!(command.starts_with(program), "{command}");
+        }
+    }
 
     fn parse_line(line: &str) -> Result<Args, String> {
         parse(&line.split(' ').map(str::to_owned).collect::<Vec<_>>())
