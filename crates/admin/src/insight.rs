@@ -132,7 +132,7 @@ pub fn survival_json(study: &Baseline, failures: usize, verdicts: &[Verdict]) ->
         });
         Json::Object(vec![
             ("failed", texts(&v.failed)),
-            ("survived", (v.lost.is_empty() && v.stable).into()),
+            ("survived", v.is_survived().into()),
             ("quorum", v.quorate.into()),
             ("fenced", texts(&v.fenced)),
             ("operations", v.operations.into()),
@@ -148,7 +148,7 @@ pub fn survival_json(study: &Baseline, failures: usize, verdicts: &[Verdict]) ->
         study.notes.clone(),
         vec![
             ("failures", failures.into()),
-            ("survived", verdicts.iter().all(|v| v.lost.is_empty() && v.stable).into()),
+            ("survived", study.survives(verdicts).into()),
             ("exempt", Json::List(exempt.collect())),
             ("cloned", texts(&study.cloned)),
             ("placement", placement_json(&study.placement)),

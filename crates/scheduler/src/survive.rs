@@ -127,7 +127,19 @@ pub struct Verdict {
     pub lost: Vec<Loss>,
 }
 
+impl Verdict {
+    /// Whether the recovery ends, and no resource is lost.
+    pub fn is_survived(&self) -> bool {
+        self.stable && self.lost.is_empty()
+    }
+}
+
 impl Baseline {
+    /// Whether the cluster becomes idle without a failure, and survives every failure tried.
+    pub fn survives(&self, verdicts: &[Verdict]) -> bool {
+        self.stable && verdicts.iter().all(Verdict::is_survived)
+    }
+
     /// Simulates the cluster until it is stable.
     pub fn new(cib: &Arc<Element>, input: Input, quorum: Quorum) -> Baseline {
         let Settled { cib, state, stable, .. } =

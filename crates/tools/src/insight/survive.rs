@@ -75,8 +75,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     } else {
         out.text(&as_text(&baseline, &verdicts, parsed.has("verbose")));
     }
-    let all_well = baseline.stable && verdicts.iter().all(|v| v.lost.is_empty() && v.stable);
-    Ok(if all_well { CrmExit::Ok } else { CrmExit::Error })
+    Ok(if baseline.survives(&verdicts) { CrmExit::Ok } else { CrmExit::Error })
 }
 
 /// Simulates the failure of each set of nodes in parallel. Results are in the order of `sets`.
@@ -162,7 +161,7 @@ fn as_text(baseline: &Baseline, verdicts: &[Verdict], detail: bool) -> String {
     for verdict in verdicts {
         verdict_lines(baseline, verdict, detail, &mut lines);
     }
-    let bad: Vec<&Verdict> = verdicts.iter().filter(|v| !v.lost.is_empty() || !v.stable).collect();
+    let bad: Vec<&Verdict> = verdicts.iter().filter(|v| !v.is_survived()).collect();
     lines.push(String::new());
     if verdicts.is_empty() {
         lines.push("There is no failure to try: none would leave a node.".into());
@@ -218,8 +217,10 @@ fn verdict_lines(baseline: &Baseline, verdict: &Verdict, detail: bool, lines: &m
         facts.push("does not come to rest".into());
     }
     let facts = if facts.is_empty() { String::new() } else { format!(" ({})", facts.join(", ")) };
-    if verdict.lost.is_empty() {
+    if verdict.is_survived() {
         lines.push(format!("ok    {failed}{facts}"));
+    } else if verdict.lost.is_empty() {
+        lines.push(format!("LOST  {failed}{facts}"));
     } else {
         lines.push(format!("LOST  {failed}{facts}: {} lost", verdict.lost.len()));
     }
@@ -252,5 +253,46 @@ fn verdict_lines(baseline: &Baseline, verdict: &Verdict, detail: bool, lines: &m
                 lines.push(format!("        {} on {}", change.resource, list(&to)));
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+
+    /// A cluster of two nodes, and the loss of its first node, which it survives.
+    fn survived_failure() -> (Baseline, Verdict) {
+        let online = "in_ccm='true' crmd='online' join='member' expected='member'";
+        let cib = format!(
+            "<cib validate-with='pacemaker-3.9' have-quorum='1'><configuration><crm_config/><nodes>\
+             <node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources/><constraints/>\
+             </configuration><status><node_state id='1' uname='n1' {online}/>\
+             <node_state id='2' uname='n2' {online}/></status></cib>"
+        );
+        let cib = Arc::new(xml::parse(&cib).unwrap());
+        let input = scheduler::Input { now: 1_700_000_000, ..scheduler::Input::default() };
+        let baseline = Baseline::new(&cib, input, Quorum::Always);
+        let verdict = baseline.simulator().try_set(&baseline.nodes[..1]);
+        (baseline, verdict)
+    }
+
+    #[test]
+    fn a_recovery_that_never_ends_is_not_shown_as_ok() {
+        let (baseline, mut verdict) = survived_failure();
+        assert!(as_text(&baseline, std::slice::from_ref(&verdict), false).contains("\nok  "));
+        verdict.stable = false;
+        let text = as_text(&baseline, &[verdict], false);
+        assert!(text.contains("\nLOST  ") && !text.contains("\nok  "), "{text}");
+    }
+
+    #[test]
+    fn json_agrees_with_the_exit_status_if_the_cluster_is_never_idle() {
+        let (mut baseline, verdict) = survived_failure();
+        baseline.stable = false;
+        let json = survival_json(&baseline, 1, &[verdict]).to_string();
+        let compact: String = json.split_whitespace().collect();
+        assert!(compact.contains(r#""failures":1,"survived":false"#), "{json}");
     }
 }
