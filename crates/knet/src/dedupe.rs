@@ -19,12 +19,12 @@ pub enum Bitmap {
 #[derive(Clone, Debug)]
 pub struct Window {
     newest: u16,
-    rings: [[u64; WORDS]; 2],
+    bitmaps: [[u64; WORDS]; 2],
 }
 
 impl Default for Window {
     fn default() -> Window {
-        Window { newest: 0, rings: [[0; WORDS]; 2] }
+        Window { newest: 0, bitmaps: [[0; WORDS]; 2] }
     }
 }
 
@@ -69,7 +69,7 @@ impl Window {
     /// Remembers a number.
     pub fn mark(&mut self, seq: u16, bitmap: Bitmap) {
         let (word, bit) = place(seq);
-        self.rings[bitmap as usize][word] |= bit;
+        self.bitmaps[bitmap as usize][word] |= bit;
     }
 
     /// Whether `seq` is one of the `count` numbers that end at the newest, modulo 2^16.
@@ -79,12 +79,12 @@ impl Window {
 
     fn get(&self, seq: u16, bitmap: Bitmap) -> bool {
         let (word, bit) = place(seq);
-        self.rings[bitmap as usize][word] & bit != 0
+        self.bitmaps[bitmap as usize][word] & bit != 0
     }
 
     fn clear(&mut self, seq: u16) {
         let (word, bit) = place(seq);
-        for bitmap in &mut self.rings {
+        for bitmap in &mut self.bitmaps {
             bitmap[word] &= !bit;
         }
     }
