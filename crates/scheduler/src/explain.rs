@@ -47,7 +47,7 @@ pub struct NodeView {
     pub node: String,
     /// The score when the choice was made; `None` if the node was not considered.
     pub score: Option<i32>,
-    /// `chosen`, `possible`, `banned`, `unusable`, `not-considered` or `promotion`.
+    /// `chosen`, `possible`, `banned`, `unusable` or `not-considered`.
     pub verdict: &'static str,
     /// A human-readable form of the verdict.
     pub text: String,

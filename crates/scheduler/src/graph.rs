@@ -91,10 +91,13 @@ impl Scheduler {
         for ix in all {
             self.add_action(ix, &mut builder);
         }
-        // The actions' parameters are read only when the graph is written, after `recheck-by`.
-        for action in builder.steps().map(|step| &self.actions[step.action]) {
-            if let Some(rsc) = action.rsc.filter(|_| action.not(flag::PSEUDO)) {
-                self.cluster.evaluate_param_rules(rsc, action.node);
+        // A running cluster must notice when a rule changes the parameters of a resource that this
+        // graph starts. For a file, Pacemaker 3.0.3 leaves these rules out of `recheck-by`.
+        if self.cluster.feature_set.is_some() {
+            for action in builder.steps().map(|step| &self.actions[step.action]) {
+                if let Some(rsc) = action.rsc.filter(|_| action.task == "start") {
+                    self.cluster.evaluate_param_rules(rsc, action.node);
+                }
             }
         }
         if let Some(at) = self.cluster.recheck_by().filter(|at| *at > 0) {

@@ -8,7 +8,7 @@ use xml::Element;
 
 use crate::Scheduler;
 use crate::ids::{NodeIx, RscIx};
-use crate::model::{AGENT, Attrs, MultipleActive, Resource, Role, Severity, Variant};
+use crate::model::{AGENT, Attrs, CloneData, MultipleActive, Resource, Role, Severity, Variant};
 use crate::options::NoQuorum;
 use crate::rules::{RuleInput, unpack_blocks};
 use crate::score::{self, INFINITY};
@@ -379,7 +379,7 @@ impl Scheduler {
                 Some(text) => scan_min_int(Some(text), 0),
                 None => default,
             };
-        let mut data = crate::model::CloneData {
+        let mut data = CloneData {
             clone_max: non_negative(get("clone-max"), nodes),
             clone_node_max: non_negative(get("clone-node-max"), 1),
             ordered: is_true(get("ordered")),
@@ -401,9 +401,11 @@ impl Scheduler {
         r.meta.insert_new("resource-stickiness".into(), "1".into());
         let unique = if r.unique { "true" } else { "false" };
         r.meta.insert("globally-unique".into(), unique.into());
-        let instances = data.clone_max.clamp(1, INSTANCES_MAX);
         r.clone = data;
-        for _ in 0..instances {
+        // An instance whose agent cannot be unique lowers `clone_max` while it is created.
+        let is_complete =
+            |data: &CloneData| data.instances_created >= data.clone_max.clamp(1, INSTANCES_MAX);
+        while !is_complete(&self.cluster.rscs[ix].clone) {
             if self.create_instance(ix).is_none() {
                 return false;
             }

@@ -331,7 +331,8 @@ pub fn options(found: &Element, clock: crate::Input) -> Values<'_> {
 ///
 /// The block with the id `always_first` is read first, then the others by descending score; with
 /// equal scores, in reverse document order. A name that is already in `into` keeps its value, so
-/// the block that is read first wins. With `overwrite`, the block that is read last wins.
+/// the block that is read first wins. With `overwrite`, the blocks also replace values that `into`
+/// had before; in Pacemaker 2 (`input.lenient`), the block that is read last then wins.
 pub fn unpack_blocks(
     parent: &Element,
     block_name: &str,
@@ -340,7 +341,11 @@ pub fn unpack_blocks(
     overwrite: bool,
     into: &mut Attrs,
 ) {
-    for block in sorted_sets(parent, block_name, always_first) {
+    let mut blocks = sorted_sets(parent, block_name, always_first);
+    if overwrite && !input.lenient {
+        blocks.reverse();
+    }
+    for block in blocks {
         if block.child("rule").is_some_and(|rule| !passes(rule, input)) {
             continue;
         }

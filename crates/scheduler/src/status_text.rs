@@ -393,7 +393,7 @@ impl Cluster {
         }
         if r.orig_role == Role::Stopped
             && pending.is_none()
-            && let Some(rc) = self.masked_failure(rsc, None)
+            && let Some(rc) = self.masked_failure(rsc, node)
         {
             let text = match base::CrmExit::from_code(rc) {
                 Some(exit) if style.v3 => exit.description(),

@@ -58,7 +58,7 @@ fn every_date_rule_sets_recheck_time() {
         ("operation defaults", Some(THEN)),
     ] {
         let cib = Arc::new(xml::parse(&document(place)).unwrap());
-        let input = Input { now: NOW, ..Input::default() };
+        let input = Input { now: NOW, ..Input::default() }.in_cluster(&cib);
         let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
         let plan = scheduler::schedule(&cib, options);
         let graph = xml::parse(&plan.graph_text()).unwrap();

@@ -69,3 +69,26 @@ fn invalid_expressions_pass_only_in_pacemaker_2() {
         assert_eq!(bans("score='-INFINITY'", &expression), [true, false], "{expression}");
     }
 }
+
+/// The expected values are those of `crm_simulate` 2.1.5 and 3.0.3.
+#[test]
+fn the_transient_set_with_the_lowest_score_wins_only_in_pacemaker_2() {
+    let value = |feature_set: &str, [first, second]: [i32; 2]| {
+        let cib = format!(
+            "<cib crm_feature_set='{feature_set}' validate-with='pacemaker-3.9' have-quorum='1'>\
+             <configuration><crm_config/><nodes><node id='1' uname='n1'/></nodes><resources/>\
+             <constraints/></configuration><status><node_state id='1' uname='n1' in_ccm='true' \
+             crmd='online' join='member' expected='member'><transient_attributes id='1'>\
+             <instance_attributes id='a' score='{first}'><nvpair id='a1' name='x' value='first'/>\
+             </instance_attributes><instance_attributes id='b' score='{second}'><nvpair id='b1' \
+             name='x' value='second'/></instance_attributes></transient_attributes></node_state>\
+             </status></cib>"
+        );
+        let cib = Arc::new(xml::parse(&cib).expect("valid XML"));
+        let state = scheduler::status(&cib, Input::default().in_cluster(&cib));
+        state.nodes[state.node_order[0]].attrs.get("x").expect("x is set").to_string()
+    };
+    let scores = [[1, 5], [5, 1], [0, 0]];
+    assert_eq!(scores.map(|it| value("3.16.1", it)), ["first", "second", "first"]);
+    assert_eq!(scores.map(|it| value("3.20.5", it)), ["second", "first", "second"]);
+}
