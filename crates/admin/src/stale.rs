@@ -62,10 +62,10 @@ pub fn remove(
     if found.is_empty() {
         return Ok(());
     }
-    let asked = |error| AttributeError::Cib(result_code(error));
-    let mut attrd = Attrd::connect_patiently(tool, STARTUP_TIMEOUT).map_err(asked)?;
+    let to_error = |error| AttributeError::Cib(result_code(error));
+    let mut attrd = Attrd::connect_patiently(tool, STARTUP_TIMEOUT).map_err(to_error)?;
     for pair in found {
-        let known = attrd.query(&pair.name, Some(&node.name)).map_err(asked)?;
+        let known = attrd.query(&pair.name, Some(&node.name)).map_err(to_error)?;
         if known.is_some_and(|values| values.iter().any(|(_, value)| value.is_some())) {
             continue;
         }
