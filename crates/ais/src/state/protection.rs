@@ -15,7 +15,7 @@ use crate::protocol::components::{HaState, ProtectionChange, ProtectionMember, T
 /// The state of each of a node's components, by service instance and component.
 pub(crate) type Assignments = BTreeMap<(Bytes, Bytes), HaState>;
 
-fn is_working(state: HaState) -> bool {
+fn is_active_or_quiescing(state: HaState) -> bool {
     matches!(state, HaState::Active | HaState::Quiescing)
 }
 
@@ -46,7 +46,9 @@ impl ProtectionGroup {
     pub fn other_active(&self, session: Session, component: &Bytes) -> Option<&Bytes> {
         let mut others =
             self.members.iter().filter(|((at, name), _)| (*at, name) != (session, component));
-        others.find(|(_, member)| is_working(member.state)).map(|(_, member)| &member.component)
+        others
+            .find(|(_, member)| is_active_or_quiescing(member.state))
+            .map(|(_, member)| &member.component)
     }
 
     pub fn former(&self) -> Option<&(Bytes, Takeover)> {
@@ -64,7 +66,7 @@ impl ProtectionGroup {
         if old == state {
             return None;
         }
-        if old.is_some_and(is_working) && !state.is_some_and(is_working) {
+        if old.is_some_and(is_active_or_quiescing) && !state.is_some_and(is_active_or_quiescing) {
             let takeover = if state.is_some() { Takeover::Quiesced } else { Takeover::NotQuiesced };
             self.former = Some((key.1.clone(), takeover));
         }
