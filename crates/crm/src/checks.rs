@@ -72,7 +72,7 @@ pub(crate) fn semantic(session: &Session, agents: &InstalledAgents) -> bool {
         .collect();
     let resources = configuration.child("resources").into_iter().flat_map(Element::descendants);
     let before_all = session.original().child("configuration");
-    for warning in spelling::unknown_names(before_all, configuration) {
+    for warning in spelling::new_warnings(before_all, configuration) {
         console::warning(&warning);
     }
     // The agent of a bundled primitive is installed in the container, not on this host.

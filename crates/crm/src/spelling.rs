@@ -39,7 +39,7 @@ const OPERATIONS: &[&str] = &[
 ];
 
 /// Warnings for the problems in `now` that are not in `before`.
-pub(crate) fn unknown_names(before: Option<&Element>, now: &Element) -> Vec<String> {
+pub(crate) fn new_warnings(before: Option<&Element>, now: &Element) -> Vec<String> {
     let old: BTreeSet<Finding> = before.into_iter().flat_map(findings).collect();
     let new = findings(now).into_iter().filter(|finding| !old.contains(finding));
     new.map(|finding| finding.to_string()).collect()
@@ -239,7 +239,7 @@ mod tests {
              <instance_attributes id='i'><nvpair id='4' name='OCF_CHECK_LEVEL' value='1'/>\
              </instance_attributes></op><op id='o2' name='flush-caches' interval='0'/></operations>",
         );
-        assert_eq!(unknown_names(None, &good), [""; 0]);
+        assert_eq!(new_warnings(None, &good), [""; 0]);
         let bad = configuration(
             "<nvpair id='1' name='stonith-enabld' value='true'/>",
             "<meta_attributes id='m'><nvpair id='3' name='target-rol' value='Started'/>\
@@ -249,7 +249,7 @@ mod tests {
              </instance_attributes></op></operations>",
         );
         assert_eq!(
-            unknown_names(Some(&good), &bad),
+            new_warnings(Some(&good), &bad),
             [
                 "cib-bootstrap-options: unknown attribute 'stonith-enabld'; did you mean \
                  'stonith-enabled'?",
@@ -260,7 +260,7 @@ mod tests {
             ]
         );
         // Warnings are not repeated for unchanged settings.
-        assert_eq!(unknown_names(Some(&bad), &bad), [""; 0]);
+        assert_eq!(new_warnings(Some(&bad), &bad), [""; 0]);
     }
 
     #[test]
@@ -271,7 +271,7 @@ mod tests {
                  </meta_attributes><operations><op id='o' name='monitor' interval='{interval}'/>\
                  </operations>"
             );
-            unknown_names(None, &configuration("", &text))
+            new_warnings(None, &configuration("", &text))
         };
         for (role, interval) in [("Started", "10s"), ("master", "PT1H"), ("Promoted", "2 min")] {
             assert_eq!(of(role, interval), [""; 0], "{role} {interval}");
