@@ -152,7 +152,7 @@ fn do_install(args: &Args) -> io::Result<()> {
         }
     }
     // Replace nothing if the node would be unable to rejoin its cluster with this release.
-    if !args.no_files && machine.as_ref().is_some_and(Machine::is_running) {
+    if !args.no_files && machine.as_ref().is_some_and(Machine::is_this_host) {
         match crate::can_join() {
             Ok(None) => {}
             Ok(Some(text)) => println!("{text}"),
@@ -181,7 +181,7 @@ fn do_install(args: &Args) -> io::Result<()> {
     if !args.enable.is_empty() {
         let mut words = vec!["enable"];
         // The services of another root folder cannot be started from here.
-        let starts = args.now && machine.is_running();
+        let starts = args.now && machine.is_this_host();
         if starts {
             words.push("--now");
         }
@@ -263,7 +263,7 @@ fn do_uninstall(args: &Args) -> io::Result<()> {
                 reversed.join(" ")
             )));
         }
-        if machine.has_systemd() || !machine.is_running() {
+        if machine.has_systemd() || !machine.is_this_host() {
             for unit in units {
                 // It may never have been enabled.
                 let _ = machine.systemctl(&["disable", "--quiet", unit]);
@@ -318,7 +318,7 @@ fn own_prefix(root: &Path) -> io::Result<Prefix> {
 }
 
 fn require_root(machine: &Machine) -> io::Result<()> {
-    if !machine.is_running() || rustix::process::geteuid().is_root() {
+    if !machine.is_this_host() || rustix::process::geteuid().is_root() {
         return Ok(());
     }
     Err(io::Error::new(

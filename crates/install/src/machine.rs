@@ -37,7 +37,7 @@ impl Machine {
     }
 
     /// Whether this is the system that we run on.
-    pub fn is_running(&self) -> bool {
+    pub fn is_this_host(&self) -> bool {
         self.root == Path::new("/")
     }
 
@@ -46,7 +46,7 @@ impl Machine {
         let mut created = self.make_account()?;
         for folder in wanted_folders(entries) {
             // Folders under /run are created at boot.
-            if !self.is_running() && folder.path.starts_with("/run") {
+            if !self.is_this_host() && folder.path.starts_with("/run") {
                 continue;
             }
             let path = below(&self.root, &folder.path);
@@ -129,7 +129,7 @@ impl Machine {
     fn run_first_available(&self, commands: &[&[&str]]) -> io::Result<()> {
         for words in commands {
             let mut command = Command::new(words[0]);
-            if !self.is_running() {
+            if !self.is_this_host() {
                 command.arg("--root").arg(&self.root);
             }
             let output = match command.args(&words[1..]).stdin(Stdio::null()).output() {
@@ -151,7 +151,7 @@ impl Machine {
     }
 
     fn uid(&self, name: &str) -> io::Result<u32> {
-        if self.is_running() {
+        if self.is_this_host() {
             let user = User::from_name(name).map_err(io::Error::from)?;
             return user.map(|user| user.uid.as_raw()).ok_or_else(|| missing("user", name));
         }
@@ -159,7 +159,7 @@ impl Machine {
     }
 
     fn gid(&self, name: &str) -> io::Result<u32> {
-        if self.is_running() {
+        if self.is_this_host() {
             let group = Group::from_name(name).map_err(io::Error::from)?;
             return group.map(|group| group.gid.as_raw()).ok_or_else(|| missing("group", name));
         }
@@ -194,13 +194,13 @@ impl Machine {
 
     /// Whether the target is the running system and was booted with systemd.
     pub fn has_systemd(&self) -> bool {
-        self.is_running() && Path::new("/run/systemd/system").is_dir()
+        self.is_this_host() && Path::new("/run/systemd/system").is_dir()
     }
 
     /// Runs `systemctl` for the target system. An error includes its stderr.
     pub fn systemctl(&self, words: &[&str]) -> io::Result<()> {
         let mut command = Command::new("systemctl");
-        if !self.is_running() {
+        if !self.is_this_host() {
             command.arg("--root").arg(&self.root);
         }
         let output = command.args(words).stdin(Stdio::null()).output().map_err(|error| {
@@ -251,7 +251,7 @@ impl Machine {
             let text = query("dpkg-query", &[&folder, "--search"]).unwrap_or_default();
             owners.extend(text.lines().flat_map(packages_in).map(str::to_owned));
         }
-        if below(&self.root, Path::new("/var/lib/rpm")).is_dir() && self.is_running() {
+        if below(&self.root, Path::new("/var/lib/rpm")).is_dir() && self.is_this_host() {
             let text = query("rpm", &["-qf", "--qf", "%{NAME}: \n"]).unwrap_or_default();
             owners.extend(text.lines().flat_map(packages_in).map(str::to_owned));
         }
@@ -330,7 +330,7 @@ mod tests {
     #[test]
     fn a_folder_without_passwd_is_not_a_system_root() {
         assert!(Machine::at(Path::new("/no/such/root")).is_none());
-        assert!(Machine::at(Path::new("/")).is_some_and(|machine| machine.is_running()));
+        assert!(Machine::at(Path::new("/")).is_some_and(|machine| machine.is_this_host()));
     }
 
     #[test]
