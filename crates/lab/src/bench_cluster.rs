@@ -52,7 +52,7 @@ enum Only {
     Web,
 }
 
-/// `RESOURCESxNODES`, `MEGABYTESMBxNODES` or `REMOTEremotexNODES`.
+/// `RESOURCESxNODES`, `<SIZE>MBxNODES` or `<COUNT>remotexNODES`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Size {
     load: Load,
