@@ -44,8 +44,8 @@ impl Host {
         // The random latency of the queue serves as the retry delay.
         let cib = CibLink::new(cib, Duration::ZERO);
         let mine = format!("//node_state[@uname='{}']/transient_attributes", self.name);
-        if let Some(life) = &mut self.daemons {
-            life.attrd = Some(AttrdSide { core, group, pid, cib, writes: Vec::new() });
+        if let Some(daemons) = &mut self.daemons {
+            daemons.attrd = Some(AttrdSide { core, group, pid, cib, writes: Vec::new() });
         }
         if is_connected {
             let erase = Request {

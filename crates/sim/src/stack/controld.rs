@@ -78,8 +78,8 @@ impl Host {
             pid,
             respawned: false,
         };
-        if let Some(life) = &mut self.daemons {
-            life.controld = Some(ControldSide {
+        if let Some(daemons) = &mut self.daemons {
+            daemons.controld = Some(ControldSide {
                 core: Controller::new(group, setup),
                 pid,
                 cib: None,
@@ -232,11 +232,11 @@ impl Host {
             Service::Cib => {
                 let kinds = ["cib_diff_notify", "cib_refresh_notify"];
                 let calls = self.connect_cib(env, CONTROLD, "crmd", &kinds);
-                let is_there = calls.is_some();
+                let is_connected = calls.is_some();
                 if let Some(side) = self.controld() {
                     side.cib = calls;
                 }
-                is_there
+                is_connected
             }
             Service::Executor => {
                 self.connect_executor(env);
@@ -244,7 +244,9 @@ impl Host {
             }
             Service::Scheduler => true,
             Service::Fencer => self.connect_controld_to_fencer(env),
-            Service::Attributes => self.daemons.as_ref().is_some_and(|life| life.attrd.is_some()),
+            Service::Attributes => {
+                self.daemons.as_ref().is_some_and(|daemons| daemons.attrd.is_some())
+            }
         }
     }
 
@@ -264,11 +266,11 @@ impl Host {
         }
         let Some(pid) = self.controld().map(|side| side.pid) else { return false };
         let kinds = ["st_notify_fence", "st_notify_history_synced"];
-        let is_there = self.connect_fencer(env, CONTROLD, "pacemaker-controld", pid, &kinds);
+        let is_connected = self.connect_fencer(env, CONTROLD, "pacemaker-controld", pid, &kinds);
         if let Some(side) = self.controld() {
-            side.fencer_calls = is_there.then(BTreeMap::new);
+            side.fencer_calls = is_connected.then(BTreeMap::new);
         }
-        is_there
+        is_connected
     }
 
     /// Sends a command as the client library does.

@@ -18,19 +18,19 @@ use super::host::{EXECD, Env, Host, Port, Queued};
 impl Host {
     /// Handles a command from the controller and returns the reply.
     pub(super) fn ask_executor(&mut self, env: &mut Env<'_>, request: &Element) -> Option<Element> {
-        let life = self.daemons.as_mut()?;
-        life.executor.handle_input(exec_now(env), Input::Request { client: 1, request });
+        let daemons = self.daemons.as_mut()?;
+        daemons.executor.handle_input(exec_now(env), Input::Request { client: 1, request });
         self.drain_executor(env)
     }
 
     pub(super) fn connect_executor(&mut self, env: &mut Env<'_>) {
-        if let Some(life) = &mut self.daemons {
+        if let Some(daemons) = &mut self.daemons {
             let connected = Input::Connected {
                 client: 1,
                 uuid: format!("executor-{}", self.next_pid),
                 privileged: true,
             };
-            life.executor.handle_input(exec_now(env), connected);
+            daemons.executor.handle_input(exec_now(env), connected);
         }
         let hello = Element::new("lrmd_command")
             .with("t", "lrmd")
@@ -41,21 +41,22 @@ impl Host {
     }
 
     pub(super) fn executor_loses_client(&mut self, env: &mut Env<'_>) {
-        if let Some(life) = &mut self.daemons {
-            life.executor.handle_input(exec_now(env), Input::Disconnected { client: 1 });
+        if let Some(daemons) = &mut self.daemons {
+            daemons.executor.handle_input(exec_now(env), Input::Disconnected { client: 1 });
         }
     }
 
     pub(super) fn executor_timeout(&mut self, env: &mut Env<'_>) {
-        if let Some(life) = &mut self.daemons {
-            life.executor.handle_timeout(exec_now(env));
+        if let Some(daemons) = &mut self.daemons {
+            daemons.executor.handle_timeout(exec_now(env));
         }
         self.drain_executor(env);
     }
 
     pub(super) fn drain_executor(&mut self, env: &mut Env<'_>) -> Option<Element> {
         let mut answer = None;
-        while let Some(output) = self.daemons.as_mut().and_then(|life| life.executor.poll_output())
+        while let Some(output) =
+            self.daemons.as_mut().and_then(|daemons| daemons.executor.poll_output())
         {
             match output {
                 Output::Respond { reply, .. } => answer = Some(reply),
@@ -84,9 +85,9 @@ impl Host {
         let mut takes = Duration::from_millis(env.random.random_range(5..300));
         let fault = self.running.fault(&call);
         if fault.is_some()
-            && let Some(life) = &mut self.daemons
+            && let Some(daemons) = &mut self.daemons
         {
-            life.faulty_jobs.insert(job.0, call.clone());
+            daemons.faulty_jobs.insert(job.0, call.clone());
         }
         match fault {
             Some(AgentFault::Hangs) => return,
@@ -98,7 +99,8 @@ impl Host {
 
     /// Kills a slow or hanging agent. Others are left to finish, which they do quickly.
     fn kill_agent(&mut self, env: &mut Env<'_>, job: JobId) {
-        let Some(call) = self.daemons.as_mut().and_then(|life| life.faulty_jobs.remove(&job.0))
+        let Some(call) =
+            self.daemons.as_mut().and_then(|daemons| daemons.faulty_jobs.remove(&job.0))
         else {
             return;
         };
@@ -112,8 +114,8 @@ impl Host {
         if call.action != "monitor" {
             self.log(env, format!("{} {}: {}", call.action, call.resource, outcome.rc));
         }
-        if let Some(life) = &mut self.daemons {
-            life.faulty_jobs.remove(&job.0);
+        if let Some(daemons) = &mut self.daemons {
+            daemons.faulty_jobs.remove(&job.0);
         }
         self.failed_stops += u64::from(call.action == "stop" && outcome.rc != ocf::OK);
         self.finish_job(env, job, outcome);
@@ -126,9 +128,9 @@ impl Host {
     }
 
     fn finish_job(&mut self, env: &mut Env<'_>, job: JobId, outcome: Outcome) {
-        if let Some(life) = &mut self.daemons {
+        if let Some(daemons) = &mut self.daemons {
             let ended = Input::Ended { job, outcome, output: String::new() };
-            life.executor.handle_input(exec_now(env), ended);
+            daemons.executor.handle_input(exec_now(env), ended);
         }
         self.drain_executor(env);
     }
@@ -136,21 +138,22 @@ impl Host {
     // --- fence devices --------------------------------------------------------------------------
 
     fn ask_about_device(&mut self, env: &mut Env<'_>, job: JobId, call: Call) {
-        let is_connected = self.daemons.as_ref().is_some_and(|life| life.fencer_requests.is_some())
-            || self.connect_fencer(env, EXECD, "pacemaker-execd", 1, &[]);
-        let Some(life) = &mut self.daemons else { return };
+        let is_connected =
+            self.daemons.as_ref().is_some_and(|daemons| daemons.fencer_requests.is_some())
+                || self.connect_fencer(env, EXECD, "pacemaker-execd", 1, &[]);
+        let Some(daemons) = &mut self.daemons else { return };
         if !is_connected {
             let outcome = not_connected(&io::Error::from(io::ErrorKind::NotConnected));
             return self.finish_job(env, job, outcome);
         }
-        match life.fencer_requests.get_or_insert_with(Requests::default).start(job, call) {
+        match daemons.fencer_requests.get_or_insert_with(Requests::default).start(job, call) {
             Ok(request) => self.put(env, Port::ToFencer(EXECD), Queued::Xml(request)),
             Err(outcome) => self.finish_job(env, job, outcome),
         }
     }
 
     pub(super) fn executor_on_fencer_reply(&mut self, env: &mut Env<'_>, reply: &Element) {
-        let requests = self.daemons.as_mut().and_then(|life| life.fencer_requests.as_mut());
+        let requests = self.daemons.as_mut().and_then(|daemons| daemons.fencer_requests.as_mut());
         match requests.and_then(|requests| requests.handle_reply(reply)) {
             Some(Next::Ended(job, outcome)) => self.finish_job(env, job, outcome),
             Some(Next::Send(request)) => self.put(env, Port::ToFencer(EXECD), Queued::Xml(request)),
@@ -159,9 +162,9 @@ impl Host {
     }
 
     pub(super) fn executor_lost_fencer(&mut self, env: &mut Env<'_>) {
-        let Some(life) = &mut self.daemons else { return };
-        let Some(requests) = life.fencer_requests.take() else { return };
-        life.executor.handle_input(exec_now(env), Input::FencerLost);
+        let Some(daemons) = &mut self.daemons else { return };
+        let Some(requests) = daemons.fencer_requests.take() else { return };
+        daemons.executor.handle_input(exec_now(env), Input::FencerLost);
         for job in requests.abandoned() {
             let outcome = not_connected(&io::Error::from(io::ErrorKind::NotConnected));
             self.finish_job(env, job, outcome);

@@ -70,7 +70,7 @@ impl Host {
 
     /// Whether the fencer has a pending operation or agent job.
     pub(super) fn is_fencing(&self) -> bool {
-        let side = self.daemons.as_ref().and_then(|life| life.fenced.as_ref());
+        let side = self.daemons.as_ref().and_then(|daemons| daemons.fenced.as_ref());
         side.is_some_and(|side| side.core.is_busy())
     }
 
@@ -78,8 +78,8 @@ impl Host {
         let core = Core::new(&self.name, env.random.random()).with_incarnation(self.fresh_id());
         let side =
             FencedSide { core, group, pid, cib: CibLink::new(None, CIB_RETRY), last_request: 0 };
-        if let Some(life) = &mut self.daemons {
-            life.fenced = Some(side);
+        if let Some(daemons) = &mut self.daemons {
+            daemons.fenced = Some(side);
         }
         self.cpg_requests.push((Daemon::Fenced, pid, CpgRequest::Join));
         self.fenced_connect_cib(env);

@@ -331,8 +331,8 @@ impl Host {
                 cib::store::normalize_loaded(&mut document);
                 let core =
                     Based::new(&self.name, document, |_| Vec::new(), |epoch| format!("at {epoch}"));
-                if let Some(life) = &mut self.daemons {
-                    life.based = Some(BasedSide { core, group, pid });
+                if let Some(daemons) = &mut self.daemons {
+                    daemons.based = Some(BasedSide { core, group, pid });
                 }
                 self.cpg_requests.push((Daemon::Based, pid, CpgRequest::Join));
                 self.connect_cib(env, ADMIN, "cibadmin", &[]);
@@ -345,21 +345,21 @@ impl Host {
 
     /// A daemon ends or is killed; pacemakerd starts it again.
     pub(super) fn die(&mut self, env: &mut Env<'_>, party: Daemon) {
-        let Some(life) = &mut self.daemons else { return };
+        let Some(daemons) = &mut self.daemons else { return };
         match party {
             Daemon::Based => {
-                life.based = None;
+                daemons.based = None;
                 self.cut(&[Port::ToCib(CONTROLD), Port::ToCib(ATTRD), Port::ToCib(ADMIN)]);
                 self.cut(&[Port::FromCib(CONTROLD), Port::FromCib(ATTRD), Port::FromCib(ADMIN)]);
                 self.cut(&[Port::ToCib(FENCER), Port::FromCib(FENCER)]);
             }
             Daemon::Attrd => {
-                life.attrd = None;
+                daemons.attrd = None;
                 self.cut(&[Port::ToCib(ATTRD), Port::FromCib(ATTRD), Port::AttrdReconnect]);
                 self.client_gone(env, ATTRD);
             }
             Daemon::Controld => {
-                life.controld = None;
+                daemons.controld = None;
                 self.executor_loses_client(env);
                 self.cut(&[Port::ToCib(CONTROLD), Port::FromCib(CONTROLD), Port::Quorum]);
                 self.cut(&[Port::FromExecutor, Port::ToScheduler, Port::FromScheduler]);
@@ -369,7 +369,7 @@ impl Host {
                 self.drain_executor(env);
             }
             Daemon::Fenced => {
-                life.fenced = None;
+                daemons.fenced = None;
                 for client in [CONTROLD, EXECD, ADMIN] {
                     self.cut(&[Port::ToFencer(client), Port::FromFencer(client)]);
                 }
@@ -397,8 +397,8 @@ impl Host {
     /// Handles the first entry of a queue.
     pub(super) fn handle(&mut self, env: &mut Env<'_>, port: Port) {
         let Some(mail) = self.take(port) else { return };
-        if let Some(life) = &mut self.daemons {
-            life.work += 1;
+        if let Some(daemons) = &mut self.daemons {
+            daemons.work += 1;
         }
         match (port, mail) {
             (Port::Group(Daemon::Based), Queued::Engine(notice)) => {
@@ -461,14 +461,14 @@ impl Host {
     }
 
     fn next_deadline(&self) -> Option<Time> {
-        let life = self.daemons.as_ref()?;
-        let based = life.based.iter().flat_map(|side| {
+        let daemons = self.daemons.as_ref()?;
+        let based = daemons.based.iter().flat_map(|side| {
             side.core.next_deadline().into_iter().chain(side.group.next_deadline())
         });
-        let attrd = life.attrd.iter().filter_map(AttrdSide::next_deadline);
-        let controld = life.controld.iter().filter_map(ControldSide::next_deadline);
-        let fenced = life.fenced.iter().filter_map(FencedSide::next_deadline);
-        let executor = life.executor.next_deadline();
+        let attrd = daemons.attrd.iter().filter_map(AttrdSide::next_deadline);
+        let controld = daemons.controld.iter().filter_map(ControldSide::next_deadline);
+        let fenced = daemons.fenced.iter().filter_map(FencedSide::next_deadline);
+        let executor = daemons.executor.next_deadline();
         based.chain(attrd).chain(controld).chain(fenced).chain(executor).min()
     }
 
@@ -496,7 +496,7 @@ impl Host {
     }
 
     pub(super) fn age(&self) -> (u64, u64) {
-        let work = self.daemons.as_ref().map_or(0, |life| life.work);
+        let work = self.daemons.as_ref().map_or(0, |daemons| daemons.work);
         (work / 10_000, work % 10_000 * 100)
     }
 
@@ -567,7 +567,7 @@ impl Host {
 
     fn drain_based(&mut self, env: &mut Env<'_>) -> Vec<Element> {
         let mut answers = Vec::new();
-        let Some(side) = self.daemons.as_mut().and_then(|life| life.based.as_mut()) else {
+        let Some(side) = self.daemons.as_mut().and_then(|daemons| daemons.based.as_mut()) else {
             return answers;
         };
         let mut outputs = Vec::new();
@@ -611,7 +611,9 @@ impl Host {
     }
 
     fn based_on_group(&mut self, env: &mut Env<'_>, notice: EngineEvent) {
-        let Some(side) = self.daemons.as_mut().and_then(|life| life.based.as_mut()) else { return };
+        let Some(side) = self.daemons.as_mut().and_then(|daemons| daemons.based.as_mut()) else {
+            return;
+        };
         let events = super::apply_to_group(&mut side.group, env.now, notice);
         side.core
             .handle_input(env.clocks(), BasedInput::ActivePeers(side.group.peers().n_active()));
@@ -632,10 +634,10 @@ impl Host {
     // --- the scheduler ------------------------------------------------------------------------
 
     fn schedule(&mut self, env: &mut Env<'_>, request: &Element) {
-        let Some(life) = &mut self.daemons else { return };
+        let Some(daemons) = &mut self.daemons else { return };
         let Some(cib) = pacemaker::cluster::envelope::data(request) else { return };
         let now = i64::try_from(env.epoch()).unwrap_or(i64::MAX);
-        let answer = life.scheduler.calculate(request, cib, now, 0);
+        let answer = daemons.scheduler.calculate(request, cib, now, 0);
         self.plans += 1;
         if env.verbose {
             for state in cib.child("status").into_iter().flat_map(Element::children) {

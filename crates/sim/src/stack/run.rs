@@ -260,11 +260,11 @@ impl Cluster {
             11 => {
                 let parties = if self.has_fencing { 4 } else { 3 };
                 let party = Daemon::ALL[self.random.random_range(0..parties)];
-                let is_up = self.hosts[pick].daemons.as_ref().is_some_and(|life| match party {
-                    Daemon::Fenced => life.fenced.is_some(),
-                    Daemon::Based => life.based.is_some(),
-                    Daemon::Attrd => life.attrd.is_some(),
-                    Daemon::Controld => life.controld.is_some(),
+                let is_up = self.hosts[pick].daemons.as_ref().is_some_and(|daemons| match party {
+                    Daemon::Fenced => daemons.fenced.is_some(),
+                    Daemon::Based => daemons.based.is_some(),
+                    Daemon::Attrd => daemons.attrd.is_some(),
+                    Daemon::Controld => daemons.controld.is_some(),
                 });
                 if is_up {
                     self.log(format!("n{}: {party:?} is killed", pick + 1));
