@@ -52,7 +52,7 @@ pub fn write_corosync(out: &mut Exposition, engine: &Engine, observed: &Observed
     }
     links(out, engine, observed);
     if let Some(ms) = engine.token_timeout_ms {
-        let help = "The time without the token after which a node is considered lost.";
+        let help = "The token timeout in use.";
         out.gauge("quorate_token_timeout_seconds", help).add(&[], f64::from(ms) / 1000.0);
     }
 }
