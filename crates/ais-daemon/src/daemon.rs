@@ -25,6 +25,7 @@ use crate::systemd;
 /// The main loop's token for the listener. Tokens 0 to 2 are the connections to the engine.
 const LISTENER: u64 = 3;
 const SIGNALS: u64 = 4;
+/// Updates from the resource manager: the state of fencing and the cluster's events.
 const SOURCES: u64 = 5;
 /// The token of a client is its number.
 const FIRST_CLIENT: u64 = 6;
@@ -69,7 +70,7 @@ fn connect_engine() -> Result<Engine, String> {
 }
 
 pub(crate) fn run(max_locks: usize) -> Result<(), String> {
-    // Each client needs three descriptors. If this fails, fewer clients are accepted.
+    // Each client needs three descriptors. If raising the limit fails, fewer clients are accepted.
     let maximum = getrlimit(Resource::Nofile).maximum;
     let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
     let listener = Listener::bind()?;
@@ -109,13 +110,16 @@ struct Daemon {
     listener: Listener,
     sources: Sources,
     events: Loop,
+    /// The user id of `hacluster`, whose clients may make privileged requests.
     cluster_uid: u32,
     clients: BTreeMap<u64, Client>,
     next_client: u64,
     /// The clients that may have requests to handle or replies to send.
     touched: BTreeSet<u64>,
+    /// The processes that AMF components have asked the daemon to monitor.
     processes: Processes,
-    /// Whether the last connection was rejected. Only the first such rejection is logged.
+    /// Whether the last connection was rejected. Of consecutive rejections, only the first is
+    /// logged.
     is_full: bool,
 }
 
@@ -241,6 +245,7 @@ impl Daemon {
         self.perform()?;
         for number in std::mem::take(&mut self.touched) {
             self.handle_requests(number)?;
+            // The next loop must flush this client, too.
             self.touched.insert(number);
         }
         for number in std::mem::take(&mut self.touched) {
@@ -302,6 +307,7 @@ impl Daemon {
         Ok(())
     }
 
+    /// Carries out the pending outputs of `node`.
     fn perform(&mut self) -> Result<(), String> {
         while let Some(output) = self.node.poll_output() {
             match output {

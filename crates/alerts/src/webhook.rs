@@ -112,7 +112,7 @@ impl Webhook {
             .header(header::USER_AGENT, concat!("Quorate/", env!("CARGO_PKG_VERSION")))
             .header(header::CONTENT_TYPE, "application/json");
         if let Some(secret) = &self.secret {
-            // Each attempt has its own time, because receivers reject old signatures.
+            // Sign the current time, also on a retry, because receivers reject old signatures.
             let time = status::clock::now();
             let signature = hex(hmac::sign(secret, format!("{time}.{body}").as_bytes()).as_ref());
             request = request.header("Quorate-Signature", format!("t={time},v1={signature}"));
@@ -131,6 +131,7 @@ impl Webhook {
     }
 }
 
+/// The TLS algorithms of `ring`. rustls deprecates them because none is post-quantum.
 #[expect(deprecated, reason = "this provider only lacks post-quantum key exchange")]
 pub(crate) fn provider() -> Arc<rustls::crypto::CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())

@@ -31,7 +31,8 @@ struct Marks {
 
 type MarkedPaths = BTreeMap<NodePath, Marks>;
 
-/// Whether ACLs can restrict this user. `root` and `hacluster` have full access.
+/// Whether ACLs can restrict this user. `root` and `hacluster` have full access, and so does a
+/// request that names no user (§10.1).
 pub fn is_subject(user: &str) -> bool {
     !matches!(user, "" | "root" | "hacluster")
 }
@@ -50,7 +51,8 @@ pub fn grants_write(cib: &Element, user: &str, groups: &[String]) -> bool {
     entries(cib, user, groups).iter().any(|(kind, _)| *kind == Kind::Write)
 }
 
-/// The entries of a user, in document order (§10.2).
+/// The permissions of a user and the user's groups, each as its kind and XPath, in document order
+/// (§10.2).
 fn entries(cib: &Element, user: &str, groups: &[String]) -> Vec<(Kind, String)> {
     let mut found = Vec::new();
     let Some(acls) = cib.descendants().find(|element| element.name() == "acls") else {
@@ -210,9 +212,11 @@ fn copy_readable(
     any.then_some(copy)
 }
 
-/// Refuses changes a user may not make (§10.5). Every element whose attributes changed or that was
-/// removed needs write permission by the rules on the old document, every created one by the rules
-/// on the new document.
+/// Refuses changes a user may not make (§10.5). The user's permissions always come from `old`.
+///
+/// Removing an element or changing its attributes needs write permission, with the XPaths evaluated
+/// on `old`. Creating one needs it with the XPaths evaluated on `new`, unless the element is
+/// outside `acls` and has no attribute other than `id`.
 ///
 /// # Errors
 /// [`ResultCode::EACCES`].
@@ -255,7 +259,8 @@ fn may_write(marked: &MarkedPaths, path: &NodePath) -> bool {
 }
 
 impl Check<'_> {
-    /// `in_acls` is true below `acls`, where creating any element needs write permission.
+    /// Whether the user may change `old` into `new`. `in_acls` is true below `acls`, where even a
+    /// new element with only an `id` needs write permission.
     fn element(
         &self,
         (old, old_at): (&Element, &NodePath),
@@ -323,6 +328,7 @@ mod tests {
         <acl_permission id='p3' kind='write' object-type='constraints'/></acl_role></acls>\
         </configuration><status/></cib>";
 
+    /// The table of cluster options (`settings/cluster.rs`) lists the readers of each option.
     #[test]
     fn options_read_match_the_table() {
         let differences = crate::settings::Reader::AccessControl.check(|options| {

@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 use crate::event::{Event, EventData, Key};
 use crate::id::EventId;
 
-/// The limit on a serialized record or draft, in bytes.
+/// The limit on a serialized record or [draft](crate::event::Draft), in bytes.
 pub(crate) const RECORD_MAX: usize = 32 << 10;
-/// Duplicates are recognized among this many of the latest keys.
+/// The most subjects of [`Key`]s that [`Repeats`] stores. The one added first is dropped first.
 const KEYS_MAX: usize = 2048;
 
 /// An event as it is stored and sent.
@@ -80,9 +80,11 @@ impl Repeats {
 
 /// Sorts the records of any number of journals into causal order, and lists each fact once.
 pub(crate) fn merge(mut records: Vec<Record>) -> Vec<Event> {
+    // An effect has a greater id than its cause.
     records.sort_unstable_by_key(|record| record.event.id);
     records.dedup_by_key(|record| record.event.id);
     let mut repeats = Repeats::default();
+    // Maps each dropped repeat to the first report, which replaces it as the cause of other events.
     let mut replaced = BTreeMap::new();
     let keep = |record: Record| {
         if let Some(first) = repeats.note(&record) {

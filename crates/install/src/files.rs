@@ -1,5 +1,7 @@
 //! Writes an installation under a root folder and removes it again.
 //!
+//! `root` is the folder that is treated as `/`. The [`Prefix`], such as `/usr`, is inside it.
+//!
 //! A manifest records each file's digest. It lets an update remove obsolete files, and keeps
 //! locally modified files from being removed.
 

@@ -1,15 +1,16 @@
 //! The parser's fast path: reads simple tags in one pass.
 //!
-//! A plain start tag is `<name attribute="value" ...>` or `.../>`, with names of the usual
-//! characters, white space before each attribute, no attribute twice, and no references or line
-//! ends in the values. For any other input, valid or not, these functions return `None` and the
-//! caller falls back to the full parser.
+//! A plain start tag is `<name attribute="value" ...>` or `.../>`, with only [`is_plain`]
+//! characters in the names, white space before each attribute, no attribute twice, and no `&` or
+//! control character below U+0020 in the values. For any other input, valid or not, [`start_tag`]
+//! returns `None` and the caller falls back to the full parser.
 
 use std::borrow::Cow;
 
 use crate::attrs::{Packer, code_of};
 
-/// Whether a byte is a common ASCII name character.
+/// Whether a byte is an ASCII character that names may contain. Unlike XML 1.0, this includes `#`,
+/// for attributes such as `#health`.
 const fn is_plain(byte: u8) -> bool {
     matches!(byte, b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'_' | b'-' | b':' | b'.' | b'#')
 }
@@ -64,8 +65,8 @@ fn find(bytes: &[u8], mut at: usize, test: impl Fn(u64) -> u64) -> Option<usize>
     }
 }
 
-/// Finds the end of the value that starts at `at`. `None` if it contains references or newlines,
-/// which need decoding.
+/// Finds the end of the value that starts at `at`. `None` if it contains `&` or a control
+/// character such as a newline; the full parser handles those.
 #[inline]
 fn value_end(bytes: &[u8], mut at: usize, quote: u8) -> Option<usize> {
     loop {
@@ -102,6 +103,8 @@ pub(crate) fn start_tag<'a>(text: &'a str, at: usize, packer: &mut Packer) -> Op
     }
     let mut at = name_end;
     loop {
+        // Try the attribute that the packer predicts from earlier tags. Its name is one of the
+        // common ones, which are stored as a code, so the name argument stays empty.
         if let Some((code, length)) = bytes.get(at..).and_then(|rest| packer.expected(rest)) {
             let end = value_end(bytes, at + length, b'"')?;
             if !packer.push_coded(code, "", text.get(at + length..end)?) {
@@ -128,6 +131,7 @@ pub(crate) fn start_tag<'a>(text: &'a str, at: usize, packer: &mut Packer) -> Op
         };
         let value_end = value_end(bytes, equals + 2, quote)?;
         let (name, value) = (text.get(from..equals)?, text.get(equals + 2..value_end)?);
+        // Only common names have a code other than 0, and they need no check.
         let code = code_of(name);
         let good_name = code != 0 || (name.bytes().all(is_plain) && begins_name(name));
         if from == at || !good_name || !packer.push_coded(code, name, value) {
@@ -150,14 +154,14 @@ pub(crate) fn skip_space(text: &str, at: usize) -> usize {
     let Some(rest) = bytes.get(at..) else { return at };
     let length = rest.iter().take_while(|byte| is_space(**byte)).count();
     match &rest[length..] {
-        // Text content may continue after `<!` or `<?`.
+        // Text may continue after `<!` (such as CDATA) or `<?`, so the space may be part of it.
         [b'<', next, ..] if !matches!(next, b'!' | b'?') => at + length,
         _ => at,
     }
 }
 
 /// Whether `text` starts like a name (XML 1.0 §2.3): not with a digit, dot or dash.
-/// [`name_for_xml`] sanitizes the rest.
+/// It does not check for illegal characters; [`name_for_xml`] replaces those.
 pub(crate) fn begins_name(text: &str) -> bool {
     !matches!(text.as_bytes().first(), None | Some(b'0'..=b'9' | b'.' | b'-'))
 }

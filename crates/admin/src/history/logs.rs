@@ -5,7 +5,7 @@ use std::io::{self, Read, Seek};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-/// The cluster's own logs come before the system logs.
+/// The usual locations of logs: first the cluster's own, then the system's.
 const DEFAULT_PATHS: [&str; 5] = [
     "var/log/pacemaker/pacemaker.log",
     "var/log/pacemaker.log",

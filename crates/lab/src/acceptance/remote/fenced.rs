@@ -26,8 +26,8 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .has(&["Online: [ pacemaker01 pacemaker02 ]"])
         .within(60)
         .check();
-    // The disk device unfences only on the target, which a remote node cannot do, so the power
-    // device is used. Debian's fencer makes the same choice.
+    // `disk` makes the cluster unfence nodes. Its `on` action must run on the target node, which a
+    // remote node cannot do, so the fencer unfences `far` with `power`. Debian's fencer does, too.
     let nodes = "pcmk_host_list=\"pacemaker01 pacemaker02";
     let lines = format!(
         "primitive power stonith:fence_lab_switch params tag=power {nodes} far\"\n\
@@ -56,6 +56,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
 /// Prints and clears the fence agents' log.
 const UNFENCED: &str = "cat /run/lab/fence.log; rm /run/lab/fence.log";
 
+/// A remote node that loses power is fenced, and is unfenced again when it returns.
 fn lost(runner: &mut Runner) -> io::Result<()> {
     runner.lab.power_off(REMOTE_HOST)?;
     runner
@@ -63,6 +64,8 @@ fn lost(runner: &mut Runner) -> io::Result<()> {
         .has(&["reboot far by power"])
         .within(60)
         .check();
+    // The fence agent has created this file to request the reboot, and reports success once the
+    // file is removed (`crates/lab/agents/switch`).
     let order = runner.lab.shared().join("orders/far");
     runner.lab.power_on(REMOTE_HOST)?;
     start_remoted(runner, DAEMON)?;
@@ -76,7 +79,8 @@ fn lost(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
-/// `shutdown-lock` keeps resources on a stopped node, but remote connections are exempt.
+/// With `shutdown-lock`, the resources of a node that shuts down stay stopped instead of moving.
+/// Remote connections are exempt.
 fn locked(runner: &mut Runner) -> io::Result<()> {
     let Some(holder) = runner.host_of(1, "far") else {
         runner
