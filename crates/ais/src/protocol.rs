@@ -62,7 +62,7 @@ wire! {
         Sections { name: Bytes, prefix: Bytes } = 2,
         /// [`Notice::Quorum`] and [`Notice::LockLost`]
         Health = 3,
-        /// [`Notice::Protection`] for this service instance.
+        /// [`Notice::Protection`] for this component service instance (`csi`).
         Protection(Bytes) = 4,
     }
 }
@@ -89,14 +89,16 @@ wire! {
         LockLimit = 10,
         Component { name: Bytes, request: ComponentRequest } = 11,
         Respond(Response) = 12,
-        /// The members of a service instance's protection group.
+        /// The protection group of the component service instance `csi`: the components that have
+        /// this instance.
         ProtectionMembers { csi: Bytes } = 13,
     }
 }
 
 impl Request {
-    /// Whether only root and `hacluster` may send it. That includes opening the cluster's channel,
-    /// because ACLs do not filter its events.
+    /// Whether only root and `hacluster` may send it. That includes opening
+    /// [`events::CLUSTER_CHANNEL`], which carries the cluster's own events: ACLs do not filter
+    /// them.
     pub fn is_privileged(&self) -> bool {
         match self {
             Request::Component { request, .. } => matches!(request, ComponentRequest::Control(_)),
@@ -121,7 +123,8 @@ wire! {
         Thresholds(Thresholds) = 8,
         Group(GroupInfo) = 9,
         Message(Received) = 10,
-        /// The next message has this many bytes, which exceeds the capacity. It stays queued.
+        /// The next message has this many bytes, more than the `capacity` of
+        /// [`QueueCommand::Get`]. It stays queued.
         TooLarge(u64) = 11,
         View { local: NodeId, view: View } = 12,
         /// `left` counts the notices that still wait.
@@ -135,7 +138,8 @@ wire! {
     pub enum Notice {
         /// The outcome of [`Request::Submit`].
         Completed { tag: u64, outcome: Outcome } = 0,
-        /// Another request waits for this lock.
+        /// Another request waits for this lock. `signal` is the value that it passed in
+        /// [`LockCommand::Acquire`].
         Waiter { lock: u64, signal: u64, held: Mode, requested: Mode } = 1,
         /// The cluster released this lock while this node was not a member.
         LockLost { lock: u64 } = 2,

@@ -1,4 +1,5 @@
-//! Monotonic time as a value. Cores never read a clock: their shells pass the time in.
+//! Monotonic time as a value. A core (a state machine without I/O) never reads a clock. Its shell,
+//! the code that performs its I/O, passes the time in. See `ARCHITECTURE.md`.
 
 use std::fmt;
 use std::ops::{Add, Sub};

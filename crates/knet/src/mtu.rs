@@ -19,7 +19,8 @@ pub struct Envelope {
 const BLOCK: usize = 16;
 
 impl Envelope {
-    /// The most message bytes that fit into a datagram of `payload` bytes.
+    /// The data MTU: the most message bytes that fit into `payload` bytes of UDP or SCTP payload,
+    /// after encryption and the largest knet header (`BEAT_SIZE`).
     pub fn max_data(self, payload: usize) -> usize {
         let inner = if self.cipher {
             let room = payload.saturating_sub(BLOCK + self.hash);
@@ -39,7 +40,8 @@ impl Envelope {
         }
     }
 
-    /// The data MTU that any path supports.
+    /// The data MTU that any path supports. It assumes IPv4's minimum packet size (576) with the
+    /// largest headers: IPv6 (40) and SCTP (28).
     pub fn minimum(self) -> usize {
         self.max_data(576 - (40 + 28))
     }

@@ -59,12 +59,13 @@ const READ_ONLY_KEYS: &[&str] = &[
     "config.totemconfig_reload_in_progress",
 ];
 
-/// Whether only root may set this key to `value`, or delete it (`None`). The engine runs as root:
-/// it opens log files, and reboots or powers off the host when a resource fails. Unprivileged
-/// clients must not grant access to other users either. Corosync 3.1.7 has no such restriction.
+/// Whether only root may set this key to `value`, or delete it (`None`). The engine acts on
+/// these keys as root: it opens the log files, and reboots or powers off the host when something
+/// that it watches below `resources.` fails. `uidgid.` keys grant access to other users.
+/// Corosync 3.1.7 has no such restriction.
 ///
-/// Programs watched through libsam write below `resources.process.`; their recovery is `quit` or
-/// `restart`.
+/// Unprivileged programs that use libsam must write below `resources.process.`. They set `recovery`
+/// to `quit` or `restart`, so only `reboot` and `shutdown` are reserved for root there.
 pub fn is_for_root(key: &str, value: Option<&Value>) -> bool {
     if key.starts_with("resources.process.") {
         let recovery = value.and_then(Value::as_text).filter(|_| key.ends_with(".recovery"));

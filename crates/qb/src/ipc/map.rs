@@ -23,12 +23,13 @@ pub(crate) struct Mapping {
     slot: usize,
 }
 
-// SAFETY: the mapping belongs to this value alone (nothing is bound to the mapping thread), and
-// all access is by atomics or raw copies of memory that foreign processes change anyway.
+// SAFETY: the mapping belongs to this value alone and is not tied to the thread that created it.
+// All access is by atomics or raw copies of memory that foreign processes change anyway.
 unsafe impl Send for Mapping {}
 
 impl Mapping {
-    /// Maps `len` bytes of a file. Bytes beyond its end may be touched only within its last page.
+    /// Maps `len` bytes of a file. If the file is shorter, an access beyond the file's last page
+    /// counts as truncation.
     pub(crate) fn new(file: impl AsFd, len: usize) -> Result<Mapping, Errno> {
         install_handler();
         let slot = Slot::claim().ok_or(Errno::NOMEM)?;
@@ -172,7 +173,8 @@ extern "C" fn on_bus_error(_: libc::c_int, info: *mut libc::siginfo_t, _: *mut l
         if len > 0 && address >= start && address - start < len {
             slot.truncated.store(true, Ordering::Relaxed);
             // SAFETY: replaces exactly one of our own mappings by zero pages, which keeps every
-            // reference into it valid. errno may change; the interrupted code is a memory access.
+            // reference into it valid. errno is not saved, because the signal interrupts a memory
+            // access, not a system call.
             let mapped = unsafe {
                 libc::mmap(
                     start as *mut libc::c_void,

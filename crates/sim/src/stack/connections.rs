@@ -1,5 +1,6 @@
-//! Tests of remote nodes, guest nodes and bundles. Their resources must run wherever the connection
-//! is hosted. Adding or removing them must not stop other resources or cause repeated transitions.
+//! Tests of remote nodes, guest nodes and bundles. Resources must run inside them, whichever
+//! cluster node holds the connection. Adding or removing such a node or bundle must not stop other
+//! resources or cause repeated transitions.
 
 use std::time::Duration;
 
@@ -55,6 +56,7 @@ impl Cluster {
         self.administrate(0, Op::Replace, "resources", resources.clone());
     }
 
+    /// The cluster nodes that run `resource`. For remote and guest nodes, see [`Self::runs_in`].
     fn place_of(&self, resource: &str) -> Vec<usize> {
         (0..NODES).filter(|at| self.hosts[*at].running.resources().contains(resource)).collect()
     }
@@ -274,7 +276,7 @@ fn a_remote_node_that_shuts_down_is_emptied_first() {
         }
         assert_eq!(cluster.remotes.hosts["rem"].running.stops("far"), 1);
         cluster.remotes.cut(cluster.now, "rem");
-        // Other nodes take over immediately, and keep running while the cluster tries to reconnect.
+        // A cluster node takes over `far` immediately, and runs it during the reconnect attempts.
         for _ in 0..20 {
             cluster.run_for(Duration::from_secs(3));
             assert_eq!(cluster.place_of("far").len(), 1);

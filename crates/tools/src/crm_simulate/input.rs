@@ -20,9 +20,10 @@ use crate::output::{Fail, print_error};
 pub(super) struct SimulationInput {
     /// The CIB, upgraded to the scheduler's schema.
     pub(super) cib: Element,
-    /// The CIB in the schema used for saving results.
+    /// The CIB for saving results. It keeps the input's schema, unless that is older than 3.0.
     pub(super) to_save: Element,
-    /// The CIB comes from a cluster or shadow CIB, so its values are not masked.
+    /// Whether the CIB comes from a cluster or shadow CIB (`--live-check`). Otherwise it comes from
+    /// a file or stdin, and the scheduler assumes that its passwords may have been masked.
     pub(super) live: bool,
     pub(super) destinations: Vec<Destination>,
 }
@@ -73,8 +74,8 @@ pub(super) fn read(location: &CibLocation, parsed: &Parsed) -> Result<Simulation
     cib.child_or_new("status");
     let mut to_save = cib.clone();
     let cib = in_current_schema(cib, &text)?;
-    // The oldest supported peer must be able to read the saved CIB. Keep its schema, or upgrade it
-    // only as far as that peer would.
+    // Pacemaker 2.1.5 must be able to read the saved CIB, so it does not get the scheduler's
+    // schema. Only a schema older than 3.0 is upgraded, at most to the newest of Pacemaker 2.1.5.
     if schema::version_of(to_save.get("validate-with").unwrap_or("")).is_some_and(|v| v < 300)
         && let Ok(upgraded) = cib::upgrade::upgrade(&to_save, None)
     {
@@ -115,7 +116,7 @@ fn in_current_schema(cib: Element, text: &Text) -> Result<Element, Fail> {
             }
         };
     }
-    // A CIB that is already valid in the newest schema needs no transformations.
+    // A CIB that is already valid in the scheduler's schema needs no transformations.
     if schema::is_valid_as(&cib, NEWEST) {
         let mut cib = cib;
         cib.set("validate-with", newest);

@@ -20,8 +20,8 @@ impl Srp {
         if self.discard_tokens || !matches!(self.state, State::Operational | State::Recovery) {
             return;
         }
-        // Drop foreign and duplicate tokens before they affect idle detection. (Upstream checks the
-        // sequence numbers first.)
+        // Drop foreign and duplicate tokens before they affect idle detection. (Upstream counts an
+        // idle rotation first, and drops them afterwards.)
         if token.ring_id != self.ring_id || seq::le(token.token_seq, self.rotation.token_seq) {
             return;
         }
@@ -220,7 +220,7 @@ impl Srp {
         }
     }
 
-    /// Whether this node's messages are piling up, so that the shell should batch client requests.
+    /// Whether this node's messages are piling up, so that the caller should batch client requests.
     pub fn is_flooded(&self, now: Time) -> bool {
         self.state == State::Operational && self.hold.is_flooded(now)
     }
