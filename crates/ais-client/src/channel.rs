@@ -40,7 +40,9 @@ impl Channel {
         }
     }
 
-    /// Subscribes to the events whose patterns pass the filters, starting with the retained ones.
+    /// Subscribes to the events that pass all filters. Each filter tests the entry of
+    /// [`Content::patterns`] at the same position. Earlier events whose [`Content::retention`] has
+    /// not expired are delivered first.
     pub fn subscribe(&self, filters: Vec<Filter>) -> Result<(), Error> {
         let (handle, id) = (self.handle, next_number() as u32);
         self.connection.call(&Request::Subscribe { handle, id, filters }).map(drop)

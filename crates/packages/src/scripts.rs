@@ -5,7 +5,8 @@ use cib::FeatureSet;
 
 use crate::table::{PROGRAM, Package};
 
-/// `preinst` creates this file so that `postinst` can distinguish a first installation.
+/// On a first installation, `preinst` creates the file with this path plus `-SERVICE`, so that
+/// `postinst` can distinguish that from an update.
 const FIRST_INSTALL_MARKER: &str = "/run/quorate-new";
 
 /// A script that exits with 1 if this node could not rejoin its cluster with this release. It reads
@@ -101,7 +102,7 @@ pub fn before_removal(package: &Package) -> Option<String> {
     ))
 }
 
-/// `postrm`. The cluster's user is kept, since it may own files anywhere.
+/// `postrm`. The user `hacluster` is kept, since it may own files anywhere.
 pub fn after_removal(package: &Package) -> Option<String> {
     if package.service.is_none() && package.state.is_empty() {
         return None;

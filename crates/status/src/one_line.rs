@@ -50,6 +50,7 @@ impl View {
             } else if node.online {
                 online += 1;
             } else {
+                // The format has a comma after "No DC", but none between offline nodes.
                 warnings.push_str(
                     if warnings.starts_with(" No DC") && !warnings.contains("offline") {
                         ","

@@ -1,4 +1,7 @@
-//! The handles and callbacks of the availability service.
+//! The handles and callbacks of `libSaAmf`, the Availability Management Framework (AMF).
+//!
+//! A CSI (component service instance) is a workload that is assigned to a component, for example
+//! as active or standby. The components that have the same CSI form its protection group.
 
 use std::sync::Arc;
 
@@ -13,9 +16,12 @@ use crate::session::{Service, Session, export_life_cycle, initialize};
 use crate::table::Table;
 use crate::tracking::Tracks;
 
+/// `SA_AMF_CSI_ADD_ONE`: the CSI is new to the component.
 const ADD_ONE: u32 = 1;
+/// `SA_AMF_CSI_TARGET_ONE`: the callback is about one CSI that the component already has.
 const TARGET_ONE: u32 = 2;
 
+/// `SaAmfHealthcheckKeyT`.
 #[repr(C)]
 pub struct Key {
     pub bytes: [u8; 32],
@@ -49,6 +55,7 @@ struct Attributes {
     count: u32,
 }
 
+/// `SaAmfCSIDescriptorT`.
 #[repr(C)]
 pub struct Descriptor {
     flags: u32,
@@ -57,6 +64,7 @@ pub struct Descriptor {
     attributes: Attributes,
 }
 
+/// `SaAmfProtectionGroupNotificationT`: a member of a protection group, and how it has changed.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct Item {
@@ -76,7 +84,8 @@ type ByPointer = extern "C" fn(u64, &Name, u32, &mut Descriptor);
 type ByValue = extern "C" fn(u64, &Name, u32, Descriptor);
 type Plain = Option<extern "C" fn(u64, &Name)>;
 
-/// `SaAmfCallbacksT`, with either form of the callback for assignments.
+/// `SaAmfCallbacksT`. `A` is the type of the callback that assigns a CSI: OpenAIS passes its
+/// descriptor by pointer ([`ByPointer`]), and the standard by value ([`ByValue`]).
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct Callbacks<A> {
@@ -131,6 +140,8 @@ impl Amf {
         Amf { callbacks, tracks: Tracks::default() }
     }
 
+    /// Calls the `track` callback. `members` is the size of the whole protection group; `items` may
+    /// list only the members that changed.
     pub fn report(&self, csi: &[u8], mut items: Vec<Item>, members: usize) {
         let mut buffer = Items { count: items.len() as u32, items: items.as_mut_ptr() };
         if let Some(callback) = self.callbacks.track {

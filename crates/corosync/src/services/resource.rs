@@ -1,4 +1,8 @@
-//! The resource state and poll period, shared by `mon` and `wd`.
+//! The state and poll period of a resource, shared by the services `mon` (system monitor) and `wd`
+//! (watchdog).
+//!
+//! A resource here is not a cluster resource. It is something that the engine watches through cmap
+//! keys below `resources.`: memory use, load, or a process that uses libsam.
 //!
 //! Source: `spec/corosync-services.md` §10.
 
@@ -30,7 +34,7 @@ impl State {
     }
 }
 
-/// Changes a resource's state and logs the transition.
+/// Changes a resource's state and logs the change, with `event` as its cause.
 pub(super) fn enter(
     ctx: &mut Ctx<'_>,
     subsys: &'static str,
@@ -45,7 +49,8 @@ pub(super) fn enter(
     });
 }
 
-/// Reads `poll_period`, which is a u64 or a string. The error is the value if it is out of range.
+/// Reads the cmap key `{base}.poll_period`: milliseconds, as a u64 or a string. A missing or
+/// unparsable value gives the default. A number that is out of range is returned as the error.
 pub(super) fn period(map: &Map, base: &str) -> Result<Duration, u64> {
     let key = format!("{base}.poll_period");
     let wanted = match map.get(&key) {

@@ -29,6 +29,7 @@ impl Drop for PanicGuard {
 /// The event loop's handle to the worker thread.
 #[derive(Debug)]
 pub(super) struct Worker {
+    /// The number identifies the client. It comes back with the reply.
     requests: Sender<(u64, Element)>,
     replies: Receiver<(u64, Element)>,
     wake: OwnedFd,
@@ -80,7 +81,7 @@ impl AsFd for Worker {
 
 struct InputToSave {
     series: Series,
-    /// The sequence number at which the series starts over.
+    /// The file number at which the series starts again from 0; negative for no limit.
     wrap: i64,
     now: i64,
 }
@@ -88,6 +89,8 @@ struct InputToSave {
 #[derive(Default)]
 struct Planner {
     core: Core,
+    /// The file of the latest input, which is reported again while the input is unchanged. `None`
+    /// if that input was not saved.
     last_file: Option<String>,
 }
 

@@ -1,4 +1,5 @@
-//! The table of resources and nodes.
+//! The board: a table with a row for each resource and a column for each node. On a narrow screen,
+//! the stylesheet displays it as a list.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -22,6 +23,7 @@ pub struct Mark {
 
 impl Mark {
     pub fn of(context: Context<'_>, resource: &Resource, node: &str) -> Option<Mark> {
+        // While the cluster is down on this node, the model has only the last known state.
         let is_past = context.is_down();
         let next = resource.next.iter().find(|next| next.node == node).filter(|_| !is_past);
         let instance = resource.instances.iter().find(|instance| instance.node == node);
@@ -106,7 +108,7 @@ enum Row<'a> {
         resource: &'a Resource,
         is_member: bool,
     },
-    /// Healthy resources, counted by node. `pattern` finds them.
+    /// Healthy resources, counted by node. The row links to a search for `pattern`.
     Counted {
         label: String,
         pattern: String,
@@ -138,7 +140,7 @@ pub fn is_healthy(resource: &Resource) -> bool {
         ResourceRole::Stopped => ResourceState::Stopped,
         _ => ResourceState::Running,
     };
-    // `next` also lists the nodes on which a resource stays.
+    // An entry in `next` is not always a move: it can name a node on which the resource runs.
     let stays =
         resource.next.iter().all(|to| resource.instances.iter().any(|it| it.node == to.node));
     resource.state == wanted && resource.failures.is_empty() && stays
@@ -152,6 +154,8 @@ fn prefix(id: &str) -> &str {
     }
 }
 
+/// The rows of a board that would exceed [`ROWS_MAX`]. Resources with problems are listed; healthy
+/// ones are counted by the [`prefix`] of their id. `tops` are the resources without a parent.
 fn folded<'a>(tops: &[&'a Resource], all: &ById<'a>) -> Vec<Row<'a>> {
     let mut rows = Vec::new();
     let (healthy, mut others): (Vec<&Resource>, Vec<_>) =
@@ -210,9 +214,11 @@ pub fn of(context: Context<'_>, resources: &[&Resource]) -> Markup {
     table(context, &rows.collect::<Vec<_>>())
 }
 
-// Browsers drop the roles of a table that is displayed as a list, so they are explicit.
+// The ARIA `role` attributes are explicit, because browsers drop the implicit ones when the
+// stylesheet displays a table as a list.
 fn table(context: Context<'_>, rows: &[Row<'_>]) -> Markup {
     let nodes = &context.model.nodes;
+    // CSS classes that set the width below which the board becomes a list.
     let size = match nodes.len() {
         ..=3 => "",
         4 => "four",
