@@ -216,7 +216,8 @@ fn copy_readable(
 ///
 /// Removing an element or changing its attributes needs write permission, with the XPaths evaluated
 /// on `old`. Creating one needs it with the XPaths evaluated on `new`, unless the element is
-/// outside `acls` and has no attribute other than `id`.
+/// outside `acls` and has no attribute other than `id`. Siblings of the same name that the user may
+/// not write must keep their order; Pacemaker does not check that.
 ///
 /// # Errors
 /// [`ResultCode::EACCES`].
@@ -285,12 +286,17 @@ impl Check<'_> {
             }
         }
         let below_acls = in_acls || old.name() == "acls";
+        // For each element name, the old position of the latest sibling that the user may not move.
+        let mut last_read_only = BTreeMap::new();
         for (position, node) in new.nodes().iter().enumerate() {
             let Node::Element(child) = node else { continue };
             let child_at = new_at.child(position);
             let allowed = match before.get_mut(&key(child)).and_then(VecDeque::pop_front) {
-                Some((was_at, was)) => {
-                    self.element((was, &old_at.child(was_at)), (child, &child_at), below_acls)
+                Some((was_position, was)) => {
+                    let was_at = old_at.child(was_position);
+                    let keeps_order = may_write(self.old_marks, &was_at)
+                        || last_read_only.insert(child.name(), was_position) < Some(was_position);
+                    keeps_order && self.element((was, &was_at), (child, &child_at), below_acls)
                 }
                 None => self.created(child, &child_at, below_acls),
             };
@@ -303,8 +309,8 @@ impl Check<'_> {
     }
 
     fn created(&self, element: &Element, at: &NodePath, in_acls: bool) -> bool {
-        let plain = !in_acls && element.attrs().all(|(name, _)| name == "id");
-        (plain || may_write(self.new_marks, at))
+        let needs_no_permission = !in_acls && element.attrs().all(|(name, _)| name == "id");
+        (needs_no_permission || may_write(self.new_marks, at))
             && element.nodes().iter().enumerate().all(|(position, node)| match node {
                 Node::Element(child) => {
                     let in_acls = in_acls || element.name() == "acls";
@@ -335,6 +341,21 @@ mod tests {
             is_on(options);
         });
         assert!(differences.is_empty(), "{differences:?}");
+    }
+
+    /// The order of a group's members, for example, decides how they are started.
+    #[test]
+    fn reordering_needs_write_permission() {
+        let with = |resources: &str, constraints: &str| {
+            let text = DOC
+                .replace("<resources>", &format!("<resources><group id='g'>{resources}</group>"));
+            let constraints = format!("<constraints>{constraints}</constraints>");
+            xml::parse(&text.replace("<constraints/>", &constraints)).unwrap()
+        };
+        let (ab, ba) = ("<x id='a'/><x id='b'/>", "<x id='b'/><x id='a'/>");
+        let old = with(ab, ab);
+        assert_eq!(check_change(&old, &with(ba, ab), "ann", &[]), Err(ResultCode::EACCES));
+        assert_eq!(check_change(&old, &with(ab, ba), "ann", &[]), Ok(()));
     }
 
     #[test]
