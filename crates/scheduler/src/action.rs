@@ -166,6 +166,11 @@ impl Action {
     pub fn not(&self, flags: u32) -> bool {
         self.flags & flags == 0
     }
+
+    /// Whether the action belongs in the graph. This is final only after the orderings are applied.
+    pub(crate) fn will_run(&self) -> bool {
+        self.is(flag::RUNNABLE) && (self.not(flag::OPTIONAL) || self.is(flag::ALWAYS))
+    }
 }
 
 /// The actions of a resource that share a key.

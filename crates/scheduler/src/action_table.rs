@@ -3,7 +3,7 @@
 use std::ops::{Index, IndexMut};
 
 use ecow::EcoString;
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashSet};
 
 use crate::action::{Action, KeyedActions, Relation, task_hash};
 use crate::ids::{ActIx, Arena, NodeIx, RscIx};
@@ -165,6 +165,21 @@ impl Actions {
         self.all[first].after.push(side(then));
         self.all[then].before.push(side(first));
         true
+    }
+
+    /// Whether a chain of relations leads from `first` to `last`, through actions that will run.
+    pub(crate) fn runs_before(&self, first: ActIx, last: ActIx) -> bool {
+        let (mut pending, mut visited) = (vec![first], HashSet::new());
+        while let Some(ix) = pending.pop() {
+            if !self[ix].will_run() || !visited.insert(ix) {
+                continue;
+            }
+            if ix == last {
+                return true;
+            }
+            pending.extend(self[ix].after.iter().map(|relation| relation.action));
+        }
+        false
     }
 
     /// Frees the index that only [`relate`](Self::relate) needs.

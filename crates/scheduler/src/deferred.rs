@@ -1,4 +1,4 @@
-//! Work that is found while the history is read, but can only be done by a later stage.
+//! Work that one stage finds, but only a later stage can do.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use ecow::EcoString;
 use hashbrown::HashSet;
 use xml::Element;
 
-use crate::ids::{NodeIx, RscIx};
+use crate::ids::{ActIx, NodeIx, RscIx};
 
 /// A comparison of a bundle connection's parameters, which needs the assigned host.
 #[derive(Clone)]
@@ -18,12 +18,23 @@ pub(crate) struct ParamCheck {
     pub is_failure: bool,
 }
 
+/// An ordering that depends on which actions will run, so it is applied after all others.
+#[derive(Clone, Copy)]
+pub(crate) enum LateOrdering {
+    /// Keeps a resource from running twice; Pacemaker has no such ordering. Both sides are a
+    /// resource and a task. It applies only to a `then` that will run.
+    Precaution { first: (RscIx, &'static str), then: (RscIx, &'static str) },
+    /// Pacemaker always has this ordering. It is left out if it would close a cycle.
+    StartAfterFencing { fence: ActIx, start: ActIx },
+}
+
 #[derive(Clone, Default)]
 pub(crate) struct Deferred {
     stops: Vec<RscIx>,
     /// History entries by node and id.
     reschedules: HashSet<(NodeIx, EcoString)>,
     param_checks: Vec<ParamCheck>,
+    orderings: Vec<LateOrdering>,
 }
 
 impl Deferred {
@@ -55,5 +66,13 @@ impl Deferred {
     /// Newest first.
     pub(crate) fn take_param_checks(&mut self) -> impl Iterator<Item = ParamCheck> + use<> {
         std::mem::take(&mut self.param_checks).into_iter().rev()
+    }
+
+    pub(crate) fn order(&mut self, ordering: LateOrdering) {
+        self.orderings.push(ordering);
+    }
+
+    pub(crate) fn take_orderings(&mut self) -> Vec<LateOrdering> {
+        std::mem::take(&mut self.orderings)
     }
 }

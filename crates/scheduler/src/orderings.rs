@@ -13,6 +13,7 @@ pub(crate) use limits::Limits;
 
 use crate::Scheduler;
 use crate::action::{End, flag, rel};
+use crate::deferred::LateOrdering;
 use crate::ids::{ActIx, RscIx};
 use crate::model::Role;
 use crate::text::{op_key, parse_op_key};
@@ -44,7 +45,39 @@ impl Scheduler {
         for ix in &all {
             self.update_action(*ix);
         }
+        for ordering in self.deferred.take_orderings() {
+            self.apply_late_ordering(ordering);
+        }
         self.disable_invalid_relations();
+    }
+
+    fn apply_late_ordering(&mut self, ordering: LateOrdering) {
+        match ordering {
+            LateOrdering::Precaution { first, then } => {
+                let origin = if first.1 == "monitor" { Origin::Probe } else { Origin::Remote };
+                let [firsts, mut thens] = [first, then].map(|(rsc, task)| {
+                    self.actions.find(rsc, &op_key(&self.cluster.rscs[rsc].id, task, 0), None)
+                });
+                thens.retain(|then| self.actions[*then].will_run());
+                self.with_reason(
+                    || origin,
+                    |sched| {
+                        for first in firsts {
+                            for then in &thens {
+                                sched.relate(first, *then, rel::ORDERED);
+                            }
+                        }
+                    },
+                );
+            }
+            LateOrdering::StartAfterFencing { fence, start } => {
+                if !self.actions.runs_before(start, fence) {
+                    let flags = rel::ORDERED | rel::FIRST_BLOCKS_THEN;
+                    self.with_reason(|| Origin::Fencing, |sched| sched.relate(fence, start, flags));
+                    self.update_action(start);
+                }
+            }
+        }
     }
 
     /// Resolves an ordering's key to the resource's actions.

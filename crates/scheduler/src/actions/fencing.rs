@@ -4,6 +4,7 @@ use ecow::eco_format;
 
 use crate::Scheduler;
 use crate::action::{End, Needs, flag, rel};
+use crate::deferred::LateOrdering;
 use crate::ids::{ActIx, NodeIx, RscIx};
 use crate::model::{Severity, Variant};
 use crate::text::op_key;
@@ -147,7 +148,8 @@ impl Scheduler {
         for rsc in self.cluster.nodes[guest].running.clone() {
             let leaves = self.assignments.node(rsc).is_some_and(|assigned| assigned != guest);
             if leaves {
-                self.order_tasks(launcher, "monitor", rsc, "start", rel::ORDERED);
+                let (first, then) = ((launcher, "monitor"), (rsc, "start"));
+                self.deferred.order(LateOrdering::Precaution { first, then });
             }
         }
     }
@@ -182,11 +184,12 @@ impl Scheduler {
                 }
                 Needs::Quorum => {
                     let r = &self.cluster.rscs[rsc];
-                    if self.actions[ix].task == "start"
+                    let may_be_there = self.actions[ix].task == "start"
                         && r.allowed.get(node).is_some()
-                        && !self.is_known_on(rsc, node)
-                        && !(self.follows_stop(fence) && self.probes_launcher_through(rsc, node))
-                    {
+                        && !self.is_known_on(rsc, node);
+                    if may_be_there && self.probes_launcher_through(rsc, node) {
+                        self.deferred.order(LateOrdering::StartAfterFencing { fence, start: ix });
+                    } else if may_be_there {
                         self.relate(fence, ix, rel::ORDERED | rel::FIRST_BLOCKS_THEN);
                     }
                 }
@@ -194,15 +197,8 @@ impl Scheduler {
         }
     }
 
-    /// Whether the fencing of a guest waits for a stop of its launcher or its connection.
-    fn follows_stop(&self, fence: ActIx) -> bool {
-        let earlier = &self.actions[fence].before;
-        earlier.iter().any(|relation| self.actions[relation.action].task == "stop")
-    }
-
-    /// Whether the guest's launcher will be probed through this connection. The probe precedes any
-    /// stop that fences the guest. If the connection waited for that fencing, the graph would have
-    /// a cycle.
+    /// Whether the guest's launcher will be probed through this connection. The fencing of the
+    /// guest may have to wait for that probe, and then the connection must not wait for it.
     fn probes_launcher_through(&self, connection: RscIx, guest: NodeIx) -> bool {
         let launcher = self.cluster.guest_launcher(guest);
         let Some(launcher) = launcher.filter(|it| self.cluster.rscs[*it].managed) else {

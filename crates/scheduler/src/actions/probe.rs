@@ -3,6 +3,7 @@
 
 use crate::Scheduler;
 use crate::action::{End, flag, rel};
+use crate::deferred::LateOrdering;
 use crate::ids::{ActIx, NodeIx, ProbeMode, RscIx};
 use crate::model::{Resource, Role, Variant};
 use crate::text::op_key;
@@ -213,7 +214,8 @@ impl Scheduler {
                     && self.has_unprobed_node(launcher)
                     && let Some(task) = self.task_unsafe_until_probed(rsc, node)
                 {
-                    self.order_tasks(launcher, "monitor", outer, task, rel::ORDERED);
+                    let (first, then) = ((launcher, "monitor"), (outer, task));
+                    self.deferred.order(LateOrdering::Precaution { first, then });
                 }
                 return false;
             }

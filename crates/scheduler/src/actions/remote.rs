@@ -6,6 +6,7 @@ use xml::Element;
 
 use crate::Scheduler;
 use crate::action::{End, flag, rel};
+use crate::deferred::LateOrdering;
 use crate::ids::{ActIx, NodeIx, RscIx};
 use crate::model::{Role, Variant};
 use crate::text::op_key;
@@ -84,7 +85,8 @@ impl Scheduler {
                 let is_elsewhere =
                     self.assignments.node(rsc).is_some_and(|assigned| assigned != node);
                 if may_be_there && is_elsewhere && r.active.is_empty() && !r.is_connection {
-                    self.order_tasks(connection, "start", rsc, "start", rel::ORDERED);
+                    let (first, then) = ((connection, "start"), (rsc, "start"));
+                    self.deferred.order(LateOrdering::Precaution { first, then });
                 }
             }
         }
