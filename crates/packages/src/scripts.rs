@@ -37,7 +37,7 @@ elif [ -n "$set" ] && older "$set" {min} && grep -qsx {daemon} /proc/[0-9]*/comm
     echo "first, or stop the cluster on all nodes, install, and start it." >&2
     exit 1
 elif [ -n "$set" ] && ! older "$set" {min}; then
-    echo "This node's cluster speaks feature set $set: Quorate {version} can join it."
+    echo "This node's cluster uses feature set $set: Quorate {version} can join it."
 fi
 "#
     )
