@@ -10,7 +10,7 @@ use crate::id::EventId;
 /// The limit on a serialized record or [draft](crate::event::Draft), in bytes.
 pub(crate) const RECORD_MAX: usize = 32 << 10;
 /// The most subjects of [`Key`]s that [`Repeats`] stores. The one added first is dropped first.
-const KEYS_MAX: usize = 2048;
+const SUBJECTS_MAX: usize = 2048;
 
 /// An event as it is stored and sent.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -67,7 +67,7 @@ impl Repeats {
             None => {
                 self.seen.insert(subject.clone(), (state, record.event.id));
                 self.order.push_back(subject);
-                if self.order.len() > KEYS_MAX
+                if self.order.len() > SUBJECTS_MAX
                     && let Some(oldest) = self.order.pop_front()
                 {
                     self.seen.remove(&oldest);

@@ -65,8 +65,9 @@ const READ_ONLY_KEYS: &[&str] = &[
 /// Corosync 3.1.7 has no such restriction.
 ///
 /// Unprivileged programs that use libsam must write below `resources.process.`. They set `recovery`
-/// to `quit` or `restart`, so only `reboot` and `shutdown` are reserved for root there.
-pub fn is_for_root(key: &str, value: Option<&Value>) -> bool {
+/// to `quit` or `restart`, so only `reboot` and `shutdown` are reserved for root there. If a
+/// watchdog device is configured, `quit` still resets the host, as it does with Corosync.
+pub fn requires_root(key: &str, value: Option<&Value>) -> bool {
     if key.starts_with("resources.process.") {
         let recovery = value.and_then(Value::as_text).filter(|_| key.ends_with(".recovery"));
         return recovery.is_some_and(|word| word == "reboot" || word == "shutdown");

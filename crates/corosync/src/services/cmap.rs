@@ -11,7 +11,7 @@ use std::time::Duration;
 use base::log::Priority;
 use base::{NodeId, Time};
 
-use crate::cmap::{Change, Map, Value, is_for_root};
+use crate::cmap::{Change, Map, Value, requires_root};
 use crate::engine::{ConnId, Ctx, Environment, Output, ServiceId, exec_id};
 use crate::measurements;
 use crate::wire::{CsError, Fields, Message};
@@ -513,7 +513,7 @@ fn may_change(
     if ctx.map.is_read_only(key) {
         return false;
     }
-    let may = !is_for_root(key, value) || env.is_root(conn);
+    let may = !requires_root(key, value) || env.is_root(conn);
     if !may {
         ctx.log(Priority::Warning, SUBSYS, || format!("{key} can be changed by root only"));
     }

@@ -106,8 +106,8 @@ fn in_current_schema(cib: Element, text: &Text) -> Result<Element, Fail> {
     let Some(version) = schema::version_of(&name) else {
         return Err(Fail::silent(CrmExit::Config));
     };
-    let newest = schema::name_of(NEWEST);
-    if version >= NEWEST {
+    let newest = schema::name_of(SCHEDULER_SCHEMA);
+    if version >= SCHEDULER_SCHEMA {
         return match schema::validate_as(&cib, version) {
             Ok(()) => Ok(cib),
             Err(problems) => {
@@ -117,7 +117,7 @@ fn in_current_schema(cib: Element, text: &Text) -> Result<Element, Fail> {
         };
     }
     // A CIB that is already valid in the scheduler's schema needs no transformations.
-    if schema::is_valid_as(&cib, NEWEST) {
+    if schema::is_valid_as(&cib, SCHEDULER_SCHEMA) {
         let mut cib = cib;
         cib.set("validate-with", newest);
         admin::log::schema_upgrade(&[], &cib);
@@ -133,11 +133,11 @@ fn in_current_schema(cib: Element, text: &Text) -> Result<Element, Fail> {
         ));
         Err(Fail::silent(CrmExit::Config))
     };
-    match cib::upgrade::upgrade_to(&cib, NEWEST) {
+    match cib::upgrade::upgrade_to(&cib, SCHEDULER_SCHEMA) {
         Err(_) => refuse(format!("does not validate with any schema from {name} to the latest")),
         Ok(done) => {
             let reached = done.document.get("validate-with").unwrap_or("").to_owned();
-            if schema::version_of(&reached).is_none_or(|reached| reached < NEWEST) {
+            if schema::version_of(&reached).is_none_or(|reached| reached < SCHEDULER_SCHEMA) {
                 return refuse(format!("would not upgrade past {reached}"));
             }
             admin::log::schema_upgrade(&done.steps, &done.document);
@@ -147,7 +147,7 @@ fn in_current_schema(cib: Element, text: &Text) -> Result<Element, Fail> {
 }
 
 /// The schema that the scheduler needs.
-const NEWEST: Version = scheduler::upgrade::SCHEMA;
+const SCHEDULER_SCHEMA: Version = scheduler::upgrade::SCHEMA;
 
 /// Prints validation errors as `FILE:LINE:COLUMN: MESSAGE`.
 fn print_problems(problems: &[schema::Problem], text: &Text) {

@@ -46,7 +46,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
         .within(60)
         .check();
     runner
-        .step("the node was unfenced before the start", 1, UNFENCED)
+        .step("the node was unfenced before the start", 1, TAKE_FENCE_LOG)
         .has(&["on far by power"])
         .check();
     lost(runner)?;
@@ -54,7 +54,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
 }
 
 /// Prints and clears the fence agents' log.
-const UNFENCED: &str = "cat /run/lab/fence.log; rm /run/lab/fence.log";
+const TAKE_FENCE_LOG: &str = "cat /run/lab/fence.log; rm /run/lab/fence.log";
 
 /// A remote node that loses power is fenced, and is unfenced again when it returns.
 fn lost(runner: &mut Runner) -> io::Result<()> {
@@ -75,7 +75,7 @@ fn lost(runner: &mut Runner) -> io::Result<()> {
         .has(&HEALTHY)
         .within(90)
         .check();
-    runner.step("it was unfenced again", 1, UNFENCED).has(&["on far by power"]).check();
+    runner.step("it was unfenced again", 1, TAKE_FENCE_LOG).has(&["on far by power"]).check();
     Ok(())
 }
 
