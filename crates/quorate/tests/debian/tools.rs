@@ -329,7 +329,7 @@ fn reason(line: &[String], theirs: &Outcome, ours: &Outcome) -> Option<Reason> {
         (theirs.err.contains("fatal assertion"), "failed assertions"),
         (
             tool == "crm_attribute" && !has("-N") && printed(theirs, "Could not map name="),
-            "a node's attribute without the node",
+            "`crm_attribute` without `-N`",
         ),
         (
             has("-N") && has("1") && printed(theirs, "Could not map name=1"),
@@ -350,7 +350,7 @@ fn reason(line: &[String], theirs: &Outcome, ours: &Outcome) -> Option<Reason> {
         (has("-z") && codes == (78, 0), "utilization of a cloned resource"),
         (
             tool == "crm_mon" && has("-n") && codes == (0, 0),
-            "the node of a resource that is shown below it",
+            "a resource that is listed below its node",
         ),
         (tool == "crm_error" && codes == (0, 0), "the list of codes"),
         (has("-F") && codes == (102, 105), "failing an unknown resource"),
