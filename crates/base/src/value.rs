@@ -41,7 +41,8 @@ pub fn scan_min_int(text: Option<&str>, min: i32) -> i32 {
 }
 
 /// Parses a duration such as `10s` or `2min` into milliseconds. A number without a unit means
-/// seconds. A fraction is dropped, and a negative duration stays negative.
+/// seconds. Digits after a decimal point are ignored (`1.5s` is 1000). A negative duration stays
+/// negative.
 pub fn parse_ms(text: &str) -> Option<i64> {
     let number = scan_int(text)?;
     let rest = text.trim_start().trim_start_matches(['-', '+']);
@@ -63,7 +64,7 @@ pub fn parse_ms(text: &str) -> Option<i64> {
     Some(number.saturating_mul(multiplier) / divisor)
 }
 
-/// An interval: a duration with unit, or an ISO 8601 duration. Milliseconds, 0 if invalid.
+/// An interval: a duration as for [`parse_ms`], or in ISO 8601. Milliseconds, 0 if invalid.
 pub fn parse_interval(text: Option<&str>) -> u32 {
     let Some(text) = text else { return 0 };
     let ms = if text.starts_with('P') {

@@ -334,7 +334,7 @@ mod tests {
         <acl_permission id='p3' kind='write' object-type='constraints'/></acl_role></acls>\
         </configuration><status/></cib>";
 
-    /// The table of cluster options (`settings/cluster.rs`) lists the readers of each option.
+    /// The table of cluster options (`settings/cluster.rs`) lists the code that uses each option.
     #[test]
     fn options_read_match_the_table() {
         let differences = crate::settings::Reader::AccessControl.check(|options| {

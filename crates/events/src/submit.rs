@@ -25,7 +25,7 @@ use crate::store::Journal;
 const TAIL_RECORDS: usize = 256;
 /// A sender must complete its draft within this time after connecting.
 const SENDER_TIMEOUT: Duration = Duration::from_secs(10);
-/// The most connections that stay open for the rest of an incomplete draft.
+/// The most connections that stay open because their draft has not arrived completely.
 const SENDERS_MAX: usize = 16;
 
 fn too_large() -> io::Error {
@@ -52,8 +52,8 @@ pub fn submit(draft: &Draft) {
     }
 }
 
-/// Adds an event, as root or the cluster user. While the controller is down, writes to the journal
-/// directly, and may then block for the disk.
+/// Adds an event. The caller must be root or the cluster user. While the controller is down, writes
+/// to the journal directly, and may then block for the disk.
 ///
 /// # Errors
 /// The event is too large, or neither the recorder nor the journal accepts it.

@@ -46,7 +46,8 @@ impl Window {
             self.newest = seq;
         }
         let behind = if seq < self.newest {
-            // One less than the distance, even without a wrap, as in step 4 of the specification.
+            // Step 4 of the specification subtracts 1 in this case only. We do the same, so that
+            // we accept the same packets as kronosnet.
             self.newest.wrapping_sub(seq).wrapping_sub(1)
         } else {
             self.newest.wrapping_sub(seq)

@@ -26,7 +26,7 @@ impl CibBackup {
     /// Moves the CIB folder to `cib.before` and creates an empty one in its place. A CIB with only
     /// nodes and cluster options goes to `cib.empty` instead, which [`CibBackup::commit`] deletes.
     ///
-    /// If an existing backup has more than that, it is kept, with a timestamp added to its name.
+    /// An existing backup with more than nodes and options gets a timestamp added to its name.
     pub(crate) fn move_aside(dir: &Path) -> io::Result<CibBackup> {
         let meta = match fs::metadata(dir) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(CibBackup(None)),

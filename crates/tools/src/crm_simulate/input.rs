@@ -73,7 +73,7 @@ pub(super) fn read(location: &CibLocation, parsed: &Parsed) -> Result<Simulation
     }
     cib.child_or_new("status");
     let mut to_save = cib.clone();
-    let cib = in_current_schema(cib, &text)?;
+    let cib = in_scheduler_schema(cib, &text)?;
     // Pacemaker 2.1.5 must be able to read the saved CIB, so it does not get the scheduler's
     // schema. Only a schema older than 3.0 is upgraded, at most to the newest of Pacemaker 2.1.5.
     if schema::version_of(to_save.get("validate-with").unwrap_or("")).is_some_and(|v| v < 300)
@@ -86,7 +86,7 @@ pub(super) fn read(location: &CibLocation, parsed: &Parsed) -> Result<Simulation
 
 /// Upgrades the CIB to the schema that the scheduler needs.
 /// Source: `spec/scheduler.md` §4, `spec/cib.md` §11.
-fn in_current_schema(cib: Element, text: &Text) -> Result<Element, Fail> {
+fn in_scheduler_schema(cib: Element, text: &Text) -> Result<Element, Fail> {
     let name = cib.get("validate-with").unwrap_or("").to_owned();
     if name.is_empty() && Wording::of(&cib) == Wording::Pacemaker2 {
         eprintln!(
@@ -106,7 +106,7 @@ fn in_current_schema(cib: Element, text: &Text) -> Result<Element, Fail> {
     let Some(version) = schema::version_of(&name) else {
         return Err(Fail::silent(CrmExit::Config));
     };
-    let newest = schema::name_of(SCHEDULER_SCHEMA);
+    let minimum = schema::name_of(SCHEDULER_SCHEMA);
     if version >= SCHEDULER_SCHEMA {
         return match schema::validate_as(&cib, version) {
             Ok(()) => Ok(cib),
@@ -119,7 +119,7 @@ fn in_current_schema(cib: Element, text: &Text) -> Result<Element, Fail> {
     // A CIB that is already valid in the scheduler's schema needs no transformations.
     if schema::is_valid_as(&cib, SCHEDULER_SCHEMA) {
         let mut cib = cib;
-        cib.set("validate-with", newest);
+        cib.set("validate-with", minimum);
         admin::log::schema_upgrade(&[], &cib);
         return Ok(cib);
     }
@@ -128,7 +128,7 @@ fn in_current_schema(cib: Element, text: &Text) -> Result<Element, Fail> {
             print_problems(&problems, text);
         }
         print_error(&format!(
-            "Cannot upgrade configuration (claiming {name} schema) to at least {newest} because \
+            "Cannot upgrade configuration (claiming {name} schema) to at least {minimum} because \
              it {why}"
         ));
         Err(Fail::silent(CrmExit::Config))

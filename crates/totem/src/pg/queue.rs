@@ -142,8 +142,9 @@ impl SendQueue {
 
     /// Builds the next frame in the empty `buffer`, after `headroom` zero bytes for the headers.
     /// Returns `None` if the queue is empty. `frames_left` is the number of frames, including this
-    /// one, still allowed at this token visit. A short message is only started if it fits into
-    /// them, because a node that joins in the middle of a message cannot deliver it.
+    /// one, still allowed at this token visit. Unless it is the first in its frame, a short
+    /// message is only started if it fits into them, because a node that joins in the middle of a
+    /// message cannot deliver it.
     pub fn next_frame(
         &mut self,
         headroom: usize,

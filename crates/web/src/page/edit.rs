@@ -48,7 +48,7 @@ pub fn is_text(fields: &Fields) -> bool {
 pub fn text_operation(fields: &Fields, current: &str) -> Result<Op> {
     if fields.get("digest") != Some(&digest(current)) {
         let detail = "Another administrator changed these objects while you edited them.";
-        let help = "Compare your text with the current one below, then plan it again.";
+        let help = "Compare your text with the current one below, then preview it again.";
         return Err(Error::new(ErrorKind::Conflict, detail).with_help(help));
     }
     let objects: Vec<String> = fields.get("resource").map(str::to_owned).into_iter().collect();
@@ -140,8 +140,8 @@ pub fn view(context: Context<'_>, subject: &Subject<'_>, rejected: Option<&Rejec
 fn parameters(primitive: &Resource, agent: Option<&Agent>, typed: Option<&Fields>) -> Markup {
     let known = agent.map_or(&[][..], |agent| &agent.parameters);
     let is_set = |it: &AgentParameter| primitive.parameters.contains_key(&it.name);
-    let current = known.iter().filter(|it| is_set(it) || !it.deprecated);
-    let (main, others): (Vec<_>, Vec<_>) = current.partition(|it| it.required || is_set(it));
+    let offered = known.iter().filter(|it| is_set(it) || !it.deprecated);
+    let (main, others): (Vec<_>, Vec<_>) = offered.partition(|it| it.required || is_set(it));
     let unknown =
         primitive.parameters.keys().filter(|name| known.iter().all(|it| it.name != **name));
     html! {

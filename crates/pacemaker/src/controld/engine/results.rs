@@ -135,14 +135,14 @@ impl EngineHandler<'_> {
         }
         let mut ignores = false;
         match classify {
-            ResultKind::Known => return,
+            ResultKind::AlreadyConfirmed => return,
             ResultKind::Cancelled(wanted_by) => {
                 if let Some(id) = wanted_by {
                     self.engine.confirm_action(id);
                 }
                 return;
             }
-            ResultKind::Unknown => {
+            ResultKind::NotInGraph => {
                 self.abort("Unknown event");
                 return;
             }

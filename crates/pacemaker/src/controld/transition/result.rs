@@ -1,4 +1,4 @@
-//! Classifies operation results: each either completes a graph action or requires a new transition.
+//! Classifies operation results by what they mean for the graph that is being executed.
 //!
 //! Source: `spec/pacemaker-cluster.md` §6.7.
 
@@ -63,8 +63,7 @@ impl Record {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ResultKind {
-    /// The action is already confirmed.
-    Known,
+    AlreadyConfirmed,
     /// The result of a running action.
     CompletesAction {
         /// The action has `on-fail=ignore`.
@@ -74,8 +73,7 @@ pub enum ResultKind {
     Cancelled(Option<i32>),
     /// Not caused by this graph; abort with this reason.
     Unexpected(&'static str),
-    /// The graph has no such action.
-    Unknown,
+    NotInGraph,
 }
 
 impl Graph {
@@ -100,8 +98,8 @@ impl Graph {
             };
         }
         match self.action(key.action) {
-            None => ResultKind::Unknown,
-            Some(action) if action.confirmed => ResultKind::Known,
+            None => ResultKind::NotInGraph,
+            Some(action) if action.confirmed => ResultKind::AlreadyConfirmed,
             Some(action) => ResultKind::CompletesAction {
                 ignores_failure: action.meta("CRM_meta_on_fail") == Some("ignore"),
             },
