@@ -178,7 +178,7 @@ extern "C" fn saClmClusterNodeGetAsync(handle: u64, invocation: u64, id: u32) ->
         let session = Session::<Clm>::get(handle)?;
         let callback = session.service.callbacks.node_get.ok_or(Error::Init)?;
         let node = find(&session, id)?.ok_or(Error::NotExist);
-        // Callbacks read their node argument even after an error, so they get a placeholder.
+        // Callbacks read their node argument even after an error, so they then get an empty node.
         let unknown = Member { node: Default::default(), identity: Default::default(), since: 0 };
         let unknown = item(&unknown, Change::Left).node;
         session.defer(move |_| callback(invocation, &node.unwrap_or(unknown), status(&node)))

@@ -5,10 +5,14 @@
 //!
 //! # Safety
 //!
-//! Every exported function relies on its caller for one thing: each pointer is NULL, or valid for
-//! what the header declares, with the size that accompanies it. `SAFETY` comments call this "the
-//! contract". A pointer to one value arrives as an `Option` of a reference, so most functions need
-//! no `unsafe` block. C enums arrive as integers, because a program can pass any value.
+//! Every exported function relies on its caller for the following, which `SAFETY` comments call
+//! "the contract":
+//!
+//! - Each pointer is NULL, or valid for what the header declares, with the accompanying size.
+//! - Memory passed to a function that frees it was returned by the library, and is not used again.
+//!
+//! A pointer to one value arrives as an `Option` of a reference, so most functions need no `unsafe`
+//! block. C enums arrive as integers, because a program can pass any value.
 //!
 //! Source: `spec/ais.md`.
 

@@ -127,13 +127,13 @@ unsafe extern "C" fn saCkptSectionOverwrite(
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn saCkptSectionIdFree(handle: u64, id: *mut c_void) -> Status {
-    // SAFETY: the contract in `lib.rs` covers these pointers.
+    // SAFETY: by the contract in `lib.rs`, the library allocated it and it is freed only once.
     guard(|| CHECKPOINTS.get(handle).and_then(|_| unsafe { release(id) }))
 }
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn saCkptIOVectorElementDataFree(handle: u64, data: *mut c_void) -> Status {
-    // SAFETY: the contract in `lib.rs` covers these pointers.
+    // SAFETY: by the contract in `lib.rs`, the library allocated it and it is freed only once.
     unsafe { saCkptSectionIdFree(handle, data) }
 }
 

@@ -83,6 +83,6 @@ extern "C" fn saMsgQueueGroupTrackStop(handle: u64, group: Option<&Name>) -> Sta
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn saMsgQueueGroupNotificationFree(handle: u64, items: *mut c_void) -> Status {
-    // SAFETY: the contract in `lib.rs` covers these pointers.
+    // SAFETY: by the contract in `lib.rs`, the library allocated it and it is freed only once.
     guard(|| Session::<Msg>::get(handle).and_then(|_| unsafe { release(items) }))
 }

@@ -199,7 +199,8 @@ unsafe extern "C" fn saMsgMessageSendReceive(
         let command = unsafe { send(to, message, Some(required(reply.as_ref())?.capacity())) }?;
         let request = Request::Change { command: Command::Queue(command), timeout };
         let outcome = Session::<Msg>::get(session)?.call(request);
-        // SAFETY: the contract in `lib.rs`. `reply` is not NULL; `message` is no longer borrowed.
+        // SAFETY: `reply` was checked for NULL above, so by the contract in `lib.rs` it is valid.
+        // It may point to `message`, which is no longer borrowed.
         store(sent, unsafe { (*reply).fill(outcome) }?.sent.0);
         Ok(())
     })
@@ -214,6 +215,6 @@ extern "C" fn saMsgMessageCancel(handle: u64) -> Status {
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn saMsgMessageDataFree(session: u64, data: *mut c_void) -> Status {
-    // SAFETY: the contract in `lib.rs` covers these pointers.
+    // SAFETY: by the contract in `lib.rs`, the library allocated it and it is freed only once.
     guard(|| Session::<Msg>::get(session).and_then(|_| unsafe { release(data) }))
 }
