@@ -7,6 +7,7 @@ use hashbrown::HashSet;
 use xml::Element;
 
 use crate::ids::{ActIx, NodeIx, RscIx};
+use crate::trace::Origin;
 
 /// A comparison of a bundle connection's parameters, which needs the assigned host.
 #[derive(Clone)]
@@ -19,11 +20,11 @@ pub(crate) struct ParamCheck {
 }
 
 /// An ordering that depends on which actions will run, so it is applied after all others.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub(crate) enum LateOrdering {
     /// Keeps a resource from running twice; Pacemaker has no such ordering. Both sides are a
     /// resource and a task. It applies only to a `then` that will run.
-    Precaution { first: (RscIx, &'static str), then: (RscIx, &'static str) },
+    Precaution { first: (RscIx, &'static str), then: (RscIx, &'static str), origin: Origin },
     /// Pacemaker always has this ordering. It is left out if it would close a cycle.
     StartAfterFencing { fence: ActIx, start: ActIx },
 }

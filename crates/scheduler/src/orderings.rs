@@ -53,8 +53,7 @@ impl Scheduler {
 
     fn apply_late_ordering(&mut self, ordering: LateOrdering) {
         match ordering {
-            LateOrdering::Precaution { first, then } => {
-                let origin = if first.1 == "monitor" { Origin::Probe } else { Origin::Remote };
+            LateOrdering::Precaution { first, then, origin } => {
                 let [firsts, mut thens] = [first, then].map(|(rsc, task)| {
                     self.actions.find(rsc, &op_key(&self.cluster.rscs[rsc].id, task, 0), None)
                 });

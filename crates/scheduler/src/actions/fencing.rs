@@ -149,7 +149,11 @@ impl Scheduler {
             let leaves = self.assignments.node(rsc).is_some_and(|assigned| assigned != guest);
             if leaves {
                 let (first, then) = ((launcher, "monitor"), (rsc, "start"));
-                self.deferred.order(LateOrdering::Precaution { first, then });
+                self.deferred.order(LateOrdering::Precaution {
+                    first,
+                    then,
+                    origin: Origin::Probe,
+                });
             }
         }
     }

@@ -7,6 +7,7 @@ use crate::deferred::LateOrdering;
 use crate::ids::{ActIx, NodeIx, ProbeMode, RscIx};
 use crate::model::{Resource, Role, Variant};
 use crate::text::op_key;
+use crate::trace::Origin;
 
 impl Scheduler {
     pub(crate) fn schedule_probes(&mut self) {
@@ -215,7 +216,11 @@ impl Scheduler {
                     && let Some(task) = self.task_unsafe_until_probed(rsc, node)
                 {
                     let (first, then) = ((launcher, "monitor"), (outer, task));
-                    self.deferred.order(LateOrdering::Precaution { first, then });
+                    self.deferred.order(LateOrdering::Precaution {
+                        first,
+                        then,
+                        origin: Origin::Probe,
+                    });
                 }
                 return false;
             }

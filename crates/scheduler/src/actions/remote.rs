@@ -10,6 +10,7 @@ use crate::deferred::LateOrdering;
 use crate::ids::{ActIx, NodeIx, RscIx};
 use crate::model::{Role, Variant};
 use crate::text::op_key;
+use crate::trace::Origin;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ConnectionState {
@@ -86,7 +87,11 @@ impl Scheduler {
                     self.assignments.node(rsc).is_some_and(|assigned| assigned != node);
                 if may_be_there && is_elsewhere && r.active.is_empty() && !r.is_connection {
                     let (first, then) = ((connection, "start"), (rsc, "start"));
-                    self.deferred.order(LateOrdering::Precaution { first, then });
+                    self.deferred.order(LateOrdering::Precaution {
+                        first,
+                        then,
+                        origin: Origin::Remote,
+                    });
                 }
             }
         }
