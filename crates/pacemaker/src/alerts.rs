@@ -1,8 +1,9 @@
 //! Alerts: programs that the administrator configures to run on cluster events.
 //!
 //! The CIB's `alerts` section lists the programs with their event filters, variables and
-//! recipients. The controller raises node, fencing and resource events; the writing attribute
-//! manager raises attribute events. Both turn an [`Event`] into [`Call`]s for the local executor.
+//! recipients. The controller raises node, fencing and resource events; the attribute manager that
+//! is elected to write to the CIB raises attribute events. Both turn an [`Event`] into [`Call`]s
+//! for the local executor.
 //!
 //! This module reads no clock: the caller passes the time to [`Call::request`].
 //!
@@ -16,6 +17,7 @@ use scheduler::rules::{RuleInput, unpack_blocks};
 use xml::Element;
 
 const DEFAULT_TIMEOUT_MS: u32 = 30_000;
+/// The default for `timestamp-format`.
 const DEFAULT_FORMAT: &str = "%H:%M:%S.%06N";
 
 /// The kinds of events that an alert selects.
@@ -31,7 +33,7 @@ impl Kinds {
     const DEFAULT: Kinds = Kinds { node: true, fencing: true, resource: true, attribute: false };
 }
 
-/// One program and, if it has any, one of its recipients.
+/// An alert program with at most one recipient. An `<alert>` yields one of these per recipient.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Alert {
     id: String,
@@ -61,7 +63,7 @@ pub enum Event<'a> {
     /// A node was fenced, or could not be.
     Fencing {
         target: &'a str,
-        /// The notification's name.
+        /// The name of the fencer's notification.
         task: &'a str,
         /// A human-readable description of the result.
         text: &'a str,
@@ -107,7 +109,8 @@ pub struct Call {
 }
 
 impl Alerts {
-    /// Reads the alerts in an element of the CIB, at any depth. `now` is for rules.
+    /// Reads the alerts in an element of the CIB, at any depth. Rules are evaluated at `now`, in
+    /// seconds since 1970.
     pub fn read(found: &Element, now: i64) -> Alerts {
         let sections = found.descendants().filter(|e| e.name() == "alerts");
         let input = RuleInput { now, ..RuleInput::default() };
@@ -288,6 +291,7 @@ impl Call {
             attributes.set(&format!("CRM_notify_{name}"), value.as_str());
         }
         for (name, value) in &self.variables {
+            // The name of an XML attribute cannot start with a digit.
             if name.starts_with(|c: char| c.is_ascii_digit()) {
                 attributes.push(
                     Element::new("param").with("name", name.as_str()).with("value", value.as_str()),

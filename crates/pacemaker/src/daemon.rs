@@ -9,7 +9,7 @@ use rustix::fs::Mode;
 
 /// The build name shown after the version.
 pub const BUILD: &str = "quorate";
-/// The feature set of the Pacemaker release that we are compatible with.
+/// The feature set that `pacemakerd --features` prints. The controllers negotiate the one in use.
 pub const FEATURE_SET: &str = "3.16.1";
 
 /// The command line options common to all daemons.
@@ -140,7 +140,8 @@ pub(crate) fn restrict_files() {
     rustix::process::umask(Mode::from_raw_mode(0o026));
 }
 
-/// Parses the options, opens the log and changes to the working directory.
+/// Parses the options, opens the log and changes to the directory for core dumps. `Err` is the
+/// status to exit with immediately.
 pub fn start(name: &str, args: &[String]) -> Result<Options, i32> {
     let options = parse_options(name, args)?;
     restrict_files();

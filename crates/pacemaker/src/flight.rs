@@ -13,7 +13,7 @@ use base::paths::BLACKBOX;
 use qb::log::Logger;
 use qb::mainloop::{Interest, Loop, Signals, Token, without_signals};
 
-/// Starts handling the signals, and starts recording if enabled.
+/// Starts handling the signals, and starts recording if `is_enabled`.
 pub(crate) fn start(daemon: &str, logger: &Logger, is_enabled: bool) {
     let stem = BLACKBOX.path().join(format!("{daemon}-{}", std::process::id()));
     logger.set_dump_stem(stem.clone());
@@ -27,13 +27,14 @@ pub(crate) fn start(daemon: &str, logger: &Logger, is_enabled: bool) {
 }
 
 struct Recorder {
+    /// The path prefix of the dump files, for log messages.
     stem: String,
     logger: Logger,
 }
 
 impl Recorder {
-    /// Blocks the signals in this thread and in threads started later. Delivery to any thread would
-    /// kill the process.
+    /// Starts the signal thread. The signals are blocked in the calling thread and in threads
+    /// started later, because normal delivery to any thread would kill the process.
     fn listen(self) -> io::Result<()> {
         let signals = Signals::new(&[libc::SIGUSR1, libc::SIGUSR2, libc::SIGTRAP])?;
         let lp = Loop::new()?;

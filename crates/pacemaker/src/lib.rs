@@ -24,6 +24,7 @@ pub fn applets() -> Vec<Applet> {
     let daemon = |name, run| Applet { name, dir: "lib/pacemaker", run };
     let mut applets = vec![
         daemon("pacemaker-based", based::shell::main),
+        // `cib`, `attrd`, `crmd`, `pengine` and `pacemaker_remoted` are Pacemaker's legacy names.
         daemon("cib", based::shell::main),
         daemon("pacemaker-attrd", attrd::shell::main),
         daemon("attrd", attrd::shell::main),

@@ -22,13 +22,14 @@ use qb::access::{CallerRole, ClusterIds, IpcService};
 use qb::ipc::{ConnId, Credentials, FileOwner, Server, ServerConfig, ServerEvent, Transport};
 use xml::Element;
 
-/// Events a client may leave unread before it is watched for eviction.
+/// The default number of events a client may leave unread before it risks eviction.
 const BACKLOG_MAX: usize = 500;
 
 /// How long to process requests before yielding to other descriptors and new connections.
 const TIME_SLICE: Duration = Duration::from_millis(20);
 
-/// A client that requests this buffer size expects whole CIBs, see [`Service::expect_documents`].
+/// A client that requests at least this buffer size expects whole CIBs, see
+/// [`Service::expect_documents`].
 const DOCUMENT_BUFFER: usize = 512 * 1024;
 
 /// Shared memory budget for uncompressed documents, across all clients. Beyond it, new buffers are
@@ -44,7 +45,7 @@ pub struct Client {
     pub user: String,
     pub pid: u32,
     pub uid: u32,
-    /// Root or the cluster user: may do everything.
+    /// The client runs as root or as the cluster user, and may send any request.
     pub privileged: bool,
 }
 
@@ -90,12 +91,13 @@ pub struct Request {
     /// Echoed in the response.
     pub id: i32,
     pub flags: u32,
-    /// `None` if the body was not valid XML. Acknowledge such a request with status 76.
+    /// `None` if the body was not valid XML. Acknowledge such a request with status 76
+    /// (`CrmExit::Protocol`).
     pub xml: Option<Element>,
 }
 
 impl Request {
-    /// The client waits for something on the response channel.
+    /// Whether the client waits for a message on the response channel.
     pub fn wants_response(&self) -> bool {
         self.flags & flags::CLIENT_RESPONSE != 0
     }
@@ -114,13 +116,14 @@ pub struct Service {
     server: Server,
     connections: BTreeMap<u64, Connection>,
     buffer: Vec<u8>,
+    /// The id of the last event sent.
     last_event: i32,
     cluster: ClusterIds,
     /// If set, new connections are rejected with this errno.
     reject_errno: Option<i32>,
     /// When the current batch of requests began, see `TIME_SLICE`.
     slice_start: Option<Time>,
-    /// The expected document size in bytes.
+    /// The expected size of a CIB document in bytes; 0 if none is expected.
     document: usize,
 }
 
@@ -133,7 +136,7 @@ pub fn buffer_size() -> usize {
     }
 }
 
-/// A random UUID (version 4), from the hasher's random keys.
+/// A random UUID (version 4). The randomness comes from the keys of [`RandomState`].
 pub fn uuid() -> String {
     let word = || RandomState::new().build_hasher().finish();
     let (a, b) = (word(), word());
@@ -293,7 +296,8 @@ impl Service {
             // Each connection has three buffers: requests, responses and events.
             let total = (self.document * 3).saturating_mul(self.connections.len());
             let compressed = total > DOCUMENT_MEMORY_MAX;
-            // Add a quarter for growth, plus space for the enclosing message.
+            // Assume that compression shrinks a document to a sixth. Add a quarter for growth, plus
+            // space for the enclosing message.
             let capacity =
                 self.document / if compressed { 6 } else { 1 } * 5 / 4 + DOCUMENT_BUFFER / 8;
             self.server.raise_msg_size(conn, DOCUMENT_BUFFER, capacity);
@@ -311,7 +315,8 @@ impl Service {
     }
 
     /// Answers a request on the response channel. `request_flags` are echoed, as upstream does.
-    /// False: the answer is too long for the client, even compressed, and was not sent.
+    /// Returns false if the answer was not sent because it is too long for the client, even
+    /// compressed.
     pub fn respond(&mut self, client: u64, id: i32, request_flags: u32, message: &Element) -> bool {
         let Some((layout, capacity)) = self.framing_of(client) else { return true };
         if request_flags & flags::PROXIED != 0 {
@@ -391,7 +396,8 @@ impl Service {
         self.server.disconnect(ConnId(client));
     }
 
-    /// Evicts a client whose backlog exceeds its limit and has not shrunk since the last check.
+    /// Warns when a client's backlog exceeds its limit. Evicts the client if the backlog then
+    /// doubles without first falling back to the limit.
     fn check_backlog(&mut self, number: u64) {
         let queued = self.server.queued(ConnId(number));
         let Some(connection) = self.connections.get_mut(&number) else { return };
@@ -404,7 +410,6 @@ impl Service {
         } else if connection.backlog >= connection.limit
             && queued >= connection.backlog.saturating_mul(2)
         {
-            // Checked each time the backlog has grown by another `limit` events.
             base::warning!(
                 "Evicting client {uuid} (process {pid}) due to backlog of {queued} messages"
             );
@@ -413,7 +418,8 @@ impl Service {
     }
 }
 
-/// An acknowledgement; `tag` is `ack`, for some daemons and cases `nack`.
+/// Builds an acknowledgement. `tag` is `ack` or `nack`, `function` is the name of upstream's
+/// handler, and `status` is a `CrmExit` code.
 pub fn acknowledgement(tag: &str, function: &str, status: i32) -> Element {
     Element::new(tag)
         .with("function", function)
@@ -512,6 +518,7 @@ mod tests {
         let long = Element::new("cib").with("text", text);
         for (at, caller) in callers.iter_mut().enumerate() {
             let frame = caller.call(7, &long);
+            // 0x200 is the echoed `CLIENT_RESPONSE`; 1 is `COMPRESSED`, for `Layout::Whole` only.
             assert_eq!((frame.id, frame.flags & 0xffff), (7, 0x200 | u32::from(at == 0)));
             assert!(frame.text == long.to_text());
         }
@@ -527,6 +534,7 @@ mod tests {
         for caller in &mut callers {
             let mut letter = Letter::new(9, flags::CLIENT_RESPONSE, "<a");
             let mut bad = letter.fit(caller.layout, 1000).unwrap()[0].clone();
+            // Replace the text after the header with invalid UTF-8.
             bad.splice(40..42, *b"\xff\xff");
             caller.ipc.send(&[&bad]).unwrap();
             let mut buffer = Vec::new();

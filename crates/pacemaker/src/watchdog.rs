@@ -73,7 +73,8 @@ pub enum TimeoutError {
     TooShort { wanted_ms: i64, sbd_ms: i64 },
 }
 
-/// The watchdog timeout in effect: 0 when there is none; a negative value means twice sbd's own.
+/// The watchdog timeout in effect; 0 disables watchdog fencing. A negative `configured_ms` selects
+/// twice sbd's timeout.
 pub fn effective_timeout_ms(
     configured_ms: i64,
     sbd: &SbdTimeout,

@@ -26,6 +26,7 @@ use crate::cluster::peers::{Change, PeerCache, PeerChange, State};
 
 /// Our peer protocol version, that of Pacemaker 3. Older peers are only sent what they support.
 pub const PROTOCOL: u32 = 7;
+/// Each manager announces its protocol version in this private attribute.
 const PROTOCOL_ATTRIBUTE: &str = "#attrd-protocol";
 /// The first protocol with several updates in one message.
 const HAS_LISTS: u32 = 4;
@@ -35,7 +36,7 @@ const HAS_CONFIRMATIONS: u32 = 5;
 const FEATURE_SET_ATTRIBUTE: &str = "#feature-set";
 const ELECTION_PERIOD: Duration = Duration::from_secs(120);
 pub(super) const WRITE_RETRY: Duration = Duration::from_secs(2);
-/// Exit status of an accepted update, which may not be in the CIB yet.
+/// Exit status of an accepted update (`CrmExit::Indeterminate`): it may not be in the CIB yet.
 const DONE: i32 = 112;
 /// Exit status of an update that not all nodes confirmed in time.
 const TIMED_OUT: i32 = 124;
@@ -116,6 +117,7 @@ pub struct Attrd {
     pub(super) own_id: NodeId,
     pub(super) attributes: BTreeMap<String, Attribute>,
     pub(super) election: Election,
+    /// The name of the writer's node, if known.
     pub(super) writer: Option<String>,
     /// The lowest protocol version seen. It never rises, since peers could not agree on when.
     minimum_protocol: Option<u32>,
@@ -126,9 +128,12 @@ pub struct Attrd {
     callers: BTreeMap<u32, Caller>,
     pub(super) peers: PeerCache,
     age: Age,
+    /// By lowercase node name.
     pub(super) lost: BTreeMap<String, Lost>,
     pub(super) alerts: Alerts,
+    /// This node's `shutdown` attribute is set.
     requesting_shutdown: bool,
+    /// This daemon is exiting.
     shutting_down: bool,
     /// Names of Pacemaker Remote nodes that values were set for.
     remotes: BTreeMap<String, ()>,
@@ -284,6 +289,7 @@ impl Attrd {
             task => {
                 let text = format!("Unknown request {task:?} from a client");
                 self.log(base::log::Priority::Warning, text);
+                // `CrmExit::InvalidParam`.
                 status = 2;
                 None
             }
@@ -396,6 +402,7 @@ impl Attrd {
         call
     }
 
+    /// An update that names no node applies to the local node.
     fn fill_host(&self, request: &mut Element) {
         if request.get("attr_host").is_none_or(str::is_empty) {
             request.set("attr_host", self.own_name.as_str());
@@ -493,7 +500,7 @@ fn inherit(op: &mut Element, list: &Element) {
     }
 }
 
-/// One value in a synchronisation; `host` is the key (lower case).
+/// Builds one value of a `sync-response`. `host` is the node name in lower case.
 fn add_value(attribute: &Attribute, host: &str) -> Element {
     let mut child = Element::new("attrd_add_value_xml").with("attr_name", attribute.name.as_str());
     let mut set = |name: &str, value: Option<&str>| {
@@ -522,6 +529,7 @@ fn add_value(attribute: &Attribute, host: &str) -> Element {
 }
 
 impl Attrd {
+    /// The CIB id of the value's node, if known. For a remote node this is its name.
     pub(super) fn uuid_of(&self, value: &super::values::Value) -> Option<String> {
         if value.is_remote || self.remotes.contains_key(&value.host.to_ascii_lowercase()) {
             return Some(value.host.clone());

@@ -36,8 +36,8 @@ const EXECUTOR: Token = Token(5);
 
 /// The delay between attempts to connect to the CIB manager.
 const CIB_RETRY: Duration = Duration::from_millis(20);
-/// Attempts at startup: seven minutes in total, as upstream. The CIB manager may be reading a large
-/// CIB or waiting for corosync.
+/// Attempts at startup: seven minutes in total, as in Pacemaker. The CIB manager may be reading a
+/// large CIB or waiting for corosync.
 const CIB_TRIES: u32 = 21_000;
 
 struct Shell {
@@ -436,6 +436,7 @@ impl Shell {
 
     fn on_request(&mut self, client: u64, request: &Request) {
         let Some(message) = &request.xml else {
+            // 76 is `CrmExit::Protocol`.
             self.service.acknowledge(client, request, "attrd_ipc_dispatch", 76);
             return;
         };

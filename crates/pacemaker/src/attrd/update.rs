@@ -30,9 +30,12 @@ impl Update {
 
 /// One node's value, with the ids that it has in the CIB.
 pub(super) struct Entry {
+    /// The node's id.
     pub node: String,
     pub kind: Kind,
+    /// The id of the attribute set.
     pub set: String,
+    /// The id of the nvpair.
     pub id: String,
     pub name: String,
     /// `None` once deleted.
@@ -66,7 +69,7 @@ impl Entry {
     }
 }
 
-/// Call options of a modification that deletes values.
+/// Call options of a modification that deletes values. 0x80 is upstream's `mixed_update`.
 const MIXED_UPDATE_LOCAL: u32 = 0x80 | call::SCOPE_LOCAL | call::QUORUM_OVERRIDE;
 
 /// Combines the entries into one modify request.

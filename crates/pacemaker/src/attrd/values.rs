@@ -30,7 +30,7 @@ pub enum Kind {
     /// An ordinary attribute, read by rules and agents.
     #[default]
     Instance,
-    /// A capacity.
+    /// A node capacity, used for utilization-based placement.
     Utilization,
 }
 
@@ -67,10 +67,12 @@ pub struct Attribute {
     pub timer: Option<Time>,
     /// Some value is not in the CIB yet.
     pub changed: bool,
-    /// Write even though nothing changed.
+    /// Upstream's `attrd_is_force_write`. It is only passed on to peers: when `timer` expires, the
+    /// attribute is written whether or not it changed.
     pub force_write: bool,
     /// The last write skipped a value, because the id of its node was unknown.
     pub unknown_peer: bool,
+    /// The tag of the CIB write that has no reply yet.
     pub in_flight: Option<u64>,
     /// Values by node name in lower case.
     pub values: BTreeMap<String, Value>,
@@ -89,8 +91,8 @@ impl Attribute {
     }
 }
 
-/// Expands the literal forms `value++` and `value+=N` by score addition. Other text is returned
-/// unchanged.
+/// Expands the literal forms `value++` and `value+=N` by score addition. Any five bytes are
+/// accepted in place of `value`. Other text is returned unchanged.
 ///
 /// Source: `spec/pacemaker-ipc.md` §5, step 6 of "Processing of update".
 pub fn expand(text: &str, current: Option<&str>) -> String {

@@ -34,7 +34,7 @@ impl Waiting {
         self.last
     }
 
-    /// A node has applied an update. Returns whether it was the last one that was missing.
+    /// Records that `node` has applied an update. Returns whether all nodes have now confirmed it.
     pub(super) fn confirmed(&mut self, call: u32, node: &str) -> bool {
         let Some(known) = self.calls.get_mut(&call) else { return false };
         known.missing.remove(&node.to_ascii_lowercase());
@@ -51,7 +51,7 @@ impl Waiting {
         calls.into_iter().filter(|call| self.confirmed(*call, node)).collect()
     }
 
-    /// The updates that were not confirmed in time.
+    /// Removes and returns the calls that were not confirmed in time.
     pub(super) fn expired(&mut self, now: Time) -> Vec<u32> {
         let late = self.calls.extract_if(.., |_, call| call.deadline <= now);
         late.map(|(call, _)| call).collect()

@@ -17,7 +17,7 @@ use super::values::sanitize_id;
 const REJOIN_GRACE: Duration = Duration::from_secs(2);
 
 impl Attrd {
-    /// Writes all changed attributes; with `force`, also the unchanged ones.
+    /// Writes all changed attributes; with `force`, also the unchanged and the dampened ones.
     pub(super) fn write_all(&mut self, force: bool) {
         let names: Vec<String> = self
             .attributes
@@ -193,7 +193,7 @@ impl Attrd {
         }
     }
 
-    /// The connection to the CIB is gone: nothing in flight will be answered.
+    /// Marks the attributes with a write in flight as changed, since no reply will arrive.
     pub(super) fn on_cib_lost(&mut self) {
         for attribute in self.attributes.values_mut() {
             if attribute.in_flight.take().is_some() {

@@ -14,7 +14,7 @@ use xml::{Element, Node};
 use super::core::Based;
 use super::messages;
 
-/// A copy that has not arrived by then is no longer expected.
+/// How long a requested copy is expected.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(60);
 /// Limit on the changes recorded per copy. Above it, the copy is handled without replay.
 const CHANGES_MAX: usize = 10_000;
@@ -51,6 +51,7 @@ struct PendingSync {
 pub(super) struct PendingSyncs(Vec<PendingSync>);
 
 impl PendingSyncs {
+    /// Records a change for every copy that is still expected.
     pub(super) fn note(&mut self, now: Time, op: Op, message: &Element) {
         self.0.retain(|copy| copy.until > now && copy.changes.len() < CHANGES_MAX);
         for copy in &mut self.0 {
@@ -80,7 +81,7 @@ impl Based {
         });
     }
 
-    /// Applies a copy; `answer` is true if a local client requested it.
+    /// Applies a full copy. With `answer`, the local client that requested it receives the result.
     pub(super) fn on_copy(&mut self, now: Now, mut message: Element, answer: bool) {
         let node = message.get("cib_isreplyto").unwrap_or("");
         let request_id = SyncRequestId::new(node, &message);

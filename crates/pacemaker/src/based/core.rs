@@ -40,6 +40,7 @@ pub(super) fn event_limit(options: &Values<'_>) -> usize {
 /// An event for the CIB manager.
 #[derive(Debug)]
 pub enum Input<'a> {
+    /// A client connected. The number identifies it in later inputs and outputs.
     Connected(u64, NewClient),
     Disconnected(u64),
     /// A client's request; `xml` is `None` if it could not be parsed.
@@ -135,6 +136,7 @@ pub struct Based {
     pub(super) cib: Arc<Element>,
     /// OK, or the reason why the CIB is unusable.
     pub(super) status: ResultCode,
+    /// This is the authoritative instance: that of the DC, or a stand-alone one.
     pub(super) primary: bool,
     pub(super) stand_alone: bool,
     pub(super) clients: BTreeMap<u64, Client>,
@@ -142,12 +144,15 @@ pub struct Based {
     groups_of: fn(&str) -> Vec<String>,
     /// Formats seconds since 1970 for `cib-last-written`.
     format_date: fn(i64) -> String,
+    /// See [`Input::ActivePeers`].
     pub(super) n_active: usize,
     pub(super) ping: super::peers::Ping,
     /// Set while a requested full copy is outstanding; counts the patches rejected meanwhile.
     pub(super) waiting_for_copy: Option<u32>,
     pub(super) copies: PendingSyncs,
+    /// When a patch last carried a digest.
     last_digest: Option<Time>,
+    /// When to exit even if no peer has acknowledged our shutdown.
     pub(super) exit_at: Option<Time>,
     pub(super) stopping: bool,
     out: VecDeque<Output>,
@@ -252,6 +257,7 @@ impl Based {
         let Some(state) = self.clients.get_mut(&client) else { return };
         let Some(request) = xml else {
             if wants_response {
+                // 76 is `CrmExit::Protocol`.
                 let nack = crate::service::acknowledgement("nack", "cib_common_callback", 76);
                 self.push(Output::Respond { client, id, flags, xml: nack });
             }
@@ -307,6 +313,8 @@ impl Based {
         self.push(Output::Respond { client, id, flags, xml });
     }
 
+    /// Switches a subscription on or off. Returns the exit status for the acknowledgement: 0, or 2
+    /// (`CrmExit::InvalidParam`) for an unknown notification type.
     fn subscribe(&mut self, client: u64, request: &Element) -> i32 {
         let kind = request.get("cib_notify_type").unwrap_or("");
         let known = [
@@ -359,7 +367,7 @@ impl Based {
         request.set("acl_target", user.as_str());
         request.set("cib_user", user);
         request.set("src", self.node.as_str());
-        // Only managers may set these attributes.
+        // Only CIB managers may set these attributes, clients may not.
         for name in ["cib_delegated_from", "cib_isreplyto", "cib_update"] {
             request.unset(name);
         }

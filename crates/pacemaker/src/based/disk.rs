@@ -2,7 +2,7 @@
 //!
 //! The thread writes the newest version and skips superseded ones. It retries while the disk is
 //! full or failing. If another program modified the file, writes stay disabled until the daemon
-//! restarts, as upstream does, so that a manual edit is not overwritten.
+//! restarts, as in Pacemaker, so that a manual edit is not overwritten.
 //!
 //! The thread also maintains the journal of recent changes, which skips no version.
 //!
@@ -98,6 +98,7 @@ impl JournalWriter {
     }
 }
 
+/// The body of the writer thread.
 fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut journal_writer: JournalWriter) {
     // Set once another program has modified the file.
     let mut disabled = false;
@@ -156,7 +157,8 @@ fn write(store: &Store, documents: &Receiver<Arc<Element>>, mut journal_writer: 
     }
 }
 
-/// Waits out the pause. Returns the newest version, and whether the channel is closed.
+/// Receives versions until `pause_until` and records each in the journal. Returns the newest
+/// version, and whether the channel is closed.
 fn newest_after(
     first: Arc<Element>,
     documents: &Receiver<Arc<Element>>,

@@ -13,7 +13,8 @@ pub fn cluster_feature_set(document: &Element) -> FeatureSet {
     FeatureSet::of(document).unwrap_or(FeatureSet::MIN).within_supported()
 }
 
-/// The first child of the first child of that name ("message XML field").
+/// The payload in the wrapper element `name`: its first child. The specification calls this a
+/// "message XML field".
 pub fn field<'a>(message: &'a Element, name: &str) -> Option<&'a Arc<Element>> {
     message.shared_children().find(|child| child.name() == name)?.shared_children().next()
 }
@@ -23,7 +24,7 @@ pub fn number(message: &Element, name: &str) -> u32 {
     message.get(name).and_then(|text| text.parse::<i64>().ok()).map_or(0, |number| number as u32)
 }
 
-/// The reply to a request. `to_peer` is the node a peer's request came from.
+/// The reply to a request. If a peer sent the request, `to_peer` is that peer's name.
 pub fn reply(
     request: &Element,
     rc: ResultCode,
@@ -48,8 +49,8 @@ pub fn reply(
     reply
 }
 
-/// The notification of a successful or failed change. Since 2.1.7, attribute managers use its
-/// client name to decide whether to rewrite their attributes.
+/// The notification of a successful or failed change. Since Pacemaker 2.1.7, attribute managers use
+/// the client name in it to decide whether to rewrite their attributes.
 pub fn diff_notification(
     request: &Element,
     op: &str,
@@ -148,7 +149,8 @@ pub fn shortened(message: &Element) -> Element {
     short
 }
 
-/// The sections that a patch changes: `/cib/status`, `/cib/configuration/resources`.
+/// The paths of the sections that a patch changes, such as `/cib/status` or
+/// `/cib/configuration/resources`.
 fn changed_parts(patch: &Element) -> BTreeSet<String> {
     let mut parts = BTreeSet::new();
     for change in cib::patch::changes(patch) {
@@ -165,7 +167,8 @@ fn changed_parts(patch: &Element) -> BTreeSet<String> {
     parts
 }
 
-/// The notification that the document was replaced.
+/// The notification that the document was replaced. `sections` is a mask as returned by
+/// [`changed_sections`].
 pub fn refresh_notification(document: &Element, sections: u32) -> Element {
     Element::new("notify-replace")
         .with("t", "cib_notify")
@@ -176,6 +179,7 @@ pub fn refresh_notification(document: &Element, sections: u32) -> Element {
         .with_child(Element::new("cib-replace-generation").with_child(generation(document)))
 }
 
+/// The attributes of `<cib>`, which include its version.
 fn generation(document: &Element) -> Element {
     let mut tuple = Element::new("generation_tuple");
     for (name, value) in document.attrs() {
@@ -241,8 +245,8 @@ pub fn ping_response(request: &Element, document: &Element) -> Element {
         .with_child(Element::new("cib_calldata").with_child(root))
 }
 
-/// The schemas that are newer than the one that the request names, for remote nodes; `None` if it
-/// names none.
+/// The reply to a remote node's request for schemas: all that are newer than the one that it names.
+/// `None` if the request names no valid schema.
 ///
 /// Source: `spec/versions.md` §3.5.
 pub fn newer_schemas(request: &Element) -> Option<Element> {
@@ -259,7 +263,7 @@ pub fn newer_schemas(request: &Element) -> Option<Element> {
     Some(schemas)
 }
 
-/// Which sections of the configuration and status differ: bits 1 nodes, 2 alerts, 4 status.
+/// A bit mask of the sections that differ: 1 nodes, 2 alerts, 4 status.
 pub fn changed_sections(old: &Element, new: &Element) -> u32 {
     let differs = |path: &[&str]| match (old.at(path), new.at(path)) {
         (Some(old), Some(new)) => !cib::diff::same(old, new),
@@ -271,7 +275,7 @@ pub fn changed_sections(old: &Element, new: &Element) -> u32 {
         | u32::from(differs(&["status"])) << 2
 }
 
-/// Names under which the cluster's own daemons connect.
+/// Whether one of the cluster's own daemons connects under this client name.
 ///
 /// Source: `spec/pacemaker-ipc.md` §2.1.
 pub fn is_daemon_name(name: &str) -> bool {

@@ -1,5 +1,8 @@
 //! Handles group messages: changes, full copies, digest comparisons, schema upgrades and shutdown.
 //!
+//! The *primary* is the DC's CIB manager. A request is *delegated* if this node sent it to the
+//! group on behalf of a local client, which then receives the result from this node.
+//!
 //! Source: `spec/pacemaker-cluster.md` §14.
 
 use std::sync::Arc;
@@ -92,6 +95,7 @@ impl Based {
             Op::Upgrade => self.upgrade(now, message, delegated, is_reply),
             _ if message.get("cib_update") == Some("true") => self.ask_for_copy(None),
             _ if is_reply && op.modifies() => {}
+            // A peer has acknowledged a shutdown.
             Op::Shutdown if message.has("cib_isreplyto") => {
                 if is_reply && self.stopping {
                     self.push(Output::Exit(CrmExit::Ok.code()));
@@ -271,9 +275,10 @@ impl Based {
         let theirs = response.at(&["cib_calldata", "cib"]).map(cib::CibVersion::of);
         let epochs = |version: &cib::CibVersion| (version.admin_epoch, version.epoch);
         let same_epoch = |theirs: &cib::CibVersion| epochs(theirs) == epochs(&version);
-        // A change from the peer's old partition can reach its CIB after its join request. The join
-        // has chosen our configuration, but the peer would reject it as too old. A peer that has
-        // not joined yet may really have the newest configuration, and must keep it.
+        // A change from the peer's old partition can reach its CIB after its join request, and
+        // raise its epoch above ours. The DC chose our configuration during the join, but the peer
+        // would reject it as too old. A peer that has not joined yet may really have the newest
+        // configuration, and must keep it.
         if let Some(theirs) = theirs.filter(|theirs| epochs(theirs) > epochs(&version))
             && has_joined(&self.cib, from)
         {
@@ -301,6 +306,8 @@ impl Based {
 
     // --- upgrades -----------------------------------------------------------------------------
 
+    /// Handles the three messages of a schema upgrade: the primary's rejection (`cib_upgrade_rc`),
+    /// the primary's order to upgrade (`cib_schema_max`), and the initial request.
     fn upgrade(&mut self, now: Now, mut message: Element, delegated: bool, is_reply: bool) {
         if let Some(rc) = message.get("cib_upgrade_rc").map(str::to_owned) {
             if is_reply || delegated {

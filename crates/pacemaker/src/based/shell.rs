@@ -31,6 +31,7 @@ use cib::settings::Daemon;
 const SERVICES: [IpcService; 3] = [IpcService::CibRo, IpcService::CibRw, IpcService::CibShm];
 /// The IPC endpoints plus TCP. A client's number is `connection * N_ENDPOINTS + endpoint`.
 const N_ENDPOINTS: u64 = SERVICES.len() as u64 + 1;
+/// The endpoint number of TCP clients.
 const REMOTE: u64 = SERVICES.len() as u64;
 /// Limit on remote requests per pass of the event loop.
 const REMOTE_BATCH: usize = 64;
@@ -140,6 +141,7 @@ struct CachedSize {
 const MEASURE_PAUSE_FACTOR: u32 = 500;
 
 impl CachedSize {
+    /// The size of `document`. It may be outdated during the pause after a measurement.
     fn of(&mut self, document: &xml::Element) -> usize {
         let (now, version) = (qb::mainloop::now(), Some(CibVersion::of(document)));
         if self.version != version && now >= self.not_before {
@@ -367,6 +369,7 @@ impl Shell {
         self.drain();
     }
 
+    /// A client's IPC endpoint and its connection number there; `None` for a TCP client.
     fn service_of(&mut self, client: u64) -> Option<(&mut Service, u64)> {
         let service = self.services.get_mut((client % N_ENDPOINTS) as usize)?;
         Some((service, client / N_ENDPOINTS))
@@ -386,7 +389,8 @@ impl Shell {
                     }
                 }
                 Output::Notify { clients, xml } => {
-                    // Before the DC is notified, so that the change precedes its effects.
+                    // Record the change in the journal of events before the DC is notified, so that
+                    // it appears there before its effects.
                     if let Some(change) = drafts::change(&xml, self.core.document()) {
                         events::submit(&change);
                     }

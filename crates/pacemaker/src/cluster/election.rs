@@ -1,9 +1,10 @@
-//! The election algorithm. Controllers use it to elect the DC, attribute managers to elect the
-//! writer.
+//! The election algorithm. Controllers use it to elect the DC. Attribute managers use it to elect
+//! the writer, which stores the attributes in the CIB.
 //!
 //! A candidate broadcasts a vote with its feature set and age (CPU time used). A better peer
-//! responds with its own vote, a worse one with a no-vote. A candidate wins once all active peers
-//! have conceded. The oldest feature set is best, then the greatest age, then the lowest name.
+//! responds with its own vote, a worse one concedes with a no-vote. A candidate wins once all
+//! active peers have conceded. The oldest feature set is best, then the greatest age, then the
+//! lowest name.
 //!
 //! Source: `spec/pacemaker-cluster.md` §3.
 
@@ -41,12 +42,13 @@ pub enum Phase {
     Error = 4,
 }
 
-/// CPU time the process has used: the age that votes compare.
+/// The age that votes compare: the CPU time that the process has used, in seconds and microseconds.
 pub type Age = (u64, u64);
 
 /// What the caller must do next.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Outcome {
+    /// Broadcast this.
     pub vote: Option<Element>,
     /// Send this to the node of that name.
     pub no_vote: Option<(String, Element)>,
@@ -62,6 +64,8 @@ pub struct Election {
     round: u32,
     /// Whether the group has delivered the vote of this round.
     is_vote_delivered: bool,
+    /// The lowercase names of the peers that conceded in this round, and ours once our vote is
+    /// delivered.
     voted: BTreeSet<String>,
     period: Duration,
     deadline: Option<Time>,
@@ -125,12 +129,12 @@ impl Election {
         self.deadline = None;
     }
 
-    /// Forgets that an election was lost lately.
+    /// Ends the period after a lost election in which this node concedes to every vote.
     pub fn clear_dampening(&mut self) {
         self.last_loss = None;
     }
 
-    /// A peer is gone: its vote does not count.
+    /// Discards the response of a peer that has left.
     pub fn remove_voter(&mut self, name: &str) {
         self.voted.remove(&lower(name));
     }
@@ -150,7 +154,8 @@ impl Election {
         }
     }
 
-    /// Starts a round with our own vote, unless we are not an active member.
+    /// Starts a round with our own vote, unless we are not an active member. `epoch` is in seconds
+    /// since 1970.
     pub fn vote(&mut self, now: Time, epoch: u64, age: Age, peers: &PeerCache) -> Outcome {
         if !peers.is_active(&self.own_name) {
             return Outcome::default();
@@ -166,6 +171,7 @@ impl Election {
         vote.set("election-owner", self.own_uuid.as_str());
         vote.set("election-id", self.round.to_string());
         vote.set("election-age-sec", age.0.to_string());
+        // Despite the name, the value is in microseconds.
         vote.set("election-age-nano-sec", age.1.to_string());
         Outcome { vote: Some(vote), ..Outcome::default() }
     }
@@ -177,8 +183,8 @@ impl Election {
         envelope::request("election_vote", &what, &reference, None)
     }
 
-    /// Counts a vote or no-vote. Look at [`phase`](Self::phase) afterwards: `Start` asks for a
-    /// vote of our own, `Lost` says that `src` is better.
+    /// Counts a vote or no-vote. Check [`phase`](Self::phase) afterwards: `Start` means that the
+    /// caller must call [`vote`](Self::vote), `Lost` that we conceded to the sender.
     pub fn count(
         &mut self,
         now: Time,
@@ -246,7 +252,7 @@ impl Election {
         }
     }
 
-    /// Whether all active peers have voted; then the election is won.
+    /// Wins the election if all active peers have conceded.
     pub fn check(&mut self, peers: &PeerCache) -> Outcome {
         if self.phase != Phase::InProgress
             || self.voted.is_empty()
@@ -276,6 +282,7 @@ impl Election {
 struct Ballot<'a> {
     src: &'a str,
     version: FeatureSet,
+    /// The id of the candidate whose round this is.
     owner: &'a str,
     round: u32,
     /// `None` in a no-vote.
@@ -317,6 +324,7 @@ mod tests {
     /// Nodes that receive all broadcasts in the same order, as with CPG.
     struct Cluster {
         nodes: Vec<(String, Election, Age, PeerCache)>,
+        /// Undelivered messages: the sender's index, the recipient (`None` for all), and the XML.
         wire: VecDeque<(usize, Option<String>, Element)>,
         winner: Option<usize>,
         /// Every message read adds to the reader's age.
@@ -415,7 +423,7 @@ mod tests {
         assert_eq!(cluster.winner, Some(1));
     }
 
-    /// Two processes of nearly the same age, each older with every vote it reads.
+    /// Two processes have nearly the same age, and each vote that one reads raises its age.
     #[test]
     fn votes_that_cost_time_end_too() {
         let mut cluster = Cluster::new(&[0, 0]);
@@ -451,7 +459,8 @@ mod tests {
         assert_eq!(election.phase(), Phase::Start);
     }
 
-    /// A peer has compared its set with the one in our vote: both must find the same winner.
+    /// The peer compared its feature set with the one in our vote. Both nodes must find the same
+    /// winner, even if our feature set has changed since.
     #[test]
     fn a_vote_counts_as_it_was_sent() {
         let mut cluster = Cluster::new(&[0, 100]);

@@ -6,14 +6,15 @@
 use cib::FeatureSet;
 use xml::Element;
 
-/// Makes references that are unique in this process.
+/// Generates the `reference` attributes that match replies to requests. They are unique in this
+/// process.
 #[derive(Debug, Default)]
 pub struct References {
     next: u64,
 }
 
 impl References {
-    /// `TASK-SENDER-EPOCH-N`.
+    /// Returns `TASK-SENDER-EPOCH-N`, where `epoch` is in seconds since 1970.
     pub fn next(&mut self, task: &str, sys_from: &str, epoch: u64) -> String {
         let reference = format!("{task}-{sys_from}-{epoch}-{}", self.next);
         self.next += 1;
@@ -90,7 +91,8 @@ pub fn data(message: &Element) -> Option<&Element> {
     field(message, "crm_xml")
 }
 
-/// "Message XML field": the first child of the first child named `name`.
+/// The payload in the wrapper element `name`: its first child. The specification calls this a
+/// "message XML field".
 pub fn field<'a>(message: &'a Element, name: &str) -> Option<&'a Element> {
     message.child(name)?.children().next()
 }

@@ -24,7 +24,7 @@ pub enum Event {
         xml: Element,
     },
     Peer(PeerChange),
-    /// The last event of a configuration change, unless `Evicted` follows.
+    /// The last event of a CPG configuration change, unless `Evicted` follows.
     Membership {
         /// Nodes whose daemon left the group.
         left: Vec<NodeId>,
@@ -47,7 +47,7 @@ pub fn leaving(events: &[Event]) -> Vec<NodeId> {
     left.unwrap_or_default()
 }
 
-/// One entry of a configuration change.
+/// A process in a CPG group.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Address {
     pub node: NodeId,
@@ -68,7 +68,7 @@ pub struct Group {
 }
 
 impl Group {
-    /// A group that `own` is about to join.
+    /// A group that `own` is about to join. For `autoreap`, see [`PeerCache::new`].
     pub fn new(own: Address, own_name: &str, autoreap: bool) -> Group {
         let mut peers = PeerCache::new(autoreap);
         peers.ensure(own.node, Some(own_name));
@@ -149,7 +149,7 @@ impl Group {
         self.peers.take_changes().into_iter().map(Event::Peer).collect()
     }
 
-    /// CPG delivered a message.
+    /// Handles a message that CPG delivered.
     pub fn deliver(&mut self, from: NodeId, bytes: &[u8]) -> Vec<Event> {
         let decoded = match message::decode(bytes, from, self.own.node, &self.own_name) {
             Ok(decoded) => decoded,
@@ -176,7 +176,7 @@ impl Group {
         nodes.iter().for_each(|node| self.peers.note_down(*node));
     }
 
-    /// CPG reported a configuration change.
+    /// Handles a CPG configuration change.
     pub fn confchg(&mut self, now: Time, members: &[Address], left: &[Address]) -> Vec<Event> {
         let mut gone = Vec::new();
         for entry in left {
@@ -233,6 +233,7 @@ impl Group {
                 return;
             }
             if !send(bytes) {
+                // Corosync is busy: wait 200 ms plus 10 ms per queued message, at most 1 s.
                 let wait = (200 + 10 * self.queue.len() as u64).min(1000);
                 self.hold_until = Some(now + Duration::from_millis(wait));
                 return;

@@ -1,6 +1,22 @@
 //! The message that Pacemaker's daemons send each other through a CPG group: a packed header of
 //! 592 bytes and the text of an XML element, compressed when it is large.
 //!
+//! The header's numbers are little-endian 32-bit words. The fields in use are:
+//!
+//! | offset | field |
+//! |---|---|
+//! | 8 | size of the whole message |
+//! | 16 | error code |
+//! | 24 | sequence number |
+//! | 28 | whether the text is compressed |
+//! | 32 | host struct of the recipient |
+//! | 308 | host struct of the sender |
+//! | 584 | size of the text, including its NUL |
+//! | 588 | size of the compressed text |
+//!
+//! A host struct has the node id at offset 0, the pid at 4, the [`Kind`] at 12, the length of the
+//! node name at 16, and the name at 20.
+//!
 //! Source: `spec/pacemaker-cluster.md` §1.2–1.4. The header only selects the recipient. The
 //! sender's node id always comes from CPG.
 
@@ -12,12 +28,14 @@ use xml::Element;
 pub const HEADER_SIZE: usize = 592;
 /// Texts of this size (with their NUL) and more are compressed.
 const COMPRESS_FROM: usize = 128 * 1024;
+/// The error code of a valid message.
 const HEADER_OK: i32 = 1;
 const HOST_OFF: usize = 32;
 const SENDER_OFF: usize = 308;
 const NAME_SIZE: usize = 256;
 
-/// The type field of senders and destinations (2.1.5's numbers). Receivers only log it.
+/// The subsystem type of a sender or recipient, with the numbers of Pacemaker 2.1.5. Receivers only
+/// log it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u32)]
 pub enum Kind {
@@ -84,7 +102,7 @@ pub enum DropReason {
     /// It is for another node; nothing is wrong.
     #[error("message is for another node")]
     NotForUs,
-    /// The sender claims another node id than CPG reports.
+    /// The node id in the header differs from the one that CPG reports.
     #[error("claims to come from node {claimed}, but node {actual} sent it")]
     Forged {
         /// Id in the header.
@@ -205,6 +223,7 @@ fn get_name(bytes: &[u8], host: usize) -> &[u8] {
 }
 
 fn compress(text: &[u8]) -> Option<Vec<u8>> {
+    // Block size 400 kB, work factor 20. bzip2's output needs at most 1% plus 600 bytes extra.
     let mut coder = Compress::new(Compression::new(4), 20);
     let mut out = Vec::with_capacity(text.len() + text.len() / 100 + 600);
     match coder.compress_vec(text, &mut out, Action::Finish) {

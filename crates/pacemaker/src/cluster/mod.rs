@@ -1,7 +1,7 @@
 //! Code shared by the daemons that have peers: CPG messaging, the peer cache, elections, the
 //! request envelope, and the connection to the CIB manager.
 //!
-//! Start with [`group::Group`] (the core) and [`message`] (the bytes). Source:
+//! Start with [`group::Group`] (the state machine) and [`message`] (the wire format). Source:
 //! `spec/pacemaker-cluster.md` §1–3.
 
 pub mod cib_link;

@@ -1,4 +1,4 @@
-//! The peer cache: what a daemon knows about the other nodes.
+//! The peer cache: a daemon's record of the cluster's nodes.
 //!
 //! It has two sources. CPG configuration changes show where the same daemon runs
 //! ([`PeerCache::set_online`]). Quorum notifications show which nodes are cluster members
@@ -12,7 +12,8 @@ use std::time::Duration;
 
 use base::{NodeId, Time};
 
-/// After this time, a peer that is in the CPG group counts as a member even if quorum disagrees.
+/// After this time, a peer that is in the CPG group counts as a member even if the quorum service
+/// reports it as lost.
 const CPG_OVERRULES_AFTER: Duration = Duration::from_secs(60);
 
 /// Membership of a node, as far as it is known.
@@ -103,11 +104,13 @@ pub struct PeerCache {
     peers: BTreeMap<NodeId, Peer>,
     autoreap: bool,
     changes: Vec<PeerChange>,
+    /// A quorum notification with at least one member has arrived.
     seen_members: bool,
 }
 
 impl PeerCache {
-    /// An empty cache. With `autoreap` the daemon has no other source than its CPG group.
+    /// An empty cache. With `autoreap`, the CPG group also determines the membership, and peers
+    /// that leave it are removed.
     pub fn new(autoreap: bool) -> PeerCache {
         PeerCache { autoreap, ..PeerCache::default() }
     }

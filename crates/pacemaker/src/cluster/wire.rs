@@ -29,6 +29,7 @@ const TRIES: u32 = 6000;
 /// The delay between retries.
 const PAUSE: Duration = Duration::from_millis(50);
 
+/// The nodes in corosync's configuration.
 #[derive(Clone, Debug, Default)]
 pub struct NodeList {
     /// Names by id.
@@ -58,7 +59,7 @@ impl NodeList {
         Ok(list)
     }
 
-    /// From the keys `nodelist.…`.
+    /// Builds the list from the cmap keys below `nodelist.`.
     pub fn from_entries(entries: &BTreeMap<String, Value>) -> NodeList {
         let mut list = NodeList::default();
         for at in 0.. {
@@ -108,7 +109,8 @@ pub struct Wire {
 
 impl Wire {
     /// Connects to corosync. `group` is the CPG group's name (`attrd`, `cib`, …). With `autoreap`,
-    /// this group is the only source of membership.
+    /// this group is the only source of membership, and peers that leave it are removed from the
+    /// peer cache.
     pub fn connect(group: &str, autoreap: bool) -> Result<(Wire, Group), CsError> {
         let mut cpg = retry(TRIES, PAUSE, || {
             qb::progress::step();

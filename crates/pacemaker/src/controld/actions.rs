@@ -1,5 +1,7 @@
-//! Executes the actions and state changes of the state machine: start-up, elections, DC takeover
-//! and shutdown.
+//! Executes the actions and state changes of the controller's state machine: start-up, elections,
+//! DC takeover and shutdown.
+//!
+//! Strings such as `"do_started"` are the origin of an input, which appears in the log.
 //!
 //! Source: `spec/pacemaker-cluster.md` §4.3, §4.5, §4.8, §4.10.
 
@@ -218,6 +220,8 @@ impl Controller {
                 self.feature_set.clear_dc();
             }
             State::NotDc => {
+                // Another node is DC, so discard the fencing results that were kept in case this
+                // node became DC.
                 self.nodes.take_unrecorded();
                 if self.flags.shutdown {
                     actions.push(Action::ShutdownReq);
@@ -244,6 +248,7 @@ impl Controller {
         self.fsm.add(Actions::of(&actions));
     }
 
+    /// Exits with `code`, or with the stored exit code if `code` is 0.
     fn exit(&mut self, code: i32) {
         let code = if code == 0 { self.exit_code } else { code };
         self.cx().halt(code);
@@ -269,7 +274,7 @@ impl Controller {
         self.cx().stall(action);
     }
 
-    /// Follows the DC that sent a join offer, and reads the CIB version for the request.
+    /// Accepts the sender of a join offer as DC, and queries the CIB version for our join request.
     fn accept_offer(&mut self, offer: &Element) {
         if !self.join().update_dc(offer) {
             return;
@@ -280,6 +285,7 @@ impl Controller {
         self.out.cib(CibCall::JoinQuery { offer: offer.clone() }, CibRequest::root());
     }
 
+    /// Completes the start-up, or stalls until its preconditions are met.
     fn started(&mut self) {
         let ready = self.flags.membership
             && self.connections.has(Service::Executor)
@@ -290,8 +296,8 @@ impl Controller {
             self.cx().stall(Action::Started);
             return;
         }
-        // Wait for the attribute manager: agents set attributes, and at start-up it erases those of
-        // this node that it does not hold.
+        // Wait for the attribute manager before any agent can set attributes: at start-up it erases
+        // those of this node's attributes that it does not hold.
         if !self.connections.has(Service::Attributes) {
             return self.connect(Service::Attributes, Action::Started);
         }
@@ -449,6 +455,7 @@ impl Controller {
         self.read_config();
     }
 
+    /// Completes giving up the DC role. At shutdown, records that this node is expected to be down.
     fn released(&mut self) {
         if self.flags.shutdown {
             let own = self.group.own_id();

@@ -1,9 +1,9 @@
 //! Delays transitions that only repeat earlier actions, with exponential backoff.
 //!
 //! A transition makes progress if it runs at least one new action (another resource, another node).
-//! A failing resource repeats the same few actions. That is normal recovery, which
-//! `migration-threshold` ends, so the first repetitions are not delayed. The counts are reset once
-//! the cluster has been idle for [`IDLE_RESET`].
+//! A failing resource repeats the same few actions. That is normal recovery until
+//! `migration-threshold` is reached, so the first repetitions are not delayed. The counts are reset
+//! once the cluster has been idle for [`IDLE_RESET`].
 //!
 //! The backoff is local to the DC and not part of the protocol. Pacemaker has no equivalent.
 
@@ -40,6 +40,7 @@ pub enum Occurrence {
         /// The attribute, resource or operation that changed.
         what: String,
         node: String,
+        /// The change was a deletion.
         removed: bool,
     },
 }
@@ -66,6 +67,7 @@ pub struct RepeatedAction {
     pub until: Time,
 }
 
+/// When the scheduler may run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verdict {
     Now,
@@ -83,7 +85,7 @@ enum Phase {
         at: Time,
         times: u32,
     },
-    /// The next transition has been requested.
+    /// The next transition has been requested. `times` is carried over from `Ended`.
     Requested {
         times: u32,
     },
@@ -95,6 +97,7 @@ enum Phase {
 #[derive(Debug, Default)]
 pub struct RetryBackoff {
     phase: Phase,
+    /// How often each occurred since the last reset.
     seen: BTreeMap<Occurrence, u32>,
     conditions: ClusterConditions,
     repeated: Option<RepeatedAction>,
@@ -136,8 +139,9 @@ impl RetryBackoff {
         }
     }
 
-    /// Counts an event that no transition caused. A new event ends the delay; one that recurs in
-    /// every round (a fail count, a promotion score) stops doing so after [`FREE_REPEATS`].
+    /// Counts an event that no transition caused. A new event ends the delay. An event that recurs
+    /// with every transition (a fail count, a promotion score) ends it only the first
+    /// [`FREE_REPEATS`] times.
     pub fn record_event(&mut self, now: Time, occurrence: &Occurrence) {
         self.reset_if_idle(now);
         if self.count(occurrence) <= FREE_REPEATS {

@@ -34,8 +34,8 @@ pub(super) struct Connections {
     tries: BTreeMap<Service, u32>,
     /// The end of the retry delay after a failed attempt.
     retry_at: Option<Time>,
-    /// The next attempt to connect to the fencer. Separate from `retry_at` because no action stalls
-    /// on the fencer.
+    /// The next attempt to connect to the fencer. Separate from `retry_at` because no action of the
+    /// state machine waits for the fencer.
     fencer_retry_at: Option<Time>,
     /// The ids of the IPC clients that have sent a request.
     clients: BTreeSet<String>,

@@ -1,4 +1,5 @@
-//! What every handler borrows from the controller in addition to its own state.
+//! [`Context`]: what every handler borrows from the controller in addition to its own state. See
+//! [`core`](super::core) for the handlers.
 
 mod route;
 
@@ -34,7 +35,7 @@ pub struct Setup {
     pub n_configured: Option<usize>,
     /// Whether an sbd process runs here.
     pub have_watchdog: bool,
-    /// The value of the last `Output::StoreLastQuorum` before this start.
+    /// The value that the previous run stored last with `Output::StoreLastQuorum`.
     pub last_quorum: Option<u64>,
     /// `PCMK_node_start_state`.
     pub start_state: Option<String>,
@@ -47,17 +48,25 @@ pub struct Setup {
     pub respawned: bool,
 }
 
-/// The state machine's registers. Handlers can only read them.
+/// The state machine's flags (upstream's input register). Handlers can only read them.
 #[derive(Debug, Default)]
 pub(super) struct Flags {
     pub is_dc: bool,
+    /// This controller is shutting down.
     pub shutdown: bool,
+    /// Exit with a status that keeps pacemakerd from respawning this daemon.
     pub stay_down: bool,
+    /// The cluster options have been read from the CIB.
     pub read_config: bool,
+    /// A membership has arrived from the quorum service.
     pub membership: bool,
+    /// The peer cache has reported its first change.
     pub peer_data: bool,
+    /// An error forced the shutdown.
     pub in_recovery: bool,
+    /// The connection to the scheduler (policy engine) is needed.
     pub pe_required: bool,
+    /// The start-up is complete.
     pub started: bool,
 }
 
@@ -104,7 +113,8 @@ impl Context<'_> {
         self.fsm.stall(action, self.current);
     }
 
-    /// Ends the process.
+    /// Ends the process. A `code` of 0 becomes 100 (`CrmExit::Fatal`, no respawn) with `stay_down`,
+    /// or else 1 with `in_recovery`.
     pub(super) fn halt(&mut self, code: i32) {
         let code = if self.flags.stay_down && code == 0 { 100 } else { code };
         let code = if self.flags.in_recovery && code == 0 { 1 } else { code };

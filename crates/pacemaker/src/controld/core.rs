@@ -7,10 +7,11 @@
 //! events), [`routing`](super::routing) (messages) and [`members`](super::members) (node events and
 //! quorum).
 //!
-//! All other state belongs to parts with private fields: [`nodes`](super::nodes),
-//! [`engine`](super::engine), [`operations`](super::operations), [`fencing`](super::fencing) and
-//! [`join`](super::members::join). The last four act through a handler. A handler borrows its part,
-//! the parts that it may call, and a [`Context`]. It cannot call the controller.
+//! All other state belongs to *parts*, structs with private fields: [`nodes`](super::nodes),
+//! [`engine`](super::engine) (the transition engine), [`operations`](super::operations),
+//! [`fencing`](super::fencing) and [`join`](super::members::join). The last four each have a
+//! *handler*, a short-lived struct whose methods do the work. A handler borrows its part, the parts
+//! that it may call, and a [`Context`]. It cannot call the controller.
 
 mod input;
 
@@ -61,6 +62,7 @@ pub struct Controller {
     pub(super) feature_set: FeatureSetNegotiation,
     pub(super) quorum: Quorum,
     pub(super) exit_code: i32,
+    /// The DC timer has been shortened to [`FAST_START`].
     fast_start_armed: bool,
 
     // Connections and messages.
@@ -76,8 +78,8 @@ pub struct Controller {
     pub(super) join: Join,
 }
 
-/// How long an existing DC has to answer our announcement when all nodes are present. It normally
-/// takes milliseconds; `dc-deadtime` is meant for nodes that are still booting.
+/// How long to wait for an existing DC to answer our announcement when all nodes are present. It
+/// normally takes milliseconds; `dc-deadtime` is meant for nodes that are still booting.
 const FAST_START: Duration = Duration::from_millis(800);
 
 /// Borrows the [`Context`]. Unlike a method, this leaves the parts free to be borrowed with it.
@@ -251,7 +253,8 @@ impl Controller {
         let outcome = self.election.handle_timeout(now);
         self.apply_election_outcome(outcome);
         self.expire_grace_periods();
-        // A result that an executor reports now must not count as lost.
+        // Handle the executors' timers first, so that a result that they produce now does not count
+        // as overdue.
         self.operations().on_timeout();
         let escaping = self.operations.escaping();
         self.engine().fail_overdue_actions(escaping);
@@ -329,7 +332,8 @@ impl Controller {
         self.maybe_start_fast();
     }
 
-    /// Initiates the graph's actions that are ready, and routes those of other parts.
+    /// Initiates the graph's actions that are ready, and hands those that the transition engine
+    /// delegates to the responsible part.
     fn graph_pass(&mut self) {
         let Some(ready) = self.engine().begin_pass() else { return };
         for id in ready {
@@ -399,6 +403,7 @@ impl Controller {
             }
             GroupEvent::Evicted => {
                 self.out.log(Priority::Crit, "Lost connection to cluster layer, shutting down");
+                // `CrmExit::Disconnect`.
                 self.exit_code = 102;
                 self.cx().halt(102);
             }

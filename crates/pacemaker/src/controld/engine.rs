@@ -1,8 +1,11 @@
 //! The transition engine: invokes the scheduler, executes the graph, and aborts it when the cluster
 //! changes.
 //!
-//! [`Engine`] is its state. [`EngineHandler`] adds the means to log and send, and has no access to
-//! other parts: the caller performs the actions that involve them (see [`initiate::Delegated`]).
+//! [`Engine`] is its state. [`EngineHandler`] adds the means to log and send. It has no access to
+//! the controller's other parts, such as fencing and the executors: the caller performs the actions
+//! that involve them (see [`initiate::Delegated`]).
+//!
+//! The graph is executed in *passes*. Each pass initiates the actions that are ready.
 //!
 //! Source: `spec/pacemaker-cluster.md` §6.1–6.5, §6.8.
 
@@ -43,6 +46,7 @@ struct Timers {
     recheck: Option<Time>,
     /// `transition-delay`.
     transition: Option<Time>,
+    /// The end of [`QUORUM_DELAY`].
     quorum_gained: Option<Time>,
     /// The next load sample.
     load: Option<Time>,
@@ -113,7 +117,7 @@ impl Engine {
         self.request_pass();
     }
 
-    /// Checks the graph for actions that are ready, once the state machine is idle.
+    /// Requests a pass over the graph. It runs once the state machine has no more work.
     pub fn request_pass(&mut self) {
         self.pass_requested = true;
     }
@@ -211,6 +215,7 @@ impl EngineHandler<'_> {
         self.report_backoff();
     }
 
+    /// Whether the controller is in a state in which it executes no transitions.
     fn is_off(&self) -> bool {
         matches!(
             self.cx.fsm.state(),
@@ -295,7 +300,8 @@ impl EngineHandler<'_> {
         self.abort_with(INFINITY, Completion::Restart, reason);
     }
 
-    /// Aborts the current transition and invalidates any pending scheduler request.
+    /// Aborts the current transition and invalidates any pending scheduler request. Actions below
+    /// `priority` no longer start. `completion` is what follows the transition.
     pub fn abort_with(&mut self, priority: i32, completion: Completion, reason: &str) {
         if self.is_off() {
             return;
@@ -324,6 +330,7 @@ impl EngineHandler<'_> {
         self.graph_aborted(changed, reason);
     }
 
+    /// Requests a pass after an abort, and logs the abort if it `changed` the graph.
     fn graph_aborted(&mut self, changed: bool, reason: &str) {
         if changed {
             let text = format!(
@@ -360,7 +367,9 @@ impl EngineHandler<'_> {
         }
     }
 
-    /// `fencing_retry` is the delay until failed fencing has to be retried.
+    /// Schedules the next scheduler run while idle: after `cluster-recheck-interval`, at the
+    /// graph's `recheck_by` time, or after `fencing_retry` (the delay until failed fencing has to
+    /// be retried), whichever is first.
     pub fn start_recheck_timer(&mut self, fencing_retry: Option<Duration>) {
         let mut period = self.cx.options.recheck_interval;
         if let Some(recheck_by) = self.engine.graph.recheck_by {
@@ -413,6 +422,7 @@ impl EngineHandler<'_> {
             self.engine.planning.cancel_request();
             if self.cx.flags.is_dc {
                 self.cx.log(Priority::Crit, "The scheduler did not answer in time; exiting");
+                // `CrmExit::Fatal`: pacemakerd does not respawn the daemon.
                 self.cx.halt(100);
             }
         }

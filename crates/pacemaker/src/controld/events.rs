@@ -48,10 +48,12 @@ impl Controller {
         }
     }
 
-    /// The new status section may be incomplete, so all nodes rejoin and resend their history.
+    /// After a replacement of the CIB, the status section may be incomplete. The DC therefore
+    /// starts an election, so that all nodes rejoin and resend their history.
     pub(super) fn on_cib_replaced(&mut self, sections: u32) {
         let settled =
             matches!(self.fsm.state(), State::Idle | State::PolicyEngine | State::TransitionEngine);
+        // 0x5: the nodes (1) or the status section (4) changed.
         if self.flags.is_dc && settled && sections & 0x5 != 0 {
             self.out.log(Priority::Notice, "The CIB was replaced; all nodes must rejoin");
             self.populate_nodes();

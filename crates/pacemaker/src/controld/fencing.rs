@@ -1,5 +1,8 @@
 //! Requests fencing for graph actions; [`results`] records fenced nodes.
 //!
+//! A fencing result is *outlived* if its target may have rejoined since it was fenced. Such a
+//! result does not show that the node is down now.
+//!
 //! Source: `spec/pacemaker-cluster.md` §9, `spec/pacemaker-ipc.md` §9.
 
 mod results;
@@ -30,6 +33,7 @@ use crate::cluster::election::Election;
 /// Call options of the fencer.
 const ALLOW_SELF: u32 = 0x2;
 const TIMEOUT_UPDATES: u32 = 0x2000;
+/// Synchronous call (0x1000) and broadcast (0x10_0000).
 const SYNC_HISTORY: u32 = 0x0010_1000;
 
 /// The purpose of a pending request to the fencer.
@@ -40,10 +44,12 @@ enum Call {
         action: i32,
         target: String,
         uuid: String,
+        /// `off`, `reboot`, or `on` for unfencing.
         kind: String,
         /// The target rejoined after the request, so the result may not cover a later loss.
         outlived: bool,
     },
+    /// Synchronizes the fencing history between the nodes.
     History,
     /// Lists the fencing operations in progress.
     PendingQuery,
@@ -89,11 +95,13 @@ impl FencerReply {
 
 /// The target of a history entry whose fencing is still in progress.
 fn pending_targets(entry: &Element) -> Option<String> {
+    // State 0 is "querying devices", 1 is "executing".
     let is_pending = matches!(entry.get("st_state"), Some("0" | "1"));
     let fences = entry.name() == "st_execute" && entry.get("st_device_action") != Some("on");
     (is_pending && fences).then(|| entry.get("st_target").map(str::to_owned)).flatten()
 }
 
+/// Whether the fencer marked a result as outlived. `None` with Pacemaker's fencer.
 fn outlived(message: &Element) -> Option<bool> {
     message.get("st_outlived").map(|value| value == "true")
 }
@@ -105,7 +113,9 @@ const RETRY_MAX: Duration = Duration::from_secs(900);
 
 #[derive(Debug, Default)]
 pub(super) struct Fencing {
+    /// Pending requests, by tag.
     calls: BTreeMap<u64, Call>,
+    /// The number of failed fencing attempts, by node name.
     failures: BTreeMap<String, u32>,
     /// Nodes whose fencing was given up for now, with their retry delay.
     given_up: BTreeMap<String, Duration>,
@@ -113,7 +123,8 @@ pub(super) struct Fencing {
     history_at: Option<Time>,
     /// Fencing is needed as soon as the fencer reconnects.
     waiting_for_fencer: bool,
-    /// The operation id in the fencer's latest notification.
+    /// The operation id in the fencer's latest notification. Requests carry it as `st_heard`, so
+    /// that the fencer can determine which results this controller had not read yet.
     last_notified_op: String,
 }
 
@@ -133,8 +144,8 @@ impl Fencing {
         self.history_at
     }
 
-    /// When to run the scheduler even if nothing changes, so that failed fencing is retried without
-    /// an administrator's help.
+    /// How long until the scheduler must run even if nothing changes, so that failed fencing is
+    /// retried without an administrator's help.
     pub fn retry_delay(&self) -> Option<Duration> {
         self.given_up.values().copied().min()
     }
@@ -151,7 +162,8 @@ impl Fencing {
         self.calls.values().any(matches_target)
     }
 
-    /// Pending requests for the node may not cover a later loss.
+    /// Call when the node has rejoined: the results of its pending requests may not cover a later
+    /// loss.
     pub fn note_target_returned(&mut self, name: &str) {
         for call in self.calls.values_mut() {
             if let Call::Action { target, outlived, .. } = call {
@@ -167,6 +179,7 @@ impl Fencing {
             .or_insert(RETRY_MIN);
     }
 
+    /// Resets the count of failed attempts for one node, or with `None` for all nodes.
     pub fn clear_failures(&mut self, name: Option<&str>) {
         match name {
             Some(name) => {
@@ -203,6 +216,7 @@ impl FencingHandler<'_> {
         }
     }
 
+    /// Sends a request to the fencer. `timeout` is in seconds.
     fn fencer_command(
         &mut self,
         op: &str,
@@ -247,6 +261,8 @@ impl FencingHandler<'_> {
         self.query_pending_fencing();
     }
 
+    /// On the DC, queries the fencing operations in progress.
+    ///
     /// The fencer may still be working for the previous DC, or for a previous instance of this
     /// controller whose CIB was lost. A remote node that reconnected before that operation ended
     /// would count as fenced although it is up.
@@ -257,6 +273,7 @@ impl FencingHandler<'_> {
         }
     }
 
+    /// Marks as being fenced those targets that are not known as cluster nodes.
     fn on_pending_fencing(&mut self, targets: &[String]) {
         if !self.cx.flags.is_dc {
             return;
@@ -283,8 +300,8 @@ impl FencingHandler<'_> {
             self.engine.confirm_action(action.id);
             return;
         }
-        // Write the mark even if fencing is already in progress: after a partition heals, the other
-        // side's status may have replaced it.
+        // Mark a remote node as being fenced even if the request is already pending: after a
+        // partition heals, the other side's status section may have replaced the mark.
         if kind != "on" && self.operations().is_remote_node(&target) {
             self.operations().remote_fencing_begins(&target);
         }

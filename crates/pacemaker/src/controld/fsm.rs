@@ -12,6 +12,7 @@ use xml::Element;
 
 use super::fsm_table;
 
+/// Defines an enum whose variants each have a name for logs and messages.
 macro_rules! words {
     ($(#[$doc:meta])* $name:ident { $($variant:ident = $word:literal,)+ }) => {
         $(#[$doc])*
@@ -291,6 +292,7 @@ pub enum Step {
 pub struct Fsm {
     state: State,
     queue: VecDeque<Event>,
+    /// The actions still to execute for the event taken last.
     pending: Actions,
     /// Stalled actions, with the event they belong to.
     waiting: Vec<Event>,
@@ -310,7 +312,7 @@ impl Default for Fsm {
     }
 }
 
-/// The table: next state and actions.
+/// Looks up the next state and the actions in the transition table.
 pub fn look_up(input: FsmInput, state: State) -> (State, Actions) {
     fsm_table::rows(input)
         .iter()
@@ -482,7 +484,7 @@ mod tests {
                 Some(Step::Do(Action::CibStart)) if !stalled => {
                     fsm.stall(Action::CibStart, &event(FsmInput::Null));
                     stalled = true;
-                    // Others are not held up.
+                    // Other events are still processed.
                     fsm.push(event(FsmInput::Router));
                     assert!(matches!(fsm.step(), Some(Step::Took(..))));
                     assert!(matches!(fsm.step(), Some(Step::Do(Action::MsgRoute))));

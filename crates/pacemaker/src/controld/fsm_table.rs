@@ -1,4 +1,4 @@
-//! The controller's transition table: for each input, what it does in each state.
+//! The table of the controller's state machine: for each input, what it does in each state.
 //!
 //! Source: `spec/pacemaker-cluster.md` §4.3–4.4, row by row.
 

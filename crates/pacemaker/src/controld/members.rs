@@ -1,5 +1,6 @@
-//! Cluster membership. This file passes node events and quorum changes on to the other parts, and
-//! writes node state to the CIB. [`nodes`](super::nodes) decides what a change means.
+//! Cluster membership. This file passes node events and quorum changes on to the other parts of the
+//! controller, and writes node state to the CIB. [`nodes`](super::nodes) decides what a change
+//! means.
 //!
 //! [`join`] is the join protocol, and [`feature_set`] negotiates the feature set.
 //!
@@ -25,7 +26,7 @@ use super::output::{Output, Service, cib_option};
 use crate::alerts;
 use crate::cluster::peers::{Change, Peer, PeerChange, State as PeerState};
 
-/// The origin of the inputs and updates that node events cause.
+/// The origin that logs and the CIB show for inputs and updates caused by node events.
 const ORIGIN: &str = "peer_update_callback";
 
 impl Controller {
@@ -110,6 +111,8 @@ impl Controller {
         }
     }
 
+    /// Handles the start or exit of a node's controller.
+    ///
     /// If only the controller exited, the node's attributes are kept: its attribute manager would
     /// not rewrite them. (Pacemaker deletes them anyway, including promotion scores, which moves
     /// roles.)
@@ -349,6 +352,7 @@ impl Controller {
         }
     }
 
+    /// Marks a `<node_state>` as neither in the ring nor in the controllers' CPG.
     fn set_absent(&self, state: &mut Element) {
         for place in [MembershipAttr::Ring, MembershipAttr::Controllers] {
             state.set(place.attribute(), place.value(self.feature_set.current(), None));

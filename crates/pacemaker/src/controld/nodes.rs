@@ -21,7 +21,8 @@ use crate::cluster::peers::{PeerCache, State as PeerState};
 use state::{FencingEffect, FencingResult, LATE_RESULT_WINDOW, NodeState};
 use timestamps::MembershipTimes;
 
-/// One result can arrive twice within this time: as the reply to our request and as a notification.
+/// One fencing result can arrive twice within this time: as the reply to our request and as a
+/// notification.
 const DUPLICATE_WINDOW: Duration = Duration::from_secs(1);
 
 /// A node's progress through the join protocol, as seen by the DC.
@@ -44,7 +45,7 @@ pub enum Phase {
 /// A step of the join protocol between the DC and one node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum JoinStep {
-    /// The node announced itself, so it starts again.
+    /// The node announced itself, so its join starts from the beginning.
     Announced,
     Offered,
     Accepted,
@@ -78,7 +79,7 @@ struct Node {
     sync_failed: bool,
     /// When the latest fencing result arrived.
     fenced_at: Option<Time>,
-    /// When a result arrived that may predate the latest rejoin.
+    /// When a fencing result arrived that may predate the node's latest rejoin.
     outlived_at: Option<Time>,
     rejoined_at: Option<Time>,
 }
@@ -111,7 +112,8 @@ impl Nodes {
 
     // --- membership and quorum ----------------------------------------------------------------
 
-    /// Announces the nodes whose changes follow in one CPG membership change.
+    /// Records which controllers leave in the current CPG membership change, before the change of
+    /// each peer is handled.
     pub fn set_leaving(&mut self, nodes: &[NodeId]) {
         nodes.clone_into(&mut self.leaving);
     }
@@ -140,7 +142,8 @@ impl Nodes {
         }
     }
 
-    /// The node announced or was ordered a shutdown, or another controller recorded its fencing.
+    /// The node announced a shutdown or was ordered to shut down, or another controller recorded
+    /// its fencing.
     pub fn expect_down(&mut self, id: NodeId) {
         self.node(id).expected = Some(Expected::Down);
     }
@@ -157,7 +160,7 @@ impl Nodes {
         self.next_deadline().is_some()
     }
 
-    /// The nodes whose grace period has expired.
+    /// The nodes whose controller has not restarted within [`GRACE`](events::GRACE).
     pub fn overdue(&self, now: Time) -> Vec<NodeId> {
         let is_due = |node: &Node| node.state.restart_deadline().is_some_and(|end| end <= now);
         self.nodes.iter().filter(|(_, node)| is_due(node)).map(|(id, _)| *id).collect()
@@ -169,7 +172,7 @@ impl Nodes {
 
     // --- joins --------------------------------------------------------------------------------
 
-    /// The DC starts a new round. It expects nothing of nodes that were lost before it saw them.
+    /// The DC starts a new round. Lost nodes without an expected state become expected down.
     pub fn round_started(&mut self, peers: &PeerCache) {
         self.nodes.values_mut().for_each(|node| node.phase = Phase::None);
         for peer in peers.iter().filter(|peer| peer.state == Some(PeerState::Lost)) {
@@ -201,7 +204,7 @@ impl Nodes {
         }
     }
 
-    /// Leaves nodes out of this round that have not answered their offer.
+    /// Removes the nodes that have not answered their offer from this round.
     pub fn offers_expired(&mut self) {
         for node in self.nodes.values_mut().filter(|node| node.phase == Phase::Welcomed) {
             node.phase = Phase::None;

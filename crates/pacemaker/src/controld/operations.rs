@@ -58,7 +58,7 @@ impl Operations {
         OperationsHandler { state: self, engine, cx }
     }
 
-    /// How the current DC expects special characters in digests.
+    /// How the current DC expects special characters to be escaped in operation digests.
     pub fn escaping(&self) -> Escaping {
         self.executors.escaping()
     }
@@ -106,6 +106,7 @@ impl OperationsHandler<'_> {
         if task == "lrm_refresh" {
             return;
         }
+        // `tengine` is the transition engine, `pengine` the scheduler; any other is a client.
         let sys = message.get("crm_sys_from").unwrap_or("tengine").to_owned();
         let data = envelope::data(message).cloned().unwrap_or_else(|| Element::new("none"));
         let src = message.get("src").filter(|src| !src.is_empty());
@@ -369,6 +370,7 @@ impl OperationsHandler<'_> {
                     .with_child(Element::new("lrmd_calldata").with_child(
                         Element::new("lrmd_rsc").with("lrmd_origin", "lrmd_api_poke_connection"),
                     ));
+                // Tag 0: no reply is passed back.
                 self.cx.out.push(order(RemoteAction::Command(0, poke)));
             }
             connection::Output::Result(mut op) => {
@@ -382,6 +384,7 @@ impl OperationsHandler<'_> {
         }
     }
 
+    /// Runs the alerts for a result, unless it is the expected result of a probe.
     fn alert_result(&mut self, node_ref: &NodeRef, op: &OpRecord) {
         let target_rc = op.target_rc();
         let is_probe = op.task == "monitor" && op.interval_ms == 0;

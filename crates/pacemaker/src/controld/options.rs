@@ -44,7 +44,8 @@ impl Default for Options {
     }
 }
 
-/// The nodes that the `watchdog` device covers; `None` means all nodes.
+/// The nodes that the `watchdog` device covers; `None` means all nodes. `found` is the result of a
+/// CIB query.
 pub fn watchdog_nodes(found: &Element) -> Option<Vec<String>> {
     let mut resources = found.descendants().filter(|element| element.name() == "primitive");
     let device = resources.find(|resource| {

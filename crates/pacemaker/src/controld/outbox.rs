@@ -99,6 +99,7 @@ impl Outbox {
         self.cib(call, CibRequest::modify(section, options, data));
     }
 
+    /// Makes the local CIB manager the primary instance, or a secondary one.
     pub(super) fn cib_primary(&mut self, primary: bool) {
         self.cib(
             CibCall::Plain("primary"),

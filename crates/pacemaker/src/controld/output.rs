@@ -1,4 +1,5 @@
-//! The controller's outputs: the I/O that the shell performs for it.
+//! The controller's outputs: the I/O that its event loop, the [`shell`](super::shell), performs for
+//! it.
 
 use std::time::Duration;
 
@@ -103,9 +104,9 @@ pub enum Output {
     /// Connect to a daemon and return `Input::ConnectResult`.
     Connect(Service),
     Disconnect(Service),
-    /// Join the CPG group and follow quorum.
+    /// Join the CPG and subscribe to quorum notifications.
     JoinGroup,
-    /// Leave the CPG group.
+    /// Leave the CPG.
     LeaveGroup,
     /// Store the last quorate ring that had the local CIB. `None` means unknown.
     StoreLastQuorum(Option<u64>),
@@ -137,7 +138,7 @@ pub enum Output {
     OpenIpc,
     /// Stop accepting clients.
     CloseIpc,
-    /// Send to a client.
+    /// Send a message to the client with this id.
     Client(String, Element),
     Log(Priority, String),
     /// Watchdog fencing is configured, with this timeout: end the process if sbd does not run here

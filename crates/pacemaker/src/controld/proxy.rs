@@ -34,6 +34,7 @@ pub enum Output {
 
 #[derive(Debug)]
 struct Session {
+    /// The tool is connected to this controller, not to another daemon.
     is_own: bool,
     /// The id for the next response. Tools send one request at a time.
     last_request: i32,
@@ -125,6 +126,7 @@ impl Sessions {
 }
 
 /// Replaces the sender's identity with the remote node's name, so that only its ACLs apply.
+/// Attribute updates and `node-info` requests that name no node get the remote node.
 fn act_for(node: &str, message: &mut Element) {
     for name in ["cib_user", "attr_user", "crm_user", "st_user"] {
         message.unset(name);

@@ -185,6 +185,7 @@ impl Controller {
         );
         self.out.log(Priority::Error, text);
         self.flags.stay_down = true;
+        // With exit status 100, pacemakerd does not restart the controller.
         self.cx().halt(100);
     }
 
@@ -270,6 +271,7 @@ impl Controller {
     fn remove_node(&mut self, message: &Element) {
         let id = message.get("id").and_then(|id| id.parse().ok()).filter(|id: &NodeId| id.0 != 0);
         let name = message.get("uname").map(str::to_owned);
+        // A client's request has no `src`. Broadcast it; each controller then removes the node.
         if !message.has("src") {
             let mut broadcast = self.cx().request("rm_node_cache", None, "crmd", "crmd", None);
             if let Some(id) = id {

@@ -1,4 +1,5 @@
-//! The controller's daemon: one loop around the core.
+//! The event loop of `pacemaker-controld`. It does all I/O for the core, [`Controller`]: it passes
+//! events in and performs the core's outputs.
 //!
 //! Descriptors in the loop: the IPC endpoint `crmd`, corosync's CPG and quorum services, the
 //! connections to the CIB manager, the executor, the fencer and the scheduler, the helper thread
@@ -59,15 +60,19 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 struct Shell {
     lp: Loop,
+    /// The CPG connection to Corosync.
     wire: Wire,
     core: Controller,
     quorum: Option<Quorum>,
     endpoint: Option<Endpoint>,
     cib: Option<Live>,
+    /// Maps the call id of each pending CIB request to the core's tag.
     cib_calls: BTreeMap<u32, u64>,
     executor: Option<Client>,
+    /// The client id that the executor assigned at registration.
     executor_token: String,
     fencer: Option<Fenced>,
+    /// Like `cib_calls`, for the fencer.
     fencer_calls: BTreeMap<u32, u64>,
     scheduler: Option<Client>,
     attrd: Option<Client>,
@@ -75,6 +80,7 @@ struct Shell {
     attrd_retry: Option<Time>,
     metadata: MetadataReader,
     remotes: remote::RemoteChannels,
+    /// Derives the events for the journal.
     observer: Observer,
     /// `None` if it could not be started.
     recorder: Option<RecorderThread>,
@@ -210,7 +216,7 @@ fn now() -> Now {
     Now { mono: qb::mainloop::now(), epoch: epoch().cast_signed() }
 }
 
-/// This host's load average.
+/// This host's load average. The CIB manager's CPU use is not measured.
 fn load() -> Sample {
     let load = std::fs::read_to_string("/proc/loadavg")
         .ok()

@@ -1,12 +1,16 @@
-//! The timers of the state machine. Each part of the controller keeps its own timers.
+//! The timers of the controller's state machine. The other parts of the controller keep their own.
 
 use base::Time;
 
 #[derive(Debug, Default)]
 pub(super) struct Timers {
+    /// The end of the wait for a DC.
     pub dc: Option<Time>,
+    /// The end of the wait for join requests.
     pub integrate: Option<Time>,
+    /// The end of the wait for join confirmations.
     pub finalize: Option<Time>,
+    /// When `shutdown-escalation` expires.
     pub shutdown: Option<Time>,
 }
 

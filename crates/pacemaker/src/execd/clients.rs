@@ -38,7 +38,7 @@ struct Client {
     transport: Transport,
 }
 
-/// All clients, keyed by the id that the shell assigned.
+/// All clients, keyed by the id that the event loop assigned.
 #[derive(Debug, Default)]
 pub(super) struct Clients {
     node_kind: NodeKind,
@@ -86,7 +86,8 @@ impl Clients {
             .collect()
     }
 
-    /// Returns the reply to a registration, and whether the client is now an IPC proxy provider.
+    /// Returns the reply to a registration, and whether the client is now an IPC proxy provider: a
+    /// controller that relays IPC between this remote node's tools and the cluster.
     pub(super) fn register(
         &mut self,
         now: Time,

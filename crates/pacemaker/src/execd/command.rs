@@ -10,7 +10,7 @@ use xml::Element;
 
 use super::wire;
 
-/// Identifies a running action between core and shell. Never reused.
+/// Identifies one run of an action in the inputs and outputs of the core. Never reused.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct JobId(pub u64);
 
@@ -19,6 +19,7 @@ pub struct JobId(pub u64);
 pub struct Cmd {
     pub call_id: u32,
     pub client: u64,
+    /// The `OPT_*` flags of the request; see [`wire`].
     pub options: u32,
     pub rsc: String,
     pub action: String,
@@ -140,7 +141,8 @@ impl Cmd {
         self.deadline = None;
     }
 
-    /// The completion notification. Source: `spec/pacemaker-ipc.md` §8.3.
+    /// The completion notification. `deleted` means that the resource has been unregistered.
+    /// Source: `spec/pacemaker-ipc.md` §8.3.
     pub fn notification(&self, deleted: bool) -> Element {
         let ms = |span: Duration| span.as_millis().to_string();
         let mut notify = Element::new("lrmd_notify")

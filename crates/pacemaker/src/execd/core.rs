@@ -38,7 +38,7 @@ pub enum Input<'a> {
         /// Returned to the client when it registers.
         uuid: String,
     },
-    /// The last connection to a remote node closed, counting those of proxied tools.
+    /// On a remote node: the last client disconnected, including proxied tools.
     LastClientDisconnected,
     Disconnected {
         client: u64,
@@ -83,7 +83,7 @@ pub enum Output {
         job: JobId,
         /// Kill the whole process group.
         group: bool,
-        /// The job has timed out, and was not cancelled.
+        /// True if the job timed out, false if it was cancelled.
         is_late: bool,
     },
     /// Run an alert agent. The result is not reported back.
@@ -311,6 +311,7 @@ impl Core {
                 match accepted {
                     Ok(rsc) => {
                         let answer = i32::try_from(call_id).unwrap_or(i32::MAX);
+                        // The return code of an accepted action is its call id.
                         self.reply(client, wire::reply("process_lrmd_message", answer, call_id));
                         let cmd = Cmd::from_request(now, client, call_id, request, rsc);
                         return self.schedule(now, cmd);

@@ -55,6 +55,8 @@ impl Harness {
         self.input(ms, Input::Request { client, request: &request })
     }
 
+    /// Requests an action on resource `R` as client 1. `more` has further XML attributes. `callopt`
+    /// 4 is `OPT_NOTIFY_CHANGES`.
     fn exec(&mut self, ms: u64, action: &str, more: &str, callopt: u32) -> Vec<String> {
         let data = format!("lrmd_rsc_action='{action}' {more}");
         let text = rsc_command("lrmd_rsc_exec", "R", &data, &format!("lrmd_callopt='{callopt}'"));
@@ -66,6 +68,7 @@ impl Harness {
         self.input(ms, Input::Ended { job: JobId(job), outcome, output: String::new() })
     }
 
+    /// Advances the clock to `ms` and returns the outputs.
     fn time(&mut self, ms: u64) -> Vec<String> {
         self.core.handle_timeout(at(ms));
         self.drain()
@@ -102,6 +105,7 @@ fn rsc_command(op: &str, id: &str, data: &str, attrs: &str) -> String {
     )
 }
 
+/// An attribute of the XML in a `reply` or `event` line; `-` if it is missing.
 fn attr(text: &str, name: &str) -> String {
     let element = xml::parse(text.splitn(3, ' ').nth(2).unwrap()).unwrap();
     element.get(name).unwrap_or("-").to_owned()
@@ -321,8 +325,8 @@ fn invalid_requests_get_an_error_reply() {
     }
 }
 
-/// Invariants under random requests: no panic, at most one running action per resource, and exactly
-/// one notification for each accepted one-shot action.
+/// Invariants under random requests: no panic, at most one running action per resource, no more
+/// notifications of one-shot actions than accepted requests, and an empty queue at the end.
 #[test]
 fn random_sequences_keep_the_invariants() {
     for seed in 0..300u64 {
@@ -443,6 +447,7 @@ fn random_requests_never_panic() {
             outer.push(element);
             element = outer;
         }
+        // The first nine values are the operations.
         element.set("lrmd_op", VALUES[roll(9)]);
         harness.input(round, Input::Request { client: 1, request: &element });
         if roll(4) == 0 {

@@ -26,7 +26,7 @@ const REGISTER_TIMEOUT: Duration = Duration::from_secs(5);
 enum Pending {
     /// The device's registration; monitor it next.
     Registration(JobId, Call),
-    /// The job's final request.
+    /// The job's final request, with the name of its action.
     Last(JobId, String),
 }
 
@@ -165,6 +165,7 @@ impl Pending {
 #[derive(Debug)]
 pub struct Fencer {
     client: ipc::Client,
+    /// The IPC message id of the last request.
     last_id: i32,
     requests: Requests,
 }
@@ -252,6 +253,7 @@ fn outcome_of(reply: &Element, action: &str) -> Outcome {
         (Some(exit), Some(status)) => {
             (exit, ExecStatus::from_code(status).unwrap_or(ExecStatus::Error))
         }
+        // Only a negative errno is available: -19 is `ENODEV`, -62 `ETIME`, -95 `EOPNOTSUPP`.
         _ => match legacy.unwrap_or(0) {
             0 => (0, ExecStatus::Done),
             -19 => (1, ExecStatus::NoFenceDevice),

@@ -1,4 +1,4 @@
-//! Executes the steps of an agent's [`Plan`] in order, one process at a time.
+//! Executes one agent action: the steps of its [`Plan`] in order, one process at a time.
 
 use std::collections::VecDeque;
 use std::os::fd::BorrowedFd;
@@ -28,6 +28,7 @@ pub struct Job {
     /// The running process, and whether it is the main one, which determines the outcome.
     process: Option<(Process, bool)>,
     main_result: Option<Finished>,
+    /// An outcome that ends the job early: the plan needs no process, or a file step failed.
     failed: Option<Outcome>,
     killed: bool,
     /// What the agent was waiting for when it timed out.
@@ -68,14 +69,15 @@ impl Job {
         self.process.as_ref().map(|(process, _)| process.wakers()).unwrap_or_default()
     }
 
-    /// Records what the agent is waiting for, as part of the exit reason. Call before
-    /// [`kill`](Self::kill).
+    /// Records what the agent is waiting for, as part of the exit reason. `secrets` are the values
+    /// to mask. Call before [`kill`](Self::kill).
     pub fn examine(&mut self, secrets: &[String]) -> Option<Stall> {
         let stall = self.process.as_ref()?.0.stall(secrets);
         self.stall = stall.summary();
         Some(stall)
     }
 
+    /// Kills the running process, or with `group` its whole process group.
     pub fn kill(&mut self, group: bool) {
         self.killed = true;
         if let Some((process, _)) = &mut self.process {

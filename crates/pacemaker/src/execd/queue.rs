@@ -198,7 +198,8 @@ pub(super) fn expire(now: Now, cmd: &mut Cmd, outputs: &mut VecDeque<Output>) {
     }
 }
 
-/// Merges a recurring action into an existing duplicate, which then runs at once.
+/// Merges a recurring action into an existing duplicate, which then runs at once. Returns whether
+/// there was one.
 fn merge_recurring(rsc: &mut Resource, cmd: &Cmd) -> bool {
     if cmd.interval_ms == 0 {
         return false;

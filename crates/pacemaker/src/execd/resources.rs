@@ -26,6 +26,7 @@ pub(super) enum DeviceState {
 #[derive(Debug)]
 pub(super) struct Resource {
     pub(super) agent: AgentName,
+    /// Cancel a client's recurring actions when it disconnects.
     pub(super) drop_recurring: bool,
     pub(super) active: Option<Cmd>,
     pub(super) pending: VecDeque<Cmd>,

@@ -26,9 +26,9 @@ use crate::journal::drafts;
 use crate::watchdog;
 
 const FENCER: Token = Token(1);
-/// The first token for jobs and alerts, which get one each.
+/// The event loop token of a job or an alert is this value plus its number.
 const JOBS: u64 = 1000;
-/// Alerts share the tokens with jobs; their numbers start here.
+/// The numbers of alerts start here, above those of all jobs.
 const ALERTS: u64 = 1 << 48;
 
 /// The outputs of the core that concern clients. The daemon delivers them.
@@ -56,7 +56,7 @@ pub enum Output {
     },
 }
 
-/// A resource's running operation, as the report of a timeout needs it.
+/// What a timeout report needs from a running operation.
 struct Operation {
     resource: String,
     action: String,
@@ -69,7 +69,7 @@ pub struct Runner {
     core: Core,
     places: AgentDirs,
     jobs: BTreeMap<u64, Job>,
-    /// Labels of jobs for the log: resource, action.
+    /// Labels for the log: `RESOURCE ACTION`, or `alert ID`.
     labels: BTreeMap<u64, String>,
     operations: BTreeMap<u64, Operation>,
     alert_deadlines: BTreeMap<u64, Time>,
@@ -377,7 +377,7 @@ impl AsFd for Runner {
     }
 }
 
-/// Agents keep their state files here (`HA_RSCTMP`); it is gone after every boot.
+/// Creates the directory for agents' state files (`HA_RSCTMP`), which does not survive a reboot.
 fn make_agents_directory() {
     use std::os::unix::fs::DirBuilderExt;
     let made = std::fs::DirBuilder::new().mode(0o755).create(&base::paths::AGENTS_RUN);
@@ -401,6 +401,7 @@ fn now() -> Now {
 
 /// Exits if the watchdog cannot be relied on (`spec/pacemaker-cluster.md` §19).
 fn check_watchdog(value: &str) {
+    // Any negative value means twice sbd's own timeout.
     let configured = match value.trim().strip_prefix('-') {
         Some(_) => -1,
         None => base::interval::parse_ms(value).map_or(0, i64::from),

@@ -16,6 +16,7 @@ pub use base::paths::SECRETS as SECRETS_DIR;
 
 const PLACEHOLDER: &str = "lrm://";
 
+/// The maximum length of a secret, in bytes.
 const SECRET_MAX: usize = 255;
 
 /// Why a secret cannot be used, and how to fix it. Never contains the secret's value.

@@ -95,6 +95,7 @@ impl Shell {
 
     fn on_request(&mut self, client: u64, request: &Request) {
         let Some(message) = &request.xml else {
+            // 76 is `CrmExit::Protocol`.
             self.service.acknowledge(client, request, "lrmd_ipc_dispatch", 76);
             return;
         };

@@ -13,6 +13,7 @@ pub const OPT_DROP_RECURRING: u32 = 0x3;
 /// Action option: report a recurring result only when it changes.
 pub const OPT_NOTIFY_CHANGES: u32 = 0x4;
 
+// Return codes in replies: Linux errno values, negated.
 pub const EINVAL: i32 = -22;
 /// `-ENODEV`: no such resource.
 pub const ENODEV: i32 = -19;

@@ -25,14 +25,17 @@ pub struct Config {
     pub changes_at: Option<i64>,
 }
 
+/// The nodes that a topology level applies to.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Selector {
     Name(String),
-    /// Nodes whose names match an expression.
+    /// Nodes whose names match a regular expression.
     Pattern(String),
+    /// Nodes whose attribute of this name has this value.
     Attribute(String, String),
 }
 
+/// One level of the fencing topology.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Level {
     pub selector: Selector,
@@ -100,7 +103,7 @@ impl Level {
     }
 }
 
-/// Whether a change may concern devices or levels: anything but status alone.
+/// Whether a CIB event may affect devices or levels. A change of only the status does not.
 pub fn is_affected_by(event: &Event) -> bool {
     match event {
         Event::Diff { notify, .. } => notify.descendants().any(|element| {

@@ -23,6 +23,7 @@ use super::watchdog::{self, Watchdog};
 use super::wire::{self, options};
 use crate::service::acknowledgement;
 
+/// What the daemon passes to [`Core::handle_input`].
 #[derive(Debug)]
 pub enum Input<'a> {
     Connected {
@@ -30,7 +31,7 @@ pub enum Input<'a> {
         /// The client id used in messages.
         uuid: String,
         pid: u32,
-        /// Root or the cluster user.
+        /// The client runs as root or as the cluster user.
         privileged: bool,
     },
     Disconnected {
@@ -44,7 +45,7 @@ pub enum Input<'a> {
         /// A unique id, in case the request starts an operation.
         fresh_id: String,
     },
-    /// A group message, which may be our own broadcast.
+    /// A message from the fencers' CPG, which may be our own broadcast.
     Peer {
         /// The peer's name.
         from: &'a str,
@@ -54,6 +55,7 @@ pub enum Input<'a> {
     },
     /// The active fencers: node ids by name.
     Peers(BTreeMap<String, u32>),
+    /// The agent of an [`Output::Run`] has ended.
     Ended {
         job: u64,
         ended: Ended,
@@ -65,6 +67,7 @@ pub enum Input<'a> {
         agent: String,
         abilities: Option<Capabilities>,
     },
+    /// The devices and topology levels were read from the CIB.
     Configured(Config),
     /// The effective watchdog settings changed.
     Watchdog(Watchdog),
@@ -72,15 +75,17 @@ pub enum Input<'a> {
 
 #[derive(Debug, PartialEq)]
 pub enum Output {
-    /// Answer a request on the response channel.
+    /// Answer a request on the IPC response channel, where the client waits for it.
     Respond {
         ticket: u64,
         message: Element,
     },
+    /// Send a message on a client's IPC event channel.
     Notify {
         client: u64,
         message: Element,
     },
+    /// Send a message to other fencers.
     Send {
         /// `None` sends to all peers.
         to: Option<String>,
@@ -104,6 +109,7 @@ pub enum Output {
     Log(Priority, String),
 }
 
+/// The recipient of a reply. A client without a `ticket` receives it as an event.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum ReplyTo {
     Client { client: u64, ticket: Option<u64> },
@@ -113,9 +119,11 @@ pub(super) enum ReplyTo {
 #[derive(Debug)]
 pub(super) struct Client {
     pub(super) uuid: String,
+    /// `NAME.PID`, set by the client's first request.
     pub(super) name: Option<String>,
     pub(super) pid: u32,
     pub(super) privileged: bool,
+    /// The notification types that it receives, such as `st_notify_fence`.
     pub(super) subscriptions: BTreeSet<String>,
     pub(super) unacknowledged: UnacknowledgedResults,
 }
@@ -135,26 +143,33 @@ pub struct Core {
     pub(super) pid: u32,
     pub(super) clients: BTreeMap<u64, Client>,
     pub(super) devices: BTreeMap<String, Device>,
+    /// What each agent supports, according to its metadata.
     pub(super) abilities: BTreeMap<String, Capabilities>,
+    /// The agents whose metadata is being read.
     pub(super) reading_metadata: BTreeSet<String>,
     /// Per agent: when to retry a failed metadata read, and the next retry delay.
     pub(super) metadata_retries: BTreeMap<String, (Time, Duration)>,
-    /// Registrations whose answer waits for the agent's metadata.
+    /// Registrations whose answer waits for the agent's metadata: device id, client, request.
     pub(super) registering: Vec<(String, ReplyTo, Element)>,
     pub(super) cib_levels: Vec<Level>,
+    /// Topology levels that clients registered.
     pub(super) api_levels: Vec<Level>,
+    /// By node name; topology levels can select their targets by attribute.
     pub(super) node_attributes: BTreeMap<String, BTreeMap<String, String>>,
+    /// The active fencers, including this one: node ids by name.
     pub(super) peers: BTreeMap<String, u32>,
     pub(super) incarnations: PeerIncarnations,
     pub(super) jobs: BTreeMap<u64, Job>,
     pub(super) last_job: u64,
     pub(super) searches: BTreeMap<u64, Search>,
     pub(super) last_search: u64,
+    /// Pending and finished operations by id. This is also the fencing history.
     pub(super) operations: BTreeMap<String, Operation>,
     pub(super) down: FencedNodes,
-    /// Local clients that wait for an operation, with its id and their request.
+    /// Local clients that wait for a result: operation id, client, request.
     pub(super) awaiting: Vec<(String, ReplyTo, Element)>,
     pub(super) watchdog: Watchdog,
+    /// The state of the xorshift generator for random delays; never 0.
     pub(super) random: u64,
     pub(super) outputs: VecDeque<Output>,
 }
@@ -384,6 +399,7 @@ impl Core {
             }
             _ => {}
         }
+        // Overwrite the client's identity, so that a client cannot forge it.
         let mut stamped = request.clone();
         stamped.set("st_clientid", uuid);
         stamped.set("st_clientname", name);
@@ -397,7 +413,7 @@ impl Core {
         self.command(now, &to, &stamped, privileged, fresh_id);
     }
 
-    /// Handles a command from a client or a peer.
+    /// Handles a client's command.
     pub(super) fn command(
         &mut self,
         now: Now,

@@ -1,4 +1,7 @@
 //! Tests of connected fencers with fake agents. [`operations`] has the end-to-end tests.
+//!
+//! Messages use numeric codes. `st_callopt`: 0x1000 (4096) synchronous, 0x2 allow self-fencing, 0x8
+//! manual confirmation. `op-status`: 0 done, 4 error, 9 invalid, 10 no fence device.
 
 mod net;
 mod operations;
@@ -31,6 +34,7 @@ const ALL: Capabilities = Capabilities {
     on_target: false,
 };
 
+/// Fencers whose messages arrive and whose agents end immediately.
 struct Net {
     nodes: BTreeMap<String, Core>,
     /// Messages to clients: node, client or ticket, message.
@@ -39,6 +43,7 @@ struct Net {
     runs: Vec<(String, String)>,
     /// The agents' exit status.
     exit: i32,
+    /// The counter for operation ids.
     fresh: u32,
 }
 
@@ -78,7 +83,7 @@ impl Net {
         self.settle(now);
     }
 
-    /// Carries messages and runs agents until nothing more happens.
+    /// Delivers messages and runs agents until no outputs remain.
     fn settle(&mut self, now: Now) {
         loop {
             let mut outputs = Vec::new();
@@ -146,6 +151,7 @@ impl Net {
         self.ask(now, node, &text);
     }
 
+    /// The last message to a client: node, recipient, `op-status`, `rc-code`.
     fn last(&self) -> (&str, &str, Option<&str>, Option<&str>) {
         let (node, to, message) = self.client_messages.last().unwrap();
         (node, to, message.get("op-status"), message.get("rc-code"))
@@ -359,6 +365,7 @@ fn random_messages_are_survived() {
             outer.push(element);
             element = outer;
         }
+        // The first 12 values are request types.
         element.set("st_op", VALUES[below(12)]);
         net.exit = below(3) as i32;
         let now = at(round);

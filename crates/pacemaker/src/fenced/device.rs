@@ -1,4 +1,4 @@
-//! Fence devices, their parameters, and the check which targets they can fence.
+//! Fence devices, their parameters, and the targets that they can fence.
 //!
 //! Source: `spec/pacemaker-cluster.md` §15.5, `spec/agents.md` §5.
 
@@ -23,7 +23,7 @@ pub enum HostCheck {
     Status,
     /// The device can fence any node.
     Always,
-    /// An invalid value. The device fences no node, as upstream.
+    /// An invalid value. As in upstream, the device fences no node.
     Unknown,
 }
 
@@ -44,16 +44,19 @@ pub struct Device {
     pub id: String,
     pub agent: String,
     pub params: BTreeMap<String, String>,
-    /// It is needed before a node may join (unfencing).
+    /// The device must unfence a node before the node runs resources (`provides=unfencing`).
     pub provides_unfencing: bool,
     /// What the agent can do; `None` until its metadata was read.
     pub abilities: Option<Capabilities>,
+    /// A client registered it, as the executor does when the resource starts.
     pub by_api: bool,
+    /// It comes from the configuration. A device is removed when neither flag is set.
     pub by_cib: bool,
-    /// The agent has succeeded at least once.
+    /// A `list`, `monitor` or `status` has succeeded at least once.
     pub verified: bool,
     /// Order among devices of a node; higher first.
     pub priority: i64,
+    /// When the agent's `list` last ran, and the targets that it printed.
     listed: Option<(Time, BTreeSet<String>)>,
 }
 
@@ -73,7 +76,7 @@ impl Device {
         }
     }
 
-    /// Reads a registration.
+    /// Parses the device in a client's registration request.
     pub fn from_element(element: &Element) -> Option<Device> {
         let (id, agent) = (element.get("id")?, element.get("agent")?);
         if id.is_empty() || agent.is_empty() {
@@ -164,7 +167,7 @@ impl Device {
         }
     }
 
-    /// Returns `pcmk_<action>_timeout` if it is set.
+    /// Returns `pcmk_<action>_timeout`, or `otherwise` if it is not set.
     pub fn timeout(&self, action: &str, otherwise: Duration) -> Duration {
         let custom = self.custom_timeout_s(action);
         custom.map_or(otherwise, |seconds| Duration::from_secs(seconds.into()))
@@ -183,7 +186,7 @@ impl Device {
         text.and_then(|text| text.trim().parse().ok()).unwrap_or(2).max(1)
     }
 
-    /// How many actions may run at once; `None` is without limit.
+    /// How many actions may run at once; `None` means unlimited.
     pub fn action_limit(&self) -> Option<usize> {
         match self.param("pcmk_action_limit").and_then(|text| text.trim().parse::<i64>().ok()) {
             Some(-1) => None,

@@ -1,14 +1,15 @@
 //! Tracks nodes that were fenced and have not rejoined.
 //!
 //! A restarted controller has no record of earlier fencing. If the only remaining CIB manager
-//! restarted too, neither has the CIB. The controller would then fence nodes again, possibly while
-//! they are being repaired.
+//! restarted too, the CIB has none either. The controller would then fence nodes again, possibly
+//! while they are being repaired.
 
 use std::collections::BTreeMap;
 
 /// The last fencing of a target.
 #[derive(Debug)]
 struct Fencing {
+    /// The operation's id.
     id: String,
     /// The local controller has been notified.
     is_known: bool,
@@ -24,7 +25,7 @@ impl FencedNodes {
         self.0.insert(target.to_owned(), Fencing { id: id.to_owned(), is_known });
     }
 
-    /// The target's state is no longer known.
+    /// Drops the record of a target that may be running again.
     pub(super) fn forget(&mut self, target: &str) {
         self.0.remove(target);
     }
@@ -35,7 +36,7 @@ impl FencedNodes {
         self.0.clear();
     }
 
-    /// The next controller must be notified again.
+    /// Marks all fencings as unreported, since the next controller has no record of them.
     pub(super) fn controller_ended(&mut self) {
         self.0.values_mut().for_each(|fencing| fencing.is_known = false);
     }

@@ -25,12 +25,12 @@ use search::SearchPurpose;
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
-/// What a run is for.
+/// What a job is for.
 #[derive(Clone, Debug)]
 pub(super) enum Purpose {
     /// A requested action; `then` lists the remaining devices to try.
     Action { to: ReplyTo, request: Element, then: VecDeque<String> },
-    /// Whether the device can fence a search's target.
+    /// A `list` or `status` that checks whether the device can fence the target of a [`Search`].
     Check { search: u64 },
 }
 
@@ -41,6 +41,7 @@ pub(super) struct Job {
     pub(super) action: String,
     pub(super) target: Option<String>,
     pub(super) purpose: Purpose,
+    /// The limit for all attempts together.
     timeout: Duration,
     tries_left: u32,
     /// When its first try began.
@@ -48,6 +49,8 @@ pub(super) struct Job {
     /// When the originator times out and asks another peer. An agent that ran past this time would
     /// fence the target twice.
     until: Time,
+    /// The end of the fencing delay or retry pause. `None` while the job runs or waits for a busy
+    /// device.
     pub(super) not_before: Option<Time>,
     running: bool,
     /// The target has rejoined, or may have, since the last attempt began.
@@ -96,7 +99,7 @@ impl Core {
         self.enqueue(now, &id, &action, target, purpose, seconds, -1);
     }
 
-    /// A peer asks this node to do an operation's current step.
+    /// Handles an originator's request to execute the current step of its operation.
     pub(super) fn on_step_request(&mut self, now: Now, from: &str, request: &Element) {
         let to = ReplyTo::Peer(from.to_owned());
         let target = wire::attr(request, "st_target").unwrap_or_default().to_owned();
@@ -116,6 +119,7 @@ impl Core {
         }
     }
 
+    /// Queues the action on the first of `devices`. `job_done` continues with the others.
     fn execute_with(
         &mut self,
         now: Now,
@@ -135,6 +139,8 @@ impl Core {
         self.enqueue(now, &first, action, Some(target.to_owned()), purpose, seconds, delay);
     }
 
+    /// Queues an action on the device `id`. A `timeout_s` of 0 selects the default, and a `delay_s`
+    /// of -1 disables all delays.
     #[allow(clippy::too_many_arguments)]
     fn enqueue(
         &mut self,
@@ -170,6 +176,7 @@ impl Core {
             timeout,
             tries_left,
             begun: None,
+            // The originator adds the same 20% (`plan::with_margin`).
             until: now.mono + pause + timeout * 6 / 5,
             not_before: Some(now.mono + pause),
             running: false,
@@ -290,6 +297,7 @@ impl Core {
         }
         job.tries_left = job.tries_left.saturating_sub(1);
         let spent = job.begun.map_or(Duration::ZERO, |begun| now.mono.since(begun));
+        // Do not retry after a timeout, or once 70% of the timeout is used up.
         let skip_retry = outcome.status == ExecStatus::Timeout || spent >= job.timeout * 7 / 10;
         if !answered && job.tries_left > 0 && !skip_retry {
             job.running = false;
@@ -312,6 +320,7 @@ impl Core {
                         }
                         return self.check_device(now, search, &job.device);
                     }
+                    // `status`: the device controls the target, whether it is on (0) or off (2).
                     _ => matches!(outcome.rc, 0 | 2) && outcome.status != ExecStatus::Timeout,
                 };
                 self.search_answered(now, search, &job.device, can);
@@ -378,7 +387,8 @@ impl Core {
         wire::put_outcome(&mut reply, outcome, Some(stdout));
         if let Some(job) = job {
             reply.set("st_device_id", job.device.as_str());
-            // After `off` the target stays down, even if it had rejoined before.
+            // `st_struck_last` reports that the target lost power after it last rejoined. After
+            // `off` the target stays down, even if it had rejoined before.
             if job.action == "off" || (job.action == "reboot" && !job.target_is_back) {
                 reply.set("st_struck_last", "true");
             }
@@ -397,7 +407,7 @@ impl Core {
             reply.set("st_target", target);
         }
         if let ReplyTo::Peer(originator) = to {
-            // Upstream puts the operation's name here, not the device's action.
+            // Upstream puts the request type (`st_op`) here, not the device's action.
             reply.set("st_device_action", request.get("st_op").unwrap_or("st_fence"));
             reply.set("st_origin", originator.as_str());
             let target = wire::attr(request, "st_target").unwrap_or_default();

@@ -50,6 +50,7 @@ impl Core {
         self.answer(to, request, &wire::done(), Some(list));
     }
 
+    /// Resolves `target` to a node name if `callopt` marks it as a node id.
     pub(super) fn name_of(&self, target: &str, callopt: u32) -> String {
         let number = target.parse::<u32>().ok().filter(|_| callopt & options::NODE_ID != 0);
         let known = number.and_then(|number| self.peers.iter().find(|(_, id)| **id == number));
@@ -90,6 +91,7 @@ impl Core {
         let Some(list) = list.filter(|_| from != self.own) else { return };
         let is_difference = list.get("st_differential").is_some_and(|value| value == "true");
         let mut known_there = Vec::new();
+        // The operations for which the sender's record is missing or outdated.
         let mut better_here = Vec::new();
         let mut changed_targets = BTreeSet::new();
         let mut ended = Vec::new();
@@ -136,9 +138,10 @@ impl Core {
                 Some(_) => {}
             }
         }
-        // The history does not show which of two partitions fenced a target first.
+        // The history does not show which of two partitions fenced a target first, so assume that
+        // the other one did.
         changed_targets.iter().for_each(|target| self.mark_overtaken(target));
-        // This node missed the result during a partition.
+        // This node missed these results during a partition.
         for theirs in ended {
             self.finish_from_history(&theirs);
             self.mark_overtaken(&theirs.target);
@@ -157,7 +160,7 @@ impl Core {
         }
     }
 
-    /// Forgets the oldest when there are too many.
+    /// Drops the oldest finished operations if the history exceeds `ENTRIES_MAX`.
     pub(super) fn trim_history(&mut self) {
         if self.operations.len() <= ENTRIES_MAX {
             return;

@@ -1,8 +1,8 @@
 //! Distinguishes a peer that restarted from one that was only partitioned away.
 //!
-//! Each fencer process has a unique id, its incarnation, and broadcasts it when peers join or
-//! leave. A peer that rejoins with the same id has not been powered off. Upstream's fencers send no
-//! id, so they may always have been.
+//! Each fencer process has a unique id, its incarnation, and broadcasts it in a *hello* message
+//! when peers join or leave. A peer that rejoins with the same id has not been powered off.
+//! Upstream's fencers send no id, so any of them that rejoins may have been powered off.
 
 use std::collections::BTreeMap;
 

@@ -15,6 +15,7 @@ use super::plan::Plan;
 pub enum State {
     /// Querying peers for capable devices.
     Query = 0,
+    /// A device is running, or the target's watchdog timeout is being awaited.
     Exec = 1,
     Done = 2,
     /// Merged with an equivalent operation.
@@ -38,6 +39,7 @@ impl State {
     }
 }
 
+/// The client that requested an operation.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Requester {
     /// The client's id at its fencer.
@@ -45,7 +47,9 @@ pub struct Requester {
     /// The name shown in logs and in the history.
     pub client_name: String,
     pub call_id: String,
+    /// The request's `st_callopt` bits.
     pub options: u32,
+    /// The node from which the request came.
     pub node: String,
 }
 
@@ -56,6 +60,7 @@ impl Requester {
     }
 }
 
+/// This fencer's part in an operation.
 #[derive(Clone, Debug)]
 pub enum Role {
     /// A peer is the originator, or the operation has ended.
@@ -106,8 +111,8 @@ pub struct Operation {
     pub completed: i64,
     pub outcome: Outcome,
     pub role: Role,
-    /// This fencer missed the start of the operation. A target that has rebooted since may keep
-    /// running.
+    /// This fencer missed the start of the operation. If this node is the target, it may have
+    /// rebooted since, so its controller need not stop when it receives the result.
     pub unseen: bool,
     /// The target's fencer has rejoined since this record was created.
     pub target_is_back: bool,
@@ -146,8 +151,8 @@ impl Operation {
 
     /// Whether `action` on the same target satisfies this operation.
     pub fn is_done_by(&self, action: &str) -> bool {
-        // A controller only needs the node to have been off. The client that requested `off` may
-        // need it to stay off, which a reboot would undo.
+        // A controller that requests `reboot` only needs the node to have been off. The client that
+        // requested `off` may need it to stay off, which a reboot would undo.
         let is_safe = action == "off" && self.action == "reboot";
         action == self.action || (is_safe && is_controller(&self.requester.client_name))
     }
@@ -160,7 +165,8 @@ impl Operation {
         }
     }
 
-    /// Whether this record duplicates a peer's operation, and only serves the waiting client.
+    /// Whether this is a relayed request for which the peer has started its own operation. Such a
+    /// record only serves the waiting client, and is omitted from the history.
     pub fn is_shadow(&self) -> bool {
         matches!(self.role, Role::Relayed { peer_operation: Some(_), .. })
     }
@@ -208,6 +214,7 @@ impl Operation {
         self.role = Role::FOLLOWER;
     }
 
+    /// The operation as a history entry. Peers need its id (`with_id`); clients do not get it.
     pub fn history_entry(&self, with_id: bool) -> Element {
         let mut entry = Element::new("st_execute");
         if with_id {
@@ -253,6 +260,7 @@ pub fn is_controller(client: &str) -> bool {
     client.starts_with("pacemaker-controld.")
 }
 
+/// Whether the outcome is a success.
 pub fn is_good(outcome: &Outcome) -> bool {
     outcome.rc == 0 && outcome.status == ExecStatus::Done
 }

@@ -32,7 +32,8 @@ struct FenceRequest {
     timeout_s: u32,
     /// The delay before the first device; -1 disables all delays.
     delay_s: i64,
-    /// The same fencing within this many past seconds satisfies the request.
+    /// The request succeeds at once if the same action on the target succeeded at most this many
+    /// seconds ago.
     tolerance_s: u32,
     options: u32,
 }
@@ -56,7 +57,8 @@ impl FenceRequest {
             },
             delay_s: get("st_delay").and_then(|text| text.trim().parse().ok()).unwrap_or(0),
             tolerance_s: wire::number(request, "st_tolerance"),
-            // The target is a name now. With this flag, a name crashes the fencer of Pacemaker 3.0.3.
+            // The target is a name now. The fencer of Pacemaker 3.0.3 crashes if it receives a name
+            // with this flag.
             options: options & !options::NODE_ID,
         })
     }
@@ -143,16 +145,16 @@ impl Core {
         self.originate(now, &id, request, relayed);
     }
 
-    /// Registers a local client for the result. Other fencers reply to their clients on the
-    /// broadcast.
+    /// Registers a local client for the result. A relayed request needs no entry: the relaying
+    /// fencer replies to its client when the result is broadcast.
     fn await_end(&mut self, id: &str, to: &ReplyTo, request: &Element) {
         if matches!(to, ReplyTo::Client { .. }) {
             self.awaiting.push((id.to_owned(), to.clone(), request.clone()));
         }
     }
 
-    /// Relays a request that targets this node to a peer that will survive it. Returns false if
-    /// there is none.
+    /// Relays a request that targets this node to a peer, which will survive the fencing. Returns
+    /// false if the target is another node or this node has no peers.
     fn relay(&mut self, now: Now, id: &str, request: &Element) -> bool {
         let own = self.own.clone();
         let Some(op) = self.operations.get_mut(id) else { return false };
@@ -341,7 +343,7 @@ impl Core {
             "st_fence_history" => self.on_history_message(now, from, message),
             "st_timeout_update" => self.on_timeout_update(now, message),
             "poke" => self.on_hello(from, message),
-            // `rm_node_cache` only concerns cached names.
+            // This includes `rm_node_cache`, which only concerns cached node names.
             _ => {}
         }
     }

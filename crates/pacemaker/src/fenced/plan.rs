@@ -74,15 +74,17 @@ pub struct Plan {
     /// Peers that tried the current step.
     tried: BTreeSet<String>,
     pub step_state: StepState,
+    /// When to stop waiting for replies to the query.
     pub query_until: Time,
     /// The deadline of the operation; `None` before the first step.
     pub total_until: Option<Time>,
+    /// The total timeout that was last broadcast to the peers.
     pub announced_timeout_s: Option<u32>,
     /// The default timeout per device, in seconds.
     pub base_timeout_s: u32,
     /// The delay before the first step, in seconds; -1 disables all delays.
     pub delay_s: i64,
-    /// Whether [`Plan::split_reboot`] applies.
+    /// The target may have rejoined during its last fencing, so [`Plan::split_reboot`] applies.
     pub needs_split: bool,
 }
 
@@ -162,6 +164,7 @@ impl Plan {
         }
     }
 
+    /// The current step.
     pub fn step(&self) -> Option<&Step> {
         self.levels.front().and_then(VecDeque::front)
     }
@@ -258,6 +261,7 @@ impl Plan {
         }
     }
 
+    /// The devices among a peer's `candidates` with which it may execute `step`.
     fn usable<'a>(
         &'a self,
         step: &'a Step,
@@ -273,6 +277,7 @@ impl Plan {
     /// Selects a peer for the current step. Prefers verified devices, and uses the target last.
     pub fn choose(&self, now: Time) -> Choice {
         let Some(step) = self.step() else { return Choice::NoPeer };
+        // The lowest rank wins: (is the target, has no verified device, has fewer devices, name).
         let mut best: Option<(bool, bool, usize, &String)> = None;
         for (peer, candidates) in
             self.candidates.iter().filter(|(peer, _)| !self.tried.contains(*peer))
@@ -316,7 +321,7 @@ impl Plan {
             || (!known.is_empty() && known.iter().all(|candidate| !candidate.can_on))
     }
 
-    /// Seconds a peer may need for the current step. Without topology it may try all its devices.
+    /// Seconds a peer may need for the current step. Without a topology it may try all its devices.
     pub fn step_time_s(&self, peer: &str) -> u32 {
         let Some(step) = self.step() else { return self.base_timeout_s };
         let candidates = self.candidates.get(peer).map(Vec::as_slice).unwrap_or_default();

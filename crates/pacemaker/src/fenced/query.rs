@@ -18,13 +18,13 @@ use super::wire;
 /// The properties of one action of a device.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct ActionProperties {
-    /// The replying node may not execute it.
+    /// The replying node may not execute the action.
     pub disallowed: bool,
-    /// It must run when a node starts (automatic unfencing).
+    /// The action must run when a node starts (automatic unfencing).
     pub required: bool,
     /// The action's own timeout in seconds.
     pub timeout_s: Option<u32>,
-    /// Seconds it may be delayed.
+    /// The longest delay before the action, in seconds.
     pub delay_max_s: u32,
 }
 
@@ -32,13 +32,13 @@ pub struct ActionProperties {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct QueryResult {
     pub id: String,
-    /// The agent has succeeded before.
+    /// A `list`, `monitor` or `status` of the device has succeeded on the peer.
     pub verified: bool,
     /// The agent supports `on`.
     pub can_on: bool,
     /// For the requested action.
     pub requested: ActionProperties,
-    /// For the first half of a reboot by several devices.
+    /// For the first half of a reboot that is split into `off` and `on`.
     pub off: ActionProperties,
     /// For the second half.
     pub on: ActionProperties,
@@ -114,7 +114,8 @@ impl Delays {
     }
 }
 
-/// Builds a device's entry in a query reply. Without `action`, it omits the action properties.
+/// Builds a device's entry in a query reply. `action` holds the queried action, its target, and
+/// this node's relation to the target. Without it, the entry omits the action properties.
 pub fn describe(device: &Device, action: Option<(&str, &str, TargetRelation)>) -> Element {
     let abilities = device.abilities.unwrap_or_default();
     let mut element = Element::new("st_device_id")
@@ -164,6 +165,7 @@ impl QueryResult {
         Some(QueryResult {
             id: element.id()?.to_owned(),
             verified: is_true(element, "st_monitor_verified"),
+            // 32 is the bit for `on` in `Capabilities::support_flags`.
             can_on: wire::number(element, "st_device_support_flags") & 32 != 0,
             off: half("off"),
             on: half("on"),
@@ -192,7 +194,7 @@ impl ActionProperties {
     }
 }
 
-/// Upstream writes some of these as `1`, others as `true`.
+/// Upstream writes some boolean attributes as `1`, others as `true`.
 fn is_true(element: &Element, name: &str) -> bool {
     element
         .get(name)

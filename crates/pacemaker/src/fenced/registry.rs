@@ -33,7 +33,7 @@ impl Core {
         }
     }
 
-    /// Adds or replaces a device, keeping its other registration sources.
+    /// Adds or replaces a device. A replacement inherits `by_api` and `by_cib`.
     fn insert_device(&mut self, mut device: Device) {
         device.abilities = self.abilities.get(&device.agent).copied();
         if let Some(known) = self.devices.get(&device.id) {
@@ -52,6 +52,8 @@ impl Core {
         self.devices.insert(device.id.clone(), device);
     }
 
+    /// Withdraws the client's registration (`by_api`) or the CIB's. The device is removed when
+    /// neither remains.
     pub(super) fn remove_device(&mut self, id: &str, by_api: bool) -> Outcome {
         let Some(device) = self.devices.get_mut(id) else { return wire::done() };
         if by_api {
@@ -65,6 +67,7 @@ impl Core {
         wire::done()
     }
 
+    /// Notifies subscribers that a device was registered or removed.
     pub(super) fn device_changed(&mut self, kind: &str, id: &str, outcome: &Outcome) {
         let data = Element::new(kind)
             .with("st_device_id", id)
@@ -158,6 +161,8 @@ impl Core {
 
     // --- levels -----------------------------------------------------------------------------
 
+    /// Adds or removes a client's topology level. Removing index 0 removes all levels that clients
+    /// registered for the target.
     pub(super) fn change_levels(&mut self, request: &Element, add: bool) -> Outcome {
         let Some(element) = wire::with_attr(request, "index") else {
             return wire::invalid(2, "Fencing level has no index");
@@ -207,7 +212,7 @@ impl Core {
         levels
     }
 
-    /// A pseudo-random number below `limit`.
+    /// A pseudo-random number below `limit` (xorshift64); 0 if `limit` is 0.
     pub(super) fn random_below(&mut self, limit: u64) -> u64 {
         self.random ^= self.random << 13;
         self.random ^= self.random >> 7;
@@ -232,7 +237,7 @@ mod tests {
         Config { devices: [("d".to_owned(), device)].into(), ..Config::default() }
     }
 
-    /// As the executor registers it when the resource starts.
+    /// The registration that the executor sends when the device's resource starts.
     const STARTED: &str = "<stonith_command st_op='st_device_register' st_callid='2'><st_calldata>
         <st_device_id id='d' agent='fence_x'><attributes ip='1' CRM_meta_timeout='20000' crm_feature_set='3.16.1'/></st_device_id>
         </st_calldata></stonith_command>";

@@ -38,14 +38,15 @@ const IPC: Token = Token(1);
 const SIGNALS: Token = Token(2);
 const CLUSTER: Token = Token(3);
 const CIB: Token = Token(4);
-/// The first event loop token for running agents.
+/// The event loop token of a running agent is this value plus its run number.
 const RUNS: u64 = 1000;
-/// The first run number for metadata calls.
+/// Metadata calls have run numbers above this value. Other runs use the core's job number.
 const METADATA_RUNS: u64 = 1 << 48;
 
 const CIB_RETRY: Duration = Duration::from_millis(200);
 const METADATA_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// A running agent process.
 struct Run {
     process: Process,
     deadline: Option<Time>,
@@ -64,6 +65,7 @@ struct Shell {
     /// The runs that are recorded in the journal when they end.
     attempts: BTreeMap<u64, DeviceAttempt>,
     last_metadata_run: u64,
+    /// Unanswered requests by ticket number: client, IPC request id, IPC flags.
     tickets: BTreeMap<u64, (u64, i32, u32)>,
     last_ticket: u64,
     cib: CibLink,

@@ -42,9 +42,10 @@ const ABILITIES: Capabilities = Capabilities {
     on_target: false,
 };
 
+/// The watchdog settings in the CIB, not yet validated against sbd.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Settings {
-    /// `stonith-watchdog-timeout` as it was configured, in ms; negative: twice sbd's own.
+    /// `stonith-watchdog-timeout` as configured, in ms. A negative value means twice sbd's timeout.
     pub timeout_ms: i64,
     /// The nodes that take part; `None`: all.
     pub nodes: Option<BTreeSet<String>>,
@@ -53,7 +54,7 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// Reads a CIB, or its configuration, and the options in it.
+    /// `cib` is the whole CIB or its `configuration` element, and `options` its cluster options.
     pub fn read(cib: &Element, options: &Values<'_>) -> Settings {
         let Timeout(timeout_ms) = options.get(&FENCING_WATCHDOG_TIMEOUT);
         let mut settings = Settings { timeout_ms, ..Settings::default() };
@@ -92,7 +93,7 @@ impl Settings {
     }
 }
 
-/// The nodes that a resource names.
+/// The nodes in a resource's `pcmk_host_list` and `pcmk_host_map`; `None` if it has neither.
 fn hosts(resource: &Element) -> Option<BTreeSet<String>> {
     let value = |name: &str| {
         let mut pairs = resource.children_named("instance_attributes").flat_map(Element::children);
@@ -106,10 +107,10 @@ fn hosts(resource: &Element) -> Option<BTreeSet<String>> {
     Some(listed.chain(host_map(map.unwrap_or_default()).into_keys()).collect())
 }
 
-/// Watchdog fencing in effect.
+/// The effective watchdog settings.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Watchdog {
-    /// After this time a lost node has been reset; zero: there is no watchdog fencing.
+    /// After this time a lost node has been reset. Zero disables watchdog fencing.
     timeout: Duration,
     /// The nodes that take part; `None`: all.
     nodes: Option<BTreeSet<String>>,
@@ -132,7 +133,7 @@ impl Watchdog {
 }
 
 impl Core {
-    /// The configuration of watchdog fencing changed.
+    /// Applies new settings, adding or removing this node's built-in device.
     pub(super) fn on_watchdog(&mut self, watchdog: Watchdog) {
         self.watchdog = watchdog;
         if !self.watchdog.guards(&self.own) {

@@ -1,4 +1,15 @@
-//! The fencer's messages. Source: `spec/pacemaker-ipc.md` §9.
+//! Builds and parses the fencer's messages.
+//!
+//! In addition to upstream's attributes, the fencer uses these of its own:
+//!
+//! - `st_life`: the sender's incarnation, a unique id of its process.
+//! - `st_heard`: the operation id of the last result that the requesting controller has read.
+//! - `st_struck_last`: the target lost power after it last rejoined.
+//! - `st_outlived`: the target may have rebooted and rejoined before the result arrived.
+//! - `st_unseen`: this fencer missed the start of the operation.
+//! - `st_ended`: when the operation ended, in milliseconds of local monotonic time.
+//!
+//! Source: `spec/pacemaker-ipc.md` §9.
 
 use agents::Outcome;
 use agents::exit_status::ExecStatus;
@@ -13,6 +24,7 @@ pub mod options {
     pub const DISCARD_REPLY: u32 = 0x10;
     /// A step for one of several devices.
     pub const TOPOLOGY: u32 = 0x40;
+    /// The target is given as a node id, not a name.
     pub const NODE_ID: u32 = 0x200;
     /// The answer goes to the response channel.
     pub const SYNC: u32 = 0x1000;
@@ -22,7 +34,8 @@ pub mod options {
     pub const BROADCAST: u32 = 0x10_0000;
 }
 
-/// The XPath `//*[@name]` of upstream: the first element that has an attribute, the root first.
+/// The first element that has the attribute `name`, starting with the root. Upstream uses the XPath
+/// `//*[@name]` for this.
 pub fn with_attr<'a>(message: &'a Element, name: &str) -> Option<&'a Element> {
     message.descendants().find(|element| element.has(name))
 }
@@ -32,7 +45,7 @@ pub fn attr<'a>(message: &'a Element, name: &str) -> Option<&'a str> {
     with_attr(message, name).and_then(|element| element.get(name))
 }
 
-/// Like [`attr`], parsed as a number; 0 if it is missing.
+/// Like [`attr`], parsed as a number; 0 if it is missing, invalid or negative.
 pub fn number(message: &Element, name: &str) -> u32 {
     let text = attr(message, name).unwrap_or_default().trim();
     text.parse::<i64>().map_or(0, |value| u32::try_from(value.max(0)).unwrap_or(u32::MAX))
@@ -44,7 +57,8 @@ pub fn data_id(request: &Element) -> String {
     attr(data, "id").or_else(|| attr(data, "st_device_id")).unwrap_or_default().to_owned()
 }
 
-/// The legacy code of a result. Source: §9.6.
+/// The legacy code (`st_rc`) of a result: 0, a negated errno, or -201 for Pacemaker's generic
+/// error. Source: §9.6.
 pub fn legacy_rc(outcome: &Outcome) -> i32 {
     match outcome.status {
         ExecStatus::Done if outcome.rc == 0 => 0,
@@ -103,10 +117,13 @@ pub fn outcome_of(message: &Element) -> Outcome {
     Outcome { rc, status, reason }
 }
 
+/// The result of a success.
 pub const fn done() -> Outcome {
     Outcome::new(0, ExecStatus::Done)
 }
 
+/// The result of a rejected request. `rc` is a [`base::CrmExit`] code: 2 (invalid parameter), 4
+/// (insufficient privileges), 76 (protocol violated) or 110 (expired).
 pub fn invalid(rc: i32, reason: impl Into<String>) -> Outcome {
     Outcome::new(rc, ExecStatus::Invalid).with_reason(reason)
 }
@@ -122,7 +139,8 @@ pub fn no_device(reason: impl Into<String>) -> Outcome {
     Outcome::new(1, ExecStatus::NoFenceDevice).with_reason(reason)
 }
 
-/// Builds a reply, copying the request's identifying attributes.
+/// Builds a reply, copying the request's identifying attributes. `origin` becomes `st_origin`,
+/// where upstream puts the name of the function that built the reply.
 pub fn reply(origin: &str, request: &Element, outcome: &Outcome, data: Option<Element>) -> Element {
     let mut reply = Element::new("st-reply").with("st_origin", origin).with("t", "stonith-ng");
     put_outcome(&mut reply, outcome, None);

@@ -1,4 +1,5 @@
-//! Writes records in a thread of its own, so that a slow disk does not delay the recorder.
+//! Writes the journal of events to disk. This runs in its own thread, so that a slow disk does not
+//! delay the recorder ([`super::thread`]).
 
 use std::fs::File;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
@@ -9,7 +10,7 @@ use events::Journal;
 /// The journal is synced after this long without a record. Syncing during a recovery would compete
 /// with the CIB and the agents for the disk.
 const SYNC_DELAY: Duration = Duration::from_secs(2);
-/// The limit on the records of one write.
+/// How many queued records one write takes in addition to the first.
 const BATCH_MAX: usize = 256;
 
 /// Runs until the channel is closed. Records that cannot be written are dropped.

@@ -1,4 +1,4 @@
-//! Converts the daemons' messages and results to events.
+//! Converts the daemons' messages and results to drafts: journal events that have no id yet.
 
 use ::cib::patch;
 use agents::Ended;
@@ -20,13 +20,13 @@ fn says(text: Option<&str>) -> Option<String> {
     text.filter(|text| !text.is_empty()).map(|text| text.chars().take(SAYS_MAX).collect())
 }
 
-/// The ids in the path of a patch's change, outermost first.
+/// The ids in the XPath of a change in a CIB patch, outermost first.
 pub(super) fn ids_in(path: &str) -> impl Iterator<Item = &str> {
     path.split("[@id='").skip(1).filter_map(|step| Some(step.split_once("']")?.0))
 }
 
-/// The result in a history entry. `None` for a pending operation, and for probes and monitors that
-/// found nothing wrong.
+/// The event for an operation result (`lrm_rsc_op`). `None` for a pending or cancelled operation,
+/// and for probes and monitors that found nothing wrong.
 pub(super) fn action(entry: &Element, node: &str) -> Option<Draft> {
     let number = |name: &str| entry.get(name)?.parse::<i32>().ok();
     let op_key = entry.get("operation_key")?;
@@ -44,7 +44,7 @@ pub(super) fn action(entry: &Element, node: &str) -> Option<Draft> {
     let result = match status {
         ExecStatus::Pending | ExecStatus::Cancelled => return None,
         ExecStatus::Timeout => ActionResult::Timeout,
-        // The scheduler treats a degraded result as a success.
+        // The scheduler treats the degraded results 190 and 191 as a success.
         ExecStatus::Done | ExecStatus::NotInstalled if is_expected || matches!(code, 190 | 191) => {
             ActionResult::Ok
         }
@@ -71,7 +71,7 @@ pub(super) fn action(entry: &Element, node: &str) -> Option<Draft> {
 fn step(item: &Item) -> Step {
     match item {
         Item::Node { task, node, reason } => {
-            // In the summary, further words follow the task and the name of a guest node.
+            // The summary may append words to the task and to a guest node's name. Drop them.
             let first = |text: &str| text.split(' ').next().unwrap_or_default().to_owned();
             let (node, reason) = (Some(first(node)), Some(reason.clone()));
             Step { action: first(task).to_lowercase(), resource: None, from: None, node, reason }
@@ -93,7 +93,7 @@ fn step(item: &Item) -> Step {
     }
 }
 
-/// A transition. `file` is the path of its saved input.
+/// The event for a calculated transition. `file` is the path of its saved input.
 pub fn decision(transition: u32, file: Option<&str>, items: &[Item]) -> Draft {
     let mut size = 0;
     let fits = |step: &Step| {
@@ -135,8 +135,9 @@ fn objects<'a>(change: &patch::Change<'a>, cib: &'a Element) -> Vec<&'a str> {
     }
 }
 
-/// The configuration change that a notification of the CIB manager reports. `cib` is the document
-/// after it. The controllers' own updates and the copies that they request are not recorded.
+/// The event for the configuration change in a notification of the CIB manager. `cib` is the
+/// document after the change. Updates and CIB synchronizations that a controller requested are not
+/// recorded.
 pub fn change(notification: &Element, cib: &Element) -> Option<Draft> {
     let client = notification.get("cib_clientname").filter(|client| *client != "crmd")?;
     let patch = notification.at(&["cib_update_result", "diff"])?;
@@ -146,6 +147,7 @@ pub fn change(notification: &Element, cib: &Element) -> Option<Draft> {
     let (mut names, mut size): (Vec<String>, usize) = (Vec::new(), 0);
     for name in patch::changes(patch).flat_map(|change| objects(&change, cib)) {
         if size + name.len() <= LIST_MAX && !names.iter().any(|known| known == name) {
+            // JSON adds two quotes and a comma.
             size += name.len() + 3;
             names.push(name.to_owned());
         }
@@ -172,7 +174,7 @@ fn fencing(data: &Element, result: FencingResult, reason: Option<&str>) -> Optio
     }))
 }
 
-/// The controller's request, if `command` is one to fence a node.
+/// The event for the controller's fencing request; `None` if `command` is another fencer command.
 pub fn fencing_request(command: &Element) -> Option<Draft> {
     fencing(command.at(&["st_calldata", "st_fence"])?, FencingResult::Requested, None)
 }
@@ -219,7 +221,7 @@ impl DeviceAttempt {
     }
 }
 
-/// An agent that is about to be killed.
+/// The event for a resource agent that has timed out and is about to be killed.
 pub fn timeout(resource: &str, task: &str, summary: &str, details: Vec<String>) -> Draft {
     let (resource, says) = (resource.to_owned(), Some(format!("{task} timed out {summary}")));
     Draft::new(EventData::Resource { resource, state: ResourceState::TimedOut, says, details })

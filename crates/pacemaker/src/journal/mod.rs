@@ -1,7 +1,9 @@
-//! Feeds the journal of events (the crate `events`) from the daemons' shells.
+//! Feeds the journal of events (the crate `events`) from the daemons' event loops.
 //!
-//! The controller runs the recorder in a [`thread`] and passes it what the [`observer`] sees. The
-//! other daemons submit [`drafts`] through the recorder's socket. No daemon waits for either.
+//! A *draft* is an event that has no id yet. The *recorder* assigns the id, stores the event and
+//! sends it to the other nodes. The controller runs the recorder in a [`thread`] and passes it the
+//! drafts from the [`observer`]. The other daemons submit [`drafts`] through the recorder's socket.
+//! Neither path blocks a daemon.
 
 mod disk;
 pub mod drafts;

@@ -1,7 +1,8 @@
-//! Derives events from what passes through the controller's shell. Does no I/O.
+//! Derives journal events from the quorum changes, membership changes and CIB patches that the
+//! controller receives. Does no I/O.
 //!
-//! Results and the DC are read from CIB patches, which every node receives. So they are recorded
-//! for nodes that run Pacemaker, too.
+//! Operation results and the DC are read from CIB patches, which every node receives. So they are
+//! also recorded for nodes that run upstream Pacemaker.
 
 use std::collections::BTreeSet;
 
@@ -30,7 +31,7 @@ pub struct Observer {
     ring: u64,
     is_quorate: Option<bool>,
     ring_members: Vec<NodeId>,
-    /// A change of quorum that waits until the lost nodes are recorded.
+    /// A change of quorum that is held back until the lost nodes have been recorded.
     quorum: Option<Draft>,
     /// The nodes that run a controller.
     online: BTreeSet<NodeId>,
@@ -47,6 +48,7 @@ fn name_of_uuid(group: &Group, uuid: &str) -> String {
     uuid.parse().ok().and_then(|id| group.name_of(NodeId(id))).unwrap_or(uuid).to_owned()
 }
 
+/// Whether the change sets `attribute`.
 fn sets(change: &patch::Change<'_>, attribute: &str) -> bool {
     let mut list = change.raw.child("change-list").into_iter().flat_map(Element::children);
     list.any(|one| one.get("name") == Some(attribute) && one.get("operation") == Some("set"))
@@ -59,7 +61,8 @@ impl Observer {
         Input::Draft(draft.shared(subject, format!("{state:?} {ring}")))
     }
 
-    /// The pending change of quorum and this node's join, once they are due.
+    /// Returns the held-back change of quorum once all lost nodes are recorded, and this node's
+    /// join once it first has quorum.
     fn settled(&mut self, group: &Group) -> Vec<Input> {
         let is_settled = self.online.iter().all(|node| self.ring_members.contains(node));
         let mut inputs = Vec::from_iter(self.quorum.take_if(|_| is_settled).map(Input::Draft));
@@ -90,7 +93,7 @@ impl Observer {
         earlier.into_iter().chain(self.settled(group)).collect()
     }
 
-    /// An event of the controllers' process group.
+    /// Handles an event of the controllers' process group.
     pub fn on_group(&mut self, group: &Group, event: &GroupEvent) -> Vec<Input> {
         match event {
             GroupEvent::Peer(PeerChange { peer, what: Change::Online(_) }) => {
@@ -115,14 +118,14 @@ impl Observer {
         }
     }
 
-    /// This controller is about to exit.
+    /// Records this node as offline, because its controller is about to exit.
     pub fn on_exit(&mut self, group: &Group) -> Vec<Input> {
         let was_online = self.online.remove(&group.own_id());
         let left = was_online.then(|| self.node(group.own_name().to_owned(), NodeState::Offline));
         left.into_iter().collect()
     }
 
-    /// A patch of the CIB. If it replaces the document, its content produces no events.
+    /// Handles a CIB patch. If it replaces the whole document, its content produces no events.
     pub fn on_patch(&mut self, group: &Group, patch: &Element, is_replacement: bool) -> Vec<Input> {
         let mut inputs = Vec::new();
         let version = || patch::versions(patch).map(|(_, to)| to.to_string()).unwrap_or_default();
@@ -147,7 +150,7 @@ impl Observer {
                         inputs.push(self.node(element.id().unwrap_or_default().to_owned(), state));
                     }
                 }
-                // A node that joins sends its whole history, as an `lrm` element.
+                // `lrm` elements are skipped: a joining node sends its whole old history in one.
                 "lrm_resource" | "lrm_rsc_op" => {
                     let is_new = change.operation == "create"
                         || ["transition-magic", "call-id"].iter().any(|name| sets(&change, name));

@@ -1,4 +1,5 @@
-//! The recorder's shell: a thread of the controller with its own connection to corosync.
+//! Runs the [`Recorder`] of the journal of events in a thread of the controller. The thread has its
+//! own connection to corosync, through which it exchanges events with the other nodes.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -21,17 +22,18 @@ use crate::cluster::wire::NodeList;
 const GROUP: &[u8] = b"quorate-events";
 /// The limit on each queue: to the recorder, to the disk and to corosync. The excess is dropped.
 const QUEUE_MAX: usize = 8192;
-/// The records that are read at the start, for their ids and the open problems.
+/// How many of the newest records are read at startup, to recover event ids and open problems.
 const TAIL: usize = 512;
-/// The delay before retrying when corosync is busy or a draft is incomplete.
+/// The delay before retrying when corosync is busy or a submitted event has arrived only in part.
 const RETRY: Duration = Duration::from_millis(10);
-/// Corosync is busy while a ring forms. This allows five minutes.
+/// Corosync is busy while a ring forms. At one attempt per `RETRY`, this allows five minutes.
 const JOIN_TRIES: u32 = 30_000;
 /// How long the exiting controller waits for its last events to be written.
 const EXIT_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The inputs of this node. The inbox is emptied before each input from the controller, which keeps
-/// a decision or a change ahead of its effects.
+/// The recorder's inputs from this node. `inbox` is the socket on which other processes submit
+/// events. It is read before each input from the controller, so that a scheduler decision or a
+/// configuration change is recorded before its effects.
 #[derive(Debug)]
 struct Queue {
     inbox: Inbox,
@@ -50,6 +52,7 @@ impl Queue {
 struct Shared {
     /// Held only for calls that do not block.
     queue: Mutex<Queue>,
+    /// An eventfd that wakes the recorder thread.
     wake: OwnedFd,
 }
 
@@ -105,7 +108,7 @@ impl RecorderThread {
         Ok(RecorderThread { shared, written })
     }
 
-    /// Never blocks.
+    /// Queues inputs for the recorder. Never blocks.
     pub fn send(&self, inputs: Vec<Input>) {
         if !inputs.is_empty() {
             self.shared.queue().collect(inputs);
@@ -150,7 +153,8 @@ impl Shell {
                 queue.collect([]);
                 (std::mem::take(&mut queue.inputs), queue.inbox.expects_more())
             };
-            // Receive the other nodes' events first, so that a cause gets a smaller id than its effect.
+            // Receive the other nodes' events first, so that a cause gets a smaller id than its
+            // effect.
             self.receive();
             let is_last = inputs.iter().any(|input| matches!(input, Input::Shutdown));
             for mut input in inputs {
@@ -167,7 +171,7 @@ impl Shell {
         }
     }
 
-    /// The engine identifies a link's peer by its node id.
+    /// Replaces the peer's node id in a link event from the engine with the node's name.
     fn name_peer(&mut self, input: &mut Input) {
         if let Input::Draft(draft) = input
             && let EventData::Link { peer, .. } = &mut draft.data

@@ -74,6 +74,7 @@ pub enum Input {
         wait_for_sbd: bool,
     },
     Spawned(Daemon, u32),
+    /// The daemon could not be started.
     NotSpawned(Daemon),
     Ended(Daemon, ExitStatus),
     /// The result of [`Output::CheckHealth`].
@@ -81,6 +82,7 @@ pub enum Input {
     /// The cluster engine was lost (`false`) or is back.
     Cluster(bool),
     SbdPing,
+    /// Shutdown was requested.
     Stop,
 }
 
@@ -131,10 +133,12 @@ struct Child {
     pid: Option<u32>,
     respawns: u32,
     unresponsive: Option<Unresponsive>,
+    /// Its respawn waits for the cluster engine.
     postponed: bool,
     given_up: bool,
 }
 
+/// The daemon that was sent SIGTERM and has not exited yet.
 #[derive(Debug)]
 struct Stopping {
     daemon: Daemon,
@@ -149,9 +153,11 @@ pub struct Core {
     cluster: bool,
     fail_fast: bool,
     first_start_done: bool,
+    /// The status to exit with, after a daemon has exited with a fatal error.
     fatal: Option<CrmExit>,
     stopping: Option<Stopping>,
     probe_at: Option<Time>,
+    /// The index in [`Daemon::ALL`] of the daemon to check next.
     next_probe: usize,
     last_good: Option<Time>,
     outputs: VecDeque<Output>,

@@ -1,4 +1,5 @@
-//! Tests of daemon supervision with a simulated clock.
+//! Tests of daemon supervision with a simulated clock. The exit statuses are those of [`CrmExit`]:
+//! 100 fatal, 101 panic, 102 disconnected.
 
 use std::time::Duration;
 
@@ -77,6 +78,7 @@ fn failed_daemons_are_respawned() {
         let outputs = host.input(at(1), Input::Ended(Daemon::Execd, end));
         assert_eq!(spawned(&outputs), [Daemon::Execd], "{end:?}");
     }
+    // With the four above, this reaches the limit of 100 respawns.
     for _ in 0..96 {
         host.input(at(2), Input::Ended(Daemon::Execd, ExitStatus::Code(1)));
     }
@@ -153,7 +155,7 @@ fn sbd_can_hold_the_start_back() {
     assert_eq!(spawned(&host.input(at(4), Input::SbdPing)), []);
 }
 
-/// Simulates an unresponsive fencer for `seconds`. `work` gives its counters at each second.
+/// Simulates an unresponsive fencer for `seconds`. `activity` gives its counters at each second.
 /// Returns the times at which it was killed, and the logged reports.
 fn unresponsive_fencer(
     seconds: u64,

@@ -44,10 +44,12 @@ pub struct Report {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Unresponsive {
     since: Time,
+    /// The counters at the first unanswered check.
     before: Activity,
     last: Activity,
-    /// When the progress counter (`stepped`) and the CPU time (`ran`) last increased.
+    /// When the progress counter last increased.
     stepped: Time,
+    /// When the progress counter or the CPU time last increased.
     ran: Time,
     log_at: Time,
 }

@@ -66,12 +66,12 @@ impl Daemon {
         }
     }
 
-    /// Runs as root; the others run as the cluster's user.
+    /// Whether the daemon runs as root. The others run as the cluster user.
     pub const fn is_root(self) -> bool {
         matches!(self, Daemon::Fenced | Daemon::Execd)
     }
 
-    /// Cannot work without the cluster engine.
+    /// Whether the daemon needs the cluster engine.
     pub const fn needs_cluster(self) -> bool {
         !matches!(self, Daemon::Execd | Daemon::Schedulerd)
     }

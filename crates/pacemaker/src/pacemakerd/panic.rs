@@ -65,7 +65,7 @@ pub fn panic(action: Action) -> CrmExit {
         && let Some(pid) = Pid::from_raw(pid)
     {
         base::crit!("Killing sbd to have the watchdog reset this host");
-        // Without its daemon the watchdog fires.
+        // The watchdog fires once sbd no longer feeds it.
         if kill_process(pid, Signal::KILL).is_ok() {
             return CrmExit::Panic;
         }

@@ -66,6 +66,7 @@ pub(super) fn wait_for_engine(signals: &Signals) -> Result<Option<Cmap>, (CrmExi
 }
 
 /// Grants the cluster group access to the engine's IPC. Most of the daemons run in that group.
+/// `user` is the uid and gid of the cluster user.
 pub(super) fn allow_cluster_group(cmap: &mut Cmap, user: Option<(u32, u32)>) {
     let Some((_, gid)) = user else { return };
     if let Err(error) = cmap.set(&format!("uidgid.gid.{gid}"), &Value::U8(1)) {
@@ -73,6 +74,7 @@ pub(super) fn allow_cluster_group(cmap: &mut Cmap, user: Option<(u32, u32)>) {
     }
 }
 
+/// Adds the variables that the daemons and resource agents expect from pacemakerd.
 pub(super) fn prepare_env(env: &mut Env, cmap: &mut Cmap) {
     env::set_option(env, "cluster_type", "corosync");
     env::set_option(env, "quorum_type", "corosync");

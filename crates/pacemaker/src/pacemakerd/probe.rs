@@ -44,6 +44,7 @@ fn activity_of(pid: u32) -> Activity {
 pub struct Prober {
     answered: Sender<(Daemon, Listener)>,
     answers: Receiver<(Daemon, Listener)>,
+    /// An eventfd that becomes readable when a check has completed.
     wake: Arc<OwnedFd>,
     /// Pending checks, with the daemon's pid at the start of each.
     pending: BTreeMap<Daemon, u32>,

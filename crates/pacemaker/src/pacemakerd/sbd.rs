@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use base::Time;
 
-/// With the variable unset, how long after sbd's last ping to wait for another.
+/// With `SBD_SYNC_RESOURCE_STARTUP` unset, how long after sbd's last ping to wait for another.
 const PING_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Debug)]

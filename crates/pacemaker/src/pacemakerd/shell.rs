@@ -43,6 +43,7 @@ const IPC: Token = Token(1);
 const SIGNALS: Token = Token(2);
 const CFG: Token = Token(3);
 const PROBES: Token = Token(4);
+/// The first event loop token for the daemons' processes.
 const CHILDREN: u64 = 100;
 
 type Env = BTreeMap<String, String>;
@@ -211,6 +212,7 @@ fn request_shutdown() -> i32 {
     CrmExit::Ok.code()
 }
 
+/// The exit status and the error message.
 type Failure = (CrmExit, String);
 
 fn fail<E: std::fmt::Display>(exit: CrmExit, what: &'static str) -> impl FnOnce(E) -> Failure {
@@ -301,6 +303,7 @@ struct Shell {
     prober: Prober,
     core: Core,
     env: Env,
+    /// The uid and gid of the cluster user.
     user: Option<(u32, u32)>,
     cfg: Option<Cfg>,
     reconnect_at: Option<Time>,

@@ -28,7 +28,7 @@ pub fn start(
 ) -> io::Result<Child> {
     let own_exe = std::fs::read_link("/proc/self/exe").ok();
     let path = path_of(daemon, own_exe.as_deref());
-    // If the link is not installed, run this executable, which contains every daemon.
+    // If the daemon's symlink is not installed, run this executable, which contains every daemon.
     let program = match &own_exe {
         Some(exe) if !path.exists() => exe.clone(),
         _ => path.clone(),

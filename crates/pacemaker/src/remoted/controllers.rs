@@ -1,4 +1,5 @@
-//! Accepts TLS connections from controllers, authenticated by the cluster's key or a certificate.
+//! Accepts TLS connections from controllers, authenticated by the Pacemaker Remote key or by a
+//! certificate.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -50,6 +51,7 @@ struct Connection {
 pub struct ControllerConnections {
     options: Options,
     listener: Option<TcpListener>,
+    /// When to accept connections again after an error.
     paused_until: Option<Time>,
     connections: BTreeMap<u64, Connection>,
     next: u64,
@@ -58,8 +60,8 @@ pub struct ControllerConnections {
 
 const LISTENER: Token = Token(0);
 
-/// Listens at the host's first IPv6 address, which IPv4 clients can reach too, else at its first
-/// IPv4 address.
+/// Listens on the first usable address, trying IPv6 before IPv4. The IPv6 wildcard address accepts
+/// IPv4 clients too.
 fn listen(options: &Options) -> io::Result<TcpListener> {
     let mut addresses: Vec<SocketAddr> = match &options.address {
         Some(name) => (name.as_str(), options.port).to_socket_addrs()?.collect(),
@@ -115,7 +117,8 @@ impl ControllerConnections {
         })
     }
 
-    /// Readable when something happened.
+    /// The epoll set of all sockets. When it is readable, call
+    /// [`handle_ready`](Self::handle_ready).
     pub fn watch(&self) -> &Loop {
         &self.lp
     }
@@ -392,13 +395,13 @@ mod tests {
             }
             assert!(now() < end);
         }
-        // The key is read each time.
+        // The key file is read again for each connection.
         std::fs::write(connections.options.key.as_ref().unwrap(), "a new one").unwrap();
         assert!(connect(&mut connections, port, "a new one").1.is_ok());
         std::fs::remove_file(connections.options.key.as_ref().unwrap()).unwrap();
     }
 
-    /// An authority, and a certificate that it signed.
+    /// Creates a certificate authority, and a certificate signed by it.
     fn certificate(folder: &std::path::Path, name: &str) -> Files {
         let path = |kind: &str| folder.join(format!("{name}.{kind}")).display().to_string();
         let files = Files { ca: path("ca"), cert: path("pem"), key: path("key"), crl: None };

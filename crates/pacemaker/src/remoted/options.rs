@@ -67,7 +67,7 @@ pub struct Options {
     /// Drop a connection whose data stays unacknowledged for this time. Must be shorter than the
     /// watchdog timeout.
     pub tcp_user_timeout: Option<Duration>,
-    /// Minimum size of the Diffie-Hellman prime.
+    /// Minimum size of the Diffie-Hellman prime; 0 if not configured.
     pub min_bits: u32,
 }
 

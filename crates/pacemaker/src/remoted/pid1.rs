@@ -87,6 +87,7 @@ pub fn serve(args: &[String]) -> Option<i32> {
     if !tasks.parent {
         let error = daemon.exec();
         eprintln!("pacemaker-remoted cannot re-execute itself: {error}");
+        // 71 is `CrmExit::Oserr`.
         return Some(71);
     }
     Some(match supervise(daemon) {
@@ -100,7 +101,7 @@ pub fn serve(args: &[String]) -> Option<i32> {
 
 /// Runs the daemon as a child and returns its exit status.
 fn supervise(mut daemon: Command) -> io::Result<i32> {
-    // An empty host directory is mounted over `/var/log`.
+    // In a bundle, an empty host directory is mounted over `/var/log`.
     if let Err(error) = std::fs::create_dir_all(&LOGS) {
         eprintln!("{LOGS}: {error}");
     }

@@ -16,6 +16,7 @@ use super::schemas::{File, SchemaFetch, Step};
 /// How long the cluster may take to answer a shutdown request.
 const SHUTDOWN_REPLY_TIMEOUT: Duration = Duration::from_secs(20);
 
+/// A local program's connection to one of the proxied IPC services.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Tool {
     pub endpoint: IpcService,
@@ -39,7 +40,7 @@ pub enum Input {
     Message(u64, Option<ToRemote>),
     ToolConnected {
         tool: Tool,
-        /// A unique id.
+        /// A unique id for the new session.
         session: String,
         pid: u32,
         user: String,
@@ -102,13 +103,15 @@ enum Shutdown {
     Acknowledged,
 }
 
-/// All connections of a remote node.
+/// Tracks the executor's clients, the tools' sessions and the shutdown handshake.
 #[derive(Debug, Default)]
 pub struct ProxySessions {
+    /// The executor's clients, both local and network.
     clients: BTreeSet<u64>,
     /// The clients that are providers, newest last.
     providers: Vec<u64>,
     sessions: BTreeMap<Tool, Session>,
+    /// The tools by session id.
     tools: BTreeMap<String, Tool>,
     /// The schema download in progress, and its provider.
     fetch: Option<(u64, SchemaFetch)>,

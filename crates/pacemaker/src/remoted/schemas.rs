@@ -1,10 +1,10 @@
-//! Fetches the schemas that the cluster has and this host lacks, for a distribution's tools that are
-//! older than the cluster.
+//! Fetches the CIB schemas that the cluster has and this host lacks. A distribution's tools need
+//! them if they are older than the cluster.
 //!
 //! The download uses a proxy session like any tool: it connects to the CIB manager, registers,
 //! sends one request and disconnects.
 //!
-//! Source: `spec/versions.md` §3.5, §9; Pacemaker 3.0.3 was seen to send the same.
+//! Source: `spec/versions.md` §3.5, §9. Pacemaker 3.0.3 was observed to send the same requests.
 
 use cib::schema;
 use pacemaker_client::frame::flags::CLIENT_RESPONSE;

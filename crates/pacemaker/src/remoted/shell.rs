@@ -40,7 +40,7 @@ const PROXIED_SERVICES: [IpcService; 6] = [
     IpcService::Controller,
 ];
 
-/// The initial size of message that client buffers must hold.
+/// The message size for which tools' buffers are sized, until a longer message occurs.
 const DOCUMENT_SIZE: usize = 1 << 20;
 
 /// The errno for rejected connections. Tools recognize a remote node by it.
@@ -112,7 +112,8 @@ fn run(options: Options) -> io::Result<()> {
     }
     let identity = options.identity().map_err(io::Error::other);
     if let Err(error) = identity.and_then(|identity| identity.credentials(Side::Server, 0)) {
-        // The files may be put there later: they are read for each connection.
+        // Not fatal: the key or certificates are read for each connection, so they can be added
+        // later.
         base::error!("Cannot accept controller connections: {error}");
     }
     let port = options.port;
@@ -225,6 +226,7 @@ impl Shell {
                 }
                 Event::Disconnected(client) => self.on_disconnect(client),
                 Event::Request(client, request) => match &request.xml {
+                    // 76 is `CrmExit::Protocol`.
                     None => self.executor.acknowledge(client, &request, "lrmd_ipc_dispatch", 76),
                     Some(_) if !request.wants_response() => {
                         base::warning!("Ignoring a request without the IPC response flag");

@@ -1,4 +1,4 @@
-//! The scheduler's daemon: the controller of the DC sends it the CIB and gets a transition graph.
+//! pacemaker-schedulerd: the DC's controller sends it the CIB and receives a transition graph.
 //!
 //! [`Core`] computes the reply and decides whether to save the input. The shell owns the IPC
 //! endpoint, the worker thread, the clock and the files. Source: `spec/pacemaker-ipc.md` §7.4.
@@ -50,7 +50,7 @@ impl Series {
     }
 }
 
-/// What to do with an input.
+/// Whether and where to save a scheduler input.
 #[derive(Clone, Debug)]
 pub enum SaveDecision {
     /// It is identical to the last saved input.
@@ -60,7 +60,7 @@ pub enum SaveDecision {
         /// The maximum number of files in the series; negative for no limit.
         wrap: i64,
     },
-    /// Do not keep it.
+    /// The limit of its series is 0, so it is not saved.
     Skip,
 }
 
@@ -175,7 +175,8 @@ impl Core {
     }
 }
 
-/// The oldest schema that the scheduler accepts. Older documents are upgraded first.
+/// The oldest schema that the scheduler accepts, `pacemaker-3.0`. Older documents are upgraded
+/// first.
 const OLDEST_SCHEMA: Version = 300;
 
 /// Upgrades the CIB, if necessary, to a schema that the scheduler accepts.

@@ -98,6 +98,8 @@ impl Shell {
         };
         let for_us = message.get("subt") != Some("response")
             && message.get("crm_sys_to").is_none_or(|to| to.eq_ignore_ascii_case("pengine"));
+        // `CrmExit` codes: 112 (indeterminate) because any reply follows as an event, and 2
+        // (invalid parameter).
         let status = match message.get("crm_task") {
             _ if !for_us => 112,
             Some("hello" | "pe_calc") => 112,

@@ -27,7 +27,8 @@ pub(super) fn next_file(dir: &Path, series: Series) -> PathBuf {
     dir.join(format!("{}-{}.bz2", series.name(), next_number(dir, series)))
 }
 
-/// Writes an input; returns the file.
+/// Writes an input and returns its path. If `wrap` is positive, the file numbers restart from 0
+/// when they reach it.
 pub(super) fn save(
     dir: &Path,
     series: Series,

@@ -32,6 +32,7 @@ pub(super) struct Worker {
     /// The number identifies the client. It comes back with the reply.
     requests: Sender<(u64, Element)>,
     replies: Receiver<(u64, Element)>,
+    /// An eventfd that becomes readable when a reply is ready.
     wake: OwnedFd,
 }
 

@@ -4,6 +4,7 @@
 
 use super::*;
 
+/// Seconds since 1970.
 fn epoch(now: Now) -> u64 {
     u64::try_from(now.epoch).unwrap_or(0)
 }
@@ -52,6 +53,7 @@ impl Attrd {
                 }
                 return;
             }
+            // Accepted without a warning, and ignored.
             Some("flush") => {}
             Some(task) => {
                 let text = format!("Unknown message {task:?} from {from}");
@@ -70,13 +72,14 @@ impl Attrd {
         }
     }
 
-    /// A node has applied an update that a client here waits for.
+    /// Records that `node` has applied an update that a local client waits for.
     fn confirmed(&mut self, call: u32, node: &str) {
         if self.waiting.confirmed(call, node) {
             self.finish_call(call, DONE);
         }
     }
 
+    /// Handles a vote or no-vote.
     pub(super) fn on_ballot(&mut self, now: Now, from: &str, message: &Element) {
         let before = self.election.phase();
         let outcome =
@@ -129,6 +132,7 @@ impl Attrd {
         self.erase_lost(now);
     }
 
+    /// Sends all values of all attributes to one peer or to all.
     pub(super) fn send_all(&mut self, to: Option<&str>) {
         let mut sync = Element::new("attrd_peer_sync").with("task", "sync-response");
         for attribute in self.attributes.values() {
@@ -162,6 +166,7 @@ impl Attrd {
     }
 
     pub(super) fn on_sync_response(&mut self, now: Now, from: &str, message: &Element) {
+        // 3 is `Phase::Won`.
         let sender_won = message.get("attr_writer") == Some("3");
         let own = from.eq_ignore_ascii_case(&self.own_name);
         if sender_won {
@@ -361,6 +366,7 @@ impl Attrd {
         }
     }
 
+    /// Writes an attribute if we are the writer. Starts an election if no writer is known.
     pub(super) fn write_or_elect(&mut self, now: Now, name: &str, ignore_delay: bool) {
         if self.is_writer() {
             self.write(name, ignore_delay);

@@ -35,8 +35,9 @@ impl Based {
         }
     }
 
-    /// Logs and scheduler inputs may contain data that ACLs hide, so with ACLs enabled only root
-    /// and the cluster user may read them. TCP clients never may.
+    /// Handles a request for this node's logs or scheduler inputs, from the peer `to` or from a
+    /// local client. They may contain data that ACLs hide, so with ACLs enabled only root and the
+    /// cluster user may read them. TCP clients never may.
     pub(in crate::based) fn read_history(&mut self, to: Option<&str>, request: &Element) {
         let user = request.get("cib_user").unwrap_or("");
         let client = request.get("cib_clientid").unwrap_or("");
@@ -213,6 +214,7 @@ impl Based {
             let sections = messages::changed_sections(&before, &self.cib);
             let clients = self.subscribers("cib_refresh_notify");
             if !clients.is_empty() && (sections != 0 || op == Op::Erase) {
+                // 7 is the mask of all sections.
                 let sections = if op == Op::Erase { 7 } else { sections };
                 let xml = messages::refresh_notification(&self.cib, sections);
                 self.push(Output::Notify { clients, xml });

@@ -66,10 +66,12 @@ pub struct RemoteListeners {
     /// Connections that may have buffered input even if their descriptor is not readable.
     pending_reads: BTreeSet<u64>,
     changes: Vec<ClientEvent>,
+    /// The number for the next connection.
     next: u64,
     is_shut: bool,
 }
 
+/// Whether the user is in the group `haclient`.
 fn is_authorized(user: &str) -> bool {
     account::groups_of_user(user).iter().any(|group| group == account::DAEMON_GROUP)
 }
@@ -231,7 +233,7 @@ impl RemoteListeners {
                 Err(error) => match error.kind() {
                     io::ErrorKind::WouldBlock => return,
                     io::ErrorKind::Interrupted | io::ErrorKind::ConnectionAborted => continue,
-                    // No descriptors left: trying again at once would only spin.
+                    // Typically no descriptors are left, and an immediate retry would busy-loop.
                     _ => {
                         entry.close(lp);
                         return entry.failed(now, &error);
@@ -375,6 +377,7 @@ impl RemoteListeners {
         }
     }
 
+    /// Updates the events that the loop polls a connection for.
     fn watch(&mut self, lp: &Loop, number: u64) {
         let Some(conn) = self.conns.get_mut(&number) else { return };
         let interest = if conn.in_handshake {

@@ -63,6 +63,7 @@ pub enum Output {
     },
     Close {
         conn: u64,
+        /// The connection was authenticated.
         was_client: bool,
     },
     Log(Priority, String),
@@ -107,7 +108,9 @@ struct Conn {
     out: VecDeque<Vec<u8>>,
     /// Bytes already written from the first entry.
     written: usize,
+    /// Bytes in `out` that are not written yet, because the client has not read the earlier ones.
     unread: usize,
+    /// The number of messages queued so far, which is the id in the latest header.
     sent: u64,
 }
 
@@ -159,11 +162,13 @@ pub struct RemoteSessions {
     conns: BTreeMap<u64, Conn>,
     /// Whether a user may administer the cluster at all.
     is_authorized: fn(&str) -> bool,
+    /// The connections that are queued for a password check.
     waiting: VecDeque<u64>,
     /// The round-robin position of `next_request`.
     last_served: u64,
     accept_limit: TokenBucket,
     log_limit: TokenBucket,
+    /// Log lines that `log_limit` has dropped since the last logged one.
     n_suppressed: u64,
     out: VecDeque<Output>,
 }

@@ -8,7 +8,7 @@ use super::*;
 pub(in crate::controld) enum Recipient {
     Controller,
     Engine,
-    /// With a copy of the message that names its source.
+    /// The executors. Holds a copy of the message with `src` set.
     Executors(Element),
 }
 
@@ -47,6 +47,7 @@ impl Context<'_> {
             },
             Some(host) => self.is_own(host),
         };
+        // A deletion that only affects the CIB is handled here, whichever node it names.
         let from_cib = to == "crmd"
             && task == "lrm_delete"
             && envelope::data(message).is_some_and(|data| data.get("mode") == Some("cib"));

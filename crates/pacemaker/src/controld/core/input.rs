@@ -28,7 +28,7 @@ pub enum Input<'a> {
     Load(Sample),
     /// A message or membership change in the controllers' CPG group.
     Group(&'a GroupEvent),
-    /// The nodes that leave in the CPG membership change whose events follow.
+    /// The nodes that leave in a CPG membership change. Precedes the `Group` inputs of that change.
     GroupLeaving(&'a [NodeId]),
     /// A notification from Corosync's quorum service.
     Quorum { quorate: bool, ring: u64, members: &'a [NodeId] },
@@ -48,13 +48,16 @@ pub enum Input<'a> {
     FencerReply { tag: u64, reply: &'a FencerReply },
     /// A fencing operation ended, or the fencing history was synchronized.
     FencerNotification(&'a Element),
-    /// The reply to [`Output::Executor`](super::Output::Executor): a call id, 0, or a negative error code.
+    /// The reply to [`Output::Executor`](super::Output::Executor): a call id, 0, or a negative
+    /// error code.
     ExecutorReply { tag: u64, rc: i32 },
     /// A local operation finished, or a recurring one changed its result.
     ExecutorNotification(&'a Element),
-    /// The result of [`Output::Metadata`](super::Output::Metadata); `None` if the agent returned none.
+    /// The result of [`Output::Metadata`](super::Output::Metadata); `None` if the agent returned
+    /// none.
     Metadata { key: &'a str, text: Option<&'a str> },
-    /// The result of an attempt to connect to a remote node.
+    /// The result of an attempt to connect to a remote node. Here and below, `link` is the number
+    /// of the attempt, which identifies the connection.
     RemoteOpened { node: &'a str, link: u64, result: Result<Report, Failure> },
     /// A remote node's executor replied to a command.
     RemoteReply { node: &'a str, link: u64, tag: u64, reply: &'a Element },

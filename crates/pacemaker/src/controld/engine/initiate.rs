@@ -146,7 +146,8 @@ impl EngineHandler<'_> {
         Initiated { delegated, is_done: no_wait }
     }
 
-    /// `escaping` is how the DC expects special characters in digests.
+    /// Fails the actions whose result did not arrive in time. `escaping` is how the DC escapes
+    /// special characters in parameter digests.
     pub fn fail_overdue_actions(&mut self, escaping: Escaping) {
         if self.engine.graph.complete {
             return;
@@ -173,6 +174,8 @@ impl EngineHandler<'_> {
         }
     }
 
+    /// Writes a timeout to the history for an action without a result. `router` is the cluster node
+    /// that was to execute it, and `own` is whether that is the local node.
     fn record_lost(
         &mut self,
         action: &GraphAction,

@@ -17,7 +17,8 @@ impl EngineHandler<'_> {
         }
         // A failed operation is recorded twice: as the last operation and as the last failure.
         let mut seen = std::collections::BTreeSet::new();
-        // After an abort that supersedes the patch, only results of running actions matter.
+        // Set by an abort that supersedes the rest of the patch. From then on, only results of
+        // running actions matter.
         let mut only_awaited = false;
         for reaction in diff::reactions(diff) {
             match reaction {
@@ -154,6 +155,7 @@ impl EngineHandler<'_> {
                 self.action_ended(&record, op.get("exit-reason"), ignores);
             }
         }
+        // An operation that was not attempted (`INVALID`) does not count as a failure.
         if record.status != status::INVALID && record.is_failure() {
             self.count_failure(node, op, &record, ignores);
         }
@@ -165,6 +167,7 @@ impl EngineHandler<'_> {
         action.failed |= record.is_failure() && !ignores_failure;
         action.exit_reason = exit_reason.filter(|reason| !reason.is_empty()).map(str::to_owned);
         let (failed, node) = (action.failed, action.on_node().to_owned());
+        // 0 is "running", 8 is "running promoted".
         let finds_it_active = action.is_probe() && matches!(record.rc, 0 | 8);
         self.engine.confirm_action(id);
         let text = format!(
@@ -189,8 +192,10 @@ impl EngineHandler<'_> {
         }
     }
 
-    /// Updates the fail count and the last-failure time after a failed operation.
+    /// Updates the fail count and the last-failure time after a failed operation. With `ignore`
+    /// (`on-fail=ignore`), only the time is updated.
     fn count_failure(&mut self, node: &str, op: &Element, record: &Record, ignore: bool) {
+        // This origin marks history that a node sent again, such as for a join, not a new failure.
         if op.get("crm-debug-origin") == Some("build_active_RAs") {
             return;
         }
@@ -267,7 +272,8 @@ fn split_key(key: &str) -> Option<(&str, &str)> {
     rest.rsplit_once('_')
 }
 
-/// Converts a fail count offset to the value to send to the attribute manager.
+/// Converts the graph's `failed-start-offset` or `failed-stop-offset` to the fail count value to
+/// send to the attribute manager.
 fn offset(text: &str) -> &'static str {
     match text {
         "1" => "value++",

@@ -8,7 +8,7 @@ use crate::controld::transition::planning::{Blocker, Reply};
 
 const SCHEDULER_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The facts from other parts that planning depends on.
+/// The state outside the transition engine that determines whether the scheduler may run.
 #[derive(Clone, Copy, Debug)]
 pub struct Readiness {
     /// The join protocol has distributed the CIB.

@@ -66,7 +66,8 @@ impl HistoryBatch {
         self.begun.push_back((now + RECORD_PENDING_AFTER, call));
     }
 
-    /// Takes the next call id older than [`RECORD_PENDING_AFTER`]. It may have finished already.
+    /// Takes the call id of the next operation that was accepted at least [`RECORD_PENDING_AFTER`]
+    /// ago. It may have finished already.
     pub(super) fn long_running(&mut self, now: Time) -> Option<i32> {
         let (_, call) = self.begun.pop_front_if(|(at, _)| *at <= now)?;
         Some(call)

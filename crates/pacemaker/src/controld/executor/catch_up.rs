@@ -14,8 +14,8 @@ use super::history::OpRecord;
 
 impl Executor {
     /// Reconciles `lrm`, the node's history in the cluster's CIB, with the local state: records
-    /// missing results and removes ended monitors. Unknown resources predate this connection; their
-    /// history is deleted again so that the DC probes them.
+    /// missing results and removes ended monitors. Resources that only the CIB lists predate this
+    /// connection; their history is deleted so that the DC probes them.
     pub fn catch_up(&mut self, now: Now, lrm: &Element) {
         self.now = now;
         let resources = lrm.descendants().filter(|element| element.name() == "lrm_resource");

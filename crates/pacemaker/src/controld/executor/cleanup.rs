@@ -128,16 +128,16 @@ impl Executor {
         self.acknowledge_deletion(&rsc, requester);
     }
 
-    /// The reason to reject an operation that the DC planned before it learned of a cleanup. A
-    /// rejection is not a failure: the DC plans again, beginning with a probe. Erases history that
-    /// would prevent that probe.
+    /// Returns the reason to reject `op` if the DC planned it before it learned of a cleanup. A
+    /// rejection is not a failure: the DC plans again, beginning with a probe. This also erases
+    /// history that would prevent that probe.
     pub(super) fn resolve_cleanup_conflict(&mut self, op: &OpRecord) -> Option<&'static str> {
         let unregisters = |call: &Call| match call {
             Call::Unregister { rsc, .. } | Call::Reprobe { rsc } => *rsc == op.rsc,
             _ => false,
         };
-        // The daemon no longer knows the resource. The operation would fail, and a failed stop
-        // causes fencing.
+        // The resource is being unregistered from the daemon. The operation would fail, and a
+        // failed stop causes fencing.
         if self.deletions.contains_key(&op.rsc) || self.calls.values().any(unregisters) {
             return Some(BEING_CLEANED_UP);
         }
@@ -153,7 +153,8 @@ impl Executor {
     }
 
     fn unregister(&mut self, rsc: &str, call: Call) {
-        // The daemon cancels the monitors. The DC would wait for a first result until its timeout.
+        // Unregistering cancels the monitors. Reject those without a first result, or the DC would
+        // wait for it until its timeout.
         let accepted = self.pending.of(rsc).filter(|it| !it.has_result).map(|it| &it.op);
         let requested = self.calls.values().filter_map(|call| match call {
             Call::Exec { op, .. } if op.rsc == rsc => Some(op),
@@ -176,6 +177,7 @@ impl Executor {
         self.pending.remove_resource(rsc);
     }
 
+    /// Completes a deletion: drops the local state, erases the history, and answers the requester.
     pub(super) fn deleted(&mut self, rsc: &str, requester: Option<Requester>) {
         self.remove_resource(rsc);
         self.erase("resource history", self.path_of(rsc));
@@ -192,6 +194,7 @@ impl Executor {
         }
     }
 
+    /// The successful result of a deletion.
     fn deletion(&self, rsc: &str, requester: &Requester) -> OpRecord {
         OpRecord {
             rsc: rsc.to_owned(),
@@ -256,7 +259,7 @@ impl Executor {
 
     // --- permissions --------------------------------------------------------------------------
 
-    /// Rejects a request from an unprivileged user.
+    /// Rejects a request from an unprivileged user with result 4 (insufficient privileges).
     pub(super) fn deny(
         &mut self,
         data: &Element,
@@ -294,6 +297,7 @@ impl Executor {
                 known.unwrap_or_else(|| RscInfo { id: rsc.to_owned(), ..RscInfo::default() });
             return self.delete_resource(&info, Some(requester));
         }
+        // Result 4 is "insufficient privileges".
         let op = OpRecord { rc: 4, status: status::ERROR, ..self.deletion(rsc, &requester) };
         self.output(Output::Acknowledge(requester, op));
     }

@@ -2,7 +2,11 @@
 //! remote node.
 //!
 //! This module does no I/O. Results and network requests come out of [`Connection::poll_output`].
-//! Operations run one at a time, in order of arrival.
+//! Operations run one at a time, in order of arrival. A *link* is one network connection to the
+//! node; links are numbered. A *poke* is the liveness check that a monitor sends over it.
+//!
+//! The OCF results used here are 0 (success), 1 (error), 2 (invalid parameter), 3 (unimplemented)
+//! and 7 (not running).
 //!
 //! Source: `spec/remote-and-fencing.md` §2, §6.
 
@@ -20,7 +24,7 @@ use super::history::{OpRecord, status};
 const ATTEMPT_MAX: Duration = Duration::from_secs(10);
 /// The delay between attempts.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
-/// A retry needs more than this much of the operation's timeout.
+/// An attempt is retried only if more than this is left of the operation's timeout.
 const RETRY_TIME_MIN: Duration = Duration::from_secs(3);
 
 /// Why an attempt to connect failed.
@@ -95,7 +99,7 @@ enum Step {
     RetryAt(Time),
     /// The reply to a liveness check.
     Poked,
-    /// The other controller's takeover.
+    /// The other controller's takeover, until this time at most.
     HandingOver(Time),
 }
 
@@ -106,8 +110,9 @@ struct Current {
     deadline: Time,
 }
 
-/// Builds a result. Its change time is later than `reported_at`, the time of the preceding success,
-/// because two results in the same second cannot be ordered.
+/// Builds a result; `outcome` is the execution status and the OCF result. Its change time is later
+/// than `reported_at`, the time of the preceding success, because two results in the same second
+/// cannot be ordered.
 fn result(
     op: OpRecord,
     epoch: i64,
@@ -138,10 +143,12 @@ struct Monitor {
 #[derive(Clone, Debug)]
 enum Job {
     Once(OpRecord),
+    /// The operation key of an entry in `monitors`.
     Recurring(String),
 }
 
-/// Time for a loss to reach the DC and for the DC's earlier requests to arrive here.
+/// The minimum time between two reports of a lost link. It lets the first report reach the DC, and
+/// the DC's earlier requests arrive here.
 const LOSS_REPORT_INTERVAL: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
@@ -149,9 +156,9 @@ pub struct Connection {
     node: String,
     now: Now,
     link: Link,
-    /// When the last link was made.
+    /// When the latest link was opened.
     opened: Time,
-    /// What the node reported then.
+    /// What the node reported when that link was opened.
     report: Report,
     n_links: u64,
     queue: VecDeque<Job>,
@@ -160,7 +167,7 @@ pub struct Connection {
     /// A monitor that was active when the link broke.
     last_monitor: Option<OpRecord>,
     takeover: Takeover,
-    /// It was started here and not stopped since.
+    /// The connection resource was started here and not stopped since.
     is_active: bool,
     is_in_maintenance: bool,
     is_guest: bool,
@@ -204,7 +211,7 @@ impl Connection {
         &self.report
     }
 
-    /// Whether it was started here and not stopped since.
+    /// Whether the connection resource was started here and not stopped since.
     pub fn is_active(&self) -> bool {
         self.is_active
     }
@@ -529,8 +536,8 @@ impl Connection {
         self.broken("Lost connection to remote executor", (status::ERROR, monitor_result));
     }
 
-    /// Closes the link to a fenced node without waiting for a timeout. A link opened after the
-    /// fencing `ended` is kept.
+    /// Closes the link to a fenced node without waiting for a timeout. `ended` is when the fencing
+    /// finished; a link opened after that is kept.
     pub fn fenced(&mut self, now: Now, ended: Option<Time>) {
         self.now = now;
         if self.is_open() && ended.is_none_or(|ended| self.opened <= ended) {

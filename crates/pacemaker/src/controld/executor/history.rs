@@ -51,7 +51,7 @@ pub mod status {
 /// A resource as registered with the executor.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct RscInfo {
-    /// Without the instance number for anonymous clones.
+    /// The resource id. For an anonymous clone, it has no instance number.
     pub id: String,
     /// The agent standard, such as `ocf`.
     pub class: String,
@@ -139,6 +139,8 @@ impl OpRecord {
         self.key.as_deref().and_then(Key::parse).map_or(0, |key| key.target_rc)
     }
 
+    /// Whether the execution failed (status 11 is "CIB secrets unavailable"), or the result is not
+    /// the expected one.
     pub fn did_fail(&self) -> bool {
         match self.status {
             status::NOT_SUPPORTED
@@ -162,6 +164,7 @@ impl OpRecord {
         }
     }
 
+    /// The `transition-magic` for a transition key.
     fn magic(&self, key: &str) -> String {
         format!("{}:{};{key}", self.status, self.rc)
     }
@@ -307,7 +310,7 @@ pub fn is_recordable(task: &str) -> bool {
     !matches!(task, "cancel" | "delete" | "notify" | "meta-data")
 }
 
-/// `"  a b  "`, the list format of 2.1.5.
+/// Formats a list like `"  a b  "`, as Pacemaker 2.1.5 does.
 fn padded_list<'a>(names: impl Iterator<Item = &'a str>) -> String {
     let mut list = String::from(" ");
     for name in names {
@@ -368,7 +371,7 @@ mod tests {
         }
     }
 
-    /// The DC compares them with its own.
+    /// The DC compares the digests with those that it computes.
     #[test]
     fn digests_are_written_as_the_dc_does_it() {
         for (escaping, expected) in [

@@ -48,8 +48,9 @@ use start_params::StartParams;
 /// than this. Hundreds of resources may share an agent, and each read spawns a process.
 const METADATA_FRESH: Duration = Duration::from_secs(30);
 
-/// Call options of the daemon.
+/// Call option of the daemon: stop the resource's recurring operations when we disconnect.
 const DROP_RECURRING: u32 = 0x3;
+/// Call option of the daemon: report a recurring operation only when its result changes.
 const NOTIFY_CHANGES_ONLY: u32 = 0x4;
 /// The daemon's reply when a resource to be unregistered still has a running operation.
 const EINPROGRESS: i32 = -115;
@@ -73,7 +74,7 @@ impl NodeRef {
         self.name != self.host
     }
 
-    /// `<node_state>` with these children of `<lrm>`.
+    /// Wraps `resources`, an `<lrm_resources>` element, in this node's `<node_state>`.
     pub fn state(&self, origin: &str, resources: Element) -> Element {
         let mut state = Element::new("node_state");
         if self.is_remote() {
@@ -94,7 +95,7 @@ impl NodeRef {
 #[derive(Debug, Clone, PartialEq)]
 pub enum Output {
     Log(Priority, String),
-    /// Send a command to the daemon; its answer goes to [`Executor::handle_reply`].
+    /// Send a command to the daemon. Pass its reply, with this tag, to [`Executor::handle_reply`].
     Command(u64, Element),
     /// Run an operation of a remote connection resource and pass the result to
     /// [`Executor::connection_result`]. The string is the action's `shutdown-lock`.
@@ -110,7 +111,8 @@ pub enum Output {
     Ended(OpRecord),
     /// Set an attribute of the node; `None` deletes it.
     Attribute(&'static str, Option<&'static str>),
-    /// Read an agent's metadata and pass it to [`Executor::handle_metadata`].
+    /// Read an agent's metadata and pass it to [`Executor::handle_metadata`]. The string is
+    /// [`RscInfo::agent_key`].
     Metadata(String, RscInfo),
     /// An administrator deleted resource history; update `last-lrm-refresh` to trigger probes.
     Refreshed,
@@ -133,10 +135,14 @@ pub enum CibRequestKind {
 struct ResourceState {
     info: RscInfo,
     registered: bool,
+    /// The latest non-recurring operation.
     last: Option<OpRecord>,
+    /// The latest failure.
     failed: Option<OpRecord>,
+    /// The latest successful result of each recurring operation, by operation key.
     recurring: BTreeMap<String, OpRecord>,
     start_params: StartParams,
+    /// The highest call id so far.
     last_call: i32,
 }
 
@@ -151,8 +157,9 @@ impl ResourceState {
 #[derive(Debug, Clone)]
 struct Pending {
     op: OpRecord,
-    /// Set if the history entry must be removed on cancellation; holds the requester.
+    /// The requester of a cancellation, if any. The history entry is then removed as well.
     remove: Option<Requester>,
+    /// The action's `shutdown-lock`.
     lock: Option<String>,
     /// A recurring operation stays pending after its first result.
     has_result: bool,
@@ -171,7 +178,8 @@ fn records_pending(op: &OpRecord) -> Option<bool> {
     op.params.get("CRM_meta_record_pending").map(|text| text != "false")
 }
 
-/// The history entry for a running operation; `None` if it is not recorded.
+/// The history entry for a running operation; `None` if it is not recorded. As in Pacemaker, it has
+/// call id -1 and result 193 ("pending").
 fn pending_record(op: &OpRecord, epoch: i64) -> Option<OpRecord> {
     let wanted = records_pending(op) != Some(false);
     (wanted && history::is_recordable(&op.task)).then(|| OpRecord {
@@ -229,8 +237,9 @@ pub struct Executor {
     waiting: Vec<(OpRecord, Option<Pending>)>,
     /// Set while waiting for the DC to write the history from our join confirmation.
     hold_until: Option<Time>,
-    /// Results held back during that wait.
+    /// Results held back during that wait, each with its `shutdown-lock`.
     held: Vec<(OpRecord, Option<String>)>,
+    /// How the DC escapes special characters in parameter digests.
     escaping: Escaping,
     cleared: ClearedFailures,
     /// Resources to delete once their last operation ends.
@@ -380,7 +389,8 @@ impl Executor {
         }
     }
 
-    /// Answers that an operation was not (and will not be) executed.
+    /// Answers that an operation was not (and will not be) executed. `refusal` is the execution
+    /// status and the exit reason.
     fn refuse(&mut self, mut op: OpRecord, requester: &Requester, refusal: (i32, &str)) {
         let (op_status, reason) = refusal;
         op.status = op_status;
@@ -393,6 +403,8 @@ impl Executor {
         self.output(Output::Acknowledge(requester.clone(), op));
     }
 
+    /// A call id for a result that did not come from the daemon. It sorts after the resource's
+    /// earlier results.
     fn fake_call_id(&mut self, rsc: &str) -> i32 {
         match self.resources.get_mut(rsc) {
             Some(state) => {

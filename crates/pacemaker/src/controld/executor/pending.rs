@@ -1,5 +1,5 @@
-//! Pending operations, indexed by call id and by resource. Every monitored resource has one, so
-//! lookups must not scan them all.
+//! Pending operations, indexed by call id and by resource. A recurring monitor stays pending, so
+//! there can be many, and lookups must not scan them all. `key` is always an operation key.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -92,6 +92,7 @@ pub(super) fn parameters(attributes: Option<&Element>) -> BTreeMap<String, Strin
     attributes.map(pacemaker_client::execd::params_of).unwrap_or_default()
 }
 
+/// A parameter in milliseconds; 0 if it is missing, negative or invalid.
 pub(super) fn meta_ms(params: &BTreeMap<String, String>, name: &str) -> u32 {
     params
         .get(name)
@@ -99,6 +100,7 @@ pub(super) fn meta_ms(params: &BTreeMap<String, String>, name: &str) -> u32 {
         .map_or(0, |ms| u32::try_from(ms.max(0)).unwrap_or(u32::MAX))
 }
 
+/// Whether the cluster added this parameter, as opposed to an instance attribute of the resource.
 pub(super) fn is_meta(name: &str) -> bool {
     name.starts_with("CRM_meta_") || name == "crm_feature_set"
 }

@@ -19,8 +19,9 @@ const START_DELAY_MAX_MS: u32 = 5 * 60 * 1000;
 impl Executor {
     // --- replies and results ------------------------------------------------------------------
 
-    /// The daemon of a remote node answered a command.
+    /// Handles a reply from the daemon of a remote node.
     pub fn handle_remote_reply(&mut self, now: Now, tag: u64, reply: &Element) {
+        // -71 is EPROTO.
         let rc = reply.get("lrmd_rc").and_then(|text| text.parse().ok()).unwrap_or(-71);
         let text = |name: &str| reply.get(name).map(str::to_owned);
         if let Some(Call::Describe { op }) = self.calls.get(&tag)
@@ -34,7 +35,7 @@ impl Executor {
         self.handle_reply(now, tag, rc);
     }
 
-    /// The daemon answered a command: with a call id, 0, or an error.
+    /// Handles the daemon's reply to a command. `rc` is a call id, 0, or a negative error code.
     pub fn handle_reply(&mut self, now: Now, tag: u64, rc: i32) {
         self.now = now;
         match self.calls.remove(&tag) {
@@ -183,7 +184,10 @@ impl Executor {
         }
     }
 
+    /// Logs a result, and writes it to the history or sends it directly to the DC.
     pub(super) fn result(&mut self, mut op: OpRecord, pending: Option<Pending>) {
+        // Not running (7), promoted (8), degraded (190) and degraded promoted (191) are states of
+        // the resource, not execution errors.
         if op.status == status::ERROR && matches!(op.rc, 7 | 8 | 190 | 191) {
             op.status = status::DONE;
         }
@@ -253,6 +257,7 @@ impl Executor {
         }
     }
 
+    /// Stores a result in the resource's local state.
     fn remember(&mut self, op: OpRecord) {
         let Some(state) = self.resources.get_mut(&op.rsc) else { return };
         state.last_call = state.last_call.max(op.call_id);
@@ -292,6 +297,8 @@ impl Executor {
         }
         let Some(state) = self.resources.get(&op.rsc) else { return };
         let mut resource = state.info.to_xml();
+        // A shutdown lock is kept only if the resource was stopped, or a probe found it not running
+        // (7). Any other final result clears it.
         let gone = op.status == status::DONE
             && ((op.task == "stop" && op.rc == 0)
                 || (op.task == "monitor" && op.interval_ms == 0 && op.rc == 7));

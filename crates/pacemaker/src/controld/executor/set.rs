@@ -18,7 +18,8 @@ pub struct Remote {
 #[derive(Debug)]
 pub struct ExecutorSet {
     pub local: Executor,
-    /// By lower-case node name. The first operation on a connection, usually a probe, adds it.
+    /// By lower-case node name. The first operation of a node's connection resource, usually a
+    /// probe, adds the entry.
     remote: BTreeMap<String, Remote>,
     last_call: i32,
 }
@@ -30,7 +31,7 @@ impl ExecutorSet {
         ExecutorSet { local, remote: BTreeMap::new(), last_call: 0 }
     }
 
-    /// How the current DC expects special characters in digests.
+    /// How the current DC expects special characters to be escaped in operation digests.
     pub fn escaping(&self) -> Escaping {
         self.local.escaping
     }
@@ -77,7 +78,7 @@ impl ExecutorSet {
         self.remote.remove(&name.to_ascii_lowercase())
     }
 
-    /// The executor of a node, if it is one of ours.
+    /// The executor of the local node, or of a remote node in this set.
     pub fn of(&mut self, name: &str) -> Option<&mut Executor> {
         if name.eq_ignore_ascii_case(&self.local.node_ref().name) {
             return Some(&mut self.local);

@@ -41,7 +41,8 @@ impl StartParams {
         }
         match (op.task.as_str(), op.rc) {
             ("reload" | "reload-agent", 0) => self.0 = instance_params(op),
-            // A probe found a resource that this controller did not start.
+            // A probe found a resource running (0) or promoted (8) that this controller did not
+            // start.
             ("monitor", 0 | 8) if op.interval_ms == 0 && self.0.is_none() => {
                 self.0 = instance_params(op)
             }
@@ -55,8 +56,8 @@ impl StartParams {
 mod tests {
     use super::*;
 
-    /// Does `steps` (`task rc params`), and returns the parameters that `last` is executed with
-    /// when the configuration says `new`.
+    /// Runs `steps` (task, exit status, parameter names). Returns the names of the parameters that
+    /// the task `last` then runs with, if the configuration has only the parameter `new`.
     fn executed(steps: &[(&str, i32, &str)], last: &str) -> String {
         let op = |task: &str, params: &str| OpRecord {
             task: task.to_owned(),

@@ -54,7 +54,8 @@ impl FencingHandler<'_> {
             );
             return;
         }
-        // A node that never joined has no resources to stop, whatever its fencer saw.
+        // `st_unseen`: the local fencer did not see the operation begin. A node that never joined
+        // has no resources to stop, so it is treated the same.
         let unseen = data.get("st_unseen") == Some("true") || !has_joined;
         if ok && self.cx.is_own(&target) && self.nodes.predates_start(unseen) {
             let text = "Ignoring fencing of this node that happened before it started";
@@ -69,6 +70,7 @@ impl FencingHandler<'_> {
             if self.cx.options.panic_when_fenced {
                 self.cx.out.push(Output::Panic("we were fenced"));
             } else {
+                // With exit status 100, pacemakerd does not restart the controller.
                 self.cx.halt(100);
             }
             return;
@@ -158,6 +160,7 @@ impl FencingHandler<'_> {
     }
 
     /// Marks a fenced node down unless it has already rejoined. Returns whether it is down.
+    /// [`Nodes::fenced`] explains `outlived`.
     pub(super) fn fenced(&mut self, target: &str, uuid: &str, outlived: Option<bool>) -> bool {
         let verdict = match uuid.parse() {
             Ok(id) => self.nodes.fenced(self.cx.now.mono, id, outlived),

@@ -35,6 +35,7 @@ enum PeerSupport {
 
 #[derive(Debug)]
 pub(in crate::controld) struct FeatureSetNegotiation {
+    /// The set in use.
     set: FeatureSet,
     /// The last DC's set or, before the first DC, that of the CIB on disk.
     agreed: FeatureSet,
@@ -94,14 +95,15 @@ impl FeatureSetNegotiation {
         self.recompute();
     }
 
-    /// Without a DC, match the oldest Pacemaker peer, so that the version does not decide an
-    /// election against it.
+    /// Without a DC, uses the lowest set of any Pacemaker peer, so that our version does not decide
+    /// an election against that peer.
     fn recompute(&mut self) {
         if !self.has_dc {
             self.set = self.lowest().unwrap_or_else(|| self.highest_agreed()).within_supported();
         }
     }
 
+    /// The sets of the Pacemaker peers.
     fn fixed(&self) -> impl Iterator<Item = FeatureSet> {
         self.peers.values().filter_map(|support| match support {
             PeerSupport::Fixed(set) => Some(*set),
@@ -152,7 +154,7 @@ impl FeatureSetNegotiation {
         self.has_dc = true;
     }
 
-    /// Whether a node could join us but would discard our documents, because its set is lower in the
+    /// Whether a node could join us but would discard our CIB, because its set is lower in the
     /// third number.
     pub(in crate::controld) fn locks_out(&self, id: NodeId) -> bool {
         matches!(self.peers.get(&id), Some(PeerSupport::Fixed(set)) if *set < self.set && set.can_join(self.set))
@@ -297,7 +299,7 @@ mod tests {
         }
     }
 
-    /// Pacemaker 3.0.0 joins a cluster of 3.0.3, and then discards its documents.
+    /// Pacemaker 3.0.0 joins a cluster of 3.0.3, and then discards its CIB.
     #[test]
     fn a_node_whose_third_number_is_lower_is_not_locked_out() {
         let mut dc = negotiation("3.20.5", &["=3.20.5"]);

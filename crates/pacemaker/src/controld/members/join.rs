@@ -27,6 +27,7 @@ use candidates::{CibCandidates, QuorumHistory, Winner};
 /// The state of the join protocol.
 #[derive(Debug, Default)]
 pub(in crate::controld) struct Join {
+    /// The number of the current round (`join_id`).
     id: u32,
     /// The CIB of the current round has been distributed.
     have_cib: bool,
@@ -105,6 +106,7 @@ impl JoinHandler<'_> {
 
     // --- the DC's side ------------------------------------------------------------------------
 
+    /// Starts a new round and sends an offer to every active node.
     pub fn offer_all(&mut self) {
         self.join.id += 1;
         self.nodes.round_started(self.cx.group.peers());
@@ -137,6 +139,8 @@ impl JoinHandler<'_> {
         self.nodes.join_step(id, JoinStep::Offered);
     }
 
+    /// Sends an offer to the sender of `message` and to the DC itself. Without a message, sends one
+    /// to every active node that is not in the round yet.
     pub fn offer_one(&mut self, message: Option<&Element>) {
         self.join.offered_seq = self.cx.quorum.ring;
         let announced = message.filter(|m| m.has("crm_task"));
@@ -266,6 +270,7 @@ impl JoinHandler<'_> {
         }
     }
 
+    /// Chooses the CIB to keep and starts distributing it, once all offers are answered.
     pub fn finalize(&mut self) {
         if self.cx.fsm.state() != State::FinalizeJoin || self.nodes.count(Phase::Welcomed) > 0 {
             return;
@@ -308,7 +313,7 @@ impl JoinHandler<'_> {
             );
             self.cx.log(Priority::Notice, text);
         }
-        // A member may discard a document whose set is above its own.
+        // A member may discard a CIB whose feature set is above its own.
         let set = self.cx.feature_set.current();
         if winner.feature_set.is_some_and(|theirs| theirs != set) {
             changes.set("crm_feature_set", set.to_string());
@@ -346,6 +351,7 @@ impl JoinHandler<'_> {
         );
     }
 
+    /// Acknowledges the accepted requests once the chosen CIB has been distributed.
     pub fn on_sync_reply(&mut self, join_id: u32, rc: i32) {
         if join_id != self.join.id {
             return;
@@ -410,7 +416,8 @@ impl JoinHandler<'_> {
         self.check_state("finalize_sync_callback");
     }
 
-    /// Notifies rejected nodes that support it, so that they stay down instead of retrying.
+    /// Sends the rejection to those rejected nodes that support it, so that they stay down instead
+    /// of retrying.
     fn send_nacks(&mut self, join_id: u32) {
         let refused: Vec<String> = self
             .cx

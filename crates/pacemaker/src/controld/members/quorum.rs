@@ -1,4 +1,4 @@
-//! What the controller knows about quorum.
+//! The controller's record of the quorum state.
 
 /// The latest notification of Corosync's quorum service.
 #[derive(Debug, Default)]
@@ -8,5 +8,6 @@ pub(in crate::controld) struct Quorum {
     pub ever_quorate: bool,
     /// The value that this node wrote to the CIB since it became DC.
     pub written: Option<bool>,
+    /// The sequence number of the current ring.
     pub ring: u64,
 }

@@ -32,12 +32,13 @@ pub struct Circumstances {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NodeEvent {
-    /// The node is in the ring and its controller runs. Without `has_returned`, it was active
-    /// before and only its name is new.
+    /// The node is in the ring and its controller runs. If `has_returned` is false, it was already
+    /// active and only its name has become known.
     Active { has_returned: bool },
     /// The node joined or left the ring.
     RingChanged { was: Option<PeerState> },
-    /// Its controller started or exited. Without `node_left`, its attributes are still valid.
+    /// Its controller started or exited. If `node_left` is false, the node's transient attributes
+    /// are still valid.
     ControllerChanged { node_left: bool },
     /// No controller is restarting any more.
     RestartsEnded,
@@ -53,8 +54,8 @@ pub enum Verdict {
     Restarting,
     /// It left while the transition fences it. The fencer's result decides.
     AwaitsFencing,
-    /// It left on the transition's order. `completes` is the action to confirm once both the node
-    /// and its controller are gone.
+    /// It left because the transition shuts it down. `completes` is the id of the action to
+    /// confirm; it is set once both the node and its controller are gone.
     ShutDown { completes: Option<i32> },
     /// It left because it was fenced.
     Fenced,
@@ -78,6 +79,7 @@ impl Nodes {
         }
         let mut events = Vec::new();
         let Some(name) = &peer.name else { return events };
+        // `what` holds the previous value: `Online(true)` means that the controller has exited.
         let was_restarting = self.is_restarting(id);
         if peer.is_active() {
             self.rejoined(now.mono, id);

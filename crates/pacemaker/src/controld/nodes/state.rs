@@ -5,7 +5,7 @@
 //! before the other two. Without this state, a late loss would look like a new failure and cause a
 //! second fencing, and a late result would mark a running node as down.
 //!
-//! In doubt, the safe answer wins: a loss counts as fenced only if fencing certainly caused it.
+//! For safety, a loss counts as fenced only if fencing certainly caused it.
 
 use std::time::Duration;
 

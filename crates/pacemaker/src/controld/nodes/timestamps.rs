@@ -1,4 +1,4 @@
-//! Records when each node joined the ring and the controllers' group, by the local clock.
+//! Records when each node joined the ring and the controllers' CPG, by the local clock.
 //!
 //! Source: `spec/versions.md` §5.2.
 
@@ -8,8 +8,8 @@ use base::NodeId;
 
 use crate::cluster::peers::{Change, PeerChange, State};
 
-/// Special value that readers treat as the current time. Used after a controller has left, so that
-/// its node does not time out as pending.
+/// Special `in_ccm` value that means "member since now". Used after a controller has left, so that
+/// `node-pending-timeout` does not get its node fenced.
 const JUST_NOW: u64 = 1;
 
 /// Seconds since the epoch, by node.

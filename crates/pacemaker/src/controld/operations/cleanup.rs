@@ -1,4 +1,5 @@
-//! Handles requests to clear failures and to delete history that do not involve an agent.
+//! Handles the cleanup requests that need no executor: clearing failures, and deleting history
+//! directly from the CIB.
 
 use super::*;
 use crate::controld::transition::key::Key;
@@ -87,6 +88,7 @@ impl OperationsHandler<'_> {
         let op = OpRecord {
             rsc: rsc.to_owned(),
             task: "delete".to_owned(),
+            // The placeholder for a result that did not come from an executor.
             call_id: 999_999_999,
             rc,
             key: requester.key.clone(),

@@ -22,11 +22,13 @@ const UPTIME_TOLERANCE: Duration = Duration::from_secs(20);
 #[derive(Debug)]
 pub(super) struct ConnectionHost {
     name: String,
+    /// When that cluster node left the ring.
     lost_at: Option<Time>,
 }
 
 impl OperationsHandler<'_> {
-    /// Cluster nodes have numeric ids; a remote node's id is its name.
+    /// Whether `name` is a remote or guest node. Cluster nodes have numeric ids; a remote node's id
+    /// is its name.
     pub fn is_remote_node(&self, name: &str) -> bool {
         self.state.executors.remote(name).is_some()
             || self.engine.has_node(name) && self.cx.group.peers().by_name(name).is_none()
@@ -368,7 +370,8 @@ impl OperationsHandler<'_> {
         self.cx.out.cib_modify(call, "status", cib_option::CAN_CREATE, status);
     }
 
-    /// Closes the link to a fenced remote node unless it was opened after `ended` (local clock).
+    /// Closes the link to a fenced remote node, unless the link was opened after the fencing ended.
+    /// `ended` is by the local clock.
     pub fn drop_connection(&mut self, target: &str, ended: Option<Time>) {
         let now = self.cx.now;
         if let Some(remote) = self.state.executors.remote_mut(target) {

@@ -181,9 +181,11 @@ impl Shell {
                 }
                 Event::Request(client, request) => {
                     let Some(message) = &request.xml else {
+                        // 76 is `CrmExit::Protocol`.
                         endpoint.acknowledge(client, &request, "dispatch_controller_ipc", 76);
                         continue;
                     };
+                    // 112 is `CrmExit::Indeterminate`: the request has not been handled yet.
                     endpoint.acknowledge(client, &request, "dispatch_controller_ipc", 112);
                     let Some(known) = endpoint.client(client) else { continue };
                     let uuid = known.uuid.clone();

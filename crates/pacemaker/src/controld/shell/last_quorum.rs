@@ -1,5 +1,6 @@
-//! The file with the last quorate ring that had the local CIB. It is in the CIB's folder, so that
-//! it is moved or deleted together with the CIB.
+//! Stores the id of the last quorate ring that had the local CIB. After a restart, the join
+//! protocol uses it to recognize an outdated CIB. The file is in the CIB's folder, so that it is
+//! moved or deleted together with the CIB.
 
 use std::fs;
 use std::path::PathBuf;

@@ -7,6 +7,7 @@ use super::*;
 impl Shell {
     pub(super) fn send_to_cib(&mut self, tag: u64, request: &CibRequest) {
         let (Some(cib), Some(op)) = (self.cib.as_mut(), Op::parse(request.op)) else {
+            // -107 is `-ENOTCONN`.
             self.input(Input::CibReply { tag, rc: -107, output: None });
             return;
         };
@@ -34,6 +35,7 @@ impl Shell {
 
     pub(super) fn send_to_executor(&mut self, tag: u64, command: Element) {
         let command = command.with("lrmd_async_id", self.executor_token.as_str());
+        // -71 is `-EPROTO`, -107 is `-ENOTCONN`.
         let rc = match self.executor.as_mut().map(|client| client.call(&command, CALL_TIMEOUT)) {
             Some(Ok(reply)) => {
                 reply.get("lrmd_rc").and_then(|text| text.parse().ok()).unwrap_or(-71)
@@ -83,6 +85,7 @@ impl Shell {
                 delay,
             )
         });
+        // Execution status 8 is "not connected".
         match sent {
             Some(Ok(call)) => {
                 self.fencer_calls.insert(call, tag);
@@ -104,6 +107,7 @@ impl Shell {
         let expired = self.fencer.as_mut().map(Fenced::given_up).unwrap_or_default();
         for call in expired {
             let Some(tag) = self.fencer_calls.remove(&call) else { continue };
+            // Execution status 2 is "timed out".
             let answer = FencerReply::failure(2, "the fencer did not answer in time");
             self.input(Input::FencerReply { tag, reply: &answer });
         }

@@ -30,7 +30,7 @@ pub struct GraphAction {
     pub failed: bool,
     /// What the agent reported, if the action failed.
     pub exit_reason: Option<String>,
-    /// A failure does not block what depends on it.
+    /// A failure does not block dependent synapses of priority `INFINITY`.
     pub can_fail: bool,
 }
 
@@ -101,7 +101,7 @@ impl GraphAction {
         self.xml.get("router_node").filter(|node| !node.is_empty()).unwrap_or(self.on_node())
     }
 
-    /// The operation key.
+    /// The operation key, `RESOURCE_TASK_INTERVAL`.
     pub fn key(&self) -> &str {
         self.xml.get("operation_key").unwrap_or("")
     }

@@ -1,5 +1,5 @@
-//! Counts visits to synapses, actions and nodes, so that a test can check for linear cost. Does
-//! nothing outside tests.
+//! Counts visits to the synapses, actions and nodes of a transition graph, so that a test can check
+//! for linear cost. Does nothing outside tests.
 
 #[cfg(test)]
 thread_local! {

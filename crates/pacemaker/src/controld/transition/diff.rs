@@ -16,7 +16,7 @@ pub enum Reaction {
         /// In the rest of the patch, only results of running actions matter.
         last: bool,
     },
-    /// Abort unless the named node (by id) is being taken down.
+    /// Abort, unless the change is a deletion and the transition takes the node down.
     AbortUnlessDown {
         reason: &'static str,
         /// The node's id.
@@ -189,7 +189,7 @@ fn read_history(element: &Element, node: &str, found: &mut Vec<Reaction>) {
     }
 }
 
-/// The id in the step of a path that starts with `step`.
+/// The `@id` of the XPath step that starts with `step`, such as `/node_state[`.
 fn id_in(path: &str, step: &str) -> Option<String> {
     let (_, rest) = path.split_once(step)?;
     let rest = rest.strip_prefix("@id=")?;

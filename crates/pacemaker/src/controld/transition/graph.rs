@@ -1,5 +1,8 @@
 //! The transition graph: actions, their dependencies, and which of them can start.
 //!
+//! A *synapse* is a set of actions that start together, with its *inputs*: the actions that must
+//! complete first.
+//!
 //! [`Graph::fire`] returns the actions to start and [`Graph::finish`] records a result. Both visit
 //! only the affected synapses, so the total cost is linear. The caller initiates the actions.
 //!
@@ -39,7 +42,7 @@ enum Stage {
 struct Synapse {
     /// An abort of a higher priority keeps it from starting.
     priority: i32,
-    /// Its actions (schedulers put one into each).
+    /// The scheduler puts one action into each synapse.
     actions: Vec<GraphAction>,
     inputs: Vec<i32>,
     queue: Queue,
@@ -71,7 +74,7 @@ impl Completion {
     }
 }
 
-/// The outcome of one pass over the graph.
+/// The outcome of one pass over the graph, that is, one call of [`Graph::fire`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Pass {
     /// Something started.
@@ -91,7 +94,7 @@ pub struct Counts {
     pub pending: usize,
     /// Started in the last pass.
     pub fired: usize,
-    /// Kept back by an abort or a failure.
+    /// Prevented from starting by an abort, or failed because their node was lost.
     pub skipped: usize,
     /// Not started.
     pub incomplete: usize,
@@ -109,7 +112,7 @@ pub struct Graph {
     pub stonith_timeout: Duration,
     /// The maximum number of concurrent actions; 0 means unlimited.
     pub batch_limit: usize,
-    /// How many migrations per node, if there is a limit.
+    /// The maximum number of concurrent migrations per node, if there is one.
     pub migration_limit: Option<usize>,
     /// The fail count to add after a failed start.
     pub failed_start_offset: String,
@@ -393,7 +396,8 @@ impl Graph {
         changed
     }
 
-    /// Fails the unfinished actions of a lost node and returns their number.
+    /// Fails the unfinished actions that run on a lost node or are routed through it, and returns
+    /// their number. `router_uuid` maps a node's name to its id.
     pub fn fail_node(&mut self, uuid: &str, router_uuid: impl Fn(&str) -> Option<String>) -> usize {
         let mut lost = Vec::new();
         for (at, synapse) in self.synapses.iter_mut().enumerate() {
@@ -456,7 +460,7 @@ impl Graph {
         }
     }
 
-    /// Actions whose time is up.
+    /// The running actions whose deadline has passed.
     pub fn overdue(&self, now: Time) -> Vec<i32> {
         let all = self.deadlines.iter().inspect(|_| count_visit());
         all.filter(|(_, at)| **at <= now).map(|(id, _)| *id).collect()

@@ -1,5 +1,6 @@
-//! Counts running jobs per node and queues the synapses that wait for a slot, in graph order.
-//! Skipping a full node takes constant time, however long its queue is.
+//! Counts running jobs (resource actions) per node and queues the synapses that wait for a slot, in
+//! graph order. A synapse is identified by its index in the graph. Skipping a full node takes
+//! constant time, however long its queue is.
 
 use std::collections::BTreeSet;
 
@@ -21,13 +22,14 @@ struct Node {
     n_jobs: usize,
     n_migrations: usize,
     waiting: BTreeSet<usize>,
-    /// Live migrations, which have a separate limit.
+    /// Waiting live migrations, which have a separate limit.
     migrating: BTreeSet<usize>,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct JobSlots {
     nodes: Vec<Node>,
+    /// Ready synapses that need no slot.
     free: BTreeSet<usize>,
 }
 

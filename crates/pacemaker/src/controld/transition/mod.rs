@@ -5,7 +5,7 @@
 //! [`planning`] decides when to call the scheduler, and [`throttle`] limits jobs per node.
 //!
 //! The cost of an event depends on the actions that it affects, not on the size of the graph.
-//! `tests/growth.rs` checks this.
+//! `controld/tests/growth.rs` checks this.
 
 pub mod action;
 pub(super) mod cost;

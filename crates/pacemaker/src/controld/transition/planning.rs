@@ -10,6 +10,7 @@ use base::Time;
 
 #[derive(Debug)]
 struct PendingRequest {
+    /// The id that the scheduler repeats in its reply.
     reference: String,
     deadline: Time,
     is_outdated: bool,

@@ -31,11 +31,15 @@ impl Mode {
 #[derive(Debug)]
 pub struct Throttle {
     n_cores: u32,
+    /// `PCMK_node_action_limit`, which overrides `limit_option`.
     limit_env: Option<u32>,
+    /// `node-action-limit`.
     limit_option: u32,
     /// `load-threshold` as a fraction.
     pub target: f64,
+    /// The load level and job limit that each node announced, by lower-case name.
     nodes: BTreeMap<String, (Mode, u32)>,
+    /// The load level that this node broadcast last.
     sent: Option<Mode>,
 }
 
@@ -74,7 +78,7 @@ impl Throttle {
         }
     }
 
-    /// The load level for a sample.
+    /// The load level for a sample. The thresholds are from the specification.
     pub fn mode(&self, sample: Sample) -> Mode {
         let mut cib_max: f64 = if self.n_cores == 1 { 0.4 } else { 0.95 };
         if self.target > 0.0 && self.target < cib_max {

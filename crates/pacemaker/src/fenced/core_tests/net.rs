@@ -13,18 +13,20 @@ use xml::Element;
 use super::super::core::{Core, Input, Output};
 use super::super::wire::attr;
 
-/// Milliseconds after which the others see that a host is gone.
+/// The token timeout: the peers detect a lost host after this many milliseconds.
 const TOKEN_MS: u64 = 1000;
 
 /// A run of an agent.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Run {
     pub(super) node: String,
+    /// The device's id.
     pub(super) tag: String,
     pub(super) action: String,
     pub(super) target: String,
 }
 
+/// A fake agent that is still running.
 struct Agent {
     ends_ms: u64,
     node: String,
@@ -38,15 +40,17 @@ pub(super) struct Net {
     nodes: BTreeMap<String, Core>,
     ids: BTreeMap<String, u32>,
     now_ms: u64,
+    /// Messages in transit: sender, recipient (`None` for all), message.
     wire: VecDeque<(String, Option<String>, Element)>,
     agents: Vec<Agent>,
-    /// When the loss of a host is seen.
+    /// The times, in ms, at which the peers will detect lost hosts.
     losses: Vec<u64>,
     /// Messages to clients: time in seconds, node, client, message.
     pub(super) client_messages: Vec<(u64, String, u64, Element)>,
     pub(super) runs: Vec<Run>,
     /// Hosts that lost power, in order.
     pub(super) dead: Vec<String>,
+    /// The counter for operation ids.
     fresh: u32,
 }
 
@@ -181,7 +185,7 @@ impl Net {
         }
     }
 
-    /// A host starts again.
+    /// Starts a new fencer on a host, and connects client 1.
     pub(super) fn restart(&mut self, node: &str) {
         let core = Core::new(node, 7).with_pid(140 + self.ids[node]);
         self.nodes.insert(node.to_owned(), core);
@@ -189,7 +193,7 @@ impl Net {
         self.connect(node, 1, "controller");
     }
 
-    /// Partitions a host from the others.
+    /// Removes a host from the other fencers' peer lists. Messages are still delivered.
     pub(super) fn isolate(&mut self, node: &str) {
         let apart = self.ids[node];
         let others: BTreeMap<String, u32> = self
@@ -290,7 +294,7 @@ impl Net {
         self.ask(node, client, &hello);
     }
 
-    /// A request whose answer comes as an event.
+    /// Sends a request whose answer comes as an event.
     pub(super) fn ask(&mut self, node: &str, client: u64, text: &str) {
         let request = xml::parse(text).unwrap();
         self.fresh += 1;
@@ -311,7 +315,7 @@ impl Net {
         }
     }
 
-    /// A topology level on all nodes.
+    /// Registers a topology level on all nodes.
     pub(super) fn level(&mut self, target: &str, index: u32, devices: &str) {
         for node in self.names() {
             let text = format!(
@@ -322,7 +326,7 @@ impl Net {
         }
     }
 
-    /// Sends a fencing request with the call id `call`.
+    /// Sends a fencing request with the call id `call`. `from` is the node and the client number.
     pub(super) fn fence(&mut self, from: (&str, u64), call: u32, action: &str, target: &str) {
         self.fence_with(from, call, action, target, 0);
     }
@@ -343,7 +347,8 @@ impl Net {
         self.ask(node, client, &text);
     }
 
-    /// How a client's request ended, and after how many seconds: `None` if it has not.
+    /// The reply to a fencing request, if any: its time in seconds, and `OP-STATUS/RC-CODE`. The
+    /// clock starts at 1 s.
     pub(super) fn answer(&self, from: (&str, u64), call: u32) -> Option<(u64, String)> {
         let call = call.to_string();
         let mut answers = self.client_messages.iter().filter(|(_, node, client, message)| {

@@ -1,4 +1,9 @@
 //! End-to-end tests of fencing operations, in which fenced hosts lose power.
+//!
+//! A client is a pair of node and client number, and the number after it is a call id. Results read
+//! `OP-STATUS/RC-CODE`: `0/0` success, `4/1` error, `10/1` no fence device. History lines read
+//! `action target state delegate client`, with the states 0 pending, 2 done and 4 failed.
+//! `st_outlived` reports that the target may have rejoined before the result arrived.
 
 use std::time::Duration;
 
@@ -7,9 +12,12 @@ use super::super::watchdog::Watchdog;
 use super::net::Net;
 
 const ALL: [&str; 3] = ["n1", "n2", "n3"];
+/// The parameter that lets a device fence any of the three nodes.
 const ANY: &str = "pcmk_host_list='n1 n2 n3'";
+/// The `st_callopt` bit that allows self-fencing.
 const ALLOW_SELF: u32 = 2;
 
+/// A successful reply, `seconds` after the start of the test.
 fn ok(seconds: u64) -> Option<(u64, String)> {
     Some((1 + seconds, "0/0".to_owned()))
 }
@@ -173,6 +181,7 @@ fn an_originator_ignores_a_failure_that_a_peer_presumed() {
     let history = net.history("n2");
     assert!(history.iter().any(|entry| entry.starts_with("off n4 4 ")), "{history:?}");
     net.heal();
+    // 1048576 is `options::BROADCAST`: n2 sends its history to all fencers.
     net.ask("n2", 1, "<stonith_command st_op='st_fence_history' st_callopt='1048576'/>");
     assert_eq!(net.answer(("n1", 1), 5), None);
     net.wait(60);
@@ -293,7 +302,7 @@ fn levels_have_their_own_time() {
     net.level("n1", 1, "mute");
     net.level("n1", 2, "slow");
     net.fence(("n2", 1), 5, "off", "n1");
-    // 1.2 times 100 and 60 seconds.
+    // 1.2 * (100 s + 60 s).
     assert_eq!(net.timeout_updates(("n2", 1)), [192]);
     net.wait(1000);
     assert_eq!(net.answer(("n2", 1), 5), ok(150));
@@ -402,7 +411,7 @@ fn fencing_from_before_a_reboot_is_marked_unseen() {
 /// rejoin. The order is known only if the agent started after the rejoin.
 #[test]
 fn results_report_whether_the_target_rejoined() {
-    // Seconds of delay before the agent begins, and whether the host comes back at all.
+    // Seconds before the agent starts, whether the host rejoins, and the expected `st_outlived`.
     for (delay, returns, outlived) in
         [(0, false, "false"), (0, true, "true"), (10, true, "false"), (10, false, "false")]
     {
@@ -495,7 +504,8 @@ fn a_healed_partition_does_not_count_as_a_reboot() {
 /// A controller requests fencing of a lost node before reading the notification that it was fenced.
 #[test]
 fn an_unread_result_satisfies_a_request() {
-    // The last notification that the client acknowledges; `None` omits `st_heard`.
+    // The last notification that the client acknowledges. `None` omits `st_heard`, and "it" is
+    // replaced with the id of the first fencing.
     for (acknowledged, n_fencings) in
         [(None, 2), (Some(""), 1), (Some("of-another-fencer"), 1), (Some("it"), 2)]
     {
@@ -531,7 +541,7 @@ fn an_unread_result_satisfies_a_request() {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Meanwhile {
     Nothing,
-    /// The target was back, and is lost again.
+    /// The target rejoins and is lost again.
     Return,
     /// A node joins from another partition, where the target may have been running.
     Newcomer,

@@ -1,5 +1,5 @@
-//! Tests with random devices, levels, requests and power lost. Every surviving client must get one
-//! reply, all operations must end, and no node may fence itself without permission.
+//! Tests with random devices, levels, requests and power losses. Every surviving client must get
+//! one reply, all operations must end, and no node may fence itself without permission.
 
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};

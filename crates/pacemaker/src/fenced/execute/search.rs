@@ -13,13 +13,14 @@ use super::super::query::{self, TargetRelation};
 use super::super::wire::{self, options};
 use super::Purpose;
 
+/// A search for capable devices that is in progress.
 #[derive(Clone, Debug)]
 pub(in crate::fenced) struct Search {
     target: Option<String>,
     action: String,
     /// Whether this node is the target, and may fence itself.
     relation: TargetRelation,
-    /// Devices whose answer is awaited.
+    /// Devices whose check has not finished.
     open: BTreeSet<String>,
     found: Vec<String>,
     then: SearchPurpose,
@@ -87,7 +88,7 @@ impl Core {
             return self.search_answered(now, number, id, false);
         };
         if device.abilities.is_none() && self.reading_metadata.contains(&device.agent) {
-            // Its metadata is being read.
+            // `resume_searches` repeats the check when the metadata has been read.
             return;
         }
         let target = search.target.clone();
@@ -104,9 +105,11 @@ impl Core {
         };
         let target = target.filter(|_| action == "status");
         let id = id.to_owned();
+        // A timeout of 20 s, and no delay.
         self.enqueue(now, &id, action, target, Purpose::Check { search: number }, 20, -1);
     }
 
+    /// Repeats the checks that were waiting for an agent's metadata.
     pub(in crate::fenced) fn resume_searches(&mut self, now: Now) {
         let open: Vec<(u64, Vec<String>)> = self
             .searches
@@ -126,6 +129,7 @@ impl Core {
         }
     }
 
+    /// Records whether the device `id` is capable, and finishes the search if it was the last.
     pub(super) fn search_answered(&mut self, now: Now, number: u64, id: &str, can: bool) {
         let Some(search) = self.searches.get_mut(&number) else { return };
         if search.open.remove(id) && can {

@@ -27,7 +27,8 @@ impl Core {
         }
     }
 
-    /// Handles the originator's final result.
+    /// Handles the originator's final result. `merged` means that it is for a request that was
+    /// merged into another operation.
     fn on_end(&mut self, now: Now, from: &str, result: &Element, merged: bool) {
         let get = |name: &str| result.get(name).unwrap_or_default();
         let id = get("st_remote_op").to_owned();
@@ -101,10 +102,11 @@ impl Core {
         self.trim_history();
     }
 
-    /// Marks the pending operations of a target that has been fenced. The DC may then reconnect a
-    /// remote node and start resources there. A pending agent may have cut the power before that,
-    /// so its result does not prove that those resources are stopped. Fencers see the return of a
-    /// cluster node themselves.
+    /// Marks the pending operations of a target as overtaken, if another operation has fenced it.
+    ///
+    /// After that fencing, the DC may reconnect a remote node and start resources there. A pending
+    /// agent may have cut the power before that, so its result does not prove that those resources
+    /// are stopped. Targets with a known incarnation are exempt, since the fencers see them rejoin.
     pub(in crate::fenced) fn mark_overtaken(&mut self, target: &str) {
         let is_target = |op: &Operation| op.target.eq_ignore_ascii_case(target);
         if self.incarnations.of(target).is_some()
@@ -132,6 +134,7 @@ impl Core {
         }
     }
 
+    /// `id`, followed by the ids of the merged and relayed requests that share its result.
     fn with_dependents(&self, id: &str) -> Vec<String> {
         let is_duplicate = |op: &&Operation| match &op.role {
             Role::Duplicate { of, .. } => of == id,
@@ -163,7 +166,8 @@ impl Core {
     fn finish_one(&mut self, now: Now, id: &str, outcome: &Outcome, delegate: Option<&str>) {
         let Some(op) = self.operations.get_mut(id) else { return };
         if op.state == State::Failed && is_good(outcome) {
-            // This node presumed the failure. Its clients have reacted, so only the record changes.
+            // This node had presumed a failure. Its clients have already reacted to that, so only
+            // the record changes.
             op.end(outcome.clone(), now.epoch);
             op.delegate = delegate.map(str::to_owned);
             return self.notify("st_notify_history", &wire::done(), None);

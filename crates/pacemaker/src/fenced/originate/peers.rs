@@ -14,13 +14,13 @@ use super::super::operation::{Operation, Role};
 
 /// What the loss of a peer means for an operation.
 enum Loss {
-    /// The set of candidates for the step changed.
+    /// The set of peers that can execute the step may have changed.
     Candidates,
-    /// It was executing the current step.
+    /// The peer was executing the current step.
     Executor,
-    /// It was the originator of an operation that local requests may wait for.
+    /// The peer was the originator of an operation that local requests may wait for.
     Originator,
-    /// The request to fence this node was relayed to it.
+    /// The request to fence this node was relayed to the peer.
     RelayPeer,
 }
 
@@ -69,7 +69,7 @@ impl Core {
         self.incarnations.record(from, message);
         let Some(incarnation) = self.incarnations.of(from) else { return };
         if before.as_ref() == Some(incarnation) {
-            // It is still coordinating its operations.
+            // The peer has not restarted, so it still coordinates its operations.
             for op in self.operations.values_mut().filter(|op| op.originator == from) {
                 if let Role::Follower { orphaned, .. } = &mut op.role {
                     *orphaned = None;
@@ -84,8 +84,8 @@ impl Core {
         }
     }
 
-    /// Drops the queued jobs of lost originators. The next originator requests them again, and the
-    /// target would be fenced twice.
+    /// Drops the queued jobs of lost originators. The next originator requests them again, so
+    /// running them would fence the target twice.
     fn drop_orphaned_jobs(&mut self) {
         let is_lost = |job: &Job| match &job.purpose {
             Purpose::Action { to: ReplyTo::Peer(originator), .. } => {

@@ -42,6 +42,7 @@ impl Core {
                 Choice::Wait => return,
                 Choice::NoPeer => {}
             }
+            // The target is already off, so an `on` step without an executor is skipped.
             if step.phase == Phase::On {
                 if plan.step_done() {
                     return self.announce(id, wire::done());
@@ -164,7 +165,7 @@ impl Core {
         }
     }
 
-    /// Ends the current step. `silent` means that the peer returned no result.
+    /// Ends the current step. `silent` means that the peer timed out or was lost without a result.
     pub(super) fn step_ended(&mut self, now: Now, id: &str, outcome: Outcome, silent: bool) {
         let Some(op) = self.operations.get_mut(id) else { return };
         op.outcome = outcome.clone();
@@ -176,7 +177,7 @@ impl Core {
                 return self.announce(id, wire::done());
             }
         } else if silent {
-            // Another peer may reach the device.
+            // Stay on this step: another peer may be able to use the device.
         } else if plan.has_topology {
             if !plan.next_level() {
                 return self.announce(id, outcome);

@@ -14,8 +14,8 @@ use super::super::wire;
 const GRACE_S: u32 = 60;
 
 impl Core {
-    /// All fencers need the timeout: the client may be connected to another node, and other
-    /// requests may have been merged with this one.
+    /// Announces the operation's total timeout. All fencers need it: the client may be connected to
+    /// another node, and other requests may have been merged with this one.
     pub(super) fn broadcast_timeout(&mut self, id: &str, seconds: u32) {
         let Some(op) = self.operations.get_mut(id) else { return };
         if let Some(plan) = op.plan() {

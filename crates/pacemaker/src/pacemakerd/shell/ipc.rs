@@ -23,6 +23,8 @@ impl Shell {
             return self.service.acknowledge(client, request, "pcmk_ipc_dispatch", 76);
         };
         let task = message.get("crm_task").unwrap_or_default();
+        // `CrmExit` codes: 112 (indeterminate) because the reply follows as an event, and 2
+        // (invalid parameter).
         let status = match task {
             "ping" | "quit" => 112,
             "rm_node_cache" => 0,
@@ -36,6 +38,7 @@ impl Shell {
                     .service
                     .client(client)
                     .is_some_and(|client| IpcService::Launcher.allows(client.privileged, task));
+                // 4 is `CrmExit::InsufficientPriv`.
                 let status = if is_allowed { "0" } else { "4" };
                 let data = Element::new("shutdown").with("op-status", status);
                 let reply = envelope::reply("pcmk_handle_shutdown_request", message, Some(data));

@@ -7,8 +7,9 @@
 //! quorum history and never get this precedence.
 //!
 //! If all partitions had lost quorum, the one that lost it last wins, because a later majority has
-//! all changes of an earlier one. A restarted node reads its last quorate ring from disk. That number
-//! can only disqualify its CIB, since the CIB file may have been replaced meanwhile.
+//! all changes of an earlier one. A restarted node reads the id of its last quorate ring from disk.
+//! That id can only disqualify its CIB, never give it precedence, since the CIB file may have been
+//! replaced meanwhile.
 //!
 //! A higher `admin_epoch` overrides all of this.
 
@@ -47,10 +48,11 @@ enum QuorumRank {
     /// The node comes from a partition without quorum, or has just started.
     #[default]
     Unknown,
-    /// The node's previous ring was quorate, so it received the changes made there. This counts only
-    /// if its CIB also has the earlier ones: if no other node has joined a later quorate ring.
+    /// The node's previous ring was quorate, so it received the changes made there. Its CIB may
+    /// still lack earlier ones, so this rank does not count if another node reports a later quorate
+    /// ring.
     Majority,
-    /// It has had quorum since it joined last: it has every acknowledged change.
+    /// The node has had quorum since its last join, so it has every acknowledged change.
     Member,
 }
 
@@ -156,6 +158,7 @@ impl CibCandidates {
         };
         let mut best = self.all.iter().max_by_key(|candidate| rank(candidate))?;
         let (admin_epoch, quorum_rank, ..) = rank(best);
+        // No CIB is known to have all changes: prefer the one that was last in a quorate ring.
         if quorum_rank == QuorumRank::Unknown {
             let equals = self.all.iter().filter(|candidate| rank(candidate).0 == admin_epoch);
             let (last, unknown): (Vec<&Candidate>, _) =
@@ -192,6 +195,7 @@ pub(in crate::controld) struct QuorumHistory {
     is_quorate: bool,
     /// Whether the previous ring was quorate.
     was_quorate: bool,
+    /// This node has had quorum since its last join.
     is_member: bool,
     /// The last quorate ring that had the local CIB.
     last: Option<u64>,

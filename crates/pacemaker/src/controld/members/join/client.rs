@@ -16,7 +16,8 @@ impl JoinHandler<'_> {
         self.cx.send_peer(None, &announce);
     }
 
-    /// Accepts the sender as DC unless there already is a different one.
+    /// Accepts the sender as DC unless there already is a different one. Returns whether it was
+    /// accepted.
     pub fn update_dc(&mut self, message: &Element) -> bool {
         let from = message.get("src").unwrap_or("").to_owned();
         let known = self.cx.dc_name.clone();
