@@ -1,5 +1,8 @@
 //! Data types from which the graph is built: actions, relations between actions, and orderings.
 //! Source: `spec/scheduler.md` §2.3, `spec/scheduler-actions.md`.
+//!
+//! A *task* is an operation name such as `start`. A *key* is `RESOURCE_TASK_INTERVAL`, such as
+//! `vip_monitor_10000`. An action is *required* if it is not optional.
 
 use ecow::EcoString;
 
@@ -75,7 +78,8 @@ pub mod rel {
     pub const IF_REQUIRED_ON_SAME_NODE: u32 = 1 << 14;
     /// The actions never run concurrently.
     pub const SERIALIZE: u32 = 1 << 15;
-    /// Valid even between an action on a guest node and an action of the guest's launcher.
+    /// Valid even between an action on a guest node and an action of the guest's launcher (its
+    /// virtual machine or container).
     pub const GUEST_ALLOWED: u32 = 1 << 16;
     /// `first` can run only if `then` is runnable and migratable.
     pub const UNMIGRATABLE_THEN_BLOCKS: u32 = 1 << 17;
@@ -138,12 +142,16 @@ pub struct Action {
     pub flags: u32,
     pub needs: Needs,
     pub on_fail: OnFail,
+    /// The role that the resource must take if the action fails.
     pub fail_role: Role,
     pub meta: Attrs,
+    /// The instance attributes of the configured operation.
     pub extra: Attrs,
     pub op_xml: Option<std::sync::Arc<xml::Element>>,
     pub priority: i32,
+    /// How many predecessors with [`rel::MIN_RUNNABLE`] must be runnable.
     pub required_runnable_before: i32,
+    /// How many of those are runnable.
     pub runnable_before: i32,
     /// Predecessors, in creation order.
     pub before: Vec<Relation>,
@@ -207,7 +215,8 @@ pub struct ActionTemplate {
     /// The configured `op` element.
     pub op: Option<std::sync::Arc<xml::Element>>,
     pub meta: Attrs,
-    /// The expected result of the most recent probe, and `meta` with that result added.
+    /// The expected exit status of the most recently created probe, and `meta` with that status
+    /// added as `op_target_rc`.
     pub expecting: Option<(&'static str, Attrs)>,
 }
 
@@ -254,7 +263,8 @@ pub(crate) struct NotifySet {
 pub(crate) struct Recovery {
     /// Changed parameters are applied without a restart.
     pub reload: bool,
-    /// It is active on several nodes, and keeps running on the assigned one.
+    /// It is active on several nodes, and keeps running on the assigned one
+    /// (`multiple-active=stop_unexpected`).
     pub stop_unexpected: bool,
     /// Set while the actions of its restart are created.
     pub restarting: bool,

@@ -10,7 +10,8 @@ use crate::model::{Attrs, Role};
 use crate::rules::{RuleInput, unpack_blocks};
 use crate::text::{parse_bool, parse_interval};
 
-///  Source: §2.
+/// `interval` is in milliseconds, and `op` is the configured `op` element. The result always has a
+/// `timeout` in milliseconds, by default 20 s.
 pub(crate) fn action_meta(
     state: &Cluster,
     rsc: RscIx,
@@ -67,6 +68,7 @@ pub(crate) fn action_meta(
     meta
 }
 
+/// The timeout of the enabled recurring monitor with the shortest interval.
 fn quickest_monitor_timeout(state: &Cluster, rsc: RscIx) -> Option<EcoString> {
     let ops = state.ops(rsc);
     let quickest = ops
@@ -80,6 +82,8 @@ fn quickest_monitor_timeout(state: &Cluster, rsc: RscIx) -> Option<EcoString> {
     quickest.get("timeout").map(EcoString::from)
 }
 
+/// Removes an `on-fail` value that is invalid for the task, and sets the implied value for `demote`
+/// and `lrm_delete`.
 fn validate_on_fail(
     state: &Cluster,
     rsc: RscIx,
@@ -131,6 +135,7 @@ fn validate_on_fail(
     }
 }
 
+/// Converts `start-delay` to milliseconds, or derives it from `interval-origin`.
 fn normalize_start_delay(state: &Cluster, interval: u32, meta: &mut Attrs) {
     if let Some(delay) = meta.get("start-delay").cloned() {
         let ms = parse_interval(Some(&delay));

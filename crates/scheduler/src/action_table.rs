@@ -1,4 +1,6 @@
 //! Stores the actions of a run, and finds them by resource, key, task and node.
+//!
+//! A task is an operation name such as `start`; a key is `RESOURCE_TASK_INTERVAL`.
 
 use std::ops::{Index, IndexMut};
 
@@ -27,7 +29,7 @@ pub struct Actions {
     rscs: Arena<RscIx, OfResource>,
     /// Actions without a resource, by key.
     singletons: HashMap<EcoString, ActIx>,
-    /// Pairs of related actions with the flags seen so far.
+    /// The flags of all relations so far between each pair of `first` and `then` actions.
     related: HashMap<(ActIx, ActIx), u32>,
 }
 
@@ -132,8 +134,8 @@ impl Actions {
         key
     }
 
-    /// Sets the expected result of a probe. It is the same on most nodes, so the meta attributes
-    /// are shared.
+    /// Sets the expected exit status of a probe. It is the same on most nodes, so the probes share
+    /// their meta attributes.
     pub(crate) fn expect_result(&mut self, rsc: RscIx, probe: ActIx, target: &'static str) {
         let action = &mut self.all[probe];
         let same = self.rscs[rsc].by_key.iter_mut().find(|same| same.has(&action.key));
@@ -208,7 +210,7 @@ impl Actions {
         found
     }
 
-    /// The newest action of a resource with that task (or key), on that node if given.
+    /// The newest action of a resource that matches the key, task and node, where given.
     pub(crate) fn newest(
         &self,
         rsc: RscIx,

@@ -41,6 +41,8 @@ impl Scheduler {
         }
     }
 
+    /// Clears the fail counts of orphans (resources that are no longer configured) before they
+    /// stop.
     fn clear_failcounts_of_removed(&mut self) {
         use crate::action::{End, rel};
         for rsc in self.cluster.top.clone() {

@@ -16,6 +16,7 @@ pub(crate) struct Placed {
 
 #[derive(Clone, Default)]
 struct Progress {
+    /// Placement has chosen a node, or has found that the resource cannot run.
     is_decided: bool,
     is_assigning: bool,
     placed: Option<Placed>,
@@ -37,7 +38,8 @@ impl Assignments {
         self.rscs.push(Progress::default());
     }
 
-    /// Whether placement has yet to decide. A resource that cannot run is decided without a node.
+    /// Whether placement has yet to decide on the resource. A resource that cannot run counts as
+    /// decided, although it has no node.
     pub(crate) fn is_open(&self, rsc: RscIx) -> bool {
         !self.rscs[rsc].is_decided
     }
@@ -55,8 +57,8 @@ impl Assignments {
         self.rscs[rsc].is_assigning = is_assigning;
     }
 
-    /// Whether the resource's dependents cannot add anything to its node preferences. They are
-    /// placed after it, so this holds until the resource is decided.
+    /// Whether the resources colocated with this one cannot add anything to its node preferences.
+    /// They are placed after it, so this holds until the resource is decided.
     pub(crate) fn has_indifferent_dependents(&self, rsc: RscIx) -> bool {
         self.rscs[rsc].has_indifferent_dependents && self.is_open(rsc)
     }
@@ -144,19 +146,21 @@ impl Assignments {
         }
     }
 
-    /// The only node on which a resource will be or, with `current`, is.
+    /// The only node to which a resource is assigned or, with `current`, on which it is active.
     pub(crate) fn location(&self, cluster: &Cluster, rsc: RscIx, current: bool) -> Option<NodeIx> {
         if current { cluster.single_active_node(rsc) } else { self.single_node(cluster, rsc) }
     }
 
-    /// The address of a bundle's `#uname` connection: the host of its container.
+    /// The assigned or else current host of a resource's container. A bundle connection with
+    /// `addr="#uname"` connects to this node.
     pub(crate) fn bundle_remote_host(&self, cluster: &Cluster, rsc: RscIx) -> Option<NodeIx> {
         let launcher = cluster.rscs[rsc].launcher?;
         self.node(launcher).or_else(|| cluster.current_node(launcher))
     }
 
-    /// A node attribute. With the target `host`, a guest has the attributes of its assigned or
-    /// current host. Source: `spec/scheduler-unpack.md` §9.
+    /// A node attribute. `target` is the value of `container-attribute-target`. If it is `host`, a
+    /// guest node has the attributes of its host: the assigned one if `assigned` is set, otherwise
+    /// the current one. Source: `spec/scheduler-unpack.md` §9.
     pub(crate) fn node_attr<'a>(
         &self,
         cluster: &'a Cluster,

@@ -1,8 +1,8 @@
 //! A small sorted map of names to values.
 //!
 //! Resources, actions and nodes typically have two to ten attributes each, and a large transition
-//! has one map per action. At this size a sorted vector is smaller and faster than a tree. Clones
-//! are copy-on-write, because the probes of a resource differ in little but their node.
+//! has one map per action. At this size a sorted vector is smaller and faster than a tree. Copies
+//! share storage until written, because the probes of a resource mostly have the same attributes.
 
 use ecow::{EcoString, EcoVec};
 

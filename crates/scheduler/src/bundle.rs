@@ -22,6 +22,7 @@ struct Mount {
     source: EcoString,
     target: EcoString,
     options: Option<EcoString>,
+    /// Each replica mounts its own subdirectory of `source` (`source-dir-root`).
     subdir: bool,
 }
 
@@ -32,7 +33,9 @@ struct Port {
 
 /// The settings parsed from a `bundle` element.
 struct BundleConfig {
+    /// The bundle's id, with which the ids of the implicit resources begin.
     prefix: EcoString,
+    /// `docker` or `podman`.
     runtime: EcoString,
     image: EcoString,
     network: Option<EcoString>,
@@ -41,6 +44,7 @@ struct BundleConfig {
     ip_start: Option<EcoString>,
     control_port: Option<EcoString>,
     add_host: bool,
+    /// Extra command-line options for the runtime.
     launcher_options: Option<EcoString>,
     run_command: Option<EcoString>,
     mounts: Vec<Mount>,
@@ -127,7 +131,9 @@ fn next_address(last: &str) -> Option<EcoString> {
     }
 }
 
+/// Builds the `instance_attributes` element of an implicit resource.
 struct Params {
+    /// The id of the element.
     set: String,
     xml: Element,
 }
@@ -156,6 +162,7 @@ fn monitor_60s(rsc: &str) -> Element {
     )
 }
 
+/// Replaces the characters that an XML id cannot contain with dots.
 fn valid_id(text: &str) -> String {
     text.chars()
         .map(|c| if c.is_alphanumeric() || matches!(c, '-' | '_' | '.') { c } else { '.' })
@@ -289,6 +296,8 @@ impl Scheduler {
         Element::new("clone").with("id", id).with_child(meta).with_child(primitive.clone())
     }
 
+    /// Creates the resources of replica number `n`. `hosts` holds the `--add-host` options for all
+    /// replicas. Returns false if a resource is invalid.
     fn create_replica(
         &mut self,
         bundle: RscIx,
@@ -330,6 +339,7 @@ impl Scheduler {
             if let Some(address) = &replica.ip_address {
                 self.cluster.rscs[child].meta.insert("external-ip".into(), address.clone());
             }
+            // The primitive's utilization counts against the host, so move it to the container.
             let of_child = std::mem::take(&mut self.cluster.rscs[child].utilization);
             let of_container =
                 std::mem::replace(&mut self.cluster.rscs[container].utilization, of_child);
@@ -339,6 +349,7 @@ impl Scheduler {
         true
     }
 
+    /// Creates a replica's guest node and its connection. Only `child` may run on that node.
     fn create_connection(
         &mut self,
         bundle: RscIx,
@@ -373,6 +384,7 @@ impl Scheduler {
             }
         }
         replica.node = Some(node);
+        // The score is Pacemaker's; this is the only node that the child may use.
         let own = Allowed { score: 500, probe_mode: ProbeMode::Exclusive, count: 0 };
         self.cluster.rscs[child].allowed = Default::default();
         self.cluster.rscs[child].allowed.insert(node, own);

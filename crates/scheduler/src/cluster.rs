@@ -23,6 +23,7 @@ use crate::text::{compare_names, parse_bool, parse_interval};
 /// The results of the rules that have been evaluated so far.
 #[derive(Clone, Default)]
 pub(crate) struct Evaluated {
+    /// When the scheduler must run again, in seconds since the epoch; 0 if never.
     recheck_by: Cell<i64>,
     params: RefCell<HashMap<(RscIx, Option<NodeIx>), Arc<Attrs>>>,
 }
@@ -43,6 +44,7 @@ pub struct Cluster {
     /// See [`Input::feature_set`](crate::Input::feature_set).
     pub(crate) feature_set: Option<FeatureSet>,
     pub quorate: bool,
+    /// A fence device or watchdog fencing is configured.
     pub have_fencing: bool,
     pub nodes: Arena<NodeIx, Node>,
     /// Nodes in name order.
@@ -55,13 +57,16 @@ pub struct Cluster {
     pub top: Vec<RscIx>,
     /// Resources by id. For duplicate ids, the first one created.
     pub(crate) by_id: HashMap<EcoString, RscIx>,
-    /// [`Resource::history_id`] to resources.
+    /// Resources by [`Resource::history_id`].
     pub(crate) by_history_id: HashMap<EcoString, BTreeSet<RscIx>>,
     pub tickets: BTreeMap<EcoString, Ticket>,
     pub tags: BTreeMap<EcoString, Vec<EcoString>>,
     pub failed_ops: Vec<FailedOp>,
+    /// The number of primitive instances that `target-role` disables.
     pub disabled: usize,
+    /// The number of primitive instances that are blocked.
     pub blocked: usize,
+    /// The number of primitive instances, without stopped orphans.
     pub instances: usize,
     pub messages: Vec<Message>,
     pub(crate) evaluated: Evaluated,
@@ -76,12 +81,12 @@ impl Cluster {
         self.nodes[node].kind == NodeKind::Remote
     }
 
-    /// True for remote nodes inside a resource.
+    /// True for Pacemaker Remote nodes that run inside a resource.
     pub fn is_guest(&self, node: NodeIx) -> bool {
         self.guest_launcher(node).is_some()
     }
 
-    /// The resource that contains a guest node.
+    /// The launcher of a guest node: the virtual machine or container resource that it runs in.
     pub fn guest_launcher(&self, node: NodeIx) -> Option<RscIx> {
         let node = &self.nodes[node];
         if node.kind != NodeKind::Remote {
@@ -100,7 +105,8 @@ impl Cluster {
         self.is_guest(node) && self.nodes[node].connection.is_some_and(|c| self.is_bundled(c))
     }
 
-    /// Whether resources may run on a node. Source: `spec/scheduler.md` §2.1.
+    /// Whether resources may run on a node. A negative `score` also rules it out. Source:
+    /// `spec/scheduler.md` §2.1.
     pub fn available(&self, node: NodeIx, score: Option<i32>) -> bool {
         let n = &self.nodes[node];
         if !n.online || n.shutdown || n.unclean || n.standby || n.maintenance {
@@ -140,7 +146,8 @@ impl Cluster {
         self.node_order.iter().copied().filter(|n| table.get(*n).is_some()).collect()
     }
 
-    /// The outermost ancestor; with `include_bundle` false the one just below a bundle.
+    /// The outermost ancestor, or the resource itself. Without `include_bundle`, the search stops
+    /// below a bundle.
     pub fn top_of(&self, rsc: RscIx, include_bundle: bool) -> RscIx {
         let mut at = rsc;
         while let Some(parent) = self.rscs[at].parent {
@@ -439,6 +446,7 @@ impl Cluster {
         self.top.iter().flat_map(|top| self.leaves(*top))
     }
 
+    /// Whether the resource or an ancestor has `target-role=Stopped`.
     pub(crate) fn is_disabled_above(&self, rsc: RscIx) -> bool {
         let mut at = Some(rsc);
         while let Some(current) = at {
@@ -590,7 +598,8 @@ impl Cluster {
         self.can_fence_below(node, 0)
     }
 
-    /// `depth` guards against a history in which a container runs inside itself.
+    /// A guest can be fenced if each of its hosts is online or can be fenced. `depth` limits that
+    /// recursion, in case the history has a container running inside itself.
     fn can_fence_below(&self, node: Option<NodeIx>, depth: u32) -> bool {
         if let Some(node) = node
             && let Some(launcher) = self.guest_launcher(node)

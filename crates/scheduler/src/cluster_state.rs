@@ -13,7 +13,8 @@ use crate::{Cluster, Scheduler};
 pub struct ClusterState {
     /// The cluster, and the work that its history left for planning, such as recovery actions.
     unpacked: Box<Scheduler>,
-    /// Queries evaluate rules. A plan must not depend on which queries preceded it.
+    /// The rule results right after unpacking. Later queries add to those in `unpacked`, and a plan
+    /// must not depend on which queries preceded it.
     evaluated: Evaluated,
 }
 

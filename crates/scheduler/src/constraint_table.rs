@@ -116,6 +116,8 @@ impl Constraints {
     }
 }
 
+/// Sorts by descending priority, then bundles before clones, groups and primitives, then promotable
+/// clones first, then by id.
 fn cmp_colocated(cluster: &Cluster, a: RscIx, b: RscIx) -> Ordering {
     let (a, b) = (&cluster.rscs[a], &cluster.rscs[b]);
     let by_promotion = || match a.variant {

@@ -174,7 +174,8 @@ impl Scheduler {
     }
 }
 
-/// Parses the role in a constraint: `Unknown` if any role matches, `None` if it is invalid.
+/// Parses the role in a constraint. Returns `Unknown`, which matches any role, if the role is
+/// absent or `Started`, and `None` if it is invalid.
 pub(crate) fn constraint_role(text: Option<&str>) -> Option<Role> {
     match text {
         None => Some(Role::Unknown),

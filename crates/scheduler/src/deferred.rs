@@ -16,14 +16,15 @@ pub(crate) struct ParamCheck {
     pub node: NodeIx,
     /// The history entry.
     pub op: Arc<Element>,
+    /// The entry is a failure, which is cleared if the parameters have changed since.
     pub is_failure: bool,
 }
 
 /// An ordering that depends on which actions will run, so it is applied after all others.
 #[derive(Clone)]
 pub(crate) enum LateOrdering {
-    /// Keeps a resource from running twice; Pacemaker has no such ordering. Both sides are a
-    /// resource and a task. It applies only to a `then` that will run.
+    /// Keeps a resource from being active on two nodes; Pacemaker has no such ordering. Each side
+    /// is a resource and a task. It applies only if `then` will run.
     Precaution { first: (RscIx, &'static str), then: (RscIx, &'static str), origin: Origin },
     /// Pacemaker always has this ordering. It is left out if it would close a cycle.
     StartAfterFencing { fence: ActIx, start: ActIx },
@@ -39,8 +40,8 @@ pub(crate) struct Deferred {
 }
 
 impl Deferred {
-    /// A bundle container must stop because of `on-fail=restart-container`. Its node is known only
-    /// after all histories have been read.
+    /// Records that a bundle container must stop because of `on-fail=restart-container`. Its node
+    /// is known only after all histories have been read.
     pub(crate) fn stop(&mut self, container: RscIx) {
         self.stops.push(container);
     }
@@ -50,7 +51,7 @@ impl Deferred {
         std::mem::take(&mut self.stops).into_iter().rev()
     }
 
-    /// The recurring operation of this history entry must be rescheduled.
+    /// Records that the recurring operation of this history entry must be rescheduled.
     pub(crate) fn reschedule(&mut self, node: NodeIx, entry_id: &str) {
         self.reschedules.insert((node, entry_id.into()));
     }

@@ -58,7 +58,7 @@ pub struct Parameters {
     /// The operation has instance attributes of its own.
     of_op: bool,
     all: ParameterDigest,
-    /// The restart digest, if the first history entry that was compared has one.
+    /// The restart digest, if the first history entry compared for this operation has one.
     restart: Option<ParameterDigest>,
 }
 
@@ -79,6 +79,8 @@ fn is_fence_param(name: &str) -> bool {
 const IGNORED_PARAMETERS: &[&str] =
     &["id", "crm_feature_set", "op-digest", "on_node", "on_node_uuid", "pcmk_external_ip"];
 
+/// Removes the parameters that digests ignore. Of the meta attributes, only the timeout of a
+/// recurring operation is kept.
 pub(crate) fn filter(params: &mut Attrs, interval_ms: u32) {
     params.retain(|name, _| {
         if let Some(meta) = name.strip_prefix("CRM_meta_") {
@@ -102,7 +104,7 @@ impl Cluster {
     }
 
     /// Returns all parameters of an operation, and whether it has instance attributes of its own.
-    /// `host` is the node of the resource's launcher.
+    /// `host` is the node of the container, if the resource is a bundle connection.
     fn digest_params(
         &self,
         rsc: RscIx,
@@ -204,7 +206,8 @@ impl Cluster {
 }
 
 impl Scheduler {
-    /// Digests for an operation, compared with a history entry if given.
+    /// Digests for an operation, compared with a history entry if given. The digest without private
+    /// parameters is computed only with `want_secure`.
     pub(crate) fn digests(
         &mut self,
         rsc: RscIx,
@@ -224,6 +227,8 @@ impl Scheduler {
         let known = self.parameters(rsc, node, task, interval_ms, names);
         let secure = want_secure.then(|| self.secure_digest(rsc, &known.raw, &known.kept, history));
         let restart = known.restart.clone();
+        // A non-recurring operation with instance attributes of its own cannot be reloaded, so any
+        // change requires a restart.
         let preset = interval_ms == 0 && known.of_op;
         let mut change = if preset { Change::Restart } else { Change::Match };
         if let Some(history) = history {

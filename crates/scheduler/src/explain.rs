@@ -24,7 +24,7 @@ pub(crate) use resource::blocked_start;
 pub use resource::explain_resource;
 pub use words::list;
 
-/// One contribution to a score.
+/// One contribution to a score: a term of the sum.
 #[derive(Clone, Debug)]
 pub struct Term {
     /// A stable, machine-readable category.
@@ -171,8 +171,8 @@ pub enum Subject {
 
 impl Plan {
     /// Resolves a command-line argument as a resource, a node, or an action (by key or `#NUMBER`),
-    /// in that order. The prefixes `resource:`, `node:` and `action:` select the kind. With `on`,
-    /// actions on other nodes are skipped.
+    /// in that order. The prefixes `resource:`, `node:` and `action:` select the kind. With `on`, a
+    /// key matches only actions on that node.
     pub fn subject(&self, word: &str, on: Option<NodeIx>) -> Option<Subject> {
         let resource = |word: &str| {
             self.cluster

@@ -9,11 +9,12 @@ use crate::score::{self, INFINITY};
 use crate::text::{base_id, ms_to_s, parse_interval, scan_int};
 
 impl Cluster {
-    /// Fail count and time of the last failure as recorded, expired or not.
+    /// The fail count and the time of the last failure as recorded, expired or not.
     pub fn raw_failcount(&self, rsc: RscIx, node: NodeIx) -> (i32, i64) {
         let r = &self.rscs[rsc];
         let name = self.history_name(rsc);
         let name = if r.unique { name } else { base_id(name) };
+        // The names have the form `PREFIX` + `RESOURCE[:INSTANCE]#TASK_INTERVAL`.
         let matches = |attr: &str, prefix: &str| {
             let Some(rest) = attr.strip_prefix(prefix).and_then(|rest| rest.strip_prefix(name))
             else {
@@ -163,7 +164,8 @@ impl Cluster {
     }
 }
 
-/// The result that the transition expected of an operation; −1 if not recorded.
+/// The exit status that the transition expected of an operation; −1 if not recorded. It is the
+/// third field of `transition-key`.
 pub(crate) fn target_rc(op: &Element) -> i64 {
     op.get("transition-key").and_then(|key| key.split(':').nth(2)).and_then(scan_int).unwrap_or(-1)
 }

@@ -75,7 +75,8 @@ pub fn fence_devices(cib: &Arc<Element>, node: &str, input: Input) -> FenceDevic
     FenceDevices { devices, changes_at }
 }
 
-/// Only the first member of a group inherits the group's score, so the group is checked too.
+/// Whether the device has a non-negative score on the node. Only the first member of a group
+/// inherits the group's score, so the group is checked too.
 fn may_use(cluster: &Cluster, rsc: RscIx, node: NodeIx) -> bool {
     let fits = |rsc: RscIx| cluster.rscs[rsc].allowed.get(node).is_some_and(|at| at.score >= 0);
     let parent = cluster.rscs[rsc].parent;
@@ -138,7 +139,7 @@ mod tests {
         format!("<primitive id='{id}' class='stonith' type='fence_x'/>")
     }
 
-    /// Ids of the devices of both nodes.
+    /// The space-separated device ids of each node. `N2` checks that names are case-insensitive.
     fn of(cib: &Arc<Element>) -> [String; 2] {
         ["n1", "N2"].map(|node| {
             let found = fence_devices(cib, node, Input::default()).devices;

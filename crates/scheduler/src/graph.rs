@@ -67,7 +67,7 @@ impl Graph {
 }
 
 impl Scheduler {
-    /// Stage N of the pipeline: the graph.
+    /// Builds the graph: stage N of the pipeline (`spec/scheduler.md` §3).
     pub(crate) fn create_graph(&mut self, transition_id: u32, compat_2_1: bool) -> Graph {
         let o = &self.cluster.options;
         let timeout = if compat_2_1 { "stonith-timeout" } else { "fencing-timeout" };
@@ -122,6 +122,7 @@ impl Scheduler {
             }
             Variant::Clone => {
                 for ix in self.actions.of(rsc).to_vec().into_iter().rev() {
+                    // The clone's action becomes required if that of any instance is.
                     let seen = self.actions.effective_flags(&self.cluster, ix, None);
                     let own = &mut self.actions[ix].flags;
                     *own = (*own & !flag::OPTIONAL) | (seen & flag::OPTIONAL & *own);
@@ -189,6 +190,7 @@ impl Scheduler {
         n.online && !n.unclean
     }
 
+    /// Sorts an action's predecessors by id, and merges the relations to the same predecessor.
     fn merge_inputs(&mut self, ix: ActIx) {
         if self.actions[ix].is(flag::DEDUPLICATED) {
             return;

@@ -1,6 +1,10 @@
 //! Unpacks resource histories: matches each to a resource and derives the resource's state from its
 //! operations.
 //! Source: `spec/scheduler-history.md` §4 and §7.
+//!
+//! A *history* is the `lrm_resource` element of one resource on one node, and an *entry* is one of
+//! its `lrm_rsc_op` children. In an entry, `rc-code` 0 is success, 7 is "not running" and 8 is
+//! "promoted"; `op-status` 0 is done and -1 is pending.
 
 use std::cmp::Ordering;
 use std::sync::Arc;
@@ -45,8 +49,8 @@ pub(crate) fn cmp_ops_on(a: &Element, b: &Element, same_node: bool) -> Ordering 
     if call_a >= 0 && call_b >= 0 {
         return change(a).cmp(&change(b));
     }
-    // One entry is pending. It is newer unless it belongs to an earlier transition of the same
-    // controller.
+    // The transition number and the controller's UUID, from
+    // `STATUS:RC;ACTION:TRANSITION:TARGET_RC:UUID`.
     let magic = |op: &Element| -> Option<(i64, String)> {
         let key = op.get("transition-magic")?.split_once(';')?.1;
         let mut fields = key.split(':');
@@ -59,7 +63,7 @@ pub(crate) fn cmp_ops_on(a: &Element, b: &Element, same_node: bool) -> Ordering 
             if uuid_a != uuid_b || id_a == id_b {
                 pending(call_a == -1)
             } else {
-                // Events outside of any transition count as later than all transitions.
+                // Events outside of any transition have the number -1, which the cast sorts last.
                 (id_a as u32).cmp(&(id_b as u32))
             }
         }
@@ -169,6 +173,8 @@ impl Scheduler {
             && self.has_agent(rsc, history)
     }
 
+    /// Applies one history to its resource, and returns that resource. `only_probed` is the result
+    /// of [`is_stopped_probe`].
     fn unpack_history(
         &mut self,
         node: NodeIx,
@@ -307,6 +313,7 @@ impl Scheduler {
             .and_then(|r| r.child)
     }
 
+    /// The primitive in a clone instance whose id, without the instance number, is `base`.
     fn member_named(&self, instance: RscIx, base: &str) -> Option<RscIx> {
         self.cluster.tree(instance).into_iter().find(|r| {
             self.cluster.rscs[*r].variant == Variant::Primitive
@@ -314,6 +321,9 @@ impl Scheduler {
         })
     }
 
+    /// Chooses the instance of an anonymous clone to which a node's history belongs, and returns
+    /// its primitive named `base`. Prefers an instance that is already on the node, then an
+    /// inactive one, and otherwise creates one.
     fn anonymous_instance(&mut self, clone: RscIx, node: NodeIx, base: &str) -> Option<RscIx> {
         let (mut chosen, mut inactive, mut skip_inactive) = (None, None, false);
         for instance in self.cluster.rscs[clone].children.clone() {
@@ -454,6 +464,7 @@ impl Scheduler {
         }
     }
 
+    /// Marks an offline node for fencing, because the resource is still recorded as active there.
     fn fence_for_lost(&mut self, rsc: RscIx, node: NodeIx) {
         let id = self.cluster.rscs[rsc].id.clone();
         let mut fence = self.cluster.options.fencing;
@@ -586,6 +597,7 @@ impl Scheduler {
         }
     }
 
+    /// Applies the `multiple-active` policies that affect placement: `stop_only` and `block`.
     fn multiply_active(&mut self, rsc: RscIx) {
         match self.cluster.rscs[rsc].multiple_active {
             MultipleActive::StopStart | MultipleActive::StopUnexpected => {}
@@ -614,7 +626,8 @@ impl Scheduler {
         }
     }
 
-    /// Finds the history entry of an operation. Returns `None` unless exactly one matches.
+    /// Finds the history entry of an operation. `source` and `target` filter by the nodes of a
+    /// migration. Returns `None` unless exactly one matches.
     pub(crate) fn find_history_op(
         &self,
         rsc: &str,

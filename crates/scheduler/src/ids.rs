@@ -123,7 +123,8 @@ pub enum ProbeMode {
 /// A resource's entry for one node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Allowed {
-    /// A plain integer, because propagation temporarily stores a sentinel below −INFINITY.
+    /// A plain integer, because merging colocation scores temporarily stores a sentinel below
+    /// −INFINITY.
     pub score: i32,
     pub probe_mode: ProbeMode,
     /// The number of clone instances assigned to the node.

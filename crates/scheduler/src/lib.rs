@@ -7,7 +7,7 @@
 //! 3. `node_state`, `history`, `operation` and [`Cluster::failcount`] read the status section.
 //! 4. [`constraints`] unpacks explicit and implicit constraints.
 //! 5. `placement` assigns a node and a role to each resource.
-//! 6. `actions` and `new_action` create the actions that lead there.
+//! 6. `actions` and `new_action` create the actions that carry out the placement.
 //! 7. `orderings` orders the actions and determines which are required and runnable.
 //! 8. `graph` builds the transition graph, and [`summary`] describes it.
 //!
@@ -118,13 +118,13 @@ pub fn status(cib: &Arc<Element>, input: Input) -> ClusterState {
 
 /// The working data of one run. Each stage of the pipeline is a set of methods on this type.
 ///
-/// The stages share the parts, because the specification interleaves them: unpacking a failure
+/// The stages share all fields, because the specification interleaves them: unpacking a failure
 /// creates actions, creating an action can fence a node, and applying an ordering can unassign a
 /// resource. Action ids depend on that order.
 #[derive(Clone, Default)]
 struct Scheduler {
-    /// Unpacking builds it. Planning changes scores, roles and flags in it, but never in the one
-    /// that a [`ClusterState`] holds.
+    /// Built by unpacking. Planning changes its scores, roles and flags, but works on a copy if it
+    /// starts from a [`ClusterState`].
     cluster: Cluster,
     /// The input is a file with sanitized parameters.
     sanitized: bool,
@@ -136,7 +136,7 @@ struct Scheduler {
     assignments: Assignments,
     actions: Actions,
     recovery: Arena<RscIx, Recovery>,
-    /// For each clone: start, stop, promote, demote.
+    /// The notification pseudo actions of each clone, in the order start, stop, promote, demote.
     notify_sets: HashMap<RscIx, [NotifySet; 4]>,
     orderings: Vec<Ordering>,
     templates: templates::Templates,
@@ -175,7 +175,7 @@ impl Scheduler {
         scheduler
     }
 
-    /// Adds a resource to the cluster and to every part that has data per resource.
+    /// Adds a resource to the cluster and to every table that has data per resource.
     fn push_resource(&mut self, rsc: Resource) -> RscIx {
         self.constraints.add_resource();
         self.assignments.add_resource();
@@ -240,6 +240,7 @@ impl Scheduler {
         }
     }
 
+    /// Counts the configured, disabled and blocked resource instances for the status summary.
     fn count_instances(&mut self) {
         let (mut instances, mut disabled, mut blocked) = (0, 0, 0);
         for top in &self.cluster.top {
@@ -280,11 +281,11 @@ pub fn schedule_status(state: &ClusterState, options: PlanOptions) -> Plan {
     with_large_stack(|| scheduler.plan(options))
 }
 
-/// This only reserves address space; untouched pages use no memory.
+/// 1 GiB. This only reserves address space; untouched pages use no memory.
 const STACK_SIZE: usize = 1 << 30;
 
-/// Runs `work` on a thread with a large stack, because propagation recurses as deep as the longest
-/// chain of relations.
+/// Runs `work` on a thread with a large stack, because the propagation of action flags recurses as
+/// deep as the longest chain of ordered actions.
 fn with_large_stack<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     // Fall back to the current thread if a new one cannot be created.
     let mut work = Some(work);

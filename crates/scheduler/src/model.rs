@@ -3,6 +3,9 @@
 //!
 //! [`Cluster`](crate::Cluster) owns them. Lists whose order affects the result are kept
 //! in creation order, and are read backwards where the specification says "newest first".
+//!
+//! A *launcher* is a resource, such as a virtual machine or a container, inside which other
+//! resources run. A *connection* is the `ocf:pacemaker:remote` resource of a remote or guest node.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -65,7 +68,7 @@ pub enum NodeKind {
     Remote,
 }
 
-/// A cluster, remote or guest node. The flags are described in `spec/scheduler.md` §2.1.
+/// A cluster, remote or guest node. Source: `spec/scheduler.md` §2.1.
 #[derive(Clone, Debug)]
 pub struct Node {
     pub id: EcoString,
@@ -73,23 +76,33 @@ pub struct Node {
     pub kind: NodeKind,
     pub attrs: Attrs,
     pub utilization: BTreeMap<EcoString, i64>,
-    /// The initial value of this node's entry in a resource's table.
+    /// The initial value of this node's entry in [`Resource::allowed`].
     pub base: Allowed,
     pub online: bool,
     pub unclean: bool,
+    /// The node is joining the cluster and cannot run resources yet.
     pub pending: bool,
     pub shutdown: bool,
     pub maintenance: bool,
     pub standby: bool,
+    /// The node is in standby because of `on-fail=standby`.
     pub fail_standby: bool,
+    /// The node's state is known. While this is unset, a remote node can avoid fencing if its
+    /// connection is recovered.
     pub seen: bool,
+    /// Its resource history has been read.
     pub unpacked: bool,
+    /// Its `expected` state is `member`, and it has not requested a shutdown.
     pub expected_up: bool,
     pub probes_allowed: bool,
+    /// This remote or guest node must be fenced or recovered before it is used again.
     pub remote_reset: bool,
+    /// The status section records that this remote node was fenced (`node_fenced`).
     pub remote_fenced: bool,
+    /// The maintenance state last recorded for this remote node (`node_in_maintenance`).
     pub remote_maint: bool,
     pub is_dc: bool,
+    /// The sum of the priorities of its active resources, for `priority-fencing-delay`.
     pub priority: i32,
     /// Active primitives.
     pub running: Vec<RscIx>,
@@ -97,8 +110,8 @@ pub struct Node {
     pub connection: Option<RscIx>,
     /// Its `node_state` element.
     pub state: Option<Arc<Element>>,
-    /// One item per history in `state`. It is `Some` if a probe found the resource stopped and its
-    /// agent is unchanged, so that the check for configuration changes can skip it.
+    /// One item per `lrm_resource` in `state`. It is `Some` if a probe found the resource stopped
+    /// and its agent is unchanged, so that the check for configuration changes can skip it.
     pub absent: Vec<Option<RscIx>>,
 }
 
@@ -150,7 +163,9 @@ pub struct Replica {
     pub ip_address: Option<EcoString>,
     pub container: RscIx,
     pub ip: Option<RscIx>,
+    /// The connection to the Pacemaker Remote daemon in the container.
     pub remote: Option<RscIx>,
+    /// The instance of the bundled primitive that runs in the container.
     pub child: Option<RscIx>,
     /// The guest node it provides.
     pub node: Option<NodeIx>,
@@ -160,16 +175,17 @@ pub struct Replica {
 #[derive(Clone, Debug, Default)]
 pub struct BundleData {
     pub image: EcoString,
+    /// `docker` or `podman`.
     pub runtime: EcoString,
     pub promoted_max: i32,
     pub replicas_max: i32,
     pub replicas_per_host: i32,
+    /// The implicit clone of the bundled primitive, if the bundle has one.
     pub inner: Option<RscIx>,
     pub replicas: Vec<Replica>,
 }
 
-/// A primitive, or a collective (group, clone or bundle). The fields are described in
-/// `spec/scheduler.md` §2.2.
+/// A primitive, or a collective (group, clone or bundle). Source: `spec/scheduler.md` §2.2.
 #[derive(Clone, Debug)]
 pub struct Resource {
     pub id: EcoString,
@@ -184,13 +200,16 @@ pub struct Resource {
     pub meta: Attrs,
     pub utilization: BTreeMap<EcoString, i64>,
 
-    // flags
     pub managed: bool,
     pub blocked: bool,
+    /// An orphan: it has a history, but is no longer configured.
     pub removed: bool,
+    /// An orphan whose history names a launcher (`container`).
     pub removed_launched: bool,
     pub failed: bool,
+    /// Recovery from its failure requires a stop. With `on-fail=demote`, for example, it does not.
     pub stop_if_failed: bool,
+    /// False for anonymous clones and bundles, and for their instances (`globally-unique`).
     pub unique: bool,
     pub promotable: bool,
     pub notify: bool,
@@ -201,17 +220,24 @@ pub struct Resource {
     pub is_connection: bool,
     /// Connection of a remote (not guest) node.
     pub is_remote: bool,
+    /// Set for a bundle's connection: its container may itself run on a remote node.
     pub remote_nesting_allowed: bool,
+    /// It is the container of a bundle replica.
     pub replica_container: bool,
     pub migratable: bool,
     pub critical: bool,
     pub maintenance: bool,
+    /// It is probed only on nodes with `resource-discovery=exclusive`.
     pub exclusive_probes: bool,
+    /// An operation has failed, but `on-fail` treats the failure as a success.
     pub ignore_failure: bool,
     pub start_pending: bool,
+    /// The members of this group start in sequence.
     pub ordered: bool,
+    /// The members of this group run on the same node.
     pub colocated: bool,
 
+    /// The current role, according to the history.
     pub orig_role: Role,
     /// The role that `target-role` or a failure requires. For the planned role, see
     /// [`Plan::next_role`](crate::Plan::next_role).
@@ -219,23 +245,33 @@ pub struct Resource {
     pub multiple_active: MultipleActive,
     pub priority: i32,
     pub stickiness: i32,
+    /// `migration-threshold`
     pub ban_after_failures: i32,
     pub failure_timeout_ms: u32,
+    /// `reconnect_interval` of a remote connection; 0 if unset.
     pub remote_reconnect_ms: u32,
 
+    /// The candidate nodes with their scores, which may be negative.
     pub allowed: NodeTable,
+    /// The nodes on which its state is known.
     pub probed: NodeTable,
     pub active: Vec<NodeIx>,
+    /// The node to which `shutdown-lock` ties it since `lock_time`.
     pub lock_node: Option<NodeIx>,
     pub lock_time: i64,
     /// The id used in the history, if it differs from `id` (as for clone instances).
     pub history_id: Option<EcoString>,
     pub pending_action: Option<EcoString>,
     pub pending_node: Option<NodeIx>,
+    /// The source of a partial migration: `migrate_to` has succeeded, and `migrate_from` has no
+    /// result yet.
     pub partial_source: Option<NodeIx>,
     pub partial_target: Option<NodeIx>,
+    /// The source nodes of migrations after which the resource has yet to be stopped there.
     pub dangling_sources: Vec<NodeIx>,
+    /// The virtual machine or container that it runs in or connects to.
     pub launcher: Option<RscIx>,
+    /// The resources whose launcher it is.
     pub launched: Vec<RscIx>,
     pub clone: CloneData,
     pub bundle: BundleData,
@@ -250,7 +286,8 @@ pub struct FailedOp {
     pub node: EcoString,
     /// Id of the resource it was found to belong to.
     pub rsc: EcoString,
-    /// The exit status to show (a degraded or masked result keeps its own).
+    /// The exit status to show. It is the recorded one even where the scheduler treats it as
+    /// another, such as "degraded" as success.
     pub rc: i32,
 }
 

@@ -1,5 +1,8 @@
 //! Finds or creates actions, and sets their failure policy and initial flags.
 //! Source: `spec/scheduler-actions.md` §1–3.
+//!
+//! A task is an operation name such as `start`; a resource action's key is
+//! `RESOURCE_TASK_INTERVAL`.
 
 use std::sync::Arc;
 
@@ -121,6 +124,7 @@ impl Scheduler {
         self.actions.add(action)
     }
 
+    /// The configured `op` element for an action, even if it is disabled.
     fn op_for(&self, rsc: RscIx, key: &str, task: &str, interval: u32) -> Option<Arc<Element>> {
         self.cluster.find_op(rsc, task, interval, true).or_else(|| {
             if matches!(task, "migrate_to" | "migrate_from") {
@@ -147,6 +151,7 @@ impl Scheduler {
         }
     }
 
+    /// Evaluates the operation's own instance attributes, as soon as the action has a node.
     fn evaluate_extra(&mut self, ix: ActIx) {
         let action = &self.actions[ix];
         let (Some(node), Some(rsc), Some(op)) = (action.node, action.rsc, action.op_xml.clone())
@@ -336,7 +341,8 @@ impl Scheduler {
 
     // --- failure policy -----------------------------------------------------------------------
 
-    /// What happens when the operation fails. Source: §3.1 and §3.2.
+    /// What happens when the operation fails. `value` is its `on-fail` setting. Source: §3.1 and
+    /// §3.2.
     pub(crate) fn failure_response(
         &self,
         rsc: RscIx,
@@ -409,8 +415,9 @@ impl Scheduler {
         devices
     }
 
-    /// The action that fences a node (or with op `on` unfences it).
-    /// Source: `spec/scheduler-history.md` §5.
+    /// Finds or creates the action that fences a node. `op` defaults to the cluster's fencing
+    /// action; `on` unfences. `priority_delay` applies `priority-fencing-delay`. Source:
+    /// `spec/scheduler-history.md` §5.
     pub(crate) fn fence_op(
         &mut self,
         node: NodeIx,
@@ -455,6 +462,9 @@ impl Scheduler {
         ix
     }
 
+    /// The `priority-fencing-delay` for a target, in seconds. It applies only to a lost cluster
+    /// node with the highest priority, and only if priorities differ and at most half of the nodes
+    /// are online.
     fn fencing_delay(&self, node: NodeIx) -> i64 {
         let n = &self.cluster.nodes[node];
         if n.kind != NodeKind::Cluster || n.online {

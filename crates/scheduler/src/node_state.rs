@@ -31,6 +31,8 @@ impl Scheduler {
                 _ => {}
             }
         }
+        // A remote node's history can be read only once its connection is known to be active, so
+        // repeat until nothing is new. With fencing, a last pass reads all remaining histories.
         while self.unpack_histories(&states, false) {}
         self.unpack_histories(&states, self.cluster.options.fencing);
         for container in self.deferred.take_stops() {
@@ -116,6 +118,8 @@ impl Scheduler {
         } else if expected.eq_ignore_ascii_case("member") {
             n.expected_up = true;
         }
+        // `in_ccm` is a boolean or a timestamp. The result is the time at which the node joined the
+        // membership, 0 if it is not a member, or -1 if it was never seen.
         let member = match state.get("in_ccm") {
             None => -1,
             Some(text) => {
@@ -126,6 +130,7 @@ impl Scheduler {
                 }
             }
         };
+        // The time at which its controller came online, or 0 if it is offline.
         let online = match state.get("crmd") {
             None => 0,
             Some(text) if text.eq_ignore_ascii_case("offline") => 0,
@@ -147,6 +152,8 @@ impl Scheduler {
         }
     }
 
+    /// Like [`online_with_fencing`](Self::online_with_fencing), for a cluster with fencing
+    /// disabled.
     fn online_without_fencing(
         &mut self,
         node: NodeIx,
@@ -166,6 +173,9 @@ impl Scheduler {
         false
     }
 
+    /// Returns whether a cluster node is online, and marks it as pending or for fencing if needed.
+    /// The times are positive if the node is a member and if its controller is online,
+    /// respectively. A negative membership time means that the node was never seen.
     fn online_with_fencing(
         &mut self,
         node: NodeIx,
@@ -225,8 +235,9 @@ impl Scheduler {
         member > 0
     }
 
-    /// Makes one pass over the node histories. Returns true if any was unpacked.
-    /// Source: §1 items 2 and 3.
+    /// Makes one pass over the node histories. Returns true if any was unpacked. `all` includes the
+    /// nodes that would otherwise be skipped, such as disconnected remote nodes. Source: §1 items 2
+    /// and 3.
     fn unpack_histories(&mut self, states: &[Arc<Element>], all: bool) -> bool {
         let mut found = false;
         for state in states {
@@ -249,6 +260,7 @@ impl Scheduler {
         found
     }
 
+    /// Whether the node's history can be unpacked, given the resource states known so far.
     fn history_counts(&self, node: NodeIx) -> bool {
         let n = &self.cluster.nodes[node];
         if n.kind == NodeKind::Cluster {
@@ -262,6 +274,8 @@ impl Scheduler {
         }
     }
 
+    /// Derives the state of a remote or guest node from its connection and its launcher (the
+    /// guest's virtual machine or container).
     fn remote_online_state(&mut self, node: NodeIx) {
         let Some(connection) = self.cluster.nodes[node].connection else {
             self.cluster.nodes[node].online = false;
@@ -334,7 +348,8 @@ impl Scheduler {
         }
     }
 
-    /// Marks a node for fencing. Source: §5.
+    /// Marks a node for fencing. For a guest node, this marks its virtual machine or container as
+    /// failed instead. `priority_delay` applies `priority-fencing-delay`. Source: §5.
     pub(crate) fn fence_node(&mut self, node: NodeIx, reason: &str, priority_delay: bool) {
         if let Some(launcher) = self.cluster.guest_launcher(node) {
             if !self.cluster.rscs[launcher].failed && self.cluster.rscs[launcher].managed {
@@ -376,7 +391,8 @@ impl Scheduler {
         self.fence_op(node, None, true, Some(reason), priority_delay);
     }
 
-    /// Adds to the priority of a node (and of a guest's hosts). Source: §5.
+    /// Adds the priority of an active resource to its node and, for a guest, to the guest's hosts.
+    /// A promoted instance counts one more, unless its priority is 0. Source: §5.
     pub(crate) fn add_node_priority(&mut self, rsc: RscIx, node: NodeIx, failed: bool) {
         if failed {
             return;

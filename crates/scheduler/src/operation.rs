@@ -1,5 +1,10 @@
 //! Interprets one history entry and applies it to the state of the resource.
 //! Source: `spec/scheduler-history.md` §6 and §8.
+//!
+//! The exit statuses (`rc`) used here are those of OCF: 0 success, 2 invalid parameter, 3
+//! unimplemented, 4 insufficient privileges, 5 not installed, 6 not configured, 7 not running, 8
+//! promoted, 9 failed while promoted, 190 degraded, 191 degraded while promoted. 193 marks an
+//! operation without a result.
 
 mod messages;
 
@@ -43,11 +48,16 @@ struct Entry {
     node: NodeIx,
     xml: Arc<Element>,
     task: EcoString,
+    /// In milliseconds.
     interval: u32,
     rc: i64,
     status: i64,
+    /// The exit status that the transition expected; -1 if not recorded.
     expected: i64,
+    /// The entry is older than `failure-timeout`.
     expired: bool,
+    /// A probe failed with "not installed" or "invalid parameter". It counts as "not running", and
+    /// bans the resource from the node.
     masked: bool,
 }
 
@@ -71,7 +81,9 @@ impl Entry {
 }
 
 impl Scheduler {
-    /// Unpacks one operation. Source: §6.
+    /// Unpacks one operation. `last_failure` and `on_fail` carry the latest failed entry and the
+    /// most severe outstanding failure response from one entry of a history to the next. Source:
+    /// §6.
     pub(crate) fn unpack_op(
         &mut self,
         rsc: RscIx,
@@ -141,6 +153,7 @@ impl Scheduler {
                 self.add_score(banned, node, -INFINITY, &entry.source());
                 self.unpack_failure(&entry, wanted, role, last_failure, on_fail);
             }
+            // Status 2 is a timeout.
             status::NOT_CONNECTED
             | status::ERROR
             | status::HARD
@@ -215,6 +228,8 @@ impl Scheduler {
 
     // --- expiry -------------------------------------------------------------------------------
 
+    /// Returns whether the entry has expired. Also schedules clearing of the fail count if the
+    /// failure has expired or the parameters have changed since.
     fn check_expiry(&mut self, entry: &Entry) -> bool {
         let rsc = entry.rsc;
         let last_change = entry.xml.get("last-rc-change").and_then(scan_int);
@@ -234,8 +249,8 @@ impl Scheduler {
                 // This applies even if a blocking failure has just disabled the timeout.
                 self.cluster.recheck_at(last.saturating_add(timeout).saturating_add(1));
             } else if entry.rc != entry.expected && self.cluster.feature_set.is_some() {
-                // In a running cluster, the fail count may have been lost when the attribute manager
-                // restarted. The entry still expires.
+                // In a running cluster, the fail count may have been lost when the attribute
+                // manager restarted. The entry still expires.
                 self.cluster.recheck_at(changed.saturating_add(timeout));
             }
         }
@@ -270,6 +285,8 @@ impl Scheduler {
         expired
     }
 
+    /// Schedules clearing of the fail count. For a connection with `reconnect_interval`, this waits
+    /// for any fencing of the remote node.
     fn clear_failcount_after_fencing(&mut self, entry: &Entry) {
         let rsc = entry.rsc;
         let clear = self.clear_old_failure_action(rsc, entry.node, &entry.xml);
@@ -282,6 +299,8 @@ impl Scheduler {
         }
     }
 
+    /// Whether the entry is a recurring monitor of a connection with `reconnect_interval` whose
+    /// node has not been fenced yet. Such an entry does not expire.
     fn remote_monitor_pending_fence(&self, entry: &Entry) -> bool {
         let r = &self.cluster.rscs[entry.rsc];
         if r.remote_reconnect_ms == 0
@@ -295,6 +314,7 @@ impl Scheduler {
         remote.is_some_and(|remote| !self.cluster.nodes[remote].remote_fenced)
     }
 
+    /// Returns true if the expired entry is to be ignored.
     fn handle_expired(&mut self, entry: &Entry, original_rc: i64) -> bool {
         if entry.masked && original_rc != entry.expected {
             let r = &mut self.cluster.rscs[entry.rsc];
@@ -319,6 +339,8 @@ impl Scheduler {
 
     // --- remapping ----------------------------------------------------------------------------
 
+    /// Adjusts `rc` and `status` to what the result means for this operation. For example, a probe
+    /// that finds the resource running has not failed. Some results also set the role.
     fn remap(&mut self, entry: &mut Entry, on_fail: &mut OnFail) {
         let degraded = match entry.rc {
             190 => Some(0),
@@ -403,6 +425,7 @@ impl Scheduler {
         }
     }
 
+    /// Blocks the resource if a stop has failed and the node cannot be fenced.
     fn block_if_unrecoverable(&mut self, entry: &Entry) {
         if entry.task == "stop" && !self.cluster.can_fence(Some(entry.node)) {
             self.cluster.rscs[entry.rsc].managed = false;
@@ -466,6 +489,8 @@ impl Scheduler {
         }
     }
 
+    /// Applies a result that counts as a success: sets the role, and resets the response to an
+    /// earlier failure if the result supersedes it.
     fn update_state(
         &mut self,
         entry: &Entry,
@@ -534,6 +559,8 @@ impl Scheduler {
         }
     }
 
+    /// The operation's `on-fail` response, and the role that the resource must take after a
+    /// failure.
     fn failure_response_of(&mut self, entry: &Entry) -> (OnFail, Role) {
         let op = self.cluster.find_op(entry.rsc, &entry.task, entry.interval, true);
         let meta = action_meta(
@@ -628,10 +655,12 @@ impl Scheduler {
 
     // --- migration ----------------------------------------------------------------------------
 
+    /// Whether the node has no completed operation of the resource.
     fn unknown_on(&self, rsc: &str, node: &str) -> bool {
         !self.history_ops(rsc, node).iter().any(|op| op.get("rc-code") != Some("193"))
     }
 
+    /// Whether the node's history has a start, stop or migration that is newer than `than`.
     fn non_monitor_after(&self, rsc: &str, node: &str, than: &Element) -> bool {
         self.history_ops(rsc, node).iter().any(|op| {
             matches!(op.get("operation"), Some("start" | "stop" | "migrate_to" | "migrate_from"))
@@ -663,6 +692,8 @@ impl Scheduler {
         })
     }
 
+    /// The names of the source and target nodes. Returns `None` if one is missing, or if the entry
+    /// was recorded on the wrong node.
     fn migration_ends(&self, entry: &Entry) -> Option<(EcoString, EcoString)> {
         let source = entry.xml.get("migrate_source").map(EcoString::from);
         let target = entry.xml.get("migrate_target").map(EcoString::from);
@@ -764,7 +795,7 @@ impl Scheduler {
     }
 }
 
-/// Whether a migration operation ran on this node.
+/// Whether a migration operation ran on this node. True for all other operations.
 fn happened_on(op: &Element, node: &str) -> bool {
     let place = match op.get("operation") {
         Some("migrate_to") => op.get("migrate_source"),

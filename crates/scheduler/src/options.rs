@@ -19,6 +19,7 @@ pub struct Options {
     pub no_quorum: NoQuorum,
     /// `no-quorum-policy` as configured, for display. `no_quorum` is the effective policy.
     pub no_quorum_configured: NoQuorum,
+    /// Keep the resources of a cleanly shut down node stopped until it rejoins.
     pub shutdown_lock: bool,
     pub shutdown_lock_limit_s: i64,
     pub symmetric: bool,
@@ -37,7 +38,9 @@ pub struct Options {
     pub batch_limit: EcoString,
     pub migration_limit: Option<EcoString>,
     pub stop_all: bool,
+    /// Stop resources that are no longer configured (`stop-orphan-resources`).
     pub stop_removed: bool,
+    /// Cancel recurring operations that are no longer configured (`stop-orphan-actions`).
     pub cancel_removed: bool,
     pub health_strategy: EcoString,
     pub health_base: i32,
@@ -47,9 +50,11 @@ pub struct Options {
     pub dc_version: Option<EcoString>,
     pub cluster_infrastructure: Option<EcoString>,
     pub have_watchdog: bool,
-    /// The number of input files to keep; negative means unlimited.
+    /// The number of `pe-error` files to keep; negative means unlimited.
     pub error_inputs_max: i64,
+    /// The same for `pe-warn` files.
     pub warning_inputs_max: i64,
+    /// The same for `pe-input` files.
     pub inputs_max: i64,
 }
 
@@ -143,6 +148,7 @@ pub(crate) fn unpack_options(cluster: &mut Cluster) {
     if options.have_watchdog {
         cluster.have_fencing = true;
     }
+    // Without quorum, the policy `fence` applies only if the CIB has `no-quorum-panic` set.
     let panic = cib.get("no-quorum-panic").and_then(scan_int).is_some_and(|n| n != 0);
     options.no_quorum = match options.no_quorum_configured {
         NoQuorum::Fence if !options.fencing => {
@@ -164,6 +170,7 @@ pub(crate) fn unpack_options(cluster: &mut Cluster) {
     cluster.options = options;
 }
 
+/// Whether any resource, or `rsc_defaults`, provides or requires unfencing.
 pub(crate) fn unfencing_enabled(cib: &xml::Element) -> bool {
     let Some(configuration) = cib.child("configuration") else { return false };
     let mentions_unfencing = |set: &xml::Element| {

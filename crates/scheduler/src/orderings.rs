@@ -1,6 +1,9 @@
 //! Turns orderings into relations between actions, then propagates which actions are required and
 //! runnable.
-//! Source: `spec/scheduler-actions.md` §11.
+//!
+//! An *ordering* says that `first` precedes `then`. Each side is an action, or a resource and an
+//! operation key that may match several actions. A *relation* links two specific actions. Source:
+//! `spec/scheduler-actions.md` §11.
 
 mod collective;
 mod flags;
@@ -79,7 +82,8 @@ impl Scheduler {
         }
     }
 
-    /// Resolves an ordering's key to the resource's actions.
+    /// Resolves an ordering's key to the resource's actions. If the key names another resource and
+    /// has no match, its task and interval are looked up for `rsc`.
     fn actions_of(&self, rsc: RscIx, key: &str) -> Option<Ends> {
         let r = &self.cluster.rscs[rsc];
         let find = |key: &str| {
@@ -181,6 +185,7 @@ impl Scheduler {
         }
     }
 
+    /// Makes all actions with this task unrunnable, for the resource and its descendants.
     fn block_task(&mut self, rsc: RscIx, task: &str, reason: &str) {
         for ix in self.actions.of(rsc).to_vec().into_iter().rev() {
             let action = &self.actions[ix];
@@ -197,7 +202,7 @@ impl Scheduler {
         }
     }
 
-    /// Source: §11 step 5.
+    /// Disables the relations for which [`Self::relation_is_invalid`] holds. Source: §11 step 5.
     fn disable_invalid_relations(&mut self) {
         let all: Vec<ActIx> = self.actions.ids().rev().collect();
         for ix in all {
@@ -209,6 +214,9 @@ impl Scheduler {
         }
     }
 
+    /// Whether the relation to predecessor `at` of action `ix` must be disabled. It must if a guest
+    /// node's launcher would wait for an action inside that guest, or if it puts a `migrate_to`
+    /// into a cycle.
     fn relation_is_invalid(&mut self, ix: ActIx, at: usize) -> bool {
         let input = self.actions[ix].before[at];
         let first = &self.actions[input.action];
@@ -225,6 +233,7 @@ impl Scheduler {
             && self.makes_loop(ix, ix, at)
     }
 
+    /// Whether predecessor `at` of action `ix` is `start`, or waits for it directly or indirectly.
     fn makes_loop(&mut self, start: ActIx, ix: ActIx, at: usize) -> bool {
         let input = self.actions[ix].before[at];
         if !self.limits.count_loop_step() || self.actions[input.action].is(flag::DETECT_LOOP) {

@@ -230,6 +230,9 @@ impl Scheduler {
     }
 
     /// Assigns a resource. Returns its node if it has exactly one.
+    ///
+    /// `prefer` is chosen if it is usable and no node has a higher score. With `stop_if_fail`, a
+    /// resource that gets no node is to be stopped; without it, the attempt is only tentative.
     pub(crate) fn assign(
         &mut self,
         rsc: RscIx,
@@ -277,7 +280,8 @@ impl Scheduler {
         chosen.filter(|_| self.cluster.rscs[group].colocated)
     }
 
-    /// Nodes in order of preference. Source: §2.
+    /// Nodes in order of preference. `active`, the resource's current node, can break a tie.
+    /// Source: §2.
     pub(crate) fn sorted_nodes(&self, table: &NodeTable, active: Option<NodeIx>) -> Vec<NodeIx> {
         // With other strategies, the result does not depend on the initial order.
         let mut nodes = if self.cluster.options.placement == Placement::Balanced {
@@ -331,7 +335,8 @@ impl Scheduler {
         self.cluster.nodes[a].name.as_bytes().cmp(self.cluster.nodes[b].name.as_bytes())
     }
 
-    /// Records the score lines of a resource and its descendants.
+    /// Records the score lines of a resource and its descendants. `source` is the name of the
+    /// Pacemaker function with which each line starts.
     pub(crate) fn show_scores(&mut self, rsc: RscIx, source: &'static str) {
         if !self.show_scores || self.cluster.rscs[rsc].removed {
             return;
@@ -351,7 +356,7 @@ impl Scheduler {
     }
 
     /// Assigns a resource and its descendants to a node, or to none. Returns whether that is a
-    /// change. Source: §3.2.
+    /// change. Without `force`, a banned or unavailable node counts as none. Source: §3.2.
     pub(crate) fn assign_to(
         &mut self,
         rsc: RscIx,
@@ -403,6 +408,8 @@ impl Scheduler {
         changed
     }
 
+    /// With `stop_if_fail`, makes the resource's stops required, and its starts and monitors
+    /// unrunnable.
     fn assigned_nowhere(&mut self, rsc: RscIx, stop_if_fail: bool) {
         use crate::action::flag;
         if !stop_if_fail {
@@ -416,6 +423,7 @@ impl Scheduler {
             match action.task.as_str() {
                 "stop" => action.flags &= !flag::OPTIONAL,
                 "start" => action.flags &= !flag::RUNNABLE,
+                // A monitor that expects "not running" (7) can still run.
                 _ if recurring && target != Some(7) => action.flags &= !flag::RUNNABLE,
                 _ => {}
             }

@@ -32,6 +32,7 @@ pub struct Plan {
     pub(crate) constraints: Constraints,
     pub(crate) recovery: Arena<RscIx, Recovery>,
     pub(crate) eligible: Eligible,
+    /// Use the option names of Pacemaker 2.1 in the graph.
     pub(crate) compat_2_1: bool,
 }
 

@@ -33,7 +33,8 @@ pub(crate) fn capabilities(class: &str) -> Capabilities {
 }
 
 impl Scheduler {
-    /// Unpacks a resource element; `None` if it is invalid.
+    /// Unpacks a resource element; `None` if it is invalid. `clone_number` is the instance number
+    /// inside a clone.
     pub(crate) fn unpack_resource(
         &mut self,
         xml: &Arc<Element>,
@@ -95,6 +96,8 @@ impl Scheduler {
         Some(ix)
     }
 
+    /// Merges a resource's definition with its template, if any. `None` if the reference is
+    /// invalid.
     fn expand_template(&mut self, xml: &Arc<Element>) -> Option<Arc<Element>> {
         let Some(name) = xml.get("template") else { return Some(xml.clone()) };
         if xml.id() == Some(name) {
@@ -134,6 +137,8 @@ impl Scheduler {
         Some(Arc::new(expanded))
     }
 
+    /// Collects meta attributes. In order of precedence, they come from the XML attributes, the
+    /// resource's own blocks, its ancestors' blocks, `rsc_defaults`, and its parent's final values.
     fn meta_attributes(&mut self, rsc: &Resource) -> Attrs {
         let mut meta = Attrs::new();
         for (name, value) in rsc.xml.attrs() {
@@ -178,6 +183,7 @@ impl Scheduler {
         meta
     }
 
+    /// Sets the fields of a resource that follow from its meta attributes.
     fn fill_fields(&mut self, ix: RscIx) {
         let meta = self.cluster.rscs[ix].meta.clone();
         let get = |name: &str| meta.get(name).map(EcoString::as_str);
@@ -335,6 +341,7 @@ impl Scheduler {
         true
     }
 
+    /// Makes a clone anonymous, because the agent of `member` does not support `globally-unique`.
     fn force_anonymous(&mut self, clone: RscIx, member: RscIx) {
         let nodes = i32::try_from(self.cluster.node_order.len()).unwrap_or(i32::MAX);
         let data = &mut self.cluster.rscs[clone].clone;
@@ -374,7 +381,7 @@ impl Scheduler {
         let r = &mut self.cluster.rscs[ix];
         let get = |name: &str| r.meta.get(name).map(EcoString::as_str);
         let non_negative =
-            // What is not a number counts as 0.
+            // A value that is not a number counts as 0.
             |value: Option<&str>, default: i32| match value {
                 Some(text) => scan_min_int(Some(text), 0),
                 None => default,
@@ -413,7 +420,7 @@ impl Scheduler {
         true
     }
 
-    /// Adds an instance to a clone.
+    /// Adds an instance to a clone. Instances beyond `clone-max` are marked as removed (orphans).
     pub(crate) fn create_instance(&mut self, clone: RscIx) -> Option<RscIx> {
         let data = &mut self.cluster.rscs[clone].clone;
         let number = data.instances_created;
@@ -460,6 +467,7 @@ pub(crate) fn instance_number(id: &str) -> i64 {
     crate::text::scan_int(digits).unwrap_or(-1)
 }
 
+/// The name and role by which a resource's operation overrides one of its template.
 fn op_identity(op: &Element) -> (EcoString, Option<Role>) {
     let role = match op.get("role").and_then(Role::parse) {
         None | Some(Role::Started | Role::Unpromoted | Role::Unknown) => None,

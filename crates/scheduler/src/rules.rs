@@ -39,6 +39,7 @@ pub struct RuleInput<'a> {
 }
 
 impl RuleInput<'_> {
+    /// Records a future time at which a rule's result may change, if it is the earliest so far.
     fn changes_at(&self, when: i64) {
         let known = self.next_change.get();
         if when > self.now && (known == 0 || when < known) {
@@ -270,6 +271,7 @@ fn has_invalid_field(duration: &Element) -> bool {
 }
 
 fn duration_of(span: &Element) -> Duration {
+    // The limits keep the date arithmetic from overflowing.
     let field =
         |name: &str| span.get(name).and_then(scan_int).unwrap_or(0).clamp(-1 << 40, 1 << 40);
     Duration {
@@ -319,7 +321,7 @@ fn op_passes(condition: &Element, input: &RuleInput<'_>) -> bool {
         && condition.get("interval").is_none_or(|i| parse_interval(Some(i)) == interval)
 }
 
-/// The cluster options in effect at the given time. `found` is a CIB, or a part of one that
+/// The cluster options in effect at the time of `clock`. `found` is a CIB, or a part of one that
 /// contains `crm_config`.
 pub fn options(found: &Element, clock: crate::Input) -> Values<'_> {
     let input =

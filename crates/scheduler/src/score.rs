@@ -5,8 +5,8 @@
 /// The score of a mandatory constraint.
 pub const INFINITY: i32 = 1_000_000;
 
-/// During colocation propagation, marks a positive score that would have become negative (§9 item
-/// 11).
+/// During colocation propagation, marks a positive score that would have become negative. It is
+/// later replaced by 1. Source: `spec/scheduler.md` §9 item 11.
 pub const SENTINEL: i32 = -100 * INFINITY;
 
 /// Adds two scores: −INFINITY wins, then INFINITY, then the capped sum.

@@ -8,6 +8,7 @@ use ecow::EcoString;
 
 use crate::score;
 
+/// One line of output. `function` is the name of the Pacemaker function with which it starts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ScoreLine {
     /// A resource's score on a node.

@@ -66,7 +66,8 @@ impl OpSpec {
     }
 }
 
-/// Increments the CIB version as the CIB manager does after one change. Source: `spec/cib.md` §5.2.
+/// Increments the CIB version as the CIB manager does after one change to the configuration or, if
+/// `configuration` is false, to the status. Source: `spec/cib.md` §5.2.
 pub(crate) fn count_change(cib: &mut Arc<Element>, configuration: bool) {
     let cib = Arc::make_mut(cib);
     let mut version = CibVersion::of(cib);
@@ -79,7 +80,7 @@ pub(crate) fn count_change(cib: &mut Arc<Element>, configuration: bool) {
     version.store(cib);
 }
 
-/// The state of a node, created if there is none.
+/// The `node_state` element of a node, created if there is none.
 pub(crate) fn node_state<'a>(
     cib: &'a mut Arc<Element>,
     name: &str,
@@ -126,12 +127,15 @@ pub(crate) fn node_state<'a>(
 
 /// An operation result to write to the history.
 pub(crate) struct Record<'a> {
+    /// The id under which the history is looked up first. It may have an instance number.
     pub(crate) rsc: &'a str,
+    /// The id that is looked up next, and that a new history gets.
     pub(crate) config_id: &'a str,
     /// The resource id to use in the operation key; defaults to the id of the history.
     pub(crate) op_name: Option<&'a str>,
     pub(crate) class: &'a str,
     pub(crate) provider: Option<&'a str>,
+    /// The agent's `type`.
     pub(crate) kind: &'a str,
     pub(crate) task: &'a str,
     pub(crate) interval: u32,
@@ -140,14 +144,16 @@ pub(crate) struct Record<'a> {
     /// The exit reason of an injected result.
     pub(crate) reason: &'a str,
     pub(crate) digest: Option<String>,
+    /// The source and target node of a migration.
     pub(crate) migrate: Option<(&'a str, &'a str)>,
     /// Type and operation of a notification.
     pub(crate) notify: Option<(&'a str, &'a str)>,
     pub(crate) now: i64,
 }
 
-/// The path of histories in a `node_state`. Malformed inputs also have them at [`MISPLACED`].
+/// The path from a `node_state` to its resource histories (`lrm_resource` elements).
 const HISTORIES: &[&str] = &["lrm", "lrm_resources"];
+/// The other paths at which malformed inputs have histories.
 const MISPLACED: [&[&str]; 2] = [&["lrm"], &[]];
 
 /// An index of a node's histories, because a simulation looks one up for almost every action.
@@ -179,6 +185,8 @@ impl HistoryIndex {
         }
     }
 
+    /// The positions of all histories with this id. First indexes any that were added since the
+    /// last call.
     fn all(&mut self, resources: &Element, wanted: &str) -> &[usize] {
         if resources.nodes().len() < self.seen {
             // The node was fenced and its history erased.

@@ -151,7 +151,7 @@ pub fn health(state: &Cluster, node: NodeIx) -> i32 {
     health
 }
 
-/// Describes the exit status of a masked probe failure, as Pacemaker 2.1 does.
+/// Describes the exit status that [`Cluster::masked_failure`] returns, as Pacemaker 2.1 does.
 fn exit_text(rc: i32) -> &'static str {
     match rc {
         2 => "invalid parameter",
@@ -237,7 +237,8 @@ impl Cluster {
         }
     }
 
-    /// The items of the node list.
+    /// The items of the node list. Nodes in an ordinary state share one line per state, and the
+    /// others get a line each.
     pub fn node_lines(&self, level: usize) -> Vec<Line> {
         let (mut lines, mut lists) = (Vec::new(), BTreeMap::<u8, (&str, Vec<&str>)>::new());
         for node in self.node_order.iter().copied() {
@@ -263,6 +264,7 @@ impl Cluster {
                 continue;
             }
             let remote = n.kind == NodeKind::Remote;
+            // `key` is the position of the list in the output.
             let (key, title) = match (n.online, remote, guest) {
                 (true, false, _) => (0, "Online"),
                 (false, false, _) => (1, "OFFLINE"),
@@ -359,7 +361,8 @@ impl Cluster {
         self.primitive_text(rsc, &name, node, count, style)
     }
 
-    /// The line of a primitive under another name and on a given node.
+    /// The line of a primitive under another name and on a given node. `count` is its number of
+    /// active nodes; if it has several, they are listed instead of `node`.
     pub fn primitive_text(
         &self,
         rsc: RscIx,
@@ -415,7 +418,8 @@ impl Cluster {
         out
     }
 
-    /// The exit status of a masked probe failure of that resource.
+    /// The exit status of a *masked* probe failure: "invalid parameter" (2) or "not installed" (5),
+    /// with which the resource counts as stopped instead of failed.
     fn masked_failure(&self, rsc: RscIx, node: Option<NodeIx>) -> Option<i32> {
         let outer = self.top_below_bundle(rsc);
         self.failed_ops
@@ -645,6 +649,7 @@ impl Cluster {
         }
     }
 
+    /// The nodes on which a clone is not active, by the title of their list.
     fn stopped_lists(&self, clone: RscIx) -> BTreeMap<String, Vec<String>> {
         let r = &self.rscs[clone];
         let table = if r.allowed.is_empty() { &r.probed } else { &r.allowed };

@@ -80,7 +80,8 @@ impl Change {
 
 /// The summary as items of a list, aligned.
 pub fn lines(items: &[Item], level: usize) -> Vec<Line> {
-    // Pacemaker widens the columns incrementally, and adds padding whenever it widens the first.
+    // As in Pacemaker, the resource column grows to two more than any id that does not fit, so its
+    // width depends on the order of the items.
     let (mut rsc_width, mut detail_width) = (5, 5);
     for item in items {
         let Item::Rsc(change) = item else { continue };
@@ -102,7 +103,8 @@ pub fn lines(items: &[Item], level: usize) -> Vec<Line> {
     items.iter().map(|item| Line::plain(level, text(item))).collect()
 }
 
-/// The summary of a transition. As in Pacemaker, looking up an action without a node gives it one.
+/// The summary of a transition. It changes `actions`: as in Pacemaker, looking up an action on a
+/// node assigns that node to a matching action that has none.
 pub(crate) fn items(
     cluster: &mut Cluster,
     actions: &mut Actions,
@@ -175,6 +177,7 @@ impl Summary<'_> {
         self.actions.claim(rsc, &key, node).first().copied()
     }
 
+    /// Whether the action exists and does not have the flag.
     fn lacks_flag(&self, ix: Option<ActIx>, which: u32) -> bool {
         ix.is_some_and(|ix| self.actions[ix].not(which))
     }
@@ -294,6 +297,8 @@ impl Summary<'_> {
         }
     }
 
+    /// Builds one line. It is marked as blocked if `action` cannot run. The reason comes from
+    /// `source`, which defaults to `action`.
     fn change(
         &self,
         verb: &'static str,

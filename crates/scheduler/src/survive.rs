@@ -74,7 +74,7 @@ pub struct Baseline {
     pub quorate: bool,
     /// The online cluster nodes, which are the candidates for failure.
     pub nodes: Vec<NodeIx>,
-    /// The expected votes.
+    /// The number of cluster nodes, which is the number of expected votes.
     members: usize,
     pub placement: Placement,
     /// False if the simulation did not reach a stable state.
@@ -120,7 +120,7 @@ pub struct Verdict {
     pub stable: bool,
     /// The placement after recovery.
     pub placement: Placement,
-    /// The number of resources that moved.
+    /// The number of resources and instances that run on a node where they did not run before.
     pub moved: usize,
     /// Clones that lost some instances but not all.
     pub degraded: Vec<EcoString>,
@@ -128,7 +128,7 @@ pub struct Verdict {
 }
 
 impl Verdict {
-    /// Whether the recovery ends, and no resource is lost.
+    /// Whether the cluster becomes stable again and no resource is lost.
     pub fn is_survived(&self) -> bool {
         self.stable && self.lost.is_empty()
     }
@@ -167,6 +167,7 @@ impl Baseline {
 
     /// Finds the exempt and the cloned resources.
     fn classify_resources(&mut self, state: &Cluster) {
+        // A unit is a primitive, or all instances of a cloned primitive.
         // A clone is exempt only if all of its instances are.
         let mut units: BTreeMap<EcoString, Option<Exempt>> = BTreeMap::new();
         for rsc in state.primitives() {
@@ -300,7 +301,7 @@ impl FailureSimulator<'_> {
         verdict
     }
 
-    /// If the DC is among the failed, another node takes over.
+    /// If the DC has failed, makes the first remaining node the DC.
     fn elect(&self, cib: &mut Arc<Element>, failed: &[NodeIx]) {
         let lost = self.state.dc.is_some_and(|dc| failed.contains(&dc));
         let next = self.baseline.nodes.iter().find(|node| !failed.contains(node));
@@ -311,7 +312,8 @@ impl FailureSimulator<'_> {
     }
 }
 
-/// Explains in one sentence each why these resources do not run.
+/// Explains in one sentence each why these resources do not run. `units` are keys of a
+/// [`Placement`].
 pub fn reasons(
     cib: &Arc<Element>,
     input: Input,

@@ -79,7 +79,7 @@ pub fn op_key(rsc: &str, task: &str, interval_ms: u32) -> EcoString {
     key
 }
 
-/// The key of a notification.
+/// The key of a notification. `kind` is `pre`, `post`, `confirmed-pre` or `confirmed-post`.
 pub fn notify_key(rsc: &str, kind: &str, op: &str) -> EcoString {
     eco_format!("{rsc}_{kind}_notify_{op}_0")
 }

@@ -13,7 +13,7 @@ use hashbrown::HashMap;
 use crate::ids::{ActIx, ColIx, Id, LocIx, NodeIx, NodeTable, RscIx};
 use crate::model::Node;
 
-/// What changed a resource's score on a node.
+/// What changed a resource's score on a node. In the variants, "it" is the resource.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Source {
     /// The score every node starts with.
@@ -103,7 +103,7 @@ pub enum Unusable {
 /// The criterion by which the chosen node beat another (`spec/scheduler-placement.md` §2).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum TieBreak {
-    /// The other cannot run anything.
+    /// The other node cannot run any resource.
     Unusable,
     /// The other's score is negative.
     Banned,
@@ -113,11 +113,11 @@ pub enum TieBreak {
     Capacity,
     /// The winner has fewer resources.
     Load,
-    /// It runs there already.
+    /// The resource already runs on the winner.
     Running,
     /// The winner's name comes first.
     Name,
-    /// The caller of the assignment preferred the winner.
+    /// The winner was the preferred node; see [`DecisionKind::Preferred`].
     Preferred,
 }
 
@@ -143,15 +143,16 @@ pub enum DecisionKind {
     /// A preferred node (an instance's current node or a migration target) scored at least as high
     /// as any other.
     Preferred,
-    /// Nodes are equally good, and it runs on one of them.
+    /// Several nodes have the best score, and the resource already runs on one of them.
     Stays,
-    /// It is not managed: it stays where it is.
+    /// The resource is unmanaged and stays on its node.
     Unmanaged,
     /// `stop-all-resources`
     StopAll,
     /// A mandatory colocation has no matching primary instance.
     NoColocatedInstance(ColIx),
-    /// An interleaved ordering has no matching instance of this resource on the same node.
+    /// An interleaved ordering requires an instance of the given clone or bundle on the same node,
+    /// and none is there.
     NoInterleavedInstance(RscIx),
 }
 
@@ -198,7 +199,7 @@ pub enum Verdict {
     Negative,
     /// `promoted-max` has been reached.
     Max,
-    /// The partition has no quorum, and policy is to freeze.
+    /// The partition has no quorum, and `no-quorum-policy` is `freeze`.
     Frozen,
     /// It is unassigned, or its node is unusable or has reached `promoted-node-max`.
     NoPlace,
@@ -264,6 +265,7 @@ pub enum Restart {
 /// Everything recorded during one run.
 #[derive(Clone, Debug, Default)]
 pub struct Trace {
+    /// The copy of each resource's score table, as last recorded.
     shadow: Vec<NodeTable>,
     /// Changes of scores by resource, in the order in which they happened.
     scores: Vec<Vec<Contribution>>,
@@ -275,11 +277,11 @@ pub struct Trace {
     pub promoted: Vec<Promotion>,
     /// Why resources have to be stopped and started.
     pub restarts: HashMap<RscIx, Restart>,
-    /// For each action, the first action that made it required.
+    /// For each action, the action that first made it required.
     pub required_by: HashMap<ActIx, ActIx>,
-    /// For each action, the first action that blocked it.
+    /// For each action, the action that first blocked it.
     pub blocked_by: HashMap<ActIx, ActIx>,
-    /// Where relations of actions come from.
+    /// The origins of each relation, by its `first` and `then` action.
     pub relations: HashMap<(ActIx, ActIx), Vec<Origin>>,
     /// The origin of each ordering, by index.
     ordering_origins: Vec<Option<Origin>>,

@@ -133,6 +133,7 @@ impl Scheduler {
         }
         let at = self.cluster.node_position(name);
         self.cluster.node_order.insert(at, ix);
+        // Of several nodes with the same id, the first in name order is found.
         let same_id = self.cluster.node_by_id.entry(id.to_ascii_lowercase()).or_insert(ix);
         if text::compare_names(name, &self.cluster.nodes[*same_id].name).is_le() {
             *same_id = ix;
@@ -199,7 +200,8 @@ impl Scheduler {
         self.cluster.nodes[node].utilization.extend(to_numbers(found));
     }
 
-    /// Creates the nodes that resources provide, and the connections of guests.
+    /// Creates the remote and guest nodes that resources define. Returns `resources` with a
+    /// connection resource added for each guest node.
     fn unpack_remote_nodes(&mut self, mut resources: Element) -> Element {
         let mut connections: Vec<Element> = Vec::new();
         let all: Vec<Arc<Element>> = resources.shared_children().cloned().collect();
@@ -329,7 +331,8 @@ impl Scheduler {
     }
 
     /// Like [`add_score`](Self::add_score). `default` marks the initial score of a symmetric
-    /// cluster, which skips resources with exclusive discovery and nodes that are never probed.
+    /// cluster, which is not added for resources with exclusive discovery or on nodes that are
+    /// never probed.
     pub(crate) fn add_score_unless(
         &mut self,
         rsc: RscIx,
@@ -386,6 +389,7 @@ pub(crate) fn is_resource(name: &str) -> bool {
     matches!(name, "primitive" | "group" | "clone" | "master" | "bundle")
 }
 
+/// Whether the element defines a connection to a remote node (`ocf:pacemaker:remote`).
 pub(crate) fn is_connection_xml(xml: &Element) -> bool {
     let is = |attr: &str, word: &str| xml.get(attr).is_some_and(|v| v.eq_ignore_ascii_case(word));
     is("class", "ocf") && is("provider", "pacemaker") && is("type", "remote")

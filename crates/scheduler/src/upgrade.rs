@@ -11,9 +11,10 @@ use ecow::EcoString;
 use hashbrown::HashMap;
 use xml::{Element, Node};
 
-/// The schema whose syntax the scheduler understands.
+/// The schema whose syntax the scheduler understands: `pacemaker-4.0`.
 pub const SCHEMA: Version = 400;
 
+/// Starts the id of a copy that replaces a reference with its own `name`.
 const PREFIX: &str = "pcmk__3_10_upgrade-";
 
 /// Returns the normalized CIB, without copying if nothing changes. A CIB that matches no schema is
@@ -34,7 +35,9 @@ pub fn upgrade(cib: &Arc<Element>) -> Arc<Element> {
     cib
 }
 
+/// Replaces each element that has an `id-ref` with a copy of the element that it refers to.
 fn resolve_references(cib: &mut Arc<Element>) {
+    // By element name and id. `None` marks an ambiguous id, which is not resolved.
     let mut index: HashMap<(EcoString, EcoString), Option<Arc<Element>>> = HashMap::new();
     fn collect(at: &Element, index: &mut HashMap<(EcoString, EcoString), Option<Arc<Element>>>) {
         for child in at.shared_children() {
@@ -61,7 +64,7 @@ fn resolve_in(
     depth: usize,
 ) {
     if depth > 64 {
-        return; // a reference to something that contains it
+        return; // An element probably refers to one of its ancestors.
     }
     for node in at.nodes_mut() {
         let Node::Element(child) = node else { continue };

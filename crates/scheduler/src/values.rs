@@ -28,14 +28,14 @@ const BOOLEANS: [(&str, &str); 11] = [
     ("collocated", "true"),
 ];
 
-/// Scores, and their defaults.
+/// Meta attributes that are scores, and their defaults.
 const SCORES: [(&str, &str); 3] =
     [("resource-stickiness", "0"), ("priority", "0"), ("migration-threshold", "INFINITY")];
 
-/// Numbers of instances.
+/// Meta attributes that are numbers of instances.
 const COUNTS: [&str; 4] = ["clone-max", "clone-node-max", "promoted-max", "promoted-node-max"];
 
-/// Ranges of a `date_spec`.
+/// The attributes of a `date_spec` that are ranges.
 const RANGES: [&str; 10] = [
     "years",
     "months",
@@ -79,6 +79,7 @@ pub(crate) fn check_values(cluster: &mut Cluster, rsc: RscIx) {
     }
 }
 
+/// The severity, source and text of the message for an invalid value.
 fn check_meta_value(
     cluster: &Cluster,
     rsc: RscIx,

@@ -58,8 +58,8 @@ pub enum EventError {
 /// The nodes on which a resource runs, with its role on each.
 pub type Locations = Vec<(EcoString, Role)>;
 
-/// The locations of all primitives. Clone instances are combined under the id without an instance
-/// number.
+/// The locations of all primitives, by *unit*: the id of a primitive without an instance number.
+/// All instances of a cloned primitive thus share one entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Placement(pub BTreeMap<EcoString, Locations>);
 
@@ -126,6 +126,7 @@ pub fn settle(cib: &Arc<Element>, settings: SettleOptions<'_>) -> Settled {
         input: settings.input,
     };
     let options = PlanOptions { input: settings.input, ..PlanOptions::default() };
+    // The result of the latest transition.
     let mut before: Option<(Placement, ClusterState)> = None;
     for _ in 0..ROUNDS_MAX {
         let plan = schedule(&cib, options);
@@ -146,6 +147,7 @@ pub fn settle(cib: &Arc<Element>, settings: SettleOptions<'_>) -> Settled {
         let after = status(&cib, settings.input);
         let placement = after.placement();
         let fulfilled = wanted.is_some_and(|wanted| wanted == placement);
+        // Stop after a transition that has an empty summary and leaves the placement unchanged.
         // Actions whose results the simulation does not record would be repeated indefinitely.
         let only_checks = !visible && before.as_ref().is_some_and(|(was, _)| *was == placement);
         before = Some((placement, after));
@@ -160,7 +162,8 @@ pub fn settle(cib: &Arc<Element>, settings: SettleOptions<'_>) -> Settled {
     settled
 }
 
-/// The placement after which another transition would be empty. `None` if an unclean node is online.
+/// The placement after which another transition would be empty. `None` if an unclean node is
+/// online.
 fn planned_placement(plan: &Plan) -> Option<Placement> {
     let cluster = plan.cluster();
     let mut wanted = Placement::default();

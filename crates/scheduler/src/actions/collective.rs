@@ -50,6 +50,8 @@ impl Scheduler {
         }
     }
 
+    /// Creates the actions of the instances, and the start and stop pseudo actions of their clone
+    /// or bundle.
     fn create_instances(&mut self, collective: RscIx, instances: &[RscIx]) {
         let mut activity = InstanceActivity::default();
         for instance in instances {
@@ -81,6 +83,7 @@ impl Scheduler {
         }
     }
 
+    /// Creates the promote and demote pseudo actions of a clone, and orders its notifications.
     fn create_promotable(&mut self, clone: RscIx) {
         let (mut promoting, mut demoting) = (false, false);
         for child in self.cluster.rscs[clone].children.clone() {

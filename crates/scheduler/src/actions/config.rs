@@ -18,6 +18,7 @@ use crate::model::{AGENT, Variant};
 use crate::scores::ScoreLine;
 use crate::text::{op_key, parse_interval_ms_attr};
 
+/// The reason recorded for a restart or reload after a configuration change.
 const DEFINITION: &str = "resource definition change";
 
 impl Scheduler {
@@ -43,6 +44,7 @@ impl Scheduler {
             let absent = std::mem::take(&mut self.cluster.nodes[node].absent);
             let mut absent = absent.into_iter();
             for history in histories.children_named("lrm_resource") {
+                // A probe found the resource stopped, and its agent is unchanged.
                 if let Some(rsc) = absent.next().flatten()
                     && !self.cluster.rscs[rsc].active.contains(&node)
                 {
@@ -77,6 +79,7 @@ impl Scheduler {
         }
         let ops = sorted_ops(history);
         let (start, stop) = active_window(&ops);
+        // The resource has stopped since its last start.
         if start < stop {
             return;
         }
@@ -152,6 +155,8 @@ impl Scheduler {
         AGENT.into_iter().zip(own).all(|(name, own)| own.as_deref() == history.get(name))
     }
 
+    /// Whether the agent differs from the history's. If so, this also schedules unfencing for a
+    /// fence device, and a restart if the resource is `active`.
     fn agent_changed(&mut self, rsc: RscIx, node: NodeIx, history: &Element, active: bool) -> bool {
         let changed = !self.has_agent(rsc, history);
         if changed {
@@ -164,6 +169,8 @@ impl Scheduler {
         changed
     }
 
+    /// Whether the configuration of a recorded operation has changed. If so, this also schedules
+    /// the restart, reload, rescheduling or cancellation.
     fn config_changed(&mut self, rsc: RscIx, node: NodeIx, op: &Arc<Element>) -> bool {
         let interval = parse_interval_ms_attr(op);
         let task: EcoString = op.get("operation").unwrap_or("").into();
@@ -250,6 +257,7 @@ impl Scheduler {
         }
     }
 
+    /// Schedules deletion of the resource from the node's executor and history.
     fn schedule_cleanup(&mut self, rsc: RscIx, node: NodeIx) {
         let n = &self.cluster.nodes[node];
         if self.cluster.rscs[rsc].failed || n.unclean || !n.online {

@@ -1,4 +1,6 @@
 //! Schedules fencing and clean shutdowns of nodes. Source: `spec/scheduler-actions.md` §10.
+//!
+//! A *launcher* is the virtual machine or container resource that provides a guest node.
 
 use ecow::eco_format;
 
@@ -63,6 +65,7 @@ impl Scheduler {
                 );
             }
         }
+        // The DC is fenced or shut down last, because it runs the transition.
         if let Some(dc) = dc_action {
             if self.actions[dc].task == "do_shutdown" {
                 for shutdown in shutdowns.iter().rev() {
@@ -75,6 +78,7 @@ impl Scheduler {
         }
     }
 
+    /// Creates the shutdown action of a node, ordered after the stops of its resources.
     fn shutdown_op(&mut self, node: NodeIx) -> ActIx {
         let key = eco_format!("do_shutdown-{}", self.cluster.nodes[node].name);
         let shutdown = self.action(None, &key, "do_shutdown", Some(node), false);
@@ -158,7 +162,8 @@ impl Scheduler {
         }
     }
 
-    /// Source: §10.1.
+    /// Orders the actions of all managed resources relative to the fencing of a node. Source:
+    /// §10.1.
     fn order_vs_fencing(&mut self, node: NodeIx, fence: ActIx) {
         for top in self.cluster.top.clone() {
             self.order_tree_vs_fencing(top, node, fence);
@@ -201,8 +206,9 @@ impl Scheduler {
         }
     }
 
-    /// Whether the guest's launcher will be probed through this connection. The fencing of the
-    /// guest may have to wait for that probe, and then the connection must not wait for it.
+    /// Whether the guest's launcher will be probed on the remote node of this connection. The
+    /// fencing of the guest may have to wait for that probe, so the connection's start must not
+    /// wait for the fencing.
     fn probes_launcher_through(&self, connection: RscIx, guest: NodeIx) -> bool {
         let launcher = self.cluster.guest_launcher(guest);
         let Some(launcher) = launcher.filter(|it| self.cluster.rscs[*it].managed) else {
@@ -230,8 +236,11 @@ impl Scheduler {
             || siblings.is_some_and(|clone| self.cluster.rscs[clone].children.iter().any(known))
     }
 
+    /// Turns stops and demotions on the fenced node into pseudo actions, because fencing implies
+    /// them.
     fn order_stops_vs_fencing(&mut self, rsc: RscIx, node: NodeIx, fence: ActIx) {
         let id = self.cluster.rscs[rsc].id.clone();
+        // The stop counts as complete only after the fencing.
         let implicit = self.cluster.rscs[rsc].needs_fencing || self.cluster.is_guest(node);
         let bundled = self.cluster.is_bundled(rsc);
         let outer = self.cluster.top_below_bundle(rsc);

@@ -19,6 +19,8 @@ impl Scheduler {
                 .is_some_and(|assigned| !self.cluster.nodes[assigned].unclean)
     }
 
+    /// Creates `migrate_to` and `migrate_from`, and turns the start into a pseudo action. A
+    /// migration that is already under way needs only `migrate_from`.
     pub(crate) fn create_migration(&mut self, rsc: RscIx, source: NodeIx, target: NodeIx) {
         let start = self.task_action(rsc, "start", Some(target), true);
         let stop = self.stop_action(rsc, source, true);

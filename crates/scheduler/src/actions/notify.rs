@@ -26,6 +26,8 @@ struct NotifyLists {
 }
 
 impl Scheduler {
+    /// Creates a notification pseudo action for `base`. `kind` is `pre`, `confirmed-pre`, `post` or
+    /// `confirmed-post`.
     fn notify_pseudo(&mut self, rsc: RscIx, base: ActIx, task: &str, kind: &str) -> ActIx {
         let base_task = self.actions[base].task.clone();
         let optional = self.actions[base].is(flag::OPTIONAL);
@@ -167,7 +169,8 @@ impl Scheduler {
         notify_lists
     }
 
-    /// Formats entries as space-separated lists of resource ids and node names.
+    /// Formats entries as space-separated lists of resource ids and node names. An empty list is a
+    /// single space. Entries without a node are skipped unless `single` is set.
     fn format_entries(&self, mut entries: Vec<Entry>, single: bool) -> (EcoString, EcoString) {
         let id_of = |entry: &Entry| self.cluster.rscs[entry.0].id.clone();
         entries.sort_by(|a, b| {
@@ -275,7 +278,8 @@ impl Scheduler {
         self.notify_instances(clone, task, set, &keys, own_empty);
     }
 
-    /// Creates the notifications of a set for all instances.
+    /// Creates the notifications of a set for all instances. `keys` are the `notify_*` variables.
+    /// `own_empty` means that no instance performs `task`.
     fn notify_instances(
         &mut self,
         clone: RscIx,
@@ -368,6 +372,8 @@ impl Scheduler {
         self.notify_action(leaf, node, set.post, set.post_done, true, set, keys);
     }
 
+    /// Notifies one instance between the pseudo actions `pseudo` and `done`. For a `post`
+    /// notification, the instance's recurring operations also wait for the end of the set.
     fn notify_action(
         &mut self,
         leaf: RscIx,

@@ -54,6 +54,8 @@ impl Scheduler {
         true
     }
 
+    /// Whether a restart skips this node, because `multiple-active=stop_unexpected` keeps the
+    /// resource running there.
     fn is_expected(&self, rsc: RscIx, node: Option<NodeIx>) -> bool {
         let r = &self.cluster.rscs[rsc];
         self.recovery[rsc].stop_unexpected
@@ -139,6 +141,7 @@ impl Scheduler {
             self.cluster.rscs[rsc].next_role =
                 if assigned.is_none() { Role::Stopped } else { Role::Started };
         }
+        // `all` counts the active nodes, and `clean` those that are online and not unclean.
         let (current, all, clean) = self.cluster.active_choice(rsc);
         for node in self.cluster.rscs[rsc].dangling_sources.clone() {
             let stop = self.stop_action(rsc, node, false);
@@ -258,6 +261,7 @@ impl Scheduler {
         self.recovery[rsc].restarting = false;
     }
 
+    /// Creates the required actions that lead from the current role to the next role.
     fn role_steps(&mut self, rsc: RscIx, assigned: Option<NodeIx>) {
         let mut role = self.cluster.rscs[rsc].orig_role;
         while role != self.cluster.rscs[rsc].next_role {

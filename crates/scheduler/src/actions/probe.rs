@@ -1,5 +1,7 @@
 //! Schedules probes wherever the state of a resource on a node is unknown.
 //! Source: `spec/scheduler-actions.md` §5.
+//!
+//! A *launcher* is the virtual machine or container resource that provides a guest node.
 
 use crate::Scheduler;
 use crate::action::{End, flag, rel};
@@ -40,6 +42,7 @@ impl Scheduler {
         }
     }
 
+    /// Returns true if a probe was created for the resource or a descendant.
     fn probe(&mut self, rsc: RscIx, node: NodeIx) -> bool {
         match self.cluster.rscs[rsc].variant {
             Variant::Primitive => self.create_probe(rsc, node),
@@ -79,6 +82,7 @@ impl Scheduler {
                     && self.cluster.rscs[*r].probed.get(node).is_some()
             })
         };
+        // One instance of an anonymous clone is probed on behalf of all.
         let chosen = children
             .iter()
             .find(|child| known(child))
@@ -146,8 +150,8 @@ impl Scheduler {
         self.cluster.nodes.ids().any(|node| self.cluster.nodes[node].online && !is_probed(node))
     }
 
-    /// The task that would create a conflicting second copy of a resource, if the resource is
-    /// running undetected in the guest.
+    /// The task that would conflict with a copy of the resource that is running undetected in the
+    /// guest.
     fn task_unsafe_until_probed(&self, rsc: RscIx, guest: NodeIx) -> Option<&'static str> {
         let outer = self.cluster.top_below_bundle(rsc);
         let o = &self.cluster.rscs[outer];
@@ -233,6 +237,7 @@ impl Scheduler {
         self.actions[probe].flags &= !flag::OPTIONAL;
         self.order_after_unfencing(rsc, node, probe, rel::ORDERED);
         let r = &self.cluster.rscs[rsc];
+        // The expected exit status: 7 is "not running", 8 is "promoted", and the default is 0.
         let target = if !r.active.contains(&node) {
             Some("7")
         } else if r.orig_role == Role::Promoted {

@@ -13,8 +13,10 @@ use crate::text::{op_key, parse_interval};
 
 struct Recurring {
     name: String,
+    /// In milliseconds.
     interval: u32,
     key: EcoString,
+    /// `Unknown` if the operation names no role.
     role: Role,
 }
 
@@ -90,6 +92,7 @@ impl Scheduler {
         }
     }
 
+    /// Whether the operation is already running on the node and need not be scheduled again.
     fn keep_optional(&self, rsc: RscIx, node: Option<NodeIx>, key: &str, start: ActIx) -> bool {
         let Some(node) = node else { return false };
         if self.actions[start].not(flag::OPTIONAL) {
@@ -99,6 +102,7 @@ impl Scheduler {
         !known.is_empty() && known.iter().all(|a| self.actions[*a].not(flag::RESCHEDULE))
     }
 
+    /// The actions with this key on this node. Actions without a node do not match.
     fn exact_actions(&self, rsc: RscIx, key: &str, node: NodeIx) -> Vec<ActIx> {
         self.actions
             .of(rsc)
@@ -111,6 +115,7 @@ impl Scheduler {
             .collect()
     }
 
+    /// Schedules an operation on the assigned node, or cancels it if it is for another role.
     fn recurring_active(&mut self, rsc: RscIx, start: ActIx, node: Option<NodeIx>, op: &Recurring) {
         let next_role = self.cluster.rscs[rsc].next_role;
         let optional = self.keep_optional(rsc, node, &op.key, start);
@@ -134,6 +139,7 @@ impl Scheduler {
             self.actions[monitor].flags &= !flag::RUNNABLE;
         }
         if next_role == Role::Promoted {
+            // Exit status 8 is "promoted".
             self.actions[monitor].meta.insert("op_target_rc".into(), "8".into());
         }
         if node.is_none() || self.cluster.rscs[rsc].managed {
@@ -152,6 +158,7 @@ impl Scheduler {
         }
     }
 
+    /// Cancels an operation before the role change that makes it obsolete.
     fn cancel_for_role(&mut self, rsc: RscIx, node: NodeIx, op: &Recurring) {
         let cancel = self.cancel_action(rsc, &op.name, op.interval, node);
         let r = &self.cluster.rscs[rsc];
@@ -167,6 +174,8 @@ impl Scheduler {
         self.order(first, then, rel::FIRST_BLOCKS_THEN);
     }
 
+    /// Cancels an operation with `role=Stopped` on the assigned node, and schedules it on all
+    /// others. Anonymous clones do not support such operations.
     fn recurring_inactive(&mut self, rsc: RscIx, assigned: Option<NodeIx>, op: &Recurring) {
         if !self.cluster.rscs[rsc].unique {
             return;
@@ -194,6 +203,7 @@ impl Scheduler {
 
     fn inactive_monitor(&mut self, rsc: RscIx, node: NodeIx, op: &Recurring, optional: bool) {
         let monitor = self.action(Some(rsc), &op.key, &op.name, Some(node), optional);
+        // Exit status 7 is "not running".
         self.actions[monitor].meta.insert("op_target_rc".into(), "7".into());
         let managed = self.cluster.rscs[rsc].managed;
         if managed {

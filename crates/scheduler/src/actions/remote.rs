@@ -14,10 +14,16 @@ use crate::trace::Origin;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ConnectionState {
+    /// It will start but is not active yet, or it is waiting for `reconnect_interval` after
+    /// fencing.
     Unknown,
+    /// It is active on a healthy cluster node.
     Alive,
+    /// It is migrating, or will be recovered from a lost cluster node.
     Moving,
+    /// It or its cluster node has failed, and it will not run anywhere.
     Failed,
+    /// It is stopped or will stop, without a failure.
     Stopped,
 }
 
@@ -151,6 +157,7 @@ impl Scheduler {
         self.actions[ix].meta_int("interval").is_some_and(|ms| ms > 0)
     }
 
+    /// Orders the start of the connection before the action.
     fn connection_start_first(&mut self, connection: RscIx, ix: ActIx, flags: u32) {
         let start = End::key(connection, op_key(&self.cluster.rscs[connection].id, "start", 0));
         self.order(
@@ -160,11 +167,14 @@ impl Scheduler {
         );
     }
 
+    /// Orders the stop of the connection after the action.
     fn connection_stop_last(&mut self, connection: RscIx, ix: ActIx, flags: u32) {
         let stop = End::key(connection, op_key(&self.cluster.rscs[connection].id, "stop", 0));
         self.order(End { action: Some(ix), ..End::default() }, stop, flags | rel::ORDERED);
     }
 
+    /// Orders an action on a guest node relative to the connection and the launcher (the guest's
+    /// virtual machine or container).
     fn order_on_guest(&mut self, ix: ActIx, node: NodeIx, connection: RscIx) {
         let Some(launcher) = self.cluster.rscs[connection].launcher else { return };
         let launcher_failed = self.cluster.rscs[launcher].failed;

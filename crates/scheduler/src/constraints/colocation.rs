@@ -25,6 +25,7 @@ impl Scheduler {
         }
     }
 
+    /// Orders `first` to leave its role on a node before `then` takes its own role there.
     fn anti_colocation_order(
         &mut self,
         first: RscIx,
@@ -126,6 +127,7 @@ impl Scheduler {
         }
     }
 
+    /// The constraint's `influence`. It defaults to the dependent's `critical` meta attribute.
     fn influence(&self, explicit: Option<&str>, rsc: RscIx) -> bool {
         explicit.and_then(parse_bool).unwrap_or(self.cluster.rscs[rsc].critical)
     }
@@ -164,6 +166,7 @@ impl Scheduler {
         });
     }
 
+    /// Colocates the members of one set with each other.
     fn colocate_set(&mut self, id: &str, set: &Element, score: i32, influence: Option<&str>) {
         let score = match set.get("score") {
             Some(text) => match score::parse(text, self.cluster.options.health) {
@@ -199,6 +202,8 @@ impl Scheduler {
         }
     }
 
+    /// Colocates two consecutive sets. If sequential, `dependents` is represented by its first
+    /// member, and `primaries` by its last.
     fn colocate_pair(
         &mut self,
         id: &str,
@@ -247,6 +252,7 @@ impl Scheduler {
     }
 }
 
+/// Copies an attribute, if it is present, under another name.
 fn copy(from: &Element, name: &str, to: &mut Element, as_name: &str) {
     if let Some(value) = from.get(name) {
         to.set(as_name, value);

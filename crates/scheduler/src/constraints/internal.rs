@@ -109,6 +109,7 @@ impl Scheduler {
         }
     }
 
+    /// The pseudo action that marks when all stops have freed their capacity on the node.
     fn load_stopped(&mut self, node: NodeIx) -> crate::ids::ActIx {
         let name = format!("load_stopped_{}", self.cluster.nodes[node].name);
         let ix = self.pseudo_op(&name);
@@ -119,6 +120,8 @@ impl Scheduler {
         ix
     }
 
+    /// Orders stops before starts and migrations on each node, so that its capacity is not
+    /// exceeded.
     fn order_load(&mut self, rsc: RscIx, allowed: &[NodeIx]) {
         let flags = rel::IF_ON_SAME_NODE_OR_TARGET;
         for node in self.cluster.rscs[rsc].active.clone() {
@@ -135,6 +138,8 @@ impl Scheduler {
         }
     }
 
+    /// Constrains a resource relative to its launcher: the virtual machine or container that it
+    /// runs in or connects to.
     fn launched_internal(&mut self, rsc: RscIx, launcher: RscIx) {
         let nesting = self.cluster.rscs[rsc].remote_nesting_allowed;
         let is_connection = self.cluster.rscs[rsc].is_connection;
@@ -189,6 +194,8 @@ impl Scheduler {
             id: "#resource-with-container".into(),
             dependent: rsc,
             primary: launcher,
+            // A bundle's container may run on a remote node, where its connection cannot follow, so
+            // that colocation is only a preference.
             score: if nesting { 10_000 } else { INFINITY },
             dependent_role: Role::Unknown,
             primary_role: Role::Unknown,
@@ -222,6 +229,8 @@ impl Scheduler {
                     influence: self.cluster.rscs[member].critical,
                 });
             }
+            // `down` orders the group's stop or demote before the member's. `post_down` orders the
+            // member's before the group's completion, and `up` does so for start and promote.
             let (mut down, mut post_down) = (rel::THEN_GRAPHS_FIRST, rel::FIRST_GRAPHS_THEN);
             if previous.is_none() && ordered {
                 down |= rel::ORDERED;

@@ -129,6 +129,8 @@ impl Scheduler {
         }
     }
 
+    /// Unpacks a location constraint for one resource. `role` and `score_text` come from a resource
+    /// set and override the constraint's. `submatches` are the captures of `rsc-pattern`.
     fn location_of(
         &mut self,
         xml: &Element,
@@ -180,6 +182,7 @@ impl Scheduler {
         }
     }
 
+    /// The nodes on which the rule passes, with their scores.
     fn nodes_by_rule(
         &mut self,
         rule: &Element,
@@ -253,6 +256,7 @@ impl Scheduler {
                 self.apply_location_to(rsc, location, false);
                 let colocated = self.cluster.rscs[rsc].colocated;
                 for (i, member) in self.cluster.rscs[rsc].children.clone().into_iter().enumerate() {
+                    // Only the first member of a colocated group gets the score.
                     self.apply_location_to(member, location, colocated && i > 0);
                 }
             }

@@ -21,6 +21,7 @@ enum Kind {
 enum Symmetry {
     Symmetric,
     Asymmetric,
+    /// The implied reverse of a symmetric constraint, such as the stop order for a start order.
     Inverse,
 }
 
@@ -268,6 +269,8 @@ impl Scheduler {
         found
     }
 
+    /// How many instances of a clone must be runnable before `then` may run; 0 for an ordinary
+    /// ordering. `require-all=false` means 1.
     fn clone_min(&self, rsc: RscIx, xml: &Element) -> i32 {
         if self.cluster.rscs[rsc].variant != Variant::Clone {
             return 0;
@@ -278,6 +281,8 @@ impl Scheduler {
         i32::from(xml.get("require-all").and_then(parse_bool) == Some(false))
     }
 
+    /// Orders `then` after a pseudo action that is runnable if at least `min` instances of `first`
+    /// are.
     fn order_clone_min(
         &mut self,
         id: &str,
@@ -315,6 +320,7 @@ impl Scheduler {
         }
     }
 
+    /// Orders the members of one resource set.
     fn order_within(&mut self, set: &Element, kind: Kind, symmetry: Symmetry) {
         let task = set.get("action").unwrap_or("start");
         let kind = match set.get("kind") {
@@ -351,6 +357,7 @@ impl Scheduler {
         }
     }
 
+    /// Orders the members of `set1` before those of `set2`.
     fn order_between(&mut self, set1: &Element, set2: &Element, kind: Kind, symmetry: Symmetry) {
         let inverted = symmetry == Symmetry::Inverse;
         let mut task = |set: &Element| -> Option<EcoString> {
@@ -377,6 +384,8 @@ impl Scheduler {
             }
             return;
         }
+        // Only with an explicit `sequential="true"` does the first or last member represent its
+        // set. Otherwise every member is ordered, as in Pacemaker.
         let explicit = |set: &Element| set.get("sequential").and_then(parse_bool) == Some(true);
         let ends =
             |members: Vec<Option<RscIx>>, set: &Element, first: bool| -> Vec<Option<RscIx>> {

@@ -60,6 +60,7 @@ impl Scheduler {
         }
     }
 
+    /// Applies the consequences of a ticket that is not granted or is in standby.
     fn apply_ticket(
         &mut self,
         rsc: RscIx,

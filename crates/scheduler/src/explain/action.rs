@@ -138,6 +138,7 @@ pub(super) fn why_needed(plan: &Plan, ix: ActIx) -> Vec<String> {
     why
 }
 
+/// A suffix that names the order constraints between two actions; empty if there are none.
 fn by_constraint(plan: &Plan, a: ActIx, b: ActIx) -> String {
     let Some(trace) = &plan.trace else { return String::new() };
     let found = trace.relations.get(&(a, b)).or_else(|| trace.relations.get(&(b, a)));
@@ -245,6 +246,7 @@ fn stop_cause(plan: &Plan, ix: ActIx, rsc: RscIx) -> String {
     }
 }
 
+/// [`why_unassigned`] as a clause: it starts in lower case and has no final period.
 fn unassigned_clause(plan: &Plan, rsc: RscIx) -> String {
     let text = why_unassigned(plan, rsc);
     let text = text.trim_end_matches('.');
@@ -274,6 +276,7 @@ pub(super) fn why_blocked(plan: &Plan, ix: ActIx) -> Vec<String> {
     if why.is_empty() { implied_obstacle(plan, ix, 0).into_iter().collect() } else { why }
 }
 
+/// Follows the trace from each blocked action to the one that blocks it.
 fn why_blocked_chain(plan: &Plan, ix: ActIx) -> Vec<String> {
     let mut why = Vec::new();
     let mut at = ix;

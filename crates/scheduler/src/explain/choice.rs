@@ -10,6 +10,7 @@ use crate::{Cluster, Plan};
 /// If all nodes are rejected for the same reason, at most this many are listed by name.
 const MANY_NODES: usize = 3;
 
+/// Rates each node for the resource, the best first. `on` limits the result to one node.
 pub(super) fn node_views(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<NodeView> {
     let decision = plan.trace.as_ref().and_then(|trace| trace.decision(rsc));
     let mut order: Vec<NodeIx> =
@@ -189,6 +190,7 @@ pub(super) fn promotion_view(plan: &Plan, rsc: RscIx) -> Option<PromotionView> {
     })
 }
 
+/// Explains in a clause why the cluster does not manage a resource.
 pub(crate) fn why_unmanaged(state: &Cluster, rsc: RscIx) -> String {
     let r = &state.rscs[rsc];
     if state.options.maintenance {

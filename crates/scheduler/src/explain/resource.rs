@@ -64,7 +64,7 @@ fn member_reports(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<ResourceRe
     };
     members
         .into_iter()
-        // Spare instances that were never meant to run would only be noise.
+        // Omit clone instances that are inactive and have no node left to run on.
         .filter(|member| {
             r.variant != Variant::Clone
                 || on.is_some()
@@ -247,6 +247,7 @@ pub(super) fn required_action(
     })
 }
 
+/// Why the resource's start on the node cannot run; `None` if it can, or if there is no start.
 pub(crate) fn blocked_start(plan: &Plan, rsc: RscIx, node: NodeIx) -> Option<String> {
     let start = plan.actions.of(rsc).iter().copied().find(|ix| {
         let action = &plan.actions[*ix];

@@ -282,6 +282,7 @@ fn colocation_name(plan: &Plan, ix: ColIx) -> String {
     }
 }
 
+/// A relative clause that names the nodes assigned to a colocation's primary.
 fn primary_place(plan: &Plan, primary: RscIx, role: Role) -> String {
     let mut places = Vec::new();
     for leaf in plan.cluster.leaves(primary) {
@@ -298,6 +299,7 @@ fn primary_place(plan: &Plan, primary: RscIx, role: Role) -> String {
     }
 }
 
+/// Describes a score that a dependent gets from its primary.
 fn colocation_term(plan: &Plan, ix: ColIx, contribution: &Contribution, term: &mut Term) {
     let c = &plan.constraints[ix];
     term.source = "colocation";
@@ -327,6 +329,7 @@ fn colocation_term(plan: &Plan, ix: ColIx, contribution: &Contribution, term: &m
     term.text = format!("{relation} ({}{attribute})", colocation_name(plan, ix));
 }
 
+/// Describes a score that a primary gets from the preferences of its dependent.
 fn dependents_term(plan: &Plan, ix: ColIx, contribution: &Contribution, term: &mut Term) {
     let c = &plan.constraints[ix];
     term.source = "dependent";

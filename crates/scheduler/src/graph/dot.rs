@@ -45,7 +45,8 @@ impl Plan {
         name
     }
 
-    /// Formats the graph in the dot language. `all_actions` includes optional actions.
+    /// Formats the graph in the dot language. `all_actions` includes optional and unmanaged
+    /// actions, and `verbose` appends each action's number to its name.
     pub fn to_dot(&self, all_actions: bool, verbose: bool) -> String {
         let mut out = String::from(" digraph \"g\" {\n");
         let mut shown = vec![false; self.actions.len()];

@@ -30,7 +30,9 @@ impl Plan {
         })
     }
 
-    /// The cluster node that executes an action on a remote or guest node.
+    /// The cluster node through which an action on a remote or guest node is routed. If the
+    /// connection moves, that is its old node for actions that precede the move, and otherwise its
+    /// new node.
     fn router(&self, ix: ActIx, node: NodeIx) -> Option<NodeIx> {
         let action = &self.actions[ix];
         if !self.cluster.is_remote_kind(node) || action.task == "stonith" {
@@ -126,6 +128,8 @@ impl Plan {
         }
     }
 
+    /// Adds the `primitive` child that identifies the resource and its agent, and any shutdown
+    /// lock.
     fn add_primitive(&self, ix: ActIx, rsc: RscIx, xml: &mut Element) {
         let (action, r) = (&self.actions[ix], &self.cluster.rscs[rsc]);
         if let (Some(locked), Some(node)) = (r.lock_node, action.node)
@@ -162,6 +166,7 @@ impl Plan {
     fn attributes_element(&self, ix: ActIx) -> Element {
         let action = &self.actions[ix];
         let mut attrs = Attrs::new();
+        // An XML attribute name cannot start with a digit, so these become `param` children.
         let mut digits: Vec<(EcoString, EcoString)> = Vec::new();
         let usual = if self.compat_2_1 { FeatureSet::MIN } else { FeatureSet::MAX };
         let feature_set = self.cluster.feature_set.unwrap_or(usual);
@@ -219,7 +224,7 @@ impl Plan {
         element
     }
 
-    /// Adds the variables that describe the resource's clone or container to the agent.
+    /// Adds the variables that give the agent details of the resource's clone or container.
     fn add_environment(&self, rsc: RscIx, add: &mut dyn FnMut(&EcoString, &EcoString)) {
         let r = &self.cluster.rscs[rsc];
         match r.variant {
@@ -262,6 +267,7 @@ impl Plan {
         }
     }
 
+    /// Adds the physical host for an action on a guest node.
     fn add_host(&self, ix: ActIx, add: &mut dyn FnMut(&EcoString, &EcoString)) {
         let action = &self.actions[ix];
         let (Some(rsc), Some(node)) = (action.rsc, action.node) else { return };
@@ -283,6 +289,7 @@ impl Plan {
         add(&"CRM_meta_physical_host".into(), &self.cluster.nodes[host].name);
     }
 
+    /// Lists the nodes that the action takes down, so that the controller expects them to leave.
     fn add_downed(&self, ix: ActIx, xml: &mut Element) {
         let action = &self.actions[ix];
         let mut downed: Vec<EcoString> = Vec::new();

@@ -24,7 +24,7 @@ pub(super) fn log_ignored_failure(cluster: &mut Cluster, entry: &Entry) {
 
 /// Returns the message parts: the result, `TASK of RESOURCE on NODE at TIME`, and `rc=… id=…`.
 fn failure_parts(cluster: &Cluster, entry: &Entry) -> (String, String, String) {
-    // Only OCF exit statuses have a description here.
+    // Only OCF exit statuses are described; 190 and 191 are the two "degraded" ones.
     let code = i32::try_from(entry.rc).ok().filter(|rc| matches!(rc, 0..=9 | 190 | 191));
     let mut result = agent_status_text(code.unwrap_or(-1)).to_owned();
     if let Some(reason) = entry.xml.get("exit-reason").filter(|reason| !reason.is_empty()) {

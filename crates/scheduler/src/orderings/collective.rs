@@ -1,4 +1,5 @@
-//! Applies relations of clones and bundles to their instances, pairwise if they are interleaved.
+//! Applies the relations of clones and bundles (*collectives*) to their instances, pairwise if they
+//! are interleaved.
 //! Source: `spec/scheduler-actions.md` §11.5, last paragraph.
 
 use ecow::EcoVec;
@@ -34,6 +35,7 @@ impl Scheduler {
         self.meta_is_true(rsc, "interleave")
     }
 
+    /// [`Self::update_pair`] for a clone or bundle, with the same parameters and result.
     pub(crate) fn update_collective(
         &mut self,
         first: ActIx,
@@ -66,6 +68,7 @@ impl Scheduler {
     }
 
     /// Maps a replica's container to the resource inside it, for tasks that this resource performs.
+    /// `is_first` is true for the `first` side of the relation.
     fn acting_resource(&self, instance: RscIx, task: &str, is_first: bool) -> RscIx {
         if !self.cluster.rscs[instance].replica_container {
             return instance;
@@ -100,6 +103,8 @@ impl Scheduler {
         self.actions.newest(rsc, None, Some(task), node)
     }
 
+    /// Relates each instance of the `then` resource to the instance of the `first` resource on the
+    /// same node. An instance that requires such a partner and has none is unassigned.
     fn update_interleaved(
         &mut self,
         first: ActIx,
@@ -113,6 +118,7 @@ impl Scheduler {
             return 0;
         };
         let key = &self.actions[first].key;
+        // After a stop or demotion, instances are paired by their current node, not the next.
         let current = key.ends_with("_stopped_0") || key.ends_with("_demoted_0");
         let first_task = self.actions.instance_task(&self.cluster, first);
         let then_task = self.actions[then].task.clone();

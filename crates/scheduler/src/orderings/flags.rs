@@ -1,4 +1,5 @@
-//! Derives the flags of a group, clone or bundle action from the actions of its members.
+//! Derives the flags of an action of a *collective* (a group, clone or bundle) from the actions of
+//! its members.
 //! Source: `spec/scheduler-actions.md` §11.4.
 
 use ecow::EcoVec;
@@ -109,6 +110,8 @@ impl Actions {
         flags
     }
 
+    /// The flags of a clone's or bundle's action: required if any instance's action is, and
+    /// runnable if any instance's action is. Also clears flags of the action itself.
     pub(crate) fn collective_flags(
         &mut self,
         cluster: &Cluster,
@@ -140,7 +143,8 @@ impl Actions {
         flags
     }
 
-    /// The flags to use in a relation with an action on `node`.
+    /// The flags to use in a relation with an action on `node`. A clone's action counts as runnable
+    /// if it can run on any node.
     pub(crate) fn flags_for_relation(
         &mut self,
         cluster: &Cluster,

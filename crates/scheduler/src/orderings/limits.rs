@@ -14,6 +14,7 @@ const LOOP_STEPS_MAX: u32 = 5_000_000;
 
 /// Propagation does not converge.
 pub(super) struct Exceeded {
+    /// No limit was exceeded before, so the caller reports the error.
     pub is_first: bool,
 }
 

@@ -44,7 +44,9 @@ impl Scheduler {
         marked
     }
 
-    /// `relevant` caches [`Self::actions_before_restarts`], which is only needed if there are probes.
+    /// Orders a resource's probes before the instance starts and the restarts that depend on them.
+    /// `relevant` caches [`Self::actions_before_restarts`], which is only needed if there are
+    /// probes.
     fn order_then_probes(&mut self, rsc: RscIx, relevant: &mut Option<Vec<bool>>) {
         let key = self.actions.task_key(rsc, "monitor");
         let mut visited = HashSet::new();
@@ -84,7 +86,8 @@ impl Scheduler {
         }
     }
 
-    /// Orders a probe before the stops and demotions that its result could cause.
+    /// Orders a probe before the stops and demotions that its result could cause. Searches
+    /// recursively from `after`, an action that is ordered after the probe.
     fn order_restarts(
         &mut self,
         probe: ActIx,
@@ -176,6 +179,7 @@ impl Scheduler {
         if probes.is_empty() {
             return;
         }
+        // Orderings of exactly these kinds are copied unchanged.
         let exact = [rel::IF_REQUIRED_ON_SAME_NODE, rel::IF_ON_SAME_NODE_OR_TARGET];
         let flags = if exact.contains(&ordering.flags) {
             ordering.flags
@@ -191,6 +195,7 @@ impl Scheduler {
             for then in &thens {
                 let (p, t) = (&self.actions[*probe], &self.actions[*then]);
                 let same_node = p.node == t.node;
+                // Unfencing a node precedes its probes.
                 if t.task == "stonith"
                     && t.meta.get("stonith_action").is_some_and(|a| a == "on")
                     && same_node

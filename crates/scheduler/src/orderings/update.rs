@@ -86,6 +86,8 @@ impl Scheduler {
         action.node
     }
 
+    /// Applies the relation between `then` and its predecessor at index `at`. Returns the `first`
+    /// action that was used, and the [`FIRST`] and [`THEN`] bits.
     fn update_from(&mut self, then: ActIx, at: usize) -> (ActIx, u8) {
         let relation = self.actions[then].before[at];
         let mut first = relation.action;
@@ -127,7 +129,8 @@ impl Scheduler {
         (first, change)
     }
 
-    /// Maps a collective's action to its completion, which is what other resources wait for.
+    /// Maps an action of a group, clone or bundle to its completion (`start` to `running`), which
+    /// is what other resources wait for.
     fn ordered_as(&self, ix: ActIx) -> ActIx {
         let action = &self.actions[ix];
         let Some(rsc) = action.rsc else { return ix };
@@ -145,6 +148,8 @@ impl Scheduler {
         self.actions.newest(rsc, Some(&key), None, None).unwrap_or(ix)
     }
 
+    /// Applies each kind that is set in the relation to predecessor `at` of `then`. Returns the
+    /// [`FIRST`] and [`THEN`] bits.
     fn apply_relation(
         &mut self,
         first: ActIx,
@@ -297,6 +302,8 @@ impl Scheduler {
         self.after_relation(first, then, first_flags, then_flags, flags) | changed
     }
 
+    /// The last step of [`Self::apply_relation`]: forces actions into the graph, and makes `then`
+    /// unrunnable if it depends on the stop of a blocked, unmanaged resource.
     fn after_relation(
         &mut self,
         first: ActIx,
@@ -331,6 +338,10 @@ impl Scheduler {
     }
 
     /// Applies one kind of relation to two actions, and to the actions of the members of `rsc`.
+    ///
+    /// `kind` is the [`rel`] bit to apply. `flags` are the [`flag`] bits to assume for `first`, and
+    /// `filter` selects the ones to propagate. `node`, if given, limits the members' actions to
+    /// that node. Returns the [`FIRST`] and [`THEN`] bits.
     pub(crate) fn update_pair(
         &mut self,
         rsc: RscIx,
@@ -383,7 +394,8 @@ impl Scheduler {
         self.actions.set_reason(action, reason, false);
     }
 
-    /// Source: §11.5, base function.
+    /// [`Self::update_pair`] for the two actions alone, without members. Source: §11.5, "Base
+    /// function".
     pub(crate) fn update_base(
         &mut self,
         first: ActIx,
@@ -470,6 +482,8 @@ impl Scheduler {
         changed
     }
 
+    /// Applies `symmetrical=false`: if `first` cannot run, `then` becomes required but unrunnable,
+    /// unless it is optional and its resource is already in the resulting state.
     fn update_asymmetric(&mut self, first: ActIx, then: ActIx) {
         let Some(rsc) = self.actions[then].rsc else { return };
         if self.actions[first].is(flag::RUNNABLE) {
@@ -494,6 +508,8 @@ impl Scheduler {
         self.clear_because(then, flag::RUNNABLE, first);
     }
 
+    /// Applies [`rel::INTERMEDIATE_STOP`]: the stop `first` is required if `then` is, or if `then`
+    /// belongs to the same managed resource and cannot run.
     fn update_restart(&mut self, first: ActIx, then: ActIx, filter: u32) {
         let t = &self.actions[then];
         let required = filter & flag::OPTIONAL != 0 && t.not(flag::OPTIONAL);

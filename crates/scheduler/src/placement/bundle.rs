@@ -15,8 +15,8 @@ impl Scheduler {
         _prefer: Option<NodeIx>,
         stop_if_fail: bool,
     ) -> Option<NodeIx> {
-        // A repeated call keeps the assignments, but outputs the scores again. In a cycle of
-        // colocations, the containers end the recursion.
+        // A repeated call keeps the assignments, but outputs the scores again. A cycle of
+        // colocations ends at the containers, which are skipped while they are being assigned.
         self.assignments.set_assigning(bundle, true);
         self.show_scores(bundle, "pcmk__bundle_assign");
         let replicas = self.cluster.rscs[bundle].bundle.replicas.clone();
@@ -70,6 +70,8 @@ impl Scheduler {
         None
     }
 
+    /// Assigns the resource inside a replica's container. It may run only on `own`, the replica's
+    /// bundle node.
     fn assign_replica_child(&mut self, child: RscIx, own: NodeIx, stop_if_fail: bool) {
         for node in self.cluster.in_order(&self.cluster.rscs[child].allowed) {
             if node != own {

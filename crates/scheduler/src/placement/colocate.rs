@@ -21,6 +21,9 @@ pub(crate) enum Affects {
 
 impl Scheduler {
     /// Applies a colocation; returns what it adds to the dependent's priority.
+    ///
+    /// With `for_dependent`, this first resolves the dependent to primitives. Without it, that has
+    /// been done, and this resolves the primary.
     pub(crate) fn apply_colocation(
         &mut self,
         dependent: RscIx,
@@ -80,6 +83,7 @@ impl Scheduler {
         self.trace_scores(primary, |_| Source::Dependents(ix));
     }
 
+    /// Applies a colocation whose dependent is a group.
     fn apply_to_group(&mut self, group: RscIx, primary: RscIx, ix: ColIx) -> i32 {
         if self.cluster.rscs[group].colocated {
             let Some(first) = self.cluster.rscs[group].children.first().copied() else { return 0 };
@@ -259,6 +263,8 @@ impl Scheduler {
         sum
     }
 
+    /// The bundle's container on the dependent's assigned node or, if it has none, on the best of
+    /// its allowed nodes that has a container.
     fn compatible_container(&self, dependent: RscIx, bundle: RscIx) -> Option<RscIx> {
         let container_on = |node: NodeIx| {
             // A bundle node stands for the host of its container.
@@ -284,7 +290,8 @@ impl Scheduler {
             .find_map(container_on)
     }
 
-    /// Finds the instance of a collective to pair with `match_rsc`. Source: §7.
+    /// Finds the instance of a clone or bundle to pair with `match_rsc`. `Role::Unknown` matches
+    /// any role. `current` selects current nodes and roles instead of planned ones. Source: §7.
     pub(crate) fn compatible_instance(
         &self,
         match_rsc: RscIx,
@@ -309,6 +316,7 @@ impl Scheduler {
         }
     }
 
+    /// An unblocked instance in `role` on `node`, or on a node with the same value of `attribute`.
     fn instance_on(
         &self,
         collective: RscIx,
@@ -340,7 +348,8 @@ impl Scheduler {
 
     // --- primitives ---------------------------------------------------------------------------
 
-    /// Source: §4.1.
+    /// What a colocation changes at this point of placement. With `preview`, the primary need not
+    /// be assigned yet, and the dependent may be assigned already. Source: §4.1.
     pub(crate) fn colocation_affects(
         &self,
         dependent: RscIx,
@@ -390,7 +399,8 @@ impl Scheduler {
         self.cluster.rscs[bundle].bundle.replicas.iter().find(|r| r.container == container)?.child
     }
 
-    /// Source: §4.2.
+    /// Changes the dependent's node scores according to the primary's node. An optional colocation
+    /// is ignored if it would leave no usable node. Source: §4.2.
     fn apply_primary_scores(&mut self, dependent: RscIx, primary: RscIx, ix: ColIx) {
         let colocation = self.constraints[ix].clone();
         let attribute = colocation.node_attribute.as_str();
@@ -422,7 +432,8 @@ impl Scheduler {
         }
     }
 
-    /// Source: §4.3.
+    /// Changes the priority by which an assigned dependent is chosen for promotion, and returns the
+    /// amount added. Source: §4.3.
     fn apply_primary_priority(&mut self, dependent: RscIx, primary: RscIx, ix: ColIx) -> i32 {
         let colocation = self.constraints[ix].clone();
         let attribute = colocation.node_attribute.as_str();
@@ -454,7 +465,8 @@ impl Scheduler {
 
     // --- promotable primaries -----------------------------------------------------------------
 
-    /// Source: §4.4.
+    /// Changes the dependent's node scores according to the nodes of the clone's instances in the
+    /// colocation's primary role. Source: §4.4.
     fn apply_promoted_location(&mut self, dependent: RscIx, clone: RscIx, ix: ColIx) {
         let colocation = self.constraints[ix].clone();
         let attribute = colocation.node_attribute.as_str();
@@ -515,7 +527,8 @@ impl Scheduler {
         self.trace_scores(dependent, |_| Source::With(ix));
     }
 
-    /// Source: §4.5.
+    /// Changes the dependent's priority for promotion, according to whether the clone has a
+    /// matching instance in the primary role. Returns the amount added. Source: §4.5.
     fn apply_promoted_priority(&mut self, dependent: RscIx, clone: RscIx, ix: ColIx) -> i32 {
         let colocation = self.constraints[ix].clone();
         let attribute = colocation.node_attribute.as_str();

@@ -29,7 +29,8 @@ fn probe(mut at: usize, shift: usize, taken: impl Fn(usize) -> bool) -> usize {
     at
 }
 
-/// Inserts `names` into a table one by one, and returns their indexes in iteration order.
+/// Inserts `names` into a table one by one. Returns their indexes in the order in which Pacemaker
+/// lists them: from the last slot to the first.
 pub(super) fn hash_order(names: &[&str]) -> Vec<usize> {
     let mut shift = MIN_SHIFT;
     let mut slots: Vec<Option<usize>> = vec![None; 1 << shift];

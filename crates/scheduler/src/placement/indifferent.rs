@@ -1,4 +1,5 @@
-//! Finds trees of mandatory colocations whose resources have no node preferences.
+//! Finds trees of mandatory colocations whose resources are *indifferent*: they have no node
+//! preferences.
 //!
 //! Every primary collects the preferences of all its direct and indirect dependents, which takes
 //! quadratic time in a chain. In such a tree, only the first dependent can change a score.
@@ -11,8 +12,9 @@ use crate::ids::RscIx;
 use crate::model::Variant;
 use crate::score::INFINITY;
 
-/// Finds each indifferent resource whose direct and indirect dependents are also indifferent
-/// and allowed on the same nodes. It works upwards from the leaves, so it finds no cycle.
+/// Finds each indifferent resource whose direct and indirect dependents are also indifferent and
+/// allowed on the same nodes. The search starts at resources without dependents, so resources in a
+/// cycle are never returned.
 pub(super) fn find(cluster: &Cluster, constraints: &Constraints) -> Vec<RscIx> {
     let mut found = Vec::new();
     let dependents = |rsc: RscIx| constraints.colocations_of(rsc, Side::WithThis).len();

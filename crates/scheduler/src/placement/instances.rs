@@ -51,7 +51,8 @@ impl Scheduler {
         None
     }
 
-    /// Source: §6.2.
+    /// Assigns the instances of a clone or bundle (`collective`) in two passes. The first keeps
+    /// active instances on their nodes, and the second assigns the rest. Source: §6.2.
     pub(crate) fn assign_instances(
         &mut self,
         collective: RscIx,
@@ -66,6 +67,7 @@ impl Scheduler {
                 entry.count = 0;
             }
         }
+        // The number of instances per node in an even distribution.
         let optimal = if usable == 0 { 1 } else { (max_total / usable).max(1) };
         let mut assigned = 0;
         for instance in instances.iter().copied() {
@@ -93,6 +95,8 @@ impl Scheduler {
         }
     }
 
+    /// The current node of an instance that has not failed, if that node is available and has fewer
+    /// than `optimal` instances.
     fn preferred_node(&self, collective: RscIx, instance: RscIx, optimal: i32) -> Option<NodeIx> {
         let r = &self.cluster.rscs[instance];
         if r.active.is_empty() || r.failed {
@@ -151,8 +155,9 @@ impl Scheduler {
         Some(chosen)
     }
 
-    /// Tries to keep an active instance on its node. If another node ranks higher, a slot there is
-    /// reserved for a later instance and the assignment is retried.
+    /// Tries to keep an active instance on its node, and returns whether it stays. If another node
+    /// ranks higher, a slot there is reserved for a later instance and the assignment is retried.
+    /// `available` is the number of instances that may still be assigned.
     fn assign_early(
         &mut self,
         collective: RscIx,
@@ -186,7 +191,7 @@ impl Scheduler {
             }
             self.trace_rollback(&checkpoint, &tree);
             if chosen.is_none() {
-                // Its members, if any, stay as they are.
+                // Unlike `unassign`, this leaves the members of a cloned group unchanged.
                 self.assignments.set_open(instance, true);
                 break;
             }
@@ -200,7 +205,7 @@ impl Scheduler {
         kept
     }
 
-    /// Source: §6.3.
+    /// The order in which instances are assigned: `Less` means that `a` goes first. Source: §6.3.
     pub(crate) fn cmp_instances(&self, a: RscIx, b: RscIx) -> Ordering {
         let active = |rsc: RscIx| self.cluster.active_choice(rsc);
         let ((node_a, count_a, _), (node_b, count_b, _)) = (active(a), active(b));

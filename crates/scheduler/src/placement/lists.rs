@@ -8,7 +8,7 @@ use crate::ids::{ColIx, RscIx};
 use crate::model::Variant;
 use crate::score::INFINITY;
 
-/// Answers questions about colocations without changing anything.
+/// Read-only queries about colocations.
 #[derive(Clone, Copy)]
 pub(crate) struct Colocations<'a> {
     pub(super) cluster: &'a Cluster,
@@ -50,7 +50,7 @@ impl Colocations<'_> {
     }
 
     /// Copies `addition` into an empty list. For a non-empty list, Pacemaker instead inserts the
-    /// first item of `addition` once per item, and this does the same.
+    /// first item of `addition` as many times as `addition` has items, and this does the same.
     fn insert_all(&self, list: &mut Vec<ColIx>, addition: &[ColIx], side: Side) {
         if list.is_empty() {
             list.extend_from_slice(addition);
@@ -61,6 +61,8 @@ impl Colocations<'_> {
         }
     }
 
+    /// Adds those colocations of `rsc` that apply to `orig`, the resource whose list is being
+    /// built. `rsc` is `orig` itself, an ancestor, or a member of the same group.
     fn collect_colocations(&self, rsc: RscIx, orig: RscIx, side: Side, list: &mut Vec<ColIx>) {
         let r = &self.cluster.rscs[rsc];
         let own = self.constraints.colocations_of(rsc, side);
@@ -135,6 +137,8 @@ impl Colocations<'_> {
         }
     }
 
+    /// A bundle's colocations apply to the bundle and its containers. They apply to a promotable
+    /// clone inside it, and to that clone's instances, only after the instances are assigned.
     fn bundle_colocations_apply(&self, bundle: RscIx, orig: RscIx) -> bool {
         let data = &self.cluster.rscs[bundle].bundle;
         if orig == bundle || data.replicas.iter().any(|r| r.container == orig) {

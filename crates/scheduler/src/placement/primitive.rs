@@ -57,7 +57,7 @@ impl Scheduler {
         self.assignments.node(rsc)
     }
 
-    /// A remote node comes up with its connection.
+    /// Marks a remote node as online if its connection will run, and otherwise as shutting down.
     fn connection_assigned(&mut self, rsc: RscIx) {
         let id = self.cluster.rscs[rsc].id.clone();
         let Some(remote) = self.cluster.find_node(Some(&id), Some(&id)) else { return };
@@ -75,6 +75,7 @@ impl Scheduler {
         }
     }
 
+    /// Applies the mandatory colocations, then the optional ones.
     fn apply_colocations(&mut self, rsc: RscIx) {
         let this_with = self.colocations().this_with(rsc);
         let with_this = self.colocations().with_this(rsc);
@@ -94,6 +95,8 @@ impl Scheduler {
         }
     }
 
+    /// Applies a colocation in which `rsc` is the dependent, after assigning its primary. If it is
+    /// for the promoted role, or negative and optional, it is undone if it leaves no usable node.
     fn apply_this_with(&mut self, ix: ColIx, rsc: RscIx) {
         let colocation = &self.constraints[ix];
         let (primary, score, role) =
@@ -112,7 +115,7 @@ impl Scheduler {
         }
     }
 
-    /// Source: §3.1.
+    /// Chooses the best node by score, capacity and current location, and assigns it. Source: §3.1.
     fn assign_best(&mut self, rsc: RscIx, prefer: Option<NodeIx>, stop_if_fail: bool) {
         let most_capable = self.ban_insufficient_capacity(rsc);
         let prefer = prefer.or(most_capable);

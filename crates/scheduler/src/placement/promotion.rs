@@ -17,7 +17,8 @@ use crate::text::base_id;
 use crate::trace::{PromotionSource, Source};
 
 impl Scheduler {
-    /// Source: §8.1.
+    /// Adds each instance's positive promotion scores to its node scores, and raises its priority
+    /// to the highest of them. Source: §8.1.
     pub(crate) fn add_promotion_scores(&mut self, clone: RscIx) {
         if !self.assignments.begin_promotion_scores(clone) {
             return;
@@ -80,6 +81,9 @@ impl Scheduler {
         Some(score::parse(value, self.cluster.options.health).unwrap_or(0))
     }
 
+    /// Whether the node's promotion score counts for this instance. The instance must be allowed
+    /// there, and be active or probed there unless it has no history at all. In an anonymous clone,
+    /// another instance's probe also counts if no instance is active on the node.
     fn promotion_score_applies(&self, rsc: RscIx, node: NodeIx) -> bool {
         let r = &self.cluster.rscs[rsc];
         let applies = || {
@@ -109,7 +113,7 @@ impl Scheduler {
         applies() && r.allowed.get(node).is_some_and(|entry| entry.score >= 0)
     }
 
-    /// Source: §8.2.
+    /// Chooses the instances to promote, after all have been assigned. Source: §8.2.
     pub(crate) fn set_instance_roles(&mut self, clone: RscIx) {
         for entry in self.cluster.rscs[clone].allowed.values_mut() {
             entry.count = 0;
@@ -138,6 +142,7 @@ impl Scheduler {
         match self.cluster.role(child, false) {
             Role::Started | Role::Unknown => {
                 let (value, is_default) = self.promotion_score(child, node);
+                // A negative priority prevents promotion.
                 self.cluster.rscs[child].priority = if is_default { -1 } else { value };
                 let source = if is_default {
                     PromotionSource::NoAttribute
@@ -181,6 +186,8 @@ impl Scheduler {
         }
     }
 
+    /// Combines the promotion priorities with the clone's node scores, its dependents' preferences
+    /// and its tickets. Then sorts the instances, best candidate first.
     fn sort_for_promotion(&mut self, clone: RscIx) {
         if !self.assignments.begin_promotion_order(clone) {
             return;
@@ -284,6 +291,8 @@ impl Scheduler {
         }
     }
 
+    /// Sets an instance's next role, and returns whether it is promoted. `promoted` is the number
+    /// of instances chosen so far.
     fn promote_if_possible(&mut self, clone: RscIx, child: RscIx, promoted: i32) -> bool {
         let wanted = self.assignments.promotion_priority(child) >= 0
             && (promoted < self.cluster.rscs[clone].clone.promoted_max
@@ -319,6 +328,7 @@ impl Scheduler {
         }
     }
 
+    /// The instance's node, if the instance and all its members can be promoted.
     fn promotable_on(&self, clone: RscIx, child: RscIx) -> Option<NodeIx> {
         for descendant in self.cluster.tree(child) {
             if descendant != child && self.promotable_here(clone, descendant).is_none() {
@@ -328,6 +338,7 @@ impl Scheduler {
         self.promotable_here(clone, child)
     }
 
+    /// Like [`Self::promotable_on`], but without checking the members.
     fn promotable_here(&self, clone: RscIx, rsc: RscIx) -> Option<NodeIx> {
         let node = self.assignments.single_node(&self.cluster, rsc)?;
         let r = &self.cluster.rscs[rsc];

@@ -11,11 +11,12 @@ use crate::ids::{ColIx, NodeIx, NodeTable, RscIx};
 use crate::model::{Role, Variant};
 use crate::score::{self, INFINITY, SENTINEL};
 
+/// Options for [`Colocations::add_colocated`].
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Mode {
     /// Never turn a usable node into an unusable one.
     pub nonnegative: bool,
-    /// Do nothing if no node would be left.
+    /// Skip a resource whose preferences would leave no usable node.
     pub active: bool,
     /// Follow colocations towards primaries instead of dependents.
     pub this_with: bool,
@@ -36,9 +37,9 @@ impl<'a> Colocations<'a> {
         self.assignments.node_attr(self.cluster, node, name, target.map(EcoString::as_str), true)
     }
 
-    /// Adds the preferences of `source` and its colocated resources to `nodes`. If `nodes` is
-    /// `None`, starts from the table of `source` and returns the result. `guard` holds the
-    /// resources on the current path, to break cycles.
+    /// Adds the preferences of `source` and its colocated resources, scaled by `factor`, to
+    /// `nodes`, the scores of `target`. If `nodes` is `None`, starts from the table of `source` and
+    /// returns the result. `guard` holds the resources on the current path, to break cycles.
     pub(crate) fn add_colocated(
         &self,
         source: RscIx,
@@ -73,8 +74,9 @@ impl<'a> Colocations<'a> {
             _ => r.allowed.clone(),
         };
         if self.cluster.any_available(&work) {
-            // The factor shrinks with every optional colocation. Once it has underflowed to zero,
-            // the rest of the chain cannot change any score.
+            // The rest of the chain cannot change any score if the dependents have no node
+            // preferences, or if the factor, which shrinks with every optional colocation, has
+            // underflowed to zero.
             let is_complete = factor == 1.0
                 && !mode.nonnegative
                 && !mode.this_with
@@ -120,6 +122,9 @@ impl<'a> Colocations<'a> {
         }
     }
 
+    /// Adds to each node in `work` the [`Self::best_matching`] score of `source`, scaled by
+    /// `factor`. With `only_positive`, a positive score that would become negative is set to
+    /// [`SENTINEL`], and a score of zero does not become negative.
     fn add_matching(
         &self,
         work: &mut NodeTable,
@@ -189,6 +194,8 @@ impl<'a> Colocations<'a> {
         Cow::Borrowed(&r.allowed)
     }
 
+    /// The highest score in `table` among the available nodes that have the same value of
+    /// `attribute` as `node`.
     fn best_matching(
         &self,
         table: &NodeTable,

@@ -16,10 +16,11 @@ use crate::options::Placement;
 use crate::score::INFINITY;
 use crate::scores::ScoreLine;
 
+/// Required amounts by utilization attribute.
 type Load = BTreeMap<EcoString, i64>;
 
 impl Scheduler {
-    /// Sorts the node with more free capacity first.
+    /// Sorts the node with more free capacity first. Each utilization attribute has one vote.
     pub(crate) fn compare_capacity(&self, a: NodeIx, b: NodeIx) -> Ordering {
         let (of_a, of_b) = (&self.cluster.nodes[a].utilization, &self.cluster.nodes[b].utilization);
         let mut sum = 0;
@@ -104,6 +105,8 @@ impl Scheduler {
         // Capacities have no total order, so it matters that this sort starts in name order.
         let mut nodes = self.cluster.in_order(&all);
         stable_sort(&mut nodes, &mut |a, b| self.compare_nodes(&all, a, b, None));
+        // Each resource with its priority, its score on its current node, and its score on each of
+        // `nodes`.
         let mut keyed: Vec<(RscIx, i32, Option<i32>, Vec<i32>)> = Vec::new();
         for rsc in self.cluster.top.iter().copied() {
             let mode = Mode { this_with: true, ..Mode::default() };
@@ -147,7 +150,8 @@ impl Scheduler {
         let mut any_capable = false;
         let (mut most_capable, mut incapable) = (None, Vec::new());
         let mut cannot_alone = Vec::new();
-        // Among equal capacities, the first node in the table wins. Lists have the reverse order.
+        // Among equal capacities, the node in the first slot of Pacemaker's hash table wins.
+        // `nodes_in_hash_order` starts at the last slot.
         for node in self.nodes_in_hash_order(&self.cluster.rscs[rsc].allowed).into_iter().rev() {
             let Some(entry) = self.cluster.rscs[rsc].allowed.get(node) else { continue };
             if !self.cluster.available(node, Some(entry.score)) {
@@ -179,6 +183,7 @@ impl Scheduler {
         })
     }
 
+    /// Adds `rsc` and all resources that mandatory colocations tie to it, in either direction.
     fn collect_mandatory(&self, rsc: RscIx, set: &mut Vec<RscIx>) {
         if set.contains(&rsc) {
             return;
@@ -219,6 +224,8 @@ impl Scheduler {
         }
     }
 
+    /// Adds a resource's utilization to `total`. A clone or bundle counts as one instance. Members
+    /// and instances that are in `set` are counted separately.
     fn add_demand(&self, rsc: RscIx, set: &[RscIx], total: &mut Load) {
         let r = &self.cluster.rscs[rsc];
         match r.variant {

@@ -24,6 +24,7 @@ pub struct Execution {
     pub invalid: bool,
 }
 
+/// An action of the graph with its inputs, and its progress.
 struct Synapse<'a> {
     step: graph::Step<'a>,
     done: bool,
@@ -36,15 +37,20 @@ enum Outcome {
     Failed,
 }
 
+/// Executes the actions of one transition.
 struct Engine<'a> {
     cib: &'a mut Arc<Element>,
     plan: &'a Plan,
     fails: &'a [OpSpec],
+    /// The graph's `failed-start-offset` and `failed-stop-offset`. `INFINITY` means that such a
+    /// failure sets the fail count to infinity.
     failed_offsets: (EcoString, EcoString),
     now: i64,
     steps: Vec<Step>,
     /// By node name.
     history_index: HashMap<EcoString, HistoryIndex>,
+    /// Actions with a lower priority are skipped, except pseudo actions. A failure raises it from 0
+    /// to `INFINITY`.
     abort_priority: i32,
 }
 
@@ -129,6 +135,7 @@ impl Engine<'_> {
         }
     }
 
+    /// The resource's `id`, or its `long-id` (with the instance number) if the `id` is not found.
     fn rsc_name(&self, primitive: &Element) -> String {
         let id = primitive.id().unwrap_or("");
         match primitive.get("long-id") {

@@ -43,6 +43,7 @@ impl Injections {
     }
 }
 
+/// Sets a transient attribute in a `node_state`.
 fn set_attr(state: &mut Element, name: &str, value: &str) {
     let node_id: EcoString = state.id().unwrap_or("").into();
     let attrs = state.child_or_new("transient_attributes");
@@ -155,6 +156,7 @@ fn set_option(cib: &mut Arc<Element>, name: &str, value: &str) {
     if set.id().is_none() {
         set.set("id", "cib-bootstrap-options");
     }
+    // `Some` if the option exists; `Some(true)` if it already had this value.
     let mut known = None;
     for pair in set.children_mut() {
         if known.is_none() && pair.get("name") == Some(name) {
@@ -184,7 +186,8 @@ fn node_id(cib: &Element, cluster: &Cluster, name: &str) -> Option<EcoString> {
     nodes.children_named("node").find(|n| n.get("uname") == Some(name))?.id().map(EcoString::from)
 }
 
-/// Sets a node's membership. Returns false if the node is unknown and is not being brought online.
+/// Sets a node's membership: `member` is `in_ccm`, and `online` is the state of its controller.
+/// Returns false if the node is unknown and is not being brought online.
 fn set_node(
     cib: &mut Arc<Element>,
     cluster: &Cluster,
@@ -264,6 +267,7 @@ fn inject_op(cib: &mut Arc<Element>, spec: &OpSpec, cluster: &Cluster, now: i64)
     let state = node_state(cib, &spec.node, Some(&id));
     let mut steps = Vec::new();
     let probe = spec.task == "monitor" && spec.interval == 0;
+    // "Not running" (7) is not a failure for a probe.
     if spec.rc != 0 && !(probe && spec.rc == 7) {
         let infinite =
             spec.task == "stop" || (spec.task == "start" && cluster.options.start_failure_fatal);

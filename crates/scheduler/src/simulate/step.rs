@@ -20,7 +20,7 @@ pub enum Step {
     },
     /// An operation's result was put into the history.
     Spec(EcoString),
-    /// A transient attribute was set: a failure was counted.
+    /// A fail count or last-failure attribute was set.
     Attribute {
         name: EcoString,
         value: EcoString,
@@ -39,7 +39,7 @@ pub enum Step {
         interval: u32,
         node: EcoString,
     },
-    /// An action of the cluster itself.
+    /// An action that the controller executes, such as a shutdown or clearing a fail count.
     Cluster {
         task: EcoString,
         rsc: Option<EcoString>,

@@ -29,8 +29,9 @@ struct Writer {
     serial: usize,
     /// The history XML of each node.
     status: Vec<String>,
+    /// The last call id of each node.
     calls: Vec<u32>,
-    /// Where instances of clones run.
+    /// The nodes on which a cloned primitive runs, by its id and agent type.
     placed: BTreeMap<(String, &'static str), Vec<usize>>,
 }
 
@@ -93,6 +94,7 @@ impl Writer {
         let _ = writeln!(self.constraints, r#"<rsc_{kind} id="{kind}-{serial}" {attrs}/>"#);
     }
 
+    /// Writes block number `k`: up to four primitives with the constraints that [`big`] describes.
     fn block(&mut self, k: usize, size: usize) {
         let home = k % self.nodes;
         let id = |j: usize| format!("prim{k:05}{}", ['a', 'b', 'c', 'd'][j % 4]);
@@ -189,6 +191,7 @@ impl Writer {
 
     // --- status
 
+    /// Records a primitive as running on node `at` and as stopped on all others.
     fn runs(&mut self, id: &str, at: usize) {
         if self.state == State::Start {
             return;
@@ -198,6 +201,7 @@ impl Writer {
         }
     }
 
+    /// Records each clone as stopped on the nodes that have no instance of it.
     fn finish_clones(&mut self) {
         for ((id, kind), active) in std::mem::take(&mut self.placed) {
             for node in (0..self.nodes).filter(|node| !active.contains(node)) {

@@ -14,7 +14,7 @@ use xml::Element;
 use super::Dice;
 use crate::Input;
 
-/// The features that are not used in 12 % of the clusters, with their own percentage.
+/// The percentage of clusters that use a feature. It is 12 for features that are not listed.
 const SHARES: &[(&str, usize)] = &[
     ("bundle", 50),
     ("bundle-promotable", 50),
@@ -63,6 +63,7 @@ const SHARES: &[(&str, usize)] = &[
 /// The effective time of every cluster.
 const NOW: i64 = 1_780_000_000;
 
+/// Names and values for `nvpair` elements.
 type Pairs = Vec<(String, String)>;
 
 /// A resource that constraints may name.
@@ -79,6 +80,7 @@ struct Generator<'d, 'a> {
     /// The features that have been decided, and whether they are used.
     features: Vec<(&'static str, bool)>,
     serial: usize,
+    /// The names of the cluster nodes.
     members: Vec<String>,
     /// Remote, guest and bundle nodes.
     remotes: Vec<String>,
@@ -131,7 +133,7 @@ impl Generator<'_, '_> {
         is_used
     }
 
-    /// Whether to apply a feature of this cluster in one more place.
+    /// True with a probability of `percent` if this cluster has the feature; otherwise false.
     fn uses(&mut self, feature: &'static str, percent: usize) -> bool {
         self.has(feature) && self.percent(percent)
     }
@@ -144,7 +146,7 @@ impl Generator<'_, '_> {
         low + self.dice.roll(high - low + 1)
     }
 
-    /// One of the words of a list.
+    /// A random word of a space-separated list. Repeating a word makes it more likely.
     fn word(&mut self, words: &'static str) -> &'static str {
         let words: Vec<&str> = words.split(' ').collect();
         self.dice.pick(&words)
@@ -156,11 +158,13 @@ impl Generator<'_, '_> {
         }
     }
 
+    /// A random cluster node.
     fn member(&mut self) -> String {
         let at = self.dice.roll(self.members.len());
         self.members[at].clone()
     }
 
+    /// A random node of any kind.
     fn node(&mut self) -> String {
         let at = self.dice.roll(self.members.len() + self.remotes.len());
         self.members.iter().chain(&self.remotes).nth(at).cloned().unwrap_or_default()
@@ -190,14 +194,15 @@ impl Generator<'_, '_> {
         }
     }
 
-    /// A block that applies only if a random rule passes.
+    /// A block with a random score that applies only if `rule` passes.
     fn ruled_block(&mut self, kind: &str, rule: Element, pairs: Pairs) -> Element {
         let mut block = self.element(kind).with("score", self.word("-5 1 3 10")).with_child(rule);
         self.block(kind, pairs).children().for_each(|pair| block.push(pair.clone()));
         block
     }
 
-    /// Each row is a feature, a percentage, a name and its possible values.
+    /// Random name/value pairs. Each row is a feature and a percentage for [`Self::uses`], then a
+    /// name and its possible values.
     fn settings(&mut self, rows: &[(&'static str, usize, &str, &'static str)]) -> Pairs {
         let mut pairs = Pairs::new();
         for (feature, percent, name, values) in rows {

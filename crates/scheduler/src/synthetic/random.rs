@@ -60,7 +60,9 @@ enum HistoryKind {
     Wild,
 }
 
-/// The state of the generator.
+/// The state of the generator. The prefix of a resource id shows its kind, and the status section
+/// relies on this: `b` bundle, `bi` primitive inside a bundle, `f` fence device, `r` connection,
+/// `vm` virtual machine of a guest node.
 struct Generator<'d, 'a> {
     dice: &'d mut Dice<'a>,
     /// No fencing, remote nodes, history or failures.
@@ -68,8 +70,9 @@ struct Generator<'d, 'a> {
     /// Allow impossible histories: any operation on any node with any result.
     arbitrary: bool,
     serial: usize,
-    /// Cluster nodes, then remote and guest nodes.
+    /// Cluster nodes.
     nodes: Vec<String>,
+    /// Remote, guest and bundle nodes.
     remotes: Vec<String>,
     /// Ids that constraints may name.
     targets: Vec<String>,
@@ -272,11 +275,13 @@ impl Generator<'_, '_> {
         Some(Element::new("rsc_defaults").with_child(self.block("meta_attributes", &pairs)))
     }
 
+    /// A random resource for a constraint or tag.
     fn target(&mut self) -> String {
         let at = self.dice.roll(self.targets.len());
         self.targets.get(at).cloned().unwrap_or_default()
     }
 
+    /// A random node of any kind.
     fn node(&mut self) -> String {
         let all = self.nodes.len() + self.remotes.len();
         let at = self.dice.roll(all);

@@ -184,7 +184,8 @@ impl Scheduler {
         }
     }
 
-    /// Records whether an instance was promoted, and why.
+    /// Records whether an instance was promoted (`done`), and why. `promoted` is the number of
+    /// instances chosen before it.
     pub(crate) fn trace_verdict(&mut self, clone: RscIx, rsc: RscIx, promoted: i32, done: bool) {
         if self.trace.is_none() {
             return;
@@ -227,6 +228,8 @@ impl Scheduler {
         result
     }
 
+    /// Records the current origin for a new ordering. It must be called once per ordering, so that
+    /// the indexes match.
     pub(crate) fn trace_ordering(&mut self) {
         if let Some(trace) = self.trace.as_deref_mut() {
             trace.ordering_origins.push(trace.origin.clone());

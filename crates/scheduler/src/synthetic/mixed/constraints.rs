@@ -44,8 +44,8 @@ impl Generator<'_, '_> {
         all.into_iter().fold(Element::new("constraints"), Element::with_child)
     }
 
-    /// Distinct targets. They keep their order, so that constraints form no cycles, unless the
-    /// cluster is meant to have some.
+    /// Up to `count` distinct targets. They keep their order, so that constraints form no cycles,
+    /// unless the cluster is meant to have some.
     pub(super) fn some_targets(&mut self, count: usize) -> Vec<Target> {
         let mut chosen: Vec<usize> = (0..self.targets.len()).collect();
         self.shuffle(&mut chosen);
@@ -63,7 +63,7 @@ impl Generator<'_, '_> {
         chosen.into_iter().map(|at| self.targets[at].clone()).collect()
     }
 
-    /// Two targets, of which one may be a tag or template. There are always four to choose from.
+    /// Two targets, of which one may be a tag or template. Every cluster has at least four targets.
     fn two_targets(&mut self) -> (Target, Target) {
         let mut two = self.some_targets(2);
         if !self.collections.is_empty() && self.percent(25) {

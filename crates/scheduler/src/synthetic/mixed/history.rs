@@ -11,6 +11,7 @@ use crate::ids::{NodeIx, RscIx};
 use crate::model::{Attrs, Role};
 use crate::text::parse_interval;
 
+/// The exit status and the execution status of an operation that has not finished.
 const PENDING: (i32, i32) = (193, -1);
 
 #[derive(Clone)]
@@ -19,8 +20,10 @@ struct Operation {
     interval_ms: u32,
     /// The exit status and the execution status.
     result: (i32, i32),
+    /// The expected exit status.
     expected: i32,
     age_s: i64,
+    /// It is recorded as `RSC_last_failure_0`.
     is_failure_entry: bool,
     has_digest: bool,
     /// The source and the target of a migration.
@@ -130,6 +133,8 @@ impl Generator<'_, '_> {
         }
     }
 
+    /// Writes the history of a resource that reached its role without failures. The exit statuses
+    /// are 7 (not running), 8 (promoted), 190 (degraded) and 191 (degraded and promoted).
     fn write_normal(&mut self, cluster: &Cluster, history: &mut History) {
         let probe = Operation::new("monitor", 0, 7);
         let found = |rc| Operation { result: (rc, 0), ..probe.clone() };
@@ -169,6 +174,7 @@ impl Generator<'_, '_> {
         }
     }
 
+    /// Adds the failure, pending operation or fail count that `feature` names.
     fn disturb(&mut self, feature: &str, history: &mut History) {
         let monitor = history.operations.iter().find(|op| op.interval_ms != 0).cloned();
         let (mut failed, results): (Operation, &[i32]) = match feature {
@@ -194,6 +200,7 @@ impl Generator<'_, '_> {
             }
         };
         let (rc, is_probe) = (self.dice.pick(results), feature == "probe-failures");
+        // Execution statuses: 0 done, 2 timed out, 4 error, 7 not installed.
         let status = match rc {
             5 if self.percent(30) => 7,
             _ if is_probe => 0,

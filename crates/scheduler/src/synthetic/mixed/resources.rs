@@ -5,9 +5,12 @@ use xml::Element;
 use super::rules::{Subject, rule};
 use super::{Generator, Pairs, Target, pair};
 
+/// Agents of several classes, as `CLASS:PROVIDER:TYPE`.
 const PLAIN: &str = "ocf:pacemaker:Dummy ocf:heartbeat:IPaddr2 ocf:heartbeat:apache \
                      ocf:custom:app lsb::exim systemd::httpd service::cron";
+/// Agents for unique clones and bundles.
 const OCF: &str = "ocf:pacemaker:Dummy ocf:heartbeat:IPaddr2 ocf:custom:app";
+/// Agents that can be promoted.
 const STATEFUL: &str = "ocf:pacemaker:Stateful ocf:linbit:drbd";
 
 fn with_agent(element: Element, agent: &str) -> Element {
@@ -189,6 +192,7 @@ impl Generator<'_, '_> {
         op
     }
 
+    /// Adds a template to `list`, and returns a primitive that uses it.
     fn primitive_of_template(&mut self, list: &mut Element) -> Element {
         let id = self.id("tmpl");
         let mut template = with_agent(Element::new("template").with("id", &id), self.word(PLAIN));

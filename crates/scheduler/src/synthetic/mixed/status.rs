@@ -13,8 +13,10 @@ use crate::model::{Role, Variant};
 enum Membership {
     Online,
     Offline,
+    /// It left without shutting down, so it is unclean.
     Lost,
     Pending,
+    /// It has no `node_state`.
     Unseen,
 }
 
@@ -174,6 +176,7 @@ impl Generator<'_, '_> {
                 .filter(|_| r.meta.contains_key("container-attribute-target"));
             let host =
                 histories.iter().find(|it| Some(it.rsc) == container && it.role > Role::Stopped);
+            // In a group, only the first member gets a promotion score.
             let is_follower = r.parent.is_some_and(|up| {
                 cluster.rscs[up].variant == Variant::Group
                     && cluster.rscs[up].children[0] != history.rsc
@@ -204,6 +207,7 @@ impl Generator<'_, '_> {
         tickets
     }
 
+    /// Chooses where each resource runs, starting with the connections of remote and guest nodes.
     fn lay_out(&mut self, layout: &mut Layout<'_>) {
         let cluster = layout.cluster;
         for node in cluster.nodes.ids().filter(|node| !cluster.is_bundle_node(*node)) {

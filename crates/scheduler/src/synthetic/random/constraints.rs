@@ -31,7 +31,7 @@ impl Generator<'_, '_> {
         list
     }
 
-    /// A constraint that cannot contradict the others: later resources follow earlier ones.
+    /// A constraint that forms no cycle: a resource depends only on one that was generated earlier.
     fn forward(&mut self) -> Option<Element> {
         let then = self.dice.roll(self.targets.len());
         let first = self.dice.roll(then.max(1));

@@ -56,6 +56,7 @@ impl Generator<'_, '_> {
         self.agent(prefix, top, "ocf", "pacemaker", kind)
     }
 
+    /// A primitive with the given agent. With `target`, constraints may name it.
     fn agent(
         &mut self,
         prefix: &str,
@@ -85,6 +86,7 @@ impl Generator<'_, '_> {
         primitive
     }
 
+    /// Adds each of the [`META`] attributes with a probability of `1 / times`.
     fn settings(&mut self, resource: &mut Element, times: usize) {
         let meta = self.some(META, times);
         if !meta.is_empty() {
@@ -125,10 +127,11 @@ impl Generator<'_, '_> {
             ]
         };
         for (name, interval, role) in choices {
-            // Monitors for the Stopped role can keep a cluster from settling: the single instance
-            // of a unique clone with `clone-max=0` is an orphan, so its history is deleted
-            // repeatedly. Pacemaker 2.1.5 does the same with `globally-unique`. Newer versions,
-            // like Quorate, also treat `clone-node-max` above 1 as unique.
+            // A healthy cluster gets no monitors for the Stopped role, because they can keep it
+            // from settling: the single instance of a unique clone with `clone-max=0` is an orphan,
+            // so its history is deleted repeatedly. Pacemaker 2.1.5 does the same with
+            // `globally-unique`. Newer versions, like Quorate, also treat `clone-node-max` above 1
+            // as unique.
             if !self.dice.once_in(2) || (self.healthy && *role == Some("Stopped")) {
                 continue;
             }

@@ -36,6 +36,7 @@ impl Generator<'_, '_> {
         for (at, name) in self.nodes.clone().into_iter().enumerate() {
             let mut state =
                 Element::new("node_state").with("id", (at + 1).to_string()).with("uname", &name);
+            // 0: shut down, 1: lost, 2: joining, any other number: online.
             let bound = if arbitrary { 8 } else { 16 };
             let facts: &[(&str, &str)] = match if self.healthy { 7 } else { self.dice.roll(bound) }
             {
@@ -84,6 +85,7 @@ impl Generator<'_, '_> {
         status
     }
 
+    /// Adds transient attributes to a `node_state` and, unless the node is `fresh`, histories.
     fn fill(&mut self, state: &mut Element, node: &str, fresh: bool, active_nodes: &ActiveNodes) {
         let owner = state.id().unwrap_or(node).to_owned();
         let mut attributes = self.some(
@@ -156,6 +158,7 @@ impl Generator<'_, '_> {
         state.push(Element::new("lrm").with("id", owner).with_child(resources));
     }
 
+    /// A history entry with a random operation and result.
     fn op(&mut self, id: &str, node: &str) -> Element {
         let (task, interval) = self.dice.pick(&[
             ("monitor", 0),
@@ -176,6 +179,8 @@ impl Generator<'_, '_> {
             2 => 7,
             _ => good,
         };
+        // Execution statuses: -1 pending (with exit status 193), 0 done, 1 cancelled, 2 timed out,
+        // 4 error.
         let status = match (rc, self.dice.roll(12)) {
             (193, _) => -1,
             (_, 0) => self.dice.pick(&[2, 4, 1]),
@@ -272,8 +277,8 @@ impl Generator<'_, '_> {
         all
     }
 
-    /// Builds a history entry. The last tuple is the actual result, the expected result and the
-    /// status.
+    /// Builds a history entry. The last tuple is the actual exit status, the expected exit status
+    /// and the execution status.
     fn entry(
         &mut self,
         name: &str,
