@@ -29,6 +29,7 @@ struct Marks {
     deny: bool,
 }
 
+/// The elements that a user's ACL entries match, by path.
 type MarkedPaths = BTreeMap<NodePath, Marks>;
 
 /// Whether ACLs can restrict this user. `root` and `hacluster` have full access, and so does a
@@ -72,6 +73,7 @@ fn entries(cib: &Element, user: &str, groups: &[String]) -> Vec<(Kind, String)> 
     found
 }
 
+/// Adds the permissions in `of` (a user, group or role) to `found`, following role references.
 fn add_entries(acls: &Element, of: &Element, depth: usize, found: &mut Vec<(Kind, String)>) {
     // Roles can refer to roles; the depth limit breaks cycles.
     if depth > 8 {
@@ -103,6 +105,7 @@ fn add_entries(acls: &Element, of: &Element, depth: usize, found: &mut Vec<(Kind
     }
 }
 
+/// The XPath that a permission selects. `tag` and `ref` are the names used before schema 2.0.
 fn entry_xpath(entry: &Element) -> Option<String> {
     if let Some(xpath) = entry.get("xpath") {
         return Some(xpath.to_owned());
@@ -143,6 +146,7 @@ pub fn invalid_permissions(cib: &Element) -> Vec<InvalidPermission> {
     .collect()
 }
 
+/// Evaluates the XPath of each entry on `cib`.
 fn marks(cib: &Element, entries: &[(Kind, String)]) -> MarkedPaths {
     let mut marked = MarkedPaths::new();
     for (kind, xpath) in entries {
@@ -172,6 +176,8 @@ pub fn readable(cib: &Element, user: &str, groups: &[String]) -> Option<Element>
     Some(kept)
 }
 
+/// Copies the readable part of an element. `inherited` is true if its parent is readable. An
+/// unreadable ancestor of a readable element is kept, with only its `id`.
 fn copy_readable(
     element: &Element,
     path: &NodePath,
@@ -308,6 +314,7 @@ impl Check<'_> {
         gone.all(|(was_at, _)| may_write(self.old_marks, &old_at.child(was_at)))
     }
 
+    /// Whether the user may create `element` and all its descendants.
     fn created(&self, element: &Element, at: &NodePath, in_acls: bool) -> bool {
         let needs_no_permission = !in_acls && element.attrs().all(|(name, _)| name == "id");
         (needs_no_permission || may_write(self.new_marks, at))

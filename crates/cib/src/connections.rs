@@ -6,7 +6,7 @@ use std::fmt;
 
 use xml::Element;
 
-/// Appended to messages to explain why a node of release 0.1 does not connect.
+/// The reason that messages give for a node that runs Quorate 0.1, which supports no connections.
 pub const REASON: &str = "this release of Quorate cannot hold connections to Pacemaker Remote";
 
 /// The transient attribute in which a controller advertises which connections it supports. If it is
@@ -48,7 +48,7 @@ impl fmt::Display for Connection {
     }
 }
 
-/// Whether the agent is `ocf:pacemaker:remote`.
+/// Whether the agent is `ocf:pacemaker:remote`. `kind` is the agent's `type`.
 pub fn is_agent(class: &str, provider: Option<&str>, kind: &str) -> bool {
     class.eq_ignore_ascii_case("ocf")
         && provider.is_some_and(|provider| provider.eq_ignore_ascii_case("pacemaker"))

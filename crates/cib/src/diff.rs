@@ -81,7 +81,9 @@ fn same_node(a: &Node, b: &Node) -> bool {
 #[derive(Default)]
 struct Changes {
     ignore_attr_order: bool,
+    /// A patch lists these first.
     deletions: Vec<Element>,
+    /// Creations, modifications and moves.
     rest: Vec<Element>,
 }
 
@@ -94,7 +96,7 @@ struct NewChild {
 }
 
 impl Changes {
-    /// Compares two versions of an element; `path` is the address of its parent.
+    /// Compares two versions of an element; `path` is the XPath of its parent.
     fn compare(&mut self, old: &Element, new: &Element, path: &mut String) {
         let parent_len = path.len();
         new.push_step(path);
@@ -163,8 +165,9 @@ impl Changes {
         self.delete_children(old, &survives, below, path);
     }
 
-    /// Emits the deletions of children, interleaved with the nested deletions in `below`. A comment
-    /// is addressed by its position after the preceding deletions.
+    /// Emits the deletions of children, interleaved with `below`: the deletions inside surviving
+    /// children, by old position. A comment is addressed by the position that it has once the
+    /// preceding deletions are applied.
     fn delete_children(
         &mut self,
         old: &Element,
@@ -293,8 +296,8 @@ fn moved_attrs<'a>(old: &Element, new: &'a Element) -> Vec<&'a str> {
     moved
 }
 
-/// The fast path for long child lists: a few children were modified in place or appended. Returns
-/// `None` in any other case.
+/// The fast path for long child lists. If a few children were modified in place or appended,
+/// returns their positions; otherwise `None`.
 fn changed_in_place(old: &Element, new: &Element) -> Option<Vec<usize>> {
     const FEW: usize = 8;
     if new.nodes().len() < old.nodes().len() {
@@ -421,6 +424,7 @@ impl Counter {
         counter
     }
 
+    /// Increments the count at `position` if `up`, otherwise decrements it.
     fn add(&mut self, position: usize, up: bool) {
         let mut at = position + 1;
         while let Some(sum) = self.sums.get_mut(at) {
@@ -443,6 +447,7 @@ impl Counter {
         sum
     }
 
+    /// Clears the flag at `position`.
     fn skip(&mut self, position: usize) {
         if std::mem::replace(&mut self.flags[position], false) {
             self.add(position, false);

@@ -1,4 +1,5 @@
-//! Digests: MD5 over the one-line form of an element, as Pacemaker writes it.
+//! Digests: MD5 over the *one-line form* of an element, that is, its XML without indentation or
+//! text nodes, as Pacemaker writes it.
 //!
 //! Nodes compare digests of their CIBs, and the scheduler compares parameter digests with the
 //! history, so the text must match Pacemaker's exactly. Pacemaker 2.1.8 changed how special
@@ -63,7 +64,8 @@ pub fn is_v2(element: &Element, digest: &str) -> bool {
     V2.is_sum(element, digest)
 }
 
-/// The v2 digest with nothing left out, by which the scheduler recognises an input it has seen.
+/// The v2 digest including the attributes that record the last write. The scheduler uses it to
+/// recognise a repeated input.
 pub fn v2_unfiltered(element: &Element) -> String {
     hex(&canonical(element))
 }
@@ -78,8 +80,8 @@ pub fn for_feature_set(element: &Element, set: FeatureSet) -> String {
     Form::of(set).sum(element, Escaping::of(set)).0
 }
 
-/// Like [`for_feature_set`], but `None` if the two escapings differ. The sender then omits the
-/// digest: some receivers would reject it, whereas all accept a message without one.
+/// Like [`for_feature_set`], but `None` if the two escapings give different digests. The sender
+/// then omits the digest: some receivers would reject it, but all accept a message without one.
 pub fn common(element: &Element, set: FeatureSet) -> Option<String> {
     let (digest, is_common) = Form::of(set).sum(element, Escaping::Old);
     is_common.then_some(digest)
@@ -104,8 +106,9 @@ pub fn canonical(element: &Element) -> String {
 /// parameter change would restart the resource.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ParameterDigest {
+    /// The digest in [`Escaping::Old`].
     old: String,
-    /// `None` if equal to `old`.
+    /// The digest in [`Escaping::New`]; `None` if equal to `old`.
     new: Option<String>,
 }
 
@@ -123,6 +126,7 @@ impl ParameterDigest {
         ParameterDigest { old, new: (!is_common).then(|| sum(Escaping::New).0) }
     }
 
+    /// The digest in the given escaping.
     pub fn escaped(&self, escaping: Escaping) -> &str {
         match (escaping, &self.new) {
             (Escaping::New, Some(new)) => new,
@@ -353,7 +357,8 @@ mod tests {
         assert_eq!(md5_hex(""), "d41d8cd98f00b204e9800998ecf8427e");
     }
 
-    /// `cibadmin --md5-sum` and `--md5-sum-versioned` of Pacemaker 3.0.0, the former of 2.1.5.
+    /// The expected digests come from Pacemaker's `cibadmin`: `old_v1` from `--md5-sum` of 2.1.5,
+    /// `new_v1` from `--md5-sum` of 3.0.0, and `new_v2` from `--md5-sum-versioned` of 3.0.0.
     #[test]
     fn elements_have_the_digests_of_both_kinds_of_cibadmin() {
         for (text, old_v1, new_v1, new_v2) in [
@@ -426,7 +431,8 @@ mod tests {
         }
     }
 
-    /// As in the history of Pacemaker 2.1.5, and as `crm_resource --digests` of 3.0.0 shows them.
+    /// The old digests come from a resource history of Pacemaker 2.1.5, the new ones from
+    /// `crm_resource --digests` of 3.0.0.
     #[test]
     fn parameters_have_the_digests_of_daemons() {
         for (value, old, new) in PARAMETERS {

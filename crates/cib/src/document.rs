@@ -6,11 +6,11 @@ use xml::{Element, NodePath};
 
 use crate::version::FEATURE_SET;
 
-/// The newest schema that is written into new documents.
+/// The schema of new documents: the newest that Pacemaker 2.1.5 supports.
 pub const LATEST_SCHEMA: &str = "pacemaker-3.9";
 
-/// A document without configuration, as daemons and `cibadmin --empty` make it. The daemon starts
-/// at epoch 0, the tool at epoch 1.
+/// A document with empty sections. The CIB manager starts with epoch 0, `cibadmin --empty` with
+/// epoch 1.
 pub fn empty(epoch: u32) -> Element {
     let mut configuration = Element::new("configuration");
     for section in ["crm_config", "nodes", "resources", "constraints"] {

@@ -2,7 +2,8 @@
 //!
 //! The cluster's feature set varies: a joining node adopts the DC's, and a document records that of
 //! the DC that wrote it. Callers use the `has_*` methods instead of comparing numbers, so each
-//! version threshold is defined once.
+//! version threshold is defined once. A version in parentheses is the Pacemaker release that
+//! introduced the behaviour.
 //!
 //! Source: `spec/versions.md` §1, §2.
 
@@ -38,6 +39,7 @@ impl FeatureSet {
         element.get("crm_feature_set")?.parse().ok()
     }
 
+    /// The nearest supported feature set.
     pub fn within_supported(self) -> FeatureSet {
         self.clamp(FeatureSet::MIN, FeatureSet::MAX)
     }
@@ -48,8 +50,8 @@ impl FeatureSet {
         self.major == dc.major && self.minor >= dc.minor
     }
 
-    /// `op-secure-digest` covers all parameters but the private ones; before, those that the agent
-    /// declares.
+    /// `op-secure-digest` covers all parameters except the private ones. In older feature sets it
+    /// covers only parameters that the agent declares.
     pub fn has_full_secure_digest(self) -> bool {
         self >= FeatureSet::new(3, 16, 0)
     }
@@ -79,13 +81,13 @@ impl FeatureSet {
         self >= FeatureSet::new(3, 19, 5)
     }
 
-    /// The writer among the attribute managers erases the attributes of lost nodes (3.0.2); before,
-    /// the DC's controller does.
+    /// The `pacemaker-attrd` that is elected to write to the CIB erases the attributes of lost
+    /// nodes (3.0.2). In older feature sets, the DC's controller erases them.
     pub fn has_attributes_erased_by_writer(self) -> bool {
         self >= FeatureSet::new(3, 20, 5)
     }
 
-    /// Defaults and dropped features of Pacemaker 3.
+    /// Pacemaker 3's defaults apply, and the features that it dropped are unavailable.
     pub fn is_pacemaker_3(self) -> bool {
         self >= FeatureSet::new(3, 20, 0)
     }

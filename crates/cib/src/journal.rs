@@ -31,7 +31,9 @@ pub struct Change {
     pub user: String,
     /// The configuration's digest after the change; empty in journals of older releases.
     digest: String,
+    /// Turns the configuration after the change into the one before it.
     reverse_patch: Element,
+    /// The length of `reverse_patch` as text, in bytes.
     size: usize,
 }
 
@@ -198,7 +200,7 @@ impl Journal {
     /// Iterates over the changes, newest first, reconstructing each configuration from `now`.
     ///
     /// # Errors
-    /// [`Missing::Behind`].
+    /// [`LookupError::Behind`].
     pub fn walk(&self, now: &Element) -> Result<Walk<'_>, LookupError> {
         if !self.covers_epoch_of(now) {
             return Err(LookupError::Behind);
@@ -209,7 +211,7 @@ impl Journal {
     /// The configuration before a change and after it.
     ///
     /// # Errors
-    /// See [`Missing`].
+    /// See [`LookupError`].
     pub fn before_and_after(
         &self,
         now: &Element,

@@ -34,5 +34,5 @@ pub use operation::Op;
 pub use rc::ResultCode;
 pub use version::{CibVersion, FEATURE_SET, NEWEST_FEATURE_SET};
 
-/// The former name, which programs built on `pacemaker-client` use.
+/// The former name of [`ResultCode`], kept for programs built on `pacemaker-client`.
 pub type Rc = ResultCode;

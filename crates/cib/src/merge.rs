@@ -2,12 +2,13 @@
 //!
 //! The inputs are the document as it was read (`read`), the edited copy (`wanted`) and the current
 //! document (`now`). The result is the current document with the edits applied, or a list of
-//! [`Conflict`]s. Conflicts are never resolved automatically.
+//! [`Conflict`]s. Conflicts are never resolved automatically. The two *sides* are `wanted` ("ours")
+//! and `now` ("theirs").
 //!
 //! Elements are matched by id regardless of location, so a resource that one side moves into a
 //! group keeps a parameter that the other side sets. Elements without an id are matched by name and
-//! parent, and options by name within their set. Only `configuration` and the schema name are
-//! merged; the status and version counters belong to the cluster.
+//! parent, and options (nvpairs) by name within their set. Only `configuration` and the schema name
+//! are merged; the status and version counters are taken from `now`.
 
 mod conflict;
 mod index;
@@ -59,7 +60,7 @@ pub fn merge(read: &Element, wanted: &Element, now: &Element) -> Result<Element,
 }
 
 /// The patch from `now` to the result of [`merge`], or `None` if they are equal. It applies only to
-/// this version, so the CIB manager rejects it if another change came first.
+/// the version of `now`, so the CIB manager rejects it if another change came first.
 ///
 /// The CIB manager sets the counters; the patch only needs a higher target version.
 pub fn patch(now: &Element, merged: &Element) -> Option<Element> {
@@ -71,8 +72,8 @@ pub fn patch(now: &Element, merged: &Element) -> Option<Element> {
     Some(patch)
 }
 
-/// Whether an element is just a container. Creating it on both sides, or emptying it on one and
-/// filling it on the other, is not a conflict.
+/// Whether an element only holds others: it has no id, or is a set of nvpairs. Creating it on both
+/// sides, or deleting it on one and adding to it on the other, is not a conflict.
 fn is_container(element: &Element) -> bool {
     element.id().is_none()
         || matches!(
@@ -81,7 +82,7 @@ fn is_container(element: &Element) -> bool {
         ) && !element.has("id-ref")
 }
 
-/// Whether the order of such children is significant.
+/// Whether the position of `child` is significant in an element named `parent`.
 fn order_matters(parent: &str, child: &Node) -> bool {
     let Node::Element(child) = child else { return false };
     match parent {
@@ -125,6 +126,7 @@ struct Merge<'a> {
     read: Index<'a>,
     wanted: Index<'a>,
     now: Index<'a>,
+    /// The XML nodes that the result will contain.
     surviving: BTreeMap<Key, Merged>,
     conflicts: BTreeMap<Key, Conflict>,
 }
@@ -285,7 +287,7 @@ impl<'a> Merge<'a> {
         }
     }
 
-    /// Adds the children of `key` to `element`, recursively.
+    /// Adds the children of `key` to `element`, recursively, and counts them in `placed`.
     fn build(&mut self, key: &str, element: &mut Element, placed: &mut usize) {
         for child in self.order(key, element.name()) {
             let Some(merged) = self.surviving.get(&child) else { continue };
@@ -310,6 +312,7 @@ impl<'a> Merge<'a> {
             };
             index.children(key).iter().filter(survives).cloned().collect()
         };
+        // The error holds our order and, as a fallback, their order with our additions.
         let merged = |strict: Option<bool>| {
             let lists = [&self.read, &self.wanted, &self.now].map(|index| list(index, strict));
             let [read, wanted, now] =
@@ -339,7 +342,7 @@ impl<'a> Merge<'a> {
         all
     }
 
-    /// Reports a cycle: two containers were moved into each other.
+    /// Reports a cycle: the sides moved two elements into each other.
     fn report_cycle(&mut self) {
         let lost = self.surviving.iter().find(|(key, _)| {
             let mut at = key.as_str();
@@ -405,13 +408,15 @@ fn describe_node(node: &Node) -> String {
     }
 }
 
-/// Name and attributes of an element, merged one by one. `place` names its owner.
+/// Merges an element's name and each of its attributes. `place` describes the object that the
+/// element is part of, for conflict messages.
 fn merge_tag(
     read: Option<&Element>,
     wanted: &Element,
     now: &Element,
     place: &str,
 ) -> Result<Element, Conflict> {
+    // `None` is a conflict; `Some(None)` means that the attribute is unset.
     let pick = |read: Option<&str>, ours: Option<&str>, theirs: Option<&str>| {
         if ours == read || ours == theirs {
             Some(theirs.map(str::to_owned))

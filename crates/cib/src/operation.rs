@@ -14,16 +14,17 @@ pub mod call {
     pub const CAN_CREATE: u32 = 0x8;
     pub const DISCARD_REPLY: u32 = 0x10;
     pub const NO_CHILDREN: u32 = 0x20;
-    /// Query: addresses instead of elements.
+    /// A query returns the XPath of each match instead of the element.
     pub const XPATH_ADDRESS: u32 = 0x40;
-    /// Afterwards delete what is marked `__delete__`.
+    /// After a modify, delete the elements that have a `__delete__` attribute.
     pub const MIXED_UPDATE: u32 = 0x80;
     /// Prefer the local copy.
     pub const SCOPE_LOCAL: u32 = 0x100;
-    /// Compute, but change nothing.
+    /// Compute the result, but do not change the CIB.
     pub const DRYRUN: u32 = 0x200;
+    /// The request is part of a transaction.
     pub const TRANSACTION: u32 = 0x400;
-    /// Expand `name++` (later versions; 2.1.5 always does).
+    /// Evaluate `name++` and `name+=N`. Pacemaker 2.1.5 does so even without this flag.
     pub const SCORE_UPDATE: u32 = 0x800;
     /// Send the reply as the IPC response rather than as an event.
     pub const SYNC: u32 = 0x1000;
@@ -40,27 +41,27 @@ pub mod call {
 
 macro_rules! ops {
     ($($(#[$doc:meta])* $name:ident $wire:literal modifies $modifies:literal privileged $privileged:literal,)+) => {
-        /// An operation on the document or its manager.
+        /// An operation on the CIB or on the CIB manager.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
         pub enum Op { $($(#[$doc])* $name,)+ }
 
         impl Op {
-            /// Reads `cib_op`.
+            /// Parses a value of `cib_op`.
             pub fn parse(wire: &str) -> Option<Op> {
                 match wire { $($wire => Some(Op::$name),)+ _ => None }
             }
 
-            /// `cib_op`.
+            /// The value of `cib_op`.
             pub const fn as_str(self) -> &'static str {
                 match self { $(Op::$name => $wire,)+ }
             }
 
-            /// Changes the document, hence goes to all nodes.
+            /// Whether it changes the document, and is therefore sent to all nodes.
             pub const fn modifies(self) -> bool {
                 match self { $(Op::$name => $modifies,)+ }
             }
 
-            /// Not for clients of the read-only service.
+            /// Whether it is denied to clients of the read-only IPC service.
             pub const fn is_privileged(self) -> bool {
                 match self { $(Op::$name => $privileged,)+ }
             }
@@ -98,14 +99,14 @@ ops! {
     Primary "cib_master" modifies true privileged true,
     /// Asks whether this instance is the primary.
     IsPrimary "cib_ismaster" modifies false privileged true,
-    /// A peer leaves.
+    /// Announces that a peer is shutting down.
     Shutdown "cib_shutdown_req" modifies false privileged true,
-    /// Compares copies.
+    /// Requests the version and digest of a CIB, so that nodes can compare their copies.
     Ping "ping" modifies false privileged false,
     /// Reads a node's saved scheduler inputs and logs. A Quorate extension.
     Kept "quorate_kept" modifies false privileged false,
-    /// Sends the schemas that are newer than the requester's (2.1.8).
+    /// Sends the schemas that are newer than the requester's (since Pacemaker 2.1.8).
     Schemas "cib_schemas" modifies false privileged false,
-    /// Applies several requests as one (2.1.7).
+    /// Applies several requests as one (since Pacemaker 2.1.7).
     Transaction "cib_commit_transact" modifies true privileged true,
 }

@@ -44,8 +44,8 @@ impl From<ResultCode> for CreateError {
 /// Adds new objects to a section. Without a section, this acts like [`modify`].
 ///
 /// # Errors
-/// [`ResultCode::EEXIST`] if an object exists, [`ResultCode::ENXIO`] for an XPath without match,
-/// [`ResultCode::EINVAL`] for an unknown section.
+/// [`ResultCode::EEXIST`] if an object exists, [`ResultCode::EINVAL`] if the section is missing, or
+/// the error of [`modify`].
 pub fn create(
     cib: &mut Element,
     section: &str,
@@ -155,10 +155,12 @@ pub fn modify(
 }
 
 /// Merges the input at the first (or every) XPath match that contains an element with the same name
-/// and id. If `strict`, each match examined must contain one.
+/// and id. If `strict`, each match examined must contain one. If none does and `can_create` is set,
+/// the input is appended to the first match.
 ///
 /// # Errors
-/// [`ResultCode::ENXIO`] if no match (if `strict`: not every one) holds such an element.
+/// [`ResultCode::ENXIO`] if nothing was merged or appended, or if `strict` and a match contains no
+/// such element.
 pub fn modify_xpath(
     cib: &mut Element,
     xpath: &str,
@@ -195,7 +197,7 @@ pub fn modify_xpath(
     Ok(Effect { appended: true, ..Effect::default() })
 }
 
-/// The first element with the pattern's name and id, depth first, as address below `top`.
+/// The path, relative to `top`, of the first element with the pattern's name and id (depth first).
 fn find_below(top: &Element, pattern: &Element, include_top: bool) -> Option<NodePath> {
     fn walk(element: &Element, is_match: &impl Fn(&Element) -> bool, path: &mut NodePath) -> bool {
         for (position, node) in element.nodes().iter().enumerate() {
@@ -301,7 +303,8 @@ fn merge_at(to: &mut Element, position: Option<usize>, child: &Element) {
     }
 }
 
-/// True if merging `from` into `to` certainly changes nothing.
+/// True if merging `from` into `to` certainly changes nothing. A value that starts with its
+/// attribute's name may be an increment (`name++`), so it counts as a possible change.
 fn contains(to: &Element, from: &Element) -> bool {
     from.nodes().is_empty()
         && !from.has("replace")
@@ -325,6 +328,7 @@ fn increment(name: &str, old: &str, value: &str) -> Option<String> {
     Some((score_of(old) + step).min(1_000_000).to_string())
 }
 
+/// Parses a score, ignoring trailing text. INFINITY is 1,000,000; text without a number is 0.
 fn score_of(text: &str) -> i64 {
     match text {
         "INFINITY" | "+INFINITY" => 1_000_000,
@@ -410,8 +414,9 @@ fn edit_unshared(old: Option<&Element>, new: &mut Element, edit: &mut impl FnMut
 
 /// The children of an element before a change.
 struct OldChildren<'a> {
+    /// Their addresses, to recognise a child that the new element still shares.
     shared: BTreeSet<*const Element>,
-    /// The first of each name and id, and of each name.
+    /// The first child with each name and id. `(name, None)` gives the first child with that name.
     by_key: BTreeMap<(&'a str, Option<&'a str>), &'a Element>,
 }
 
@@ -523,7 +528,7 @@ pub fn delete_xpath(cib: &mut Element, xpath: &str, multiple: bool) -> Result<Ef
     if paths.iter().any(NodePath::is_root) {
         return Err(ResultCode::EINVAL);
     }
-    // Delete in reverse order so that the remaining paths stay valid.
+    // Skip matches inside other matches. Delete in reverse order so that the paths stay valid.
     let mut kept: Vec<NodePath> = Vec::new();
     for path in paths {
         if !kept.last().is_some_and(|outer| path.is_within(outer)) {

@@ -35,7 +35,8 @@ pub fn versions(patch: &Element) -> Option<(CibVersion, CibVersion)> {
 /// Checks whether a patch is for this version of the document.
 ///
 /// # Errors
-/// [`ResultCode::DIFF_RESYNC`] if earlier patches are missing, [`ResultCode::OLD_DATA`] if the patch is outdated.
+/// [`ResultCode::DIFF_RESYNC`] if earlier patches are missing, [`ResultCode::OLD_DATA`] if the
+/// patch is outdated.
 pub fn check_version(cib: &Element, patch: &Element) -> Result<(), ResultCode> {
     let own = CibVersion::of(cib);
     let (source, target) = versions(patch).unwrap_or_else(|| {
@@ -82,7 +83,8 @@ pub fn apply(cib: &Element, patch: &Element) -> Result<Element, ResultCode> {
     Ok(result)
 }
 
-/// An insertion or move, deferred until all other changes are applied.
+/// An insertion or move, deferred until all other changes are applied. `position` is the final
+/// index among the siblings, `from` the current one.
 enum Placement {
     Create { position: usize, node: Node },
     Move { position: usize, from: usize },

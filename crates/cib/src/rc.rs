@@ -144,6 +144,7 @@ impl ResultCode {
 
     /// The exit status of a tool that ends with this result.
     pub fn exit(self) -> CrmExit {
+        // These are standard numbers; `ERRNO` and `PCMK` below give their names.
         match self.0 {
             0 | -1026 => CrmExit::Ok,
             -1017 => CrmExit::Quorum,

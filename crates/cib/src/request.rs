@@ -44,9 +44,9 @@ pub struct Request<'a> {
     pub groups_of: Option<fn(&str) -> Vec<String>>,
     /// The highest schema to upgrade to; `None` for the newest that all nodes support.
     pub schema_max: Option<&'a str>,
-    /// Digest that a replacing document must have.
+    /// When the whole document is replaced, the digest that the input must have.
     pub digest: Option<&'a str>,
-    /// Counters come with the data (a full copy from a peer) and are not raised here.
+    /// The input (a full copy from a peer) sets the version counters, so they are not incremented.
     pub counters_given: bool,
     /// The feature set to emulate where releases differ. CIB managers must use the DC's so that all
     /// copies stay equal. Tools that work on a file can pass `None`.
@@ -66,28 +66,29 @@ impl Request<'_> {
         self.options & option != 0
     }
 
-    /// An object that was appended whole does not count as a change of the configuration (2.1.5).
+    /// Appending a whole object does not raise the epoch (before Pacemaker 3.0.0).
     fn ignores_appended(&self) -> bool {
         self.feature_set.is_some_and(|set| !set.is_pacemaker_3())
     }
 
-    /// Replacing an element with an identical one counts as a change (3.0.0).
+    /// Replacing an element with an identical one counts as a change (since Pacemaker 3.0.0).
     fn counts_replacing(&self) -> bool {
         self.feature_set.is_some_and(FeatureSet::is_pacemaker_3)
     }
 
-    /// Replacing the whole document with an identical one counts as a change (3.0.3).
+    /// Replacing the whole document with an identical one counts as a change (since 3.0.3).
     fn counts_replacing_all(&self) -> bool {
         !self.counters_given && self.feature_set.is_some_and(|set| set >= FeatureSet::new(3, 20, 5))
     }
 
-    /// An XPath modify fails at the first match that does not hold the object, and never creates
-    /// it; an XPath create appends to the root, which no schema allows. All releases do so.
+    /// Whether to emulate two quirks of all Pacemaker releases. An XPath modify fails at the first
+    /// match that does not contain the object, and never creates it. An XPath create appends to the
+    /// root, which no schema allows.
     fn has_strict_xpath(&self) -> bool {
         self.feature_set.is_some()
     }
 
-    /// `name++` becomes 1 where there was no value (before 2.1.8).
+    /// `name++` becomes 1 if the attribute had no value (before Pacemaker 2.1.8).
     fn resolves_increments(&self) -> bool {
         self.feature_set.is_none_or(|set| set < FeatureSet::new(3, 19, 5))
     }
@@ -219,7 +220,8 @@ struct Change {
     new: Element,
     /// Something in `configuration` changed.
     configuration: bool,
-    /// It counts as a change of the configuration.
+    /// The change raises the epoch. It may not, even if `configuration` is true: see
+    /// [`Request::ignores_appended`].
     counts: bool,
     /// The version before the automatic increment: the old one, unless the request set it.
     asked: CibVersion,
@@ -270,7 +272,7 @@ fn attempt(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Result<Option<C
     Ok(Some(Change { new, configuration, counts, asked, upgrade_steps }))
 }
 
-/// Makes the patch, and stamps the new document.
+/// Creates the patch. If the change raises the epoch, also records its time and author in `new`.
 fn finish_change(
     cib: &Element,
     new: &mut Element,
@@ -301,6 +303,7 @@ fn validate_change(
     let verdict = if must_be_valid || schema::is_known_valid(cib) {
         schema::validate_after(cib, &new)
     } else {
+        // Not validated, so the document must not be remembered as valid.
         Err(Vec::new())
     };
     let is_valid = verdict.is_ok();
@@ -320,6 +323,7 @@ fn replaces_document(request: &Request<'_>) -> bool {
     whole && request.input.is_some_and(|input| input.name() == "cib")
 }
 
+/// The result code of a failed operation, and any data for the requester.
 type Refused = (ResultCode, Option<Element>);
 
 /// Runs the operation itself on the copy.
@@ -481,6 +485,7 @@ fn raise_counters(cib: &mut Element, configuration: bool) {
     version.store(cib);
 }
 
+/// Records the time and author of a change. Schemas before 1.2 have no attributes for the author.
 fn stamp(cib: &mut Element, request: &Request<'_>) {
     cib.set("cib-last-written", request.now);
     let schema = cib.get("validate-with").unwrap_or("");

@@ -6,7 +6,8 @@ use xml::Element;
 
 use crate::document::empty;
 
-/// A CIB in which each resource is started on one node and probed on all others.
+/// A CIB in which each resource is started on one node and probed on all others. Of every ten
+/// resources, the first four form a group with a location constraint.
 pub fn document(resources: usize, nodes: usize) -> Element {
     let nodes = nodes.max(1);
     let mut cib = empty(5);
@@ -50,6 +51,7 @@ pub fn of_size(bytes: usize) -> Element {
     let mut resources = 10;
     loop {
         let length = of(resources).to_text().len();
+        // 95% of the requested size is close enough.
         if length * 20 >= bytes * 19 {
             return of(resources);
         }
@@ -141,6 +143,7 @@ fn node_state(node: usize, nodes: usize, resources: usize) -> Element {
         .with_child(Element::new("lrm").with("id", node.to_string()).with_child(history))
 }
 
+/// A history entry. `interval` is in milliseconds; `rc` is an OCF exit status (7: not running).
 fn entry(rsc: &str, key: &str, task: &str, interval: &str, rc: &str, node: usize) -> Element {
     const TRANSITION: &str = "0c0de000-0000-4000-8000-000000000001";
     Element::new("lrm_rsc_op")

@@ -26,7 +26,7 @@ pub use render::{daemon_metadata, list_text, list_xml};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     String,
-    /// A version of the software.
+    /// A software version, such as the value of `dc-version`.
     Version,
     Boolean,
     Integer,
@@ -73,7 +73,7 @@ impl Kind {
         }
     }
 
-    /// The values to choose from; none when there is no list.
+    /// The allowed values; empty if the type has no fixed list.
     pub fn values(self) -> &'static [&'static str] {
         match self {
             Kind::Select(values) => values,
@@ -133,6 +133,7 @@ pub enum Daemon {
     Schedulerd,
 }
 
+/// The definition of one option.
 #[derive(Clone, Copy, Debug)]
 pub struct Setting {
     pub name: &'static str,
@@ -147,6 +148,7 @@ pub struct Setting {
     /// Set by the cluster itself.
     pub generated: bool,
     pub deprecated: bool,
+    /// If this row is a former name, the option's current name.
     pub replaced_with: Option<&'static str>,
     /// Former names that are still accepted.
     pub aliases: &'static [&'static str],
@@ -182,7 +184,7 @@ const fn setting(
     }
 }
 
-/// A former name of an option, as a row of its own in the lists.
+/// The row that lists `name` as a deprecated former name of another option.
 const fn former(name: &'static str, short: &'static str, now: &'static Setting) -> Setting {
     Setting {
         name,

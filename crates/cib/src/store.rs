@@ -1,5 +1,6 @@
 //! Stores the CIB on disk. Writes are atomic, with a signature and numbered backups, so the CIB
-//! survives a full disk, a torn write or a digest mismatch.
+//! survives a full disk, a torn write or a digest mismatch. The *signature* of a file is its MD5
+//! digest ([`digest::v1`]), stored next to it as `NAME.sig`.
 //!
 //! Source: `spec/cib.md` §8.
 
@@ -31,11 +32,12 @@ const SERIES_MAX: u32 = 100;
 const OWNER_ONLY: u32 = 0o600;
 const GROUP_READS: u32 = 0o640;
 
-/// A directory with the document in it.
+/// The directory that holds the CIB file, its backups and the journal.
 #[derive(Debug, Clone)]
 pub struct Store {
     dir: PathBuf,
     name: String,
+    /// The uid and gid for new files.
     owner: Option<(u32, u32)>,
     disk: Arc<dyn Disk>,
 }
@@ -60,7 +62,7 @@ pub enum Source {
 }
 
 impl Store {
-    /// A store for `cib.xml` in `dir`. Files are chowned to `owner`, if permitted.
+    /// A store for `cib.xml` in `dir`. Files are chowned to `owner` (uid, gid), if permitted.
     pub fn new(dir: impl Into<PathBuf>, owner: Option<(u32, u32)>) -> Store {
         Store::on(Arc::new(FileSystem), dir, owner)
     }
@@ -132,7 +134,8 @@ impl Store {
     }
 
     /// Completes an interrupted write. The document is renamed into place before its signature, so
-    /// a crash in between leaves the signature under its temporary name.
+    /// a crash in between leaves the signature under its temporary name. Returns whether such a
+    /// signature was found and renamed.
     fn finish_write(&self, notes: &mut Vec<String>) -> bool {
         let Ok((_, read)) = read(self.disk.as_ref(), &self.path()) else { return false };
         let Ok(entries) = self.disk.list(&self.dir) else { return false };
@@ -173,6 +176,7 @@ impl Store {
         }
     }
 
+    /// Reads the newest intact backup, or returns an empty CIB.
     fn fall_back(&self, notes: &mut Vec<String>) -> (Parsed, Source) {
         let entries = match self.disk.list(&self.dir) {
             Ok(entries) => entries,
@@ -234,6 +238,8 @@ impl Store {
         self.disk.sync(&self.dir)
     }
 
+    /// Hard-links the current file and its signature as `cib-N.raw` and `cib-N.raw.sig`. The file
+    /// `cib.last` holds the next N.
     fn back_up(&self) -> io::Result<()> {
         let last = self.dir.join("cib.last");
         let number = self
@@ -348,7 +354,7 @@ pub fn normalize_loaded(document: &mut Element) {
     }
 }
 
-/// The newest schema that a document without one validates with.
+/// The newest of the [`schema::known`] schemas in which the document is valid.
 fn best_schema(document: &Element) -> Option<&'static str> {
     schema::known().rev().find(|name| {
         schema::version_of(name).is_some_and(|version| {

@@ -4,6 +4,8 @@
 //! control), 2.10 → 3.0 (old option names) and 3.10 → 4.0 (deprecated features). These steps
 //! rewrite the document only if it is not already valid in the new version.
 //!
+//! Schema versions are written as major * 100 + minor: 210 is `pacemaker-2.10`.
+//!
 //! Source: `spec/cib.md` §11.4, §12.
 
 use xml::Element;
@@ -67,6 +69,8 @@ pub fn upgrade_to(cib: &Element, max: Version) -> Result<Upgraded, ResultCode> {
     let mut known_valid: Option<Version> = None;
     while let Some(version) = VERSIONS.get(at).copied() {
         if known_valid != Some(version) && !schema::is_valid_as(&done.document, version) {
+            // Skip ahead to the first version in which the document is valid. After that, an
+            // invalid version ends the upgrade.
             if best.is_some() {
                 break;
             }
@@ -105,7 +109,8 @@ pub struct Transformed {
     pub messages: Vec<Message>,
 }
 
-/// Unconditionally applies the transformation from `from` to the next version, if there is one.
+/// Rewrites a document from version `from` to the next, even if it is already valid there. `None`
+/// if that step has no transformation, or if the transformation fails.
 pub fn transform(cib: &Element, from: Version) -> Option<Transformed> {
     let mut log = Log::default();
     let document = match from {

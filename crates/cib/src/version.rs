@@ -17,7 +17,7 @@ pub const NEWEST_FEATURE_SET: &str = "3.20.5";
 /// `admin_epoch.epoch.num_updates`, compared in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct CibVersion {
-    /// Raised by administrators, erase and schema upgrades.
+    /// Raised by administrators, by erasing the CIB and by schema upgrades.
     pub admin_epoch: i64,
     /// Raised by every change of the configuration.
     pub epoch: i64,
@@ -45,7 +45,7 @@ impl CibVersion {
         [self.admin_epoch, self.epoch, self.num_updates]
     }
 
-    /// Writes the counters that differ into the element.
+    /// Writes the counters into the element. Attributes that already match are left untouched.
     pub fn store(self, element: &mut Element) {
         for (name, value) in COUNTERS.into_iter().zip(self.fields()) {
             if element.get(name).map(counter_of) != Some(value) {

@@ -40,6 +40,7 @@ impl AccessMap {
         }
     }
 
+    /// The access to the element at `path`.
     pub fn at(&self, path: &NodePath) -> Access {
         let mut here = NodePath::root();
         let mut access = self.below(Access::Denied, &here);

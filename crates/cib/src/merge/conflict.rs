@@ -6,6 +6,7 @@ use xml::Element;
 
 use crate::schema::Problem;
 
+/// Which side deleted an element: the edit being merged (`Ours`) or the current CIB (`Theirs`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Deletion {
     Ours,

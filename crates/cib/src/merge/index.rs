@@ -72,8 +72,8 @@ impl<'a> Index<'a> {
         self.get(key).and_then(Entry::element).map_or("the configuration".into(), describe)
     }
 
-    /// The object that a node is part of: the outermost element with an id above it, or the
-    /// innermost resource.
+    /// Describes the object that an XML node is part of: the nearest enclosing resource, or else
+    /// the outermost ancestor that has an id.
     pub fn owner(&self, key: &str) -> String {
         let mut owner = None;
         let mut at = self.get(key).map(|entry| entry.parent.as_str());
@@ -97,8 +97,8 @@ impl<'a> Index<'a> {
     }
 }
 
-/// `#ID` for an element with its own id. Other keys extend the parent's key: with the name for an
-/// option, the target for a reference, or else the tag name.
+/// The key of an XML node: `#ID` for an element with its own id. Other keys extend the parent's
+/// key: with the name for an nvpair, the target for a reference, or else the tag name.
 fn key_of(node: &Node, parent: &str) -> Key {
     let element = match node {
         Node::Element(element) => element,

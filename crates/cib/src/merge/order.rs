@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-/// Merges both sides' lists. A member added by either side stays after its predecessor. Returns
-/// `None` if the sides reordered the original members differently.
+/// Merges two edited versions (`wanted` and `now`) of the list `read`. A member added by either
+/// side stays after its predecessor. Returns `None` if the sides reordered the original members
+/// differently.
 pub(super) fn merge(read: &[&str], wanted: &[&str], now: &[&str]) -> Option<Vec<String>> {
     let (in_wanted, in_now): (BTreeSet<&str>, BTreeSet<&str>) =
         (wanted.iter().copied().collect(), now.iter().copied().collect());

@@ -6,7 +6,7 @@ use xml::Element;
 
 use super::conflict::{Conflict, Deletion, describe};
 
-/// Whether this element's `id` is a reference rather than a definition.
+/// Whether the `id` of an element with this name is a reference rather than a definition.
 pub fn is_reference(name: &str) -> bool {
     matches!(name, "resource_ref" | "obj_ref" | "role_ref" | "role")
 }
@@ -37,7 +37,8 @@ fn ids(cib: &Element) -> BTreeSet<&str> {
     own.filter_map(Element::id).collect()
 }
 
-/// References that dangle in `merged` but on neither side.
+/// References that dangle in `merged`, but not in the edited copy (`wanted`) or the current CIB
+/// (`now`). `read` is the common ancestor of those two.
 pub(super) fn dangling(
     merged: &Element,
     wanted: &Element,

@@ -8,7 +8,7 @@ use xml::{Element, Node};
 /// Updates with fewer children use linear search.
 pub(super) const MANY: usize = 32;
 
-/// The first child of each name, id and reference.
+/// The position of the first child with a given name, name and `id`, or name and `id-ref`.
 #[derive(Debug, Default)]
 pub(super) struct Index {
     by_name: BTreeMap<String, Entry>,

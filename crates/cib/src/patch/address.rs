@@ -14,6 +14,7 @@ const MANY: usize = 32;
 /// below a found element.
 #[derive(Debug, Default)]
 pub(super) struct Finder {
+    /// One entry per depth below the root.
     levels: Vec<Level>,
 }
 
@@ -116,7 +117,7 @@ fn is_unique(parent: &Element) -> bool {
     parent.children().all(|child| seen.insert((child.name(), child.id())))
 }
 
-/// One level of an address.
+/// One step of a path, such as `node[@id='1']`.
 struct StepText<'a> {
     name: &'a str,
     id: Option<&'a str>,

@@ -19,7 +19,8 @@ use crate::version::CibVersion;
 const ALLOWED: [Op; 8] =
     [Op::Patch, Op::Bump, Op::Create, Op::Delete, Op::Erase, Op::Modify, Op::Replace, Op::Upgrade];
 
-/// The operation of a request in a transaction.
+/// The operation of a request in a transaction. Rejects one that is not [`ALLOWED`] or is addressed
+/// to a single node.
 fn operation(command: &Element) -> Result<Op, Outcome> {
     let op = command.get("cib_op").and_then(Op::parse).filter(|op| ALLOWED.contains(op));
     let is_for_all = command.get("cib_host").is_none_or(str::is_empty);
@@ -29,6 +30,7 @@ fn operation(command: &Element) -> Result<Op, Outcome> {
 pub(super) fn commit(cib: &Arc<Element>, request: &Request<'_>) -> Outcome {
     let was_valid = schema::is_known_valid(cib);
     attempt_all(cib, request).unwrap_or_else(|refused| {
+        // Only one valid document is remembered, and an intermediate one may have replaced `cib`.
         if was_valid {
             schema::remember_valid(cib);
         }

@@ -50,6 +50,7 @@ fn is_change_valid(old: &Element, new: &Element, version: Version) -> bool {
         return false;
     }
     let mut before = change.before;
+    // Ids (true) and references (false) of the new elements.
     let mut after: Vec<(bool, &str)> = change.check.ids.keys().map(|id| (true, *id)).collect();
     after.extend(change.check.refs.iter().map(|(_, _, id)| (false, *id)));
     before.sort_unstable();
@@ -60,7 +61,7 @@ fn is_change_valid(old: &Element, new: &Element, version: Version) -> bool {
 struct Change<'a> {
     /// Collects problems, ids and references of the new elements.
     check: Check<'a>,
-    /// Ids (true) and references (false) of the old ones.
+    /// Ids (true) and references (false) of the old elements that were changed or removed.
     before: Vec<(bool, &'a str)>,
 }
 
@@ -107,6 +108,7 @@ impl<'a> Change<'a> {
         true
     }
 
+    /// Adds the id and references of an old element to `before`.
     fn collect(&mut self, element: &'a Element) {
         let Some(rule) = rule(element.name()) else { return };
         for (name, value) in element.attrs() {
@@ -129,7 +131,8 @@ mod tests {
     use super::*;
     use crate::sample;
 
-    /// Makes a change and compares incremental with full validation.
+    /// Makes a change and compares incremental with full validation. `quick` is true if the
+    /// incremental check alone must accept the change.
     fn agree(cib: &Arc<Element>, quick: bool, edit: impl FnOnce(&mut Element)) {
         let mut new = Element::clone(cib);
         edit(&mut new);

@@ -1,5 +1,7 @@
 //! Schema rules that involve several attributes or children, and forbidden option names.
 //!
+//! Schema versions are written as major * 100 + minor: 210 is `pacemaker-2.10`.
+//!
 //! Source: the notes in `spec/cib.md` §3.3, and §3.5.
 
 use xml::Element;
@@ -8,6 +10,7 @@ use super::Version;
 
 type Fail<'f> = &'f mut dyn FnMut(String);
 
+/// Checks one element, and calls `fail` with a message for each violation.
 pub(super) fn check(element: &Element, parent: Option<&Element>, version: Version, fail: Fail<'_>) {
     match element.name() {
         "cluster_property_set" | "meta_attributes" | "instance_attributes" | "utilization" => {
@@ -138,6 +141,7 @@ fn pair_or_sets(element: &Element, names: &[&str], details: &[&str], fail: Fail<
     }
 }
 
+/// Checks a set of nvpairs, such as `meta_attributes`.
 fn nvset(element: &Element, parent: Option<&Element>, version: Version, fail: Fail<'_>) {
     if element.has("id-ref") {
         if element.has("id") || element.has("score") || !element.is_leaf() {
@@ -174,10 +178,11 @@ fn nvset(element: &Element, parent: Option<&Element>, version: Version, fail: Fa
 pub(super) struct Forbidden {
     /// Forbidden with any value.
     pub(super) names: &'static [&'static str],
-    /// Forbidden with one of these values, or without a value.
+    /// One more name, which is forbidden only with one of the listed values or without a value.
     pub(super) values: Option<(&'static str, &'static [&'static str])>,
 }
 
+/// Cluster options that schema 3.0 removed.
 const OLD_OPTIONS: &[&str] = &[
     "cluster_recheck_interval",
     "dc_deadtime",
@@ -207,6 +212,7 @@ const OLD_OPTIONS: &[&str] = &[
     "transition_idle_timeout",
 ];
 
+/// Values of `cluster-infrastructure` that schema 3.0 removed.
 const OLD_STACKS: &[&str] =
     &["heartbeat", "openais", "classic openais", "classic openais (with plugin)", "cman"];
 

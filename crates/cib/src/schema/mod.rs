@@ -30,15 +30,15 @@ pub type Version = u16;
 /// The upper bound of an open-ended version range.
 const UP: Version = Version::MAX;
 
-/// The schemas that 2.1.5 knows, oldest first. Later ones are accepted by name when a document
-/// asks for them, see [`index_of`].
+/// The names of the schemas that Pacemaker 2.1.5 supports, oldest first. A document may also name a
+/// later one; see [`version_of`].
 pub fn known() -> impl DoubleEndedIterator<Item = &'static str> {
     let is_known = |name: &str| version_of(name).is_some_and(|version| version <= LATEST);
     let names = table::SCHEMA_NAMES.iter().copied();
     names.filter(move |name| *name != NEXT && is_known(name))
 }
 
-/// Upstream's name for the development schema. Treated as an alias of the newest one.
+/// Upstream's name for the development schema. Treated as an alias of [`LATEST`].
 const NEXT: &str = "pacemaker-next";
 
 /// All versions, oldest first.
@@ -92,6 +92,7 @@ pub fn index_of(name: &str) -> u16 {
     version_of(name).unwrap_or(0)
 }
 
+/// The type of an attribute's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Type {
     Text,
@@ -101,17 +102,21 @@ enum Type {
     Integer,
     NonNegative,
     Positive,
+    /// An integer from 1 to 9.
     UpToNine,
     Score,
+    /// A resource role before schema 3.7, which added `Promoted` and `Unpromoted`.
     RoleOld,
+    /// A resource role since schema 3.7.
     RoleNew,
+    /// An action that a constraint can name.
     Action,
     DeviceList,
     PortRange,
     OneOf(&'static [&'static str]),
 }
 
-/// An attribute in a range of versions.
+/// An attribute that is allowed in the versions `since..=until`.
 #[derive(Clone, Copy, Debug)]
 struct Attr {
     name: &'static str,
@@ -121,6 +126,8 @@ struct Attr {
     ty: Type,
 }
 
+/// How often a child may occur: exactly once (`One`), at most once (`Maybe`), any number of times
+/// (`Any`), or at least once (`Many`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Occurs {
     One,
@@ -129,7 +136,7 @@ enum Occurs {
     Many,
 }
 
-/// A child in a range of versions.
+/// A child element that is allowed in the versions `since..=until`.
 #[derive(Clone, Copy, Debug)]
 struct Child {
     name: &'static str,
@@ -161,6 +168,7 @@ pub struct Problem {
     pub column: Option<u32>,
     pub element: String,
     pub id: Option<String>,
+    /// The message, without the location.
     pub what: String,
 }
 
@@ -235,6 +243,7 @@ struct Check<'a> {
     version: Version,
     problems: Vec<Problem>,
     ids: HashMap<&'a str, &'a Element>,
+    /// Each IDREF found: its element, attribute name and value.
     refs: Vec<(&'a Element, &'static str, &'a str)>,
 }
 

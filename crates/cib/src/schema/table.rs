@@ -1,6 +1,11 @@
 //! The grammar as a table: for each element its attributes and children, with the schema versions
 //! that have them. Conditions between attributes and children are in [`super::conditions`].
 //!
+//! The two numbers in a row are the first and last version, as major * 100 + minor: 210 is
+//! `pacemaker-2.10`. `UP` means all later versions. An attribute is required (`req`) or optional
+//! (`opt`). A child occurs exactly once (`one`), at most once (`maybe`), any number of times
+//! (`any`), or at least once (`many`).
+//!
 //! Source: `spec/cib.md` §3.3; the rows are in its order.
 
 use super::Type::{self, *};

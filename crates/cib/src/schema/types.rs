@@ -4,6 +4,7 @@
 
 use super::Type;
 
+/// The resource roles before schema 3.7.
 pub(super) const ROLES_OLD: &[&str] = &["Stopped", "Started", "Master", "Slave"];
 pub(super) const ROLES_NEW: &[&str] =
     &["Stopped", "Started", "Promoted", "Unpromoted", "Master", "Slave"];

@@ -6,6 +6,10 @@
 //!     "short description", "long description";
 //! ```
 //!
+//! Both kinds of alias are accepted in the CIB, but only a `formerly` alias gets its own row in
+//! option lists. `readers` are the components that read the option ([`Reader`]). The flags are
+//! `advanced`, `generated` and `deprecated`.
+//!
 //! Code reads an option by its key ([`super::Values::get`]). Names, types, defaults and
 //! descriptions are a public interface, since front ends display them.
 //! Source: `spec/cib.md` §15.2.

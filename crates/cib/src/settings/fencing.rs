@@ -1,4 +1,6 @@
-//! Parameters that every fencing resource understands, whatever its agent.
+//! Parameters that every fencing resource accepts, regardless of its agent.
+//!
+//! Each row is `setting(name, type, default, short description, long description)`.
 //!
 //! Source: `spec/cib.md` §15.5.
 

@@ -1,5 +1,8 @@
 //! Meta-attributes of resources, and the attributes of their operations.
 //!
+//! Each row is `setting(name, type, default, short description, long description)`. `SAME` means
+//! that the long description equals the short one.
+//!
 //! Source: `spec/cib.md` §15.4, §15.6.
 
 use super::{Kind, SAME, Setting, setting};

@@ -17,6 +17,7 @@ use xml::Element;
 
 use super::{CLUSTER, Kind, Setting};
 
+/// A type that an option's value can be parsed into.
 pub trait Value: Sized {
     /// The type that tools show.
     const KIND: Kind;
@@ -81,7 +82,7 @@ fn integer(text: &str) -> Option<i64> {
 }
 
 values! {
-    /// A version of the software.
+    /// A software version, such as the value of `dc-version`.
     Version(String) Version: |text| Some(text.to_owned());
     /// An integer or ±INFINITY (±1,000,000).
     Integer(i64) Integer: |text| integer(text).filter(|_| Kind::Integer.accepts(text));
@@ -155,6 +156,7 @@ impl Reader {
 /// The configured cluster options.
 #[derive(Clone, Debug, Default)]
 pub struct Values<'a> {
+    /// The value of each configured option, by name.
     set: BTreeMap<&'a str, &'a str>,
     /// The options accessed so far, for [`Reader::check`].
     accessed: RefCell<BTreeSet<&'static str>>,
@@ -230,6 +232,7 @@ impl<'a> Values<'a> {
     }
 }
 
+/// The `crm_config` element: `found` itself, its child, or the child of its `configuration`.
 fn section(found: &Element) -> Option<&Element> {
     let name = "crm_config";
     let inner = found.child("configuration").unwrap_or(found);
@@ -242,8 +245,8 @@ fn section(found: &Element) -> Option<&Element> {
     }
 }
 
-/// The nvpair sets of one kind under `parent`, highest precedence first: `always_first`, then by
-/// score. With equal scores, the later set wins.
+/// The nvpair sets named `name` under `parent`, highest precedence first: the set whose id is
+/// `always_first`, then by score. With equal scores, the later set wins.
 pub fn sorted_sets<'a>(
     parent: &'a Element,
     name: &str,

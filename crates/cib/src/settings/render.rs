@@ -97,6 +97,7 @@ fn content(setting: &Setting, kind: &str) -> Element {
     content
 }
 
+/// Lists options in the format of resource agent metadata, for `--list-options`.
 pub fn list_xml(
     name: &str,
     version: &str,

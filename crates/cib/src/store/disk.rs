@@ -21,7 +21,8 @@ pub trait Disk: Debug + Send + Sync {
     /// Lists a directory's files by the time of their last status change (ctime), oldest first.
     fn list(&self, path: &Path) -> io::Result<Vec<PathBuf>>;
 
-    /// Creates a file with this owner and mode, and syncs it. A failure may leave a partial file.
+    /// Creates a file with this owner (uid, gid) and mode, and syncs it. A failure may leave a
+    /// partial file.
     fn create(
         &self,
         path: &Path,

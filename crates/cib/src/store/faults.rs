@@ -28,13 +28,16 @@ enum Fault {
 
 #[derive(Debug, Default)]
 struct State {
-    /// The content and modification time of each file.
+    /// The content of each file, and the value of `clock` at its last change.
     files: BTreeMap<PathBuf, (Arc<str>, u64)>,
     /// The files that survive a power failure.
     durable: BTreeMap<PathBuf, (Arc<str>, u64)>,
     clock: u64,
+    /// The number of modifying calls so far.
     calls: usize,
+    /// The fault to inject, and the number of the call that triggers it.
     fault: Option<(usize, Fault)>,
+    /// The process was killed or lost power, and has not restarted yet.
     dead: bool,
 }
 
@@ -85,6 +88,7 @@ impl FaultyDisk {
         state.fault = None;
     }
 
+    /// Schedules a fault. Its call number counts from the next modifying call, which is 0.
     fn arm(&self, fault: Option<(usize, Fault)>) {
         let mut state = self.0.lock().unwrap();
         let now = state.calls;
@@ -95,6 +99,7 @@ impl FaultyDisk {
         self.0.lock().unwrap().calls
     }
 
+    /// Overwrites a file, or deletes it if `text` is `None`.
     fn damage(&self, name: &str, text: Option<&str>) {
         let mut state = self.0.lock().unwrap();
         let path = Path::new("/cib").join(name);
@@ -115,6 +120,7 @@ impl FaultyDisk {
     }
 }
 
+/// `ENOENT`.
 fn missing() -> io::Error {
     io::Error::from_raw_os_error(2)
 }
@@ -130,6 +136,7 @@ impl Disk for FaultyDisk {
 
     fn check_writable(&self, _: &Path) -> io::Result<()> {
         match self.0.lock().unwrap().fault {
+            // 30 is `EROFS`.
             Some((0, Fault::Error(30))) => Err(io::Error::from_raw_os_error(30)),
             _ => Ok(()),
         }

@@ -30,6 +30,7 @@ fn without_children(element: &Element) -> Element {
     copy
 }
 
+/// Adds an `acl_user` to `acls` as an `acl_target`. Its own permissions move to a role `auto-ID`.
 fn user(entry: &Element, acls: &mut Element) {
     let id = entry.id().unwrap_or("").to_owned();
     let mut target = without_children(entry);
@@ -53,6 +54,7 @@ fn user(entry: &Element, acls: &mut Element) {
     }
 }
 
+/// Converts a `read`, `write` or `deny` element to an `acl_permission`.
 fn permission(old: &Element) -> Element {
     let mut new = Element::new("acl_permission");
     if let Some(id) = old.id() {

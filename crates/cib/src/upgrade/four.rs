@@ -1,4 +1,5 @@
-//! 3.10 → 4.0: constructs that 4.0 no longer has are rewritten, or dropped with a warning.
+//! Upgrades a CIB from schema 3.10 to 4.0. Constructs that 4.0 no longer has are rewritten, or
+//! dropped with a warning.
 //!
 //! Each step runs over the whole configuration, so that messages appear in upstream's order: expand
 //! references ([`copies`]), update [`values`], replace old constructs ([`successors`]), remove
@@ -16,6 +17,7 @@ mod successors;
 mod unsupported;
 mod values;
 
+/// The prefix of the ids that this upgrade generates; the same as upstream's.
 const PREFIX: &str = "pcmk__3_10_upgrade-";
 
 pub(super) fn to_four(cib: &Element, log: &mut Log) -> Element {

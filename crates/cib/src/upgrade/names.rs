@@ -1,4 +1,5 @@
-//! 2.10 → 3.0: renames options, parameters and attributes.
+//! Upgrades a CIB from schema 2.10 to 3.0: renames, moves or drops obsolete options, parameters and
+//! attributes. The messages and the generated ids (`_2TO3_…`) are upstream's.
 //!
 //! Source: `spec/cib.md` §12.2–§12.4.
 
@@ -39,9 +40,11 @@ fn colocation(constraint: &mut Element, log: &mut Log) {
     }
 }
 
+/// What happens to a cluster option.
 enum OptionUpgrade {
     Keep,
     Rename(&'static str),
+    /// It moves to a defaults section, under a new name and optionally with a new value.
     Move {
         section: &'static str,
         name: &'static str,
@@ -208,11 +211,14 @@ fn resources(resources: &mut Element, log: &mut Log) {
     }
 }
 
+/// Upgrades a primitive or template.
 fn agent(primitive: &mut Element, log: &mut Log) {
     let rsc_id = primitive.id().unwrap_or("").to_owned();
     let mut of_operations = Log::default();
     let mut emptied: Vec<String> = Vec::new();
+    // The last `requires` attribute of a start or promote operation: operation id and value.
     let mut requires: Option<(String, String)> = None;
+    // Sets with a `requires` nvpair that move to the resource; true if from meta attributes.
     let mut sets_from_ops: Vec<(bool, Element)> = Vec::new();
     for child in primitive.children_mut() {
         match child.name() {
@@ -272,6 +278,7 @@ fn agent(primitive: &mut Element, log: &mut Log) {
     }
 }
 
+/// Renames or drops the obsolete parameters of a fence device.
 fn device_params(set: &mut Element, log: &mut Log) {
     let drop = |pair: &Element| {
         pair.get("name") == Some("pcmk_arg_map")
@@ -339,6 +346,7 @@ fn meta(set: &mut Element, rsc: &str, log: &mut Log) -> bool {
             _ => {}
         }
     }
+    // As upstream, keep only the first of the pairs that get a replacement.
     let mut replaced = false;
     set.retain_children(|pair| match pair.get("name") {
         Some("isolation" | "isolation-host" | "isolation-instance" | "isolation-wrapper") => {

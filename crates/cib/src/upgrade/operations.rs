@@ -1,5 +1,5 @@
-//! 2.10 → 3.0: moves `requires` from operations to their resource, and operation options from
-//! instance attributes to meta attributes.
+//! Part of the upgrade from schema 2.10 to 3.0: moves `requires` from operations to their resource,
+//! and operation options from instance attributes to meta attributes.
 //!
 //! Source: `spec/cib.md` §12.3 (operations).
 
@@ -7,6 +7,7 @@ use xml::Element;
 
 use super::message::Log;
 
+/// The operation options that move from instance attributes to meta attributes.
 const OP_PARAMS: [&str; 7] =
     ["interval-origin", "start-delay", "enabled", "on-fail", "record-pending", "role", "timeout"];
 
@@ -43,6 +44,7 @@ pub(super) fn log_attributes(operations: &Element, rsc: &str, log: &mut Log) {
     }
 }
 
+/// Identifies an operation, and optionally one of its sets, in a message.
 fn owner(op: &Element, rsc: &str, set: Option<&str>) -> String {
     let id = op.id().unwrap_or("");
     match set {
@@ -51,6 +53,7 @@ fn owner(op: &Element, rsc: &str, set: Option<&str>) -> String {
     }
 }
 
+/// Logs that `requires` is moved to `target` or dropped.
 fn requires(op: &Element, about: &str, owner: &str, target: &str, log: &mut Log) {
     if uses_requires(op) {
         log.debug(format!(
@@ -72,8 +75,9 @@ fn uses_requires(op: &Element) -> bool {
     matches!(op.get("name"), Some("start" | "promote"))
 }
 
-/// Moves misplaced options out of an operation. Sets for the resource are added to `sets`, flagged
-/// true if they came from meta attributes.
+/// Moves misplaced options out of an operation. For a start or promote, the XML attribute
+/// `requires` is returned in `requires` as operation id and value. Each `requires` nvpair is added
+/// to `sets` in a new set for the resource, flagged true if it came from meta attributes.
 pub(super) fn operation(
     op: &mut Element,
     requires: &mut Option<(String, String)>,

@@ -1,5 +1,5 @@
-//! 2.10 → 3.0: expands references to attribute sets so that each use can be rewritten separately,
-//! then restores those that still match their original.
+//! Part of the upgrade from schema 2.10 to 3.0: expands references to attribute sets so that each
+//! use can be rewritten separately, then restores those that still match their original.
 //!
 //! Source: `spec/cib.md` §12.2, §12.4.
 
@@ -14,7 +14,7 @@ fn is_set(element: &Element) -> bool {
     matches!(element.name(), "cluster_property_set" | "instance_attributes" | "meta_attributes")
 }
 
-/// Replaces every reference by a copy of the set it names.
+/// Replaces every reference by a copy of the set it names; `None` if one is dangling or ambiguous.
 pub(super) fn expand(cib: &Element) -> Option<Element> {
     fn walk(all: &Element, element: &mut Element) -> Option<()> {
         for child in element.children_mut() {

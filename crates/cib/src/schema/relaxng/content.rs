@@ -1,6 +1,8 @@
 //! RELAX NG patterns for rules that the table cannot express: dependent or mutually exclusive
 //! attributes, alternatives and forbidden names.
 //!
+//! Schema versions are written as major * 100 + minor: 210 is `pacemaker-2.10`.
+//!
 //! Source: the notes in `spec/cib.md` §3.3, and §3.5.
 
 use xml::Element;
@@ -11,7 +13,8 @@ use super::pattern::{
     all, attribute, choice, group, interleave, many, optional, some, text_except, value,
 };
 
-/// The parents that affect an element's allowed content; `""` means any other parent.
+/// The kinds of parent (see [`kind`]) that affect an element's allowed content; `""` means any
+/// other parent. For an nvpair, `op.meta_attributes` means a `meta_attributes` set inside an `op`.
 pub(super) fn variants(name: &str) -> &'static [&'static str] {
     match name {
         "meta_attributes" => &["", "agent", "op", "op_defaults", "rsc_defaults", "collective"],
@@ -49,6 +52,7 @@ fn example_of(kind: &str) -> &str {
     }
 }
 
+/// The patterns for the attributes and children of the scope's element.
 pub(super) fn of(s: &Scope) -> Vec<Element> {
     let v = s.version;
     match s.rule.name {
@@ -165,6 +169,7 @@ pub(super) fn of(s: &Scope) -> Vec<Element> {
     }
 }
 
+/// A set of nvpairs, such as `meta_attributes`, is either a reference or has its own content.
 fn nvset(s: &Scope) -> Vec<Element> {
     let parent = match (s.rule.name, s.parent) {
         ("cluster_property_set", _) => "cluster_property_set".to_owned(),

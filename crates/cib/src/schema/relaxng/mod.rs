@@ -47,8 +47,9 @@ pub fn files(newest: Version) -> Vec<File> {
 
 /// A file set that works with all Pacemaker releases: [`files`] for 2.1.5, plus the later schemas.
 ///
-/// Libraries since 2.1.8 need a file for the document's version. Those of 2.1.5 stop at 3.10,
-/// because there is no upgrade stylesheet for it, and `pacemaker.rng` is a version they support.
+/// Pacemaker's libraries since 2.1.8 need a file for the document's version. Those of 2.1.5 stop
+/// loading schemas at 3.10, which has no upgrade stylesheet. `pacemaker.rng` stays at [`LATEST`],
+/// which they support.
 pub fn files_for_all() -> Vec<File> {
     let mut files = files(LATEST);
     files.retain(|file| file.name != VERSIONS_FILE);
@@ -111,7 +112,8 @@ fn exists(rule: &Rule, version: Version) -> bool {
         })
 }
 
-/// Elements whose content depends on their parent have one definition per parent.
+/// The name of an element's `<define>`. If its content depends on the parent, it has one for each
+/// kind of parent.
 fn definition(name: &str, parent: &str) -> String {
     if parent.is_empty() { format!("element-{name}") } else { format!("element-{parent}.{name}") }
 }
@@ -120,6 +122,7 @@ fn definition(name: &str, parent: &str) -> String {
 struct Scope {
     version: Version,
     rule: &'static Rule,
+    /// One of the element's [`content::variants`].
     parent: &'static str,
 }
 
@@ -228,7 +231,8 @@ fn value(ty: Type) -> Element {
     }
 }
 
-/// The values of `validate-with` and the counters, which tools look up here.
+/// The grammar of `versions.rng`, where tools look up the values of `validate-with` and the version
+/// counters.
 fn versions(newest: Version) -> Element {
     let exists = |name: &str| super::version_of(name).is_none_or(|version| version <= newest);
     let names = table::SCHEMA_NAMES.iter().filter(|name| exists(name));

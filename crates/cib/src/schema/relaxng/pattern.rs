@@ -18,6 +18,7 @@ pub fn reference(name: &str) -> Element {
     Element::new("ref").with("name", name)
 }
 
+/// Wraps the patterns in an element named `container`, such as `choice`.
 pub fn all(container: &str, patterns: Vec<Element>) -> Element {
     let mut all = Element::new(container);
     patterns.into_iter().for_each(|pattern| all.push(pattern));
@@ -66,7 +67,7 @@ pub fn data(ty: &str) -> Element {
     Element::new("data").with("type", ty)
 }
 
-/// A type with a facet.
+/// A type restricted by an XML Schema facet, such as `maxInclusive`.
 pub fn limited(ty: &str, facet: &str, limit: &str) -> Element {
     let mut param = Element::new("param").with("name", facet);
     param.push_text(limit);
@@ -103,7 +104,8 @@ pub fn anything(name: &str, any: &str) -> Element {
     element
 }
 
-/// Any element. This must be the content of the definition `own`.
+/// An element with any name and content. The pattern is recursive: `own` is the name of the
+/// `<define>` in which the caller must put it.
 pub fn any_element(own: &str) -> Element {
     let mut element = Element::new("element").with_child(Element::new("anyName"));
     element.push(open_content(own));

@@ -1,6 +1,6 @@
-//! Expands references (`id-ref`) before the upgrade, so that each use is rewritten in its own
-//! context, and restores them afterwards. The original keeps its id; if it was dropped, the first
-//! copy replaces it.
+//! Expands references (`id-ref`) into copies before the upgrade to schema 4.0, so that each use is
+//! rewritten in its own context, and restores them afterwards. The referenced element (the
+//! *original*) keeps its id; if it was dropped, the first copy replaces it.
 //!
 //! Source: `spec/cib.md` §12.5, steps 0 and 99.
 
@@ -10,7 +10,7 @@ use xml::{Element, Node};
 
 use super::PREFIX;
 
-/// The attribute that marks elements which are not originals.
+/// The temporary attribute that marks a copy.
 const COPY: &str = "__copy";
 
 /// Limits nested references, to break cycles.

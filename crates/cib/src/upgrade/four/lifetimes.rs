@@ -1,5 +1,6 @@
-//! Removes `lifetime` elements. In a location constraint, the lifetime becomes part of the rule.
-//! Elsewhere it is dropped, except for rules that other elements refer to.
+//! Removes `lifetime` elements, which schema 4.0 no longer has. In a location constraint, the
+//! lifetime becomes part of the rule. Elsewhere it is dropped, except for rules that other elements
+//! refer to.
 //!
 //! Source: `spec/cib.md` §12.5, step 3.
 
@@ -37,6 +38,7 @@ fn rules(constraint: &Element) -> Vec<Element> {
     lifetimes.flat_map(|lifetime| lifetime.children_named("rule").cloned()).collect()
 }
 
+/// Combines a location constraint's lifetime with its rule, or its node and score, into one rule.
 fn location(constraint: &mut Element) {
     let lifetimes = rules(constraint);
     constraint.retain_children(|child| child.name() != "lifetime");

@@ -1,5 +1,5 @@
-//! Rewrites constructs that have a replacement in 4.0: duplicate nvpairs, ping nodes, `master`
-//! resources and location constraints with several rules.
+//! Rewrites constructs that have a replacement in schema 4.0: duplicate nvpairs, ping nodes,
+//! `master` resources and location constraints with several rules.
 //!
 //! Source: `spec/cib.md` §12.5, step 2.
 
@@ -54,6 +54,7 @@ pub(super) fn rewrite(configuration: &mut Element) {
 /// `#default`.
 fn first_values(set: &mut Element) {
     let is_default = |pair: &Element| pair.get("value") == Some("#default");
+    // For each name: the position of the pair to keep, and whether its value is `#default`.
     let mut uses_requires: BTreeMap<String, (usize, bool)> = BTreeMap::new();
     for (at, pair) in set.children().enumerate().filter(|(_, pair)| pair.name() == "nvpair") {
         let Some(name) = pair.get("name") else { continue };
@@ -74,6 +75,7 @@ fn first_values(set: &mut Element) {
     });
 }
 
+/// Converts a `master` resource to a promotable clone.
 fn promotable(master: &mut Element) {
     master.rename("clone");
     let id = format!("{PREFIX}promotable-legacy-{}-meta_attributes", master.id().unwrap_or(""));
@@ -104,6 +106,8 @@ fn ping_nodes(configuration: &mut Element) -> Vec<Element> {
     bans
 }
 
+/// Splits a location constraint with several rules into one constraint per rule. Records its id and
+/// the number of parts in `split`, so that ACLs that refer to it can be updated.
 fn one_rule_each(constraint: Element, split: &mut BTreeMap<String, usize>) -> Vec<Element> {
     let rules: Vec<Element> = constraint.children_named("rule").cloned().collect();
     if constraint.name() != "rsc_location" || rules.len() < 2 {

@@ -1,4 +1,4 @@
-//! Drops constructs that 4.0 does not support: obsolete agent classes, rkt bundles and some
+//! Drops constructs that schema 4.0 does not support: obsolete agent classes, rkt bundles and some
 //! meta-attributes, along with elements that depend on them.
 //!
 //! Source: `spec/cib.md` §12.5, step 4.
@@ -64,11 +64,14 @@ fn old_class(agent: &Element) -> Option<&'static str> {
 }
 
 struct Dropped<'a> {
+    /// The class of each template whose class is obsolete, by template id.
     templates: BTreeMap<String, &'static str>,
+    /// Collects the ids of the dropped resources and templates.
     ids: &'a mut BTreeSet<String>,
 }
 
 impl Dropped<'_> {
+    /// The agent's class, its own or its template's, if that class is obsolete.
     fn class(&self, agent: &Element) -> Option<&'static str> {
         old_class(agent).or_else(|| self.templates.get(agent.get("template")?).copied())
     }
@@ -130,7 +133,7 @@ impl Dropped<'_> {
     }
 }
 
-/// Meta-attributes of resources and their operations, in document order.
+/// Drops the obsolete meta-attributes of resources and their operations, in document order.
 fn resource_options(at: &mut Element, log: &mut Log) {
     for child in at.children_mut() {
         match child.name() {
@@ -157,6 +160,8 @@ fn operation_options(set: &mut Element, log: &mut Log) {
     drop_pairs(set, &names, "on-fail\" operation attribute instead", log);
 }
 
+/// Drops the named meta-attributes with a warning. `instead` ends the warning. It follows an
+/// opening quote, so it must contain the closing one.
 fn drop_pairs(set: &mut Element, names: &[&str], instead: &str, log: &mut Log) {
     if set.name() != "meta_attributes" {
         return;

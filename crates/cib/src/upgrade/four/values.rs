@@ -1,4 +1,5 @@
-//! Sorts attribute sets by precedence and updates renamed values.
+//! Part of the upgrade to schema 4.0: sorts attribute sets by precedence, updates renamed options
+//! and values, and drops nvpairs without a value, fencing levels above 9 and obsolete settings.
 //!
 //! Source: `spec/cib.md` §12.5, step 1.
 
@@ -83,6 +84,7 @@ fn sort_sets(parent: &mut Element) {
     *parent.nodes_mut() = others;
 }
 
+/// The sort key of a set; the highest comes first.
 fn rank(set: &Element) -> f64 {
     if set.name() == "cluster_property_set" && set.id() == Some("cib-bootstrap-options") {
         return f64::INFINITY;
