@@ -46,7 +46,7 @@ pub struct Config {
     pub window_size: u32,
     /// Frames one member may send with one token.
     pub max_messages: u32,
-    /// Rotations a message may be missing before its retransmission is requested.
+    /// Rotations a frame may be missing before its retransmission is requested.
     pub miss_count_const: u32,
     /// Whether a retransmission releases a held token.
     pub cancel_token_hold_on_retransmit: bool,
@@ -58,6 +58,7 @@ impl Config {
     /// All defaults for this token timeout in milliseconds.
     pub fn with_token(token_ms: u32) -> Config {
         let token_ms = token_ms.max(MINIMUM_TIMEOUT_MS);
+        // 4 is the default of `token_retransmits_before_loss_const`.
         let retransmit = Self::default_retransmit_ms(token_ms, 4);
         Config {
             token: ms(token_ms),
@@ -80,7 +81,8 @@ impl Config {
         }
     }
 
-    /// The token timeout of `nodes` nodes: each beyond the second adds the coefficient.
+    /// The token timeout for a cluster of `nodes` nodes: each node beyond the second adds
+    /// `coefficient_ms` (`token_coefficient`).
     pub fn token_ms(base_ms: u32, coefficient_ms: u32, nodes: usize) -> u32 {
         let extra = u32::try_from(nodes.saturating_sub(2)).unwrap_or(u32::MAX);
         base_ms.saturating_add(extra.saturating_mul(coefficient_ms))
@@ -102,7 +104,8 @@ impl Config {
         (f64::from(token_ms) * 1.2) as u32
     }
 
-    /// The heartbeat timeout, or `None` where heartbeats are off or would outlast the token.
+    /// The heartbeat timeout, or `None` if heartbeats are off or it is not shorter than the token
+    /// timeout.
     pub fn heartbeat(&self) -> Option<Duration> {
         let timeout =
             self.token_retransmit * self.heartbeat_failures_allowed + self.max_network_delay;

@@ -1,7 +1,7 @@
 //! Comparison of 32-bit sequence numbers that wrap around.
 //!
 //! Near the wrap, both numbers are shifted before the comparison, as upstream does: the initial
-//! token's `aru` of 0xFFFFFFFF must count as *below* 0.
+//! token's `aru` ("all received up to") of 0xFFFFFFFF must count as *below* 0.
 //!
 //! Source: `spec/totem.md` §1.
 

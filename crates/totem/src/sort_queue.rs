@@ -6,7 +6,7 @@
 use crate::Bytes;
 use std::collections::VecDeque;
 
-/// Most messages kept beyond the last released one.
+/// The maximum number of messages kept after the last released one.
 pub const SORT_QUEUE_SIZE: u32 = 16384;
 
 #[derive(Clone, Debug, Default)]
@@ -23,7 +23,7 @@ pub struct SortQueue {
 }
 
 impl SortQueue {
-    /// Empty; the first message will be `released + 1`.
+    /// Creates an empty queue whose first message will be `released + 1`.
     pub fn new(released: u32) -> SortQueue {
         SortQueue { released, slots: VecDeque::new() }
     }

@@ -73,6 +73,7 @@ impl Assembler {
 mod tests {
     use super::*;
 
+    /// Builds a frame. The two numbers are the fields of [`Frame`] with the same names.
     fn frame(continuation: u8, fragmented: u8, pieces: &[&[u8]]) -> Bytes {
         let mut data = vec![0, 0, 0, 0, fragmented, continuation];
         data.extend_from_slice(&(pieces.len() as u16).to_ne_bytes());

@@ -10,10 +10,10 @@ pub const FRAME_HEADER: usize = 8;
 /// Why a frame is invalid.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum FrameError {
-    /// Shorter than the header, or than the lengths announced.
+    /// Shorter than the header and its list of lengths.
     #[error("frame is too short")]
     TooShort,
-    /// The lengths do not add up to the frame.
+    /// The lengths do not add up to the size of the frame.
     #[error("frame lengths do not match its size")]
     BadLength,
 }

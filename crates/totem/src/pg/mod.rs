@@ -47,6 +47,7 @@ impl Groups {
     }
 }
 
+/// Reads the 16-bit count or length at byte offset `at`.
 fn word(data: &[u8], order: Order, at: usize) -> Option<usize> {
     Some(usize::from(order.get_u16(data.get(at..at + 2)?.try_into().ok()?)))
 }

@@ -51,7 +51,7 @@ impl QueueLevel {
     }
 }
 
-/// Messages in order, and how much of the first was already sent.
+/// The messages that wait for the token, in sending order.
 #[derive(Debug)]
 pub struct SendQueue {
     max_frame: usize,
@@ -66,7 +66,7 @@ pub struct SendQueue {
     rest: Rest,
 }
 
-/// How the remainder of a partly sent message is packed.
+/// How the remainder of a partly sent message is packed. See [`SendQueue::membership_changed`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Rest {
     /// It may share a frame with later messages.
@@ -142,9 +142,9 @@ impl SendQueue {
 
     /// Builds the next frame in the empty `buffer`, after `headroom` zero bytes for the headers.
     /// Returns `None` if the queue is empty. `frames_left` is the number of frames, including this
-    /// one, still allowed at this token visit. Unless it is the first in its frame, a short
-    /// message is only started if it fits into them, because a node that joins in the middle of a
-    /// message cannot deliver it.
+    /// one, still allowed at this token visit. A short message (see `SHORT_FRAMES`) is only started
+    /// if it fits into these frames or is the first in its frame, because a node that joins in the
+    /// middle of a message cannot deliver it.
     pub fn next_frame(
         &mut self,
         headroom: usize,

@@ -31,7 +31,7 @@ pub struct Delays {
     pub false_losses: u64,
 }
 
-/// The largest value of each of the last days, with the number of that day.
+/// The largest value of each of the last [`DAYS`] days, as (day number, value).
 #[derive(Debug, Default)]
 struct WeekMax([(u64, Duration); DAYS]);
 
@@ -68,7 +68,8 @@ pub(super) struct DelayRecorder {
     wait: Option<Wait>,
     /// The wait that ended the last ring. The next membership shows whether a node failed.
     lost: Option<Wait>,
-    /// The longest recent silence and its end. It is discarded if a link failure follows.
+    /// The end time and length of the longest recent silence. It moves to `silences` after one
+    /// token timeout, unless a link failure is reported first.
     recent: Option<(Time, Duration)>,
     silences: WeekMax,
     pauses: WeekMax,
@@ -80,7 +81,7 @@ pub(super) struct DelayRecorder {
 }
 
 impl DelayRecorder {
-    /// The token arrived. This node may hold it for `hold`.
+    /// The token arrived. This node may hold it for `hold`. `timeout` is the token timeout.
     pub(super) fn token_received(&mut self, now: Time, hold: Duration, timeout: Duration) {
         let Some(wait) = self.wait.replace(Wait { since: now, hold }) else { return };
         self.observed += now.since(wait.since);

@@ -1,7 +1,8 @@
 //! Turns ordered frames into ordered messages and configuration changes.
 //!
-//! Frames are unpacked one at a time, as the shell polls. A message may complete the
-//! synchronisation, which changes the assemblers that the next frame goes to.
+//! Frames are unpacked one at a time, as the caller polls. After a membership change, the services
+//! synchronise, and their frames go to separate, *transitional* assemblers. A delivered message may
+//! complete the synchronisation, which changes the assemblers that the next frame goes to.
 //!
 //! Source: `spec/totem.md` §6.5, §8.4.
 

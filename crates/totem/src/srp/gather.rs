@@ -64,6 +64,7 @@ impl Srp {
         self.multicast_control(&header, &message);
     }
 
+    /// Handles a join message, or a leave message if `header_nodeid` is 0.
     pub(super) fn on_join(&mut self, now: Time, header_nodeid: u32, join: Join) {
         let zero = NodeId(0);
         if join.system_from == zero
@@ -122,6 +123,7 @@ impl Srp {
         }
     }
 
+    /// Records the sender of a leave message: a join message with node id 0 in its header.
     fn note_leave(&mut self, header_nodeid: u32, join: &Join) {
         if header_nodeid == 0
             && let Some(leaver) = join.failed_list.last()
@@ -192,6 +194,8 @@ impl Srp {
         self.on_foreign_node(now, from, GatherReason::MergeOperational, GatherReason::MergeGather);
     }
 
+    /// Starts a merge with a node that sent from another ring. `operational` and `gathering` are
+    /// the reasons to log in these two states.
     fn on_foreign_node(
         &mut self,
         now: Time,
@@ -218,6 +222,7 @@ impl Srp {
         }
     }
 
+    /// Restarts the periodic timer that [`Self::check_pause`] relies on.
     pub(super) fn restart_pause(&mut self, now: Time) {
         self.pause_stamp = now;
         self.timers.set(Timer::Pause, now + self.config.token / 5);

@@ -35,10 +35,12 @@ fn subset(part: &[NodeId], whole: &[NodeId]) -> bool {
 #[derive(Debug)]
 pub(super) struct Gathering {
     me: NodeId,
+    /// All known nodes ("processors" in Totem), including the failed ones.
     pub(super) proc_list: Vec<NodeId>,
     pub(super) failed_list: Vec<NodeId>,
     /// Nodes whose join message had the same two lists as ours.
     pub(super) consensus: BTreeSet<NodeId>,
+    /// This node missed frames for more than `fail_recv_const` rotations.
     failed_to_recv: bool,
     join_interval: Duration,
     rng: StdRng,
@@ -132,8 +134,9 @@ impl Gathering {
 
     /// Merges a join message's lists into ours. Returns whether ours changed.
     ///
-    /// An untrusted failed list does not count as a change. Otherwise two nodes with different
-    /// lists would answer each other's join messages indefinitely.
+    /// The failed list is ignored unless the sender is in `members`, our last ring. An ignored list
+    /// does not count as a change. Otherwise two nodes with different lists would answer each
+    /// other's join messages indefinitely.
     pub(super) fn merge_lists(&mut self, join: &Join, members: &[NodeId]) -> bool {
         let has_new_nodes = !subset(&join.proc_list, &self.proc_list)
             || !subset(&join.failed_list, &self.failed_list);

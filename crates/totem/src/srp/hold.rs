@@ -40,9 +40,10 @@ pub(super) struct Hold {
     token: Option<Token>,
     /// When the token was last forwarded.
     sent_at: Time,
-    /// When the token last showed new messages.
+    /// When the token's `seq` last advanced, which means that a member has sent.
     silent_since: Time,
     back_off_until: Time,
+    /// The minimum interval between forwarding the token twice, for flow control.
     token_delay: Duration,
     /// Own messages queued and not delivered yet.
     in_flight: usize,
@@ -111,6 +112,7 @@ impl Hold {
         self.token.is_some()
     }
 
+    /// When the held token must be processed.
     pub(super) fn held_until(&self, now: Time, ring: &RingView<'_>) -> Time {
         let is_wanted = ring.send.backlog() > 0;
         let back_off_until = if is_wanted { Time::ZERO } else { self.back_off_until };
@@ -153,7 +155,7 @@ impl Hold {
         self.silent_since = now;
     }
 
-    /// Time since the token last showed new messages.
+    /// Time since the token's `seq` last advanced.
     pub(super) fn silence(&self, now: Time) -> Duration {
         now.since(self.silent_since)
     }

@@ -2,8 +2,10 @@
 //!
 //! In COMMIT, the commit token collects how far each member has received and delivered the messages
 //! of its old ring. In RECOVERY, the members exchange the old messages that some of them missed.
-//! Entering OPERATIONAL delivers those messages and the two configuration changes. Source:
-//! `spec/totem.md` §5.5, §5.6.
+//! Entering OPERATIONAL delivers those messages and the two configuration changes (transitional and
+//! regular). *Survivors* are the members of our old ring that are also in the new one.
+//!
+//! Source: `spec/totem.md` §5.5, §5.6.
 
 use super::deliver::Item;
 use super::{ConfigChange, ConfigKind, Event, Output, Recovery, SavedRing, Srp, State, Timer};
@@ -17,6 +19,7 @@ impl Srp {
         let mut members = self.gathering.candidates();
         members.sort();
         members.dedup();
+        // Like upstream, advance the ring sequence number by 4 for each ring.
         let token = CommitToken {
             ring_id: RingId { rep: self.me, seq: self.gathering.highest_ring_seq.wrapping_add(4) },
             entries: vec![CommitEntry::default(); members.len()],
@@ -44,6 +47,7 @@ impl Srp {
             high_delivered: self.store.high_delivered(),
             received_flg: u32::from(received_all),
         };
+        // A member of our old ring whose `aru` is below another's lacks messages.
         let filled = &mut token.entries[..=index];
         let old_ring = self.old_ring_id;
         let high_aru =
@@ -189,6 +193,7 @@ impl Srp {
     pub(super) fn send_initial_token(&mut self, now: Time) {
         self.event(Event::InitialToken);
         let token = Token {
+            // Counts as below sequence number 0: see the `seq` module.
             aru: u32::MAX,
             aru_addr: self.me.0,
             ring_id: self.ring_id,

@@ -35,7 +35,7 @@ impl MergeGuard {
         now >= self.ignore_foreign_until && (members < 2 || self.rounds >= SETTLE_ROUNDS)
     }
 
-    /// Starts ignoring non-members after a ring has formed by excluding a node.
+    /// Starts a period of ignoring non-members after a ring has formed by excluding a node.
     ///
     /// Two nodes that mark each other as failed form separate rings and clear their lists. Then the
     /// delayed join messages arrive: first one that includes the receiver, then one that lists it
@@ -44,7 +44,8 @@ impl MergeGuard {
     /// when one side ignores the other for a round trip. That time is unknown, so the period starts
     /// at `join` and doubles whenever it was too short.
     pub(super) fn start_ignoring(&mut self, now: Time, config: &Config) {
-        // This is too soon for a timeout, so a delayed message caused the exclusion.
+        // An exclusion within one consensus timeout of the last period cannot come from that
+        // timeout. A delayed message caused it, so the period was too short.
         let is_echo = now < self.ignore_foreign_until + config.consensus;
         let longer = if is_echo { self.ignore_foreign_for * 2 } else { Duration::ZERO };
         self.ignore_foreign_for = longer.max(config.join).min(config.token);

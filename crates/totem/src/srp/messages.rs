@@ -1,4 +1,4 @@
-//! Queues messages for the layer above, and accepts frames from other members.
+//! Queues messages from the layer above for sending, and accepts frames from other members.
 //!
 //! Source: `spec/totem.md` §6.4, §6.5, §8.5, §8.6.
 
@@ -60,7 +60,8 @@ impl Srp {
         self.send.queue_level(&self.config)
     }
 
-    /// Whether messages are held back until the synchronisation is complete.
+    /// Whether application messages are held back because the services are still synchronising
+    /// after a membership change. [`trans_ack`](Self::trans_ack) ends this.
     pub fn waiting_trans_ack(&self) -> bool {
         self.send.waiting_trans_ack()
     }

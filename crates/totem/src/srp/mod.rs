@@ -7,8 +7,9 @@
 //!
 //! Call [`Srp::handle_packet`] for each packet and [`Srp::handle_timeout`] at
 //! [`Srp::next_deadline`]. After each call, drain [`Srp::poll_output`] and act on each output
-//! *before* polling the next. A message may complete the synchronisation ([`Srp::trans_ack`]),
-//! which changes how the next frame is reassembled.
+//! *before* polling the next. A delivered message may complete the synchronisation of the services
+//! that follows each membership change ([`Srp::trans_ack`]), which changes how the next frame is
+//! reassembled.
 //!
 //! The protocol steps are methods of [`Srp`] in `gather`, `install`, `token` and `messages`. The
 //! other modules each own one part of the state and have no access to `Srp`.
@@ -76,7 +77,9 @@ const STORED_MAX: u64 = 1 << 48;
 /// The last operational ring's counters, saved while a new ring forms.
 #[derive(Clone, Copy, Debug)]
 struct SavedRing {
+    /// "All received up to": no frame up to this number was missing.
     aru: u32,
+    /// The highest sequence number received.
     high_seq: u32,
 }
 
@@ -108,10 +111,15 @@ pub struct Srp {
     delivery: DeliveryQueue,
     timers: Timers,
 
+    /// The number of new frames that this node has sent; each frame's header carries it.
     this_seqno: u32,
+    /// Regular tokens are ignored from entering GATHER until entering RECOVERY.
     discard_tokens: bool,
+    /// The last token or commit token sent, kept for retransmission.
     stored_token: Option<Bytes>,
+    /// When the pause timer last fired. A long gap means that this process was not scheduled.
     pause_stamp: Time,
+    /// After a process pause, other nodes' join messages are dropped until this time.
     flush_until: Time,
     is_idle: bool,
 
@@ -195,6 +203,7 @@ impl Srp {
         }
     }
 
+    /// Decodes and handles a packet. `own` is true for packets from `loopback` and `self_token`.
     fn dispatch(&mut self, now: Time, packet: &[u8], own: bool) -> Result<(), DecodeError> {
         let (header, message) = match wire::decode(packet) {
             Ok(decoded) => decoded,
@@ -316,7 +325,8 @@ impl Srp {
         let is_shorter = config.token < self.config.token;
         let net_mtu = self.config.net_mtu;
         self.config = Config { net_mtu, ..config };
-        // The interval of the old tick would count as a pause.
+        // The pause timer still runs with the old, longer interval, which would count as a pause
+        // under the new token timeout.
         if is_shorter && self.timers.is_running(Timer::Pause) {
             self.restart_pause(now);
         }
@@ -388,7 +398,8 @@ impl Srp {
     }
 
     /// Reports that one of several links to a node has failed. The transport needs a fixed share of
-    /// the token timeout to detect that, so the silence does not show which timeout is needed.
+    /// the token timeout to detect that, so the resulting wait for the token does not show which
+    /// timeout is needed. It is left out of [`delays`](Self::delays).
     pub fn note_link_failure(&mut self) {
         self.delays.link_failed();
     }
@@ -404,6 +415,7 @@ impl Srp {
         self.outputs.push_back(Output::Event(event));
     }
 
+    /// Whether this node is the ring's representative: the member with the lowest id.
     fn is_rep(&self) -> bool {
         self.ring_id.rep == self.me
     }
@@ -442,5 +454,5 @@ impl Srp {
 }
 
 // `loopback` and `self_token` go through the normal decoder, so even the largest commit token must
-// fit into a packet.
+// fit into a packet. It has 41 fixed bytes and 28 per member.
 const _: () = assert!(wire::MAX_PROCESSORS * 28 + 41 < wire::MAX_PACKET);

@@ -5,7 +5,7 @@ use crate::pg::Groups;
 use crate::{Bytes, RingId};
 use base::NodeId;
 
-/// An action for the shell. Outputs must be performed in order.
+/// An action for the caller, which performs all I/O. Outputs must be performed in order.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 #[allow(missing_docs, reason = "some names need no comment")]
@@ -25,8 +25,8 @@ pub enum Output {
     Deliver(Delivery),
     /// The membership changed, at this place in the total order.
     Config(ConfigChange),
-    /// The ring that is being formed has this many members (udp and udpu watch their interface
-    /// more closely when alone).
+    /// The ring that is being formed has this many members (the udp and udpu transports check their
+    /// interface more often in a single-node ring).
     Processors(usize),
     /// The token was lost: see whether the local interface is still there.
     CheckInterface,

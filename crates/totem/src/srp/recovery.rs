@@ -11,9 +11,14 @@ pub(super) struct Recovery {
     /// Encapsulated frames of the old ring that this node has yet to send.
     pub(super) outgoing: VecDeque<Vec<u8>>,
     initial_token_sent: bool,
+    /// The token's `seq` once no member had old frames left to send. All members must receive up to
+    /// this number before the new ring is installed.
     install_seq: u32,
+    /// Consecutive token visits at which the token's `aru` had reached `install_seq`.
     rotation_counter: u32,
+    /// Consecutive token visits with `retrans_flg` clear: no member had old frames to send.
     retrans_flg_count: u32,
+    /// This node set the token's `retrans_flg`.
     set_retrans_flg: bool,
 }
 
@@ -30,6 +35,8 @@ impl Recovery {
     }
 
     /// Updates the token before it is forwarded. Returns true when recovery is complete.
+    /// `is_silent` means that no member has sent for `seqno_unchanged_const` rotations and no
+    /// retransmission is pending.
     pub(super) fn on_token(&mut self, token: &mut Token, is_silent: bool) -> bool {
         if !self.outgoing.is_empty() {
             if token.retrans_flg == 0 {

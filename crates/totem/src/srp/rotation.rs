@@ -8,8 +8,11 @@ use base::NodeId;
 
 #[derive(Debug, Default)]
 pub(super) struct Rotation {
+    /// The hop counter of the last accepted token, to detect duplicates.
     pub(super) token_seq: u32,
+    /// The token's `aru` ("all received up to") when it last arrived.
     pub(super) last_aru: u32,
+    /// The token's `seq` when it last arrived.
     pub(super) last_seq: u32,
     /// Consecutive rotations without a new message.
     pub(super) seq_unchanged: u32,
@@ -35,15 +38,16 @@ impl Rotation {
         self.seq_unchanged >= config.seqno_unchanged_const && token.rtr.is_empty()
     }
 
-    /// Returns how many frames this node may send at this visit.
+    /// Returns how many frames this node may send at this visit. `waiting` frames are queued.
     pub(super) fn flow_control(
         &mut self,
         token: &mut Token,
         waiting: usize,
         config: &Config,
     ) -> u32 {
-        // Members only add differences to these sums, so a wrong sum stays wrong and may block all
-        // senders. On a silent ring the other members' shares are known to be zero.
+        // `fcc` (frames sent in the last rotation) and `backlog` are sums over all members. Each
+        // member only adds the change of its own share, so a wrong sum stays wrong and may block
+        // all senders. On a silent ring the other members' shares are known to be zero.
         if self.is_silent(token, config) {
             (token.fcc, token.backlog) = (self.last_sent, self.last_backlog);
         }

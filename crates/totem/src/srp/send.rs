@@ -15,9 +15,11 @@ const ADMISSION_OVERHEAD: usize = 24;
 pub(super) struct SendSide {
     normal_queue: SendQueue,
     trans_queue: SendQueue,
+    /// The services are synchronising, so `trans_queue` is in use.
     waiting_trans_ack: bool,
-    /// A new ring has formed, but the shell has not polled the configuration change yet.
+    /// A new ring has formed, but the caller has not polled the configuration change yet.
     trans_pending: bool,
+    /// Queue slots reserved for requests that are being handled. Starts at 1, as upstream's does.
     reserved: usize,
     level: QueueLevel,
 }
@@ -37,6 +39,7 @@ impl SendSide {
     pub(super) fn admit(&self, size: usize, config: &Config) -> Admission {
         let mtu = config.net_mtu;
         let per_frame = mtu.saturating_sub(ADMISSION_OVERHEAD).max(1);
+        // Upstream's limit: one slot less than an empty queue has available.
         let limit = (config.queue_slots().saturating_sub(3)) * per_frame;
         if size >= limit {
             return Admission::TooBig;
@@ -67,6 +70,7 @@ impl SendSide {
 
     pub(super) fn queue_available(&self, config: &Config) -> usize {
         let queue = if self.waiting_trans_ack { &self.trans_queue } else { &self.normal_queue };
+        // Upstream also counts two slots as unavailable.
         config.queue_slots().saturating_sub(queue.frames() + 2)
     }
 
@@ -90,7 +94,7 @@ impl SendSide {
     }
 
     /// Frames ready for the next token visit. A new ring blocks application messages immediately,
-    /// even before the shell has polled the change.
+    /// even before the caller has polled the change.
     pub(super) fn backlog(&self) -> usize {
         let held_back = self.waiting_trans_ack || self.trans_pending;
         if held_back { self.trans_queue.frames() } else { self.normal_queue.frames() }

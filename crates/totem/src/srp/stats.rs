@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 
 /// Counters since the start.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[allow(missing_docs)] // The names are the published ones and say it all.
+#[allow(missing_docs)] // The fields are named after their cmap keys.
 pub struct Stats {
     pub orf_token_tx: u64,
     pub orf_token_rx: u64,
@@ -30,9 +30,14 @@ pub struct Stats {
     pub recovery_token_lost: u64,
     pub consensus_timeouts: u64,
     pub rx_msg_dropped: u64,
+    /// How often GATHER restarted because no commit token came, since the last ring formed.
     pub continuous_gather: u32,
+    /// Mean time between two tokens, in milliseconds.
     pub mtt_rx_token: u32,
+    /// Mean time for processing a token, in milliseconds. Always 0, because the state machine uses
+    /// one timestamp for receiving and forwarding.
     pub avg_token_workload: u32,
+    /// Mean of the token's `backlog`.
     pub avg_backlog_calc: u32,
     /// Milliseconds since the last token.
     pub time_since_token_last_received: u64,
@@ -44,6 +49,7 @@ const HISTORY: usize = 100;
 /// The times of the last tokens.
 #[derive(Clone, Debug, Default)]
 pub(super) struct TokenTimes {
+    /// Receive time, send time and backlog of each visit, oldest first.
     seen: VecDeque<(Time, Time, u32)>,
 }
 

@@ -23,6 +23,7 @@ pub(super) struct FrameStore {
     last_released: u32,
     /// "All received up to": no frame up to this number is missing on this node.
     pub(super) aru: u32,
+    /// The highest sequence number sent or received.
     pub(super) high_seq: u32,
     pub(super) pool: Pool,
 }
@@ -125,8 +126,9 @@ impl FrameStore {
         (self.aru, self.high_seq, self.last_released) = (0, 0, 0);
     }
 
-    /// Moves recovered frames of our old ring into the regular queue. Returns the sequence number
-    /// of the last recovery frame.
+    /// Moves recovered frames of our old ring into the regular queue. Raises `old_high`, the old
+    /// ring's highest sequence number, to cover them. Returns the new ring's sequence number of the
+    /// last recovery frame.
     ///
     /// Another member may already be operational and sending new messages. Recovery therefore ends
     /// at the last *encapsulated* frame, not at the last stored one.

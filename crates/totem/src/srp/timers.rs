@@ -20,9 +20,9 @@ pub(super) enum Timer {
     SendJoin,
     /// Mark nodes that have not agreed as failed.
     Consensus,
-    /// Announce the idle ring.
+    /// Send a merge detect message, which announces the idle ring to other rings.
     Merge,
-    /// A tick to notice that this process was stopped.
+    /// Fires periodically; a late firing shows that this process was not scheduled.
     Pause,
     /// No token for several heartbeats.
     Heartbeat,
@@ -64,7 +64,7 @@ impl Timers {
         self.0.iter().flatten().min().copied()
     }
 
-    /// Takes one timer that is due.
+    /// Stops and returns one timer that is due.
     pub(super) fn pop(&mut self, now: Time) -> Option<Timer> {
         let due = |timer: &Timer| self.0[*timer as usize].is_some_and(|at| at <= now);
         let timer = Timer::ALL.into_iter().find(due)?;

@@ -55,6 +55,7 @@ impl Srp {
         };
         let mut allowed = self.rotation.flow_control(&mut token, waiting, &self.config);
         let retransmitted = self.retransmit(&mut token, &mut allowed);
+        // Send nothing new if the frames of one more rotation might not fit into the sort queue.
         let horizon = self
             .store
             .last_released()
@@ -102,6 +103,7 @@ impl Srp {
         }
     }
 
+    /// Whether token delays are recorded now.
     fn is_measuring(&self) -> bool {
         self.state == State::Operational && self.memb.len() > 1
     }
@@ -208,7 +210,7 @@ impl Srp {
         self.enter_gather(now, GatherReason::FailedToReceive);
     }
 
-    /// (Re)starts the timers that watch a token just sent.
+    /// (Re)starts the timers for token loss, the token warning and token retransmission.
     pub(super) fn start_token_timers(&mut self, now: Time) {
         self.timers.set(Timer::TokenLoss, now + self.config.token);
         if self.config.token_warning > 0 {
@@ -240,6 +242,7 @@ impl Srp {
         }
     }
 
+    /// Holds a token that has just arrived, or processes it now if there is no reason to wait.
     pub(super) fn hold(&mut self, now: Time, token: Token) {
         let back_off = self.hold.back_off(now, &token, &self.ring_view());
         self.hold.put_token(token, now + back_off);
@@ -287,6 +290,7 @@ impl Srp {
         self.release_token_if_due(now);
     }
 
+    /// Releases spare buffers and emits [`Output::Idle`] after [`IDLE_AFTER`] without messages.
     /// `is_busy` is whether any member has sent since the token's last visit.
     pub(super) fn note_idle(&mut self, now: Time, is_busy: bool) {
         if is_busy {

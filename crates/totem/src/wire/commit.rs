@@ -4,7 +4,7 @@ use super::{DecodeError, MAX_PROCESSORS, Reader, Writer};
 use crate::RingId;
 use base::NodeId;
 
-/// One member's position in its old ring.
+/// How far one member has received and delivered the messages of its old ring.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct CommitEntry {
     /// Its old ring.

@@ -13,7 +13,7 @@ pub struct McastHeader {
     pub seq: u32,
     /// How many frames the sender sent before.
     pub this_seqno: u32,
-    /// The ring that ordered it.
+    /// The ring in which the frame was first sent.
     pub ring_id: RingId,
     /// Always 0.
     pub node_id: u32,

@@ -202,8 +202,8 @@ pub fn decode(data: &[u8]) -> Result<(Header, Message), DecodeError> {
     Ok((header, message))
 }
 
-/// Encodes a message. For a multicast, this writes only the headers; [`seal_mcast`] adds them to
-/// a packet that contains a frame.
+/// Encodes a message. For a multicast, this writes only the headers; use [`seal_mcast`] to write
+/// them in front of a frame.
 pub fn encode(header: &Header, message: &Message) -> Vec<u8> {
     let mut out = Vec::with_capacity(128);
     let mut w = Writer::new(&mut out, header.order);

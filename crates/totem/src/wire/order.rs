@@ -148,7 +148,7 @@ impl<'a> Writer<'a> {
         });
     }
 
-    /// A length or count that fits 32 bits by construction.
+    /// A length or count, as four bytes. The caller ensures that it fits.
     pub fn len(&mut self, v: usize) {
         self.u32(u32::try_from(v).unwrap_or(u32::MAX));
     }

@@ -6,9 +6,9 @@ use crate::RingId;
 /// A retransmission request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RtrItem {
-    /// The ring it was sent in.
+    /// The ring in which the missing message was sent.
     pub ring_id: RingId,
-    /// Its number.
+    /// The sequence number of the missing message.
     pub seq: u32,
 }
 
@@ -17,9 +17,9 @@ pub struct RtrItem {
 pub struct Token {
     /// Highest sequence number given to a message of this ring.
     pub seq: u32,
-    /// Counts the hops.
+    /// Incremented each time the token is forwarded, so that duplicates can be detected.
     pub token_seq: u32,
-    /// All members received everything up to here.
+    /// "All received up to": all members have every message up to this sequence number.
     pub aru: u32,
     /// The node that lowered `aru`, or 0.
     pub aru_addr: u32,
@@ -27,7 +27,7 @@ pub struct Token {
     pub ring_id: RingId,
     /// Sum of the messages waiting at the members.
     pub backlog: u32,
-    /// Messages sent by all in the last rotation.
+    /// "Flow control count": the messages that all members sent in the last rotation.
     pub fcc: u32,
     /// Set while a member still has messages of the old ring to send.
     pub retrans_flg: u32,
