@@ -1,7 +1,7 @@
 //! Compresses whole messages before fragmentation and encryption.
 //!
-//! A receiver accepts every model, regardless of its own setting. The decompressed size is limited,
-//! so a small packet cannot exhaust memory.
+//! A receiver accepts every model (knet's term for an algorithm), regardless of its own setting.
+//! The decompressed size is limited, so a small packet cannot exhaust memory.
 //!
 //! Source: `spec/knet.md` §7.
 
@@ -15,7 +15,7 @@ pub const THRESHOLD_DEFAULT: usize = 100;
 /// Memory (KiB) that an xz stream may ask for: enough for the largest of its presets.
 const XZ_MEMORY_KIB: u32 = 96 * 1024;
 
-/// How messages are compressed; the numbers are those on the wire.
+/// The compression algorithm; the numbers are those on the wire.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[repr(u8)]
 #[allow(missing_docs, reason = "some names need no comment")]

@@ -122,6 +122,7 @@ pub enum CryptoError {
     KeySize(usize),
 }
 
+/// The cipher with its expanded AES key (key schedule).
 #[derive(Clone)]
 enum Schedule {
     None,
@@ -254,8 +255,8 @@ impl Crypto {
         self.code.sign(packet);
     }
 
-    /// Verifies a packet and decrypts it into `clear`. Returns false on failure; the content of
-    /// `clear` is then unspecified.
+    /// Verifies the packet `wire` and decrypts it into `clear`. Returns false on failure; the
+    /// content of `clear` is then unspecified.
     pub fn open(&self, wire: &[u8], clear: &mut Vec<u8>) -> bool {
         clear.clear();
         let Some(at) = wire.len().checked_sub(self.hash.size()) else { return false };
@@ -307,7 +308,7 @@ mod tests {
         (0..=255).collect()
     }
 
-    /// The PING of node 2 that the vectors of the specification encrypt.
+    /// The plaintext of the test vectors in `spec/knet.md`: a PING from node 2.
     fn ping() -> Vec<u8> {
         let beat = crate::wire::PingBody {
             link: 0,

@@ -46,7 +46,7 @@ impl Window {
             self.newest = seq;
         }
         let behind = if seq < self.newest {
-            // Step 4 of the specification subtracts 1 in this case only. We do the same, so that
+            // Step 4 in `spec/knet.md` §4.2 subtracts 1 in this case only. We do the same, so that
             // we accept the same packets as kronosnet.
             self.newest.wrapping_sub(seq).wrapping_sub(1)
         } else {
@@ -91,6 +91,7 @@ impl Window {
     }
 }
 
+/// The index of the bitmap word for `seq`, and the mask of its bit.
 fn place(seq: u16) -> (usize, u64) {
     let slot = usize::from(seq % SLOTS);
     (slot / 64, 1 << (slot % 64))

@@ -16,7 +16,9 @@ const SIZE_MAX: usize = MESSAGE_MAX + 1024;
 #[derive(Debug)]
 struct Buffer {
     seq: u16,
+    /// When the last new fragment arrived.
     touched: Time,
+    /// How many fragments the message has.
     fragments: u8,
     /// The length of every fragment but the last, once one has arrived.
     size: Option<usize>,
@@ -24,6 +26,7 @@ struct Buffer {
     last: Option<Vec<u8>>,
     /// Bit n is set if fragment n has arrived.
     got: [u64; 4],
+    /// How many fragments have arrived.
     count: u8,
     bytes: Vec<u8>,
 }
@@ -85,6 +88,7 @@ impl Defrag {
         }
     }
 
+    /// Creates the buffer for a new message and returns its index.
     fn begin(&mut self, now: Time, header: &DataHeader) -> usize {
         if self.buffers.len() >= BUFFERS {
             let oldest = self.buffers.iter().enumerate().min_by_key(|(_, buffer)| buffer.touched);
@@ -109,6 +113,7 @@ impl Defrag {
 enum Progress {
     Incomplete,
     Whole,
+    /// The fragments disagree in number or length, or the message is too large.
     Contradiction,
 }
 
@@ -206,6 +211,7 @@ mod tests {
 
     #[test]
     fn contradicting_fragments_end_a_message() {
+        // Each fragment is (number of fragments, fragment number, length).
         for (first, second) in [
             ((3, 1, 100), (3, 2, 99)),
             ((3, 1, 100), (4, 2, 100)),

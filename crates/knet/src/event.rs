@@ -64,7 +64,7 @@ pub enum Event {
 }
 
 impl Event {
-    /// The part of the library that upstream names at the start of the line.
+    /// The libknet subsystem that upstream names at the start of the line.
     pub fn part(&self) -> &'static str {
         match self {
             Event::LinkUp { .. }

@@ -1,8 +1,8 @@
 //! One link to one peer: its state, latency and MTU.
 //!
 //! A link comes up after `pong_count` + 1 timely pongs, and goes down when no pong arrives within
-//! the timeout. After a state change the timeout is multiplied by ten; the factor then drops by one
-//! per second.
+//! the timeout. When the link is created or goes down, the timeout is multiplied by ten; the factor
+//! then drops by one per second.
 //!
 //! Source: `spec/knet.md` §3.1–§3.4.
 
@@ -60,7 +60,7 @@ pub enum Carrier {
 pub struct LinkConfig {
     /// The peer's address.
     pub remote: SocketAddr,
-    /// The transport protocol of a link.
+    /// The transport protocol.
     pub carrier: Carrier,
     /// With the passive policy, the link with the highest priority is used.
     pub priority: u8,
@@ -86,9 +86,13 @@ pub struct LinkStatus {
 /// The effect of a pong.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Pong {
+    /// It does not count: it took too long, or its timestamp is invalid.
     Late,
+    /// The link is still down, and has now received this many pongs.
     Counted(u32),
+    /// The link came up.
     Up,
+    /// The link was already up.
     Refreshed,
 }
 
@@ -180,8 +184,9 @@ impl Link {
         self.heartbeat = heartbeat;
     }
 
-    /// Whether a pong arrived here after `other` had missed one. A peer that stops or pauses falls
-    /// silent on all links within one ping interval. The margin allows for jitter.
+    /// Whether this link received a pong at least one ping interval after the last one on `other`.
+    /// Then only `other` has failed, because a peer that stops or pauses ceases to respond on all
+    /// links within one interval. The factor 7/8 allows for jitter.
     pub(crate) fn has_outlived(&self, other: &Link) -> bool {
         let times = self.ponged_at.zip(other.ponged_at);
         times.is_some_and(|(own, last)| own.since(last) >= other.heartbeat.interval * 7 / 8)
@@ -205,8 +210,8 @@ impl Link {
         self.heartbeat.timeout.saturating_mul(backoff) + Duration::from_micros(self.latency * 2)
     }
 
-    /// When the link goes down unless a pong arrives. The timeout shrinks in steps, so it expires
-    /// either within a step or at the start of a later one.
+    /// When the link goes down unless a pong arrives. The multiplier drops once per second, so the
+    /// timeout expires either under one multiplier or at the instant when the multiplier drops.
     pub(crate) fn pong_deadline(&self) -> Option<Time> {
         let since = self.ponged_at?;
         // Fast path, since this runs for every packet: the multiplier has usually reached 1.

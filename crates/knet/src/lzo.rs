@@ -37,6 +37,7 @@ impl<'a> Source<'a> {
     }
 
     /// A length that overflows its bit field continues in extra bytes; each zero byte adds 255.
+    /// `bits` is the value of the field (0 on overflow), and `full` is its maximum.
     fn length(&mut self, bits: usize, full: usize, limit: usize) -> Option<usize> {
         if bits != 0 {
             return Some(bits);
@@ -58,8 +59,9 @@ impl<'a> Source<'a> {
 pub fn decompress(data: &[u8], limit: usize) -> Option<Vec<u8>> {
     let mut source = Source { data };
     let mut out = Vec::new();
-    // Literals of the last instruction; 4 stands for a run of them.
+    // The number of literals that the last instruction copied; 4 stands for four or more.
     let mut state = 0;
+    // A first byte above 17 encodes a run of (byte - 17) literals.
     if let Some(first) = data.first().copied().filter(|first| *first > 17) {
         source.byte()?;
         let len = usize::from(first) - 17;
@@ -174,7 +176,7 @@ impl Writer {
         self.out.extend_from_slice(bytes);
     }
 
-    /// Writes an opcode with a length in its low bits or in extra bytes.
+    /// Writes an opcode with a length in its low bits, or in extra bytes if it exceeds `full`.
     fn length(&mut self, code: u8, len: usize, full: usize) {
         if len <= full {
             self.out.push(code | len as u8);
@@ -235,7 +237,7 @@ mod tests {
             (&[19, b'x', b'y', 0x45, 0, b'!', 0x11, 0, 0], b"xyxyx!"),
             // After a short literal run: copy 2 bytes from distance 2.
             (&[18 + 1, b'x', b'y', 0x04, 0, 0x11, 0, 0], b"xyxy"),
-            // 34 bytes and more, within 16 KiB.
+            // Copy 34 bytes from distance 1; the length needs an extra byte.
             (&[18, b'z', 32, 1, 0, 0, 0x11, 0, 0], &[b'z'; 35]),
         ] {
             assert_eq!(decompress(stream, 1000).as_deref(), Some(wanted), "{stream:?}");

@@ -34,7 +34,7 @@ pub(crate) enum Step {
     Send(Probe),
     /// The data MTU that was found.
     Done(usize),
-    /// Not even the smallest probe arrived.
+    /// No usable size was found: the path's MTU is below the minimum, or [`ROUNDS`] was exceeded.
     Failed,
 }
 
@@ -44,13 +44,20 @@ pub(crate) struct Discovery {
     pub(crate) host: u16,
     pub(crate) link: u8,
     pub(crate) deadline: Time,
+    /// How long to wait for the reply to a probe.
     wait: Duration,
     envelope: Envelope,
+    /// Size of the IP and transport headers.
     overhead: usize,
+    /// The largest IP packet size known to arrive; initially that of a ping.
     good: usize,
+    /// The smallest IP packet size known to fail; 0 if none has failed.
     bad: usize,
+    /// The IP packet size being probed.
     onwire: usize,
+    /// How many sizes have been probed.
     rounds: u32,
+    /// How many probes of the current size have been sent.
     attempt: u32,
     /// The interface MTU reported by the kernel.
     kernel_mtu: Option<usize>,
@@ -123,6 +130,7 @@ impl Discovery {
         self.next(now, (self.good + self.bad) / 2)
     }
 
+    /// Handles a probe reply. Returns `None` if it is not for the current size.
     pub(crate) fn reply(&mut self, now: Time, size: [u8; 2]) -> Option<Step> {
         if usize::from(u16::from_ne_bytes(size)) != self.onwire {
             return None;
@@ -161,7 +169,7 @@ mod tests {
     use super::*;
 
     /// Runs a discovery. The kernel rejects packets above `kernel` and may report that limit.
-    /// Packets above `path` are lost.
+    /// Packets above `path` are lost. Returns the result and the number of sizes probed.
     fn run_pmtud(envelope: Envelope, kernel: usize, reports_mtu: bool, path: usize) -> (Step, u32) {
         let mut run = Discovery::new(2, 0, envelope, 28, Duration::from_millis(100));
         let mut now = Time::ZERO;

@@ -7,8 +7,10 @@
 //!  PING   6 link   7 time(16)            23 seq(2)              25 timed
 //!  PMTUD  6 link   7 size(2)   9 filler
 //! ```
+//! Each field follows its byte offset; sizes above one byte are in parentheses.
+//!
 //! Numbers are big endian, but the ping's time and the probe's size are only echoed and stay in
-//! the order of the machine that sent them.
+//! the byte order of the machine that sent them.
 //!
 //! Source: `spec/knet.md` §1.
 
@@ -61,7 +63,8 @@ pub struct PingBody {
     pub time: [u8; 16],
     /// The sender's last data sequence number.
     pub seq: u16,
-    /// True for a periodic ping, false for one sent ahead of a sequence number wraparound.
+    /// True for a periodic ping, false for an extra ping that announces `seq`, so that its
+    /// wraparound is not mistaken for a restart.
     pub timed: bool,
 }
 
@@ -95,9 +98,9 @@ pub enum Body<'a> {
 pub enum Malformed {
     /// Fewer bytes than its type needs.
     Short,
-    /// Another version.
+    /// An unsupported protocol version.
     Version,
-    /// No known type.
+    /// An unknown packet type.
     Type,
     /// Fields that contradict each other.
     Fields,

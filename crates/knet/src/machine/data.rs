@@ -26,8 +26,10 @@ enum MessageBuffer {
 /// The buffer that holds the plaintext packet.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Source {
+    /// The datagram itself, which is taken as unencrypted.
     Raw,
     Decrypted,
+    /// The datagram was rejected.
     Dropped,
 }
 
@@ -171,6 +173,7 @@ impl Knet {
         is_admitted
     }
 
+    /// Decrypts a datagram into `clear`, trying the slot used for sending first.
     fn open(&mut self, now: Time, from: IpAddr, datagram: &[u8], clear: &mut Vec<u8>) -> Source {
         if self.crypto.iter().any(Option::is_some) {
             let first = self.in_use.map_or(0, |slot| slot as usize);
@@ -203,7 +206,8 @@ impl Knet {
         self.log_bad_packet(now, Event::Malformed { from, reason });
     }
 
-    /// Processes a plaintext packet that was `bytes` long on the wire.
+    /// Processes a plaintext packet that was `bytes` long on the wire. If it completes a message,
+    /// returns the sender, the channel and where the message is.
     fn handle_cleartext(
         &mut self,
         now: Time,
@@ -264,6 +268,8 @@ impl Knet {
         None
     }
 
+    /// Handles a data packet whose payload `data` begins at offset `start`. If it completes a
+    /// message, returns where the message is.
     fn on_data(
         &mut self,
         now: Time,

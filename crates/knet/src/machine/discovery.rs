@@ -10,7 +10,7 @@ use crate::wire;
 use base::Time;
 use std::time::Duration;
 
-/// The longest wait for a probe reply, in addition to the round trips.
+/// The longest wait for a probe reply is this plus four times the link's mean round trip.
 const ANSWER_WAIT: Duration = Duration::from_millis(500);
 /// Retry delay after a failed discovery.
 const RETRY: Duration = Duration::from_secs(2);
@@ -123,6 +123,7 @@ impl Knet {
         }
     }
 
+    /// Sends the next probe of a discovery, or records its result.
     fn step(&mut self, now: Time, mut run: Discovery, step: Step) {
         let (host, number) = (run.host, run.link);
         match step {

@@ -68,6 +68,8 @@ impl Knet {
         }
     }
 
+    /// Sends a ping. `timed` is true for the periodic ping, and false for the extra ping that
+    /// announces our sequence number (see `ANNOUNCE_SEQ_EVERY`).
     pub(super) fn ping(&mut self, now: Time, host: u16, number: u8, timed: bool) {
         let Some(to) = self.remote(host, number) else { return };
         let beat = PingBody { link: number, time: wire::stamp(now), seq: self.seq, timed };

@@ -59,7 +59,8 @@ impl Policy {
 pub struct Config {
     /// This host's id.
     pub me: u16,
-    /// Seed for the salts. It must come from the system's random source and never be reused.
+    /// Seed for the encryption salts (IVs). It must come from the system's random source and never
+    /// be reused.
     pub seed: [u8; 32],
     /// How several links are used.
     pub policy: Policy,
@@ -67,7 +68,7 @@ pub struct Config {
     pub pmtud_interval: Duration,
     /// A fixed MTU including the IP header; 0 enables discovery.
     pub manual_mtu: u32,
-    /// Whether packets from addresses that no peer has are dropped unread.
+    /// Whether packets from addresses that no peer has are dropped (`block_unlisted_ips`).
     pub access_lists: bool,
     /// How messages are compressed.
     pub compression: Compression,
@@ -161,7 +162,9 @@ pub struct Knet {
     rng: StdRng,
     peers: BTreeMap<u16, Peer>,
     crypto: [Option<Crypto>; 2],
+    /// The crypto slot used for sending.
     in_use: Option<Slot>,
+    /// Whether unencrypted packets are accepted.
     is_clear_allowed: bool,
     /// The last message's number; 0 before the first.
     seq: u16,

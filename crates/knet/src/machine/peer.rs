@@ -15,12 +15,14 @@ pub(super) struct Peer {
     pub(super) is_reachable: bool,
     pub(super) window: Window,
     pub(super) defrag: Defrag,
-    /// The sequence numbers in its last periodic ping and its last wraparound ping.
+    /// The sequence numbers in the peer's last periodic ("timed") ping and its last untimed ping.
+    /// Untimed pings announce the sequence number at fixed steps, so that its wraparound is not
+    /// mistaken for a restart.
     pub(super) timed_seq: u16,
     pub(super) untimed_seq: u16,
-    /// Data has arrived since the last wraparound ping.
+    /// Data has arrived since the last untimed ping.
     pub(super) got_data: bool,
-    /// The best link as last logged.
+    /// The number and priority of the best link, as last logged.
     pub(super) best: (u8, u8),
 }
 
