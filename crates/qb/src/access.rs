@@ -85,10 +85,11 @@ const fn rule(
     Rule { ipc_service, service, callers, requests }
 }
 
-/// Devices and levels registered directly, bypassing the CIB, would be unknown to other nodes.
+/// Fence devices and fencing levels registered directly, bypassing the CIB, would be unknown to
+/// other nodes.
 const FENCER_RESERVED: &[&str] =
     &["st_device_register", "st_device_remove", "st_level_add", "st_level_remove"];
-/// The executor runs agents as root, so only harmless requests are open.
+/// The executor runs agents as root, so unprivileged clients may send only harmless requests.
 const EXECUTOR_OPEN: &[&str] = &["register", "lrmd_rsc_poke"];
 
 /// The rules of all services.
@@ -192,7 +193,8 @@ pub enum UidGidEntry {
     Group(u32),
 }
 
-/// Whether a caller may connect to corosync's services. Only the primary group counts.
+/// Whether a caller may connect to corosync's services. Only the primary group counts. `has`
+/// returns whether an entry is configured.
 pub fn is_listed(uid: u32, gid: u32, has: impl Fn(UidGidEntry) -> bool) -> bool {
     uid == 0 || gid == 0 || has(UidGidEntry::User(uid)) || has(UidGidEntry::Group(gid))
 }
@@ -276,6 +278,7 @@ mod tests {
 
     #[test]
     fn reserved_requests_are_for_the_privileged() {
+        // Service, request, and whether an unprivileged client may send it.
         let cases: &[(IpcService, &str, bool)] = &[
             (IpcService::Fencer, "st_device_register", false),
             (IpcService::Fencer, "st_device_remove", false),

@@ -9,6 +9,7 @@ pub fn name_of(address: IpAddr) -> Option<String> {
     if let Some(name) = base::paths::name_of(address) {
         return Some(name);
     }
+    // 1025 is NI_MAXHOST.
     let mut name = [0 as libc::c_char; 1025];
     let lookup =
         |socket_address: *const libc::sockaddr, length: usize, name: &mut [libc::c_char]| {

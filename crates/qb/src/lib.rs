@@ -36,7 +36,8 @@
 //! # }
 //! ```
 //!
-//! A good first change: count bytes as well as messages in [`ipc::ConnStats`].
+//! A good first change for a new contributor: count bytes as well as messages in
+//! [`ipc::ConnStats`].
 
 #![warn(missing_docs)]
 

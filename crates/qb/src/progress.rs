@@ -62,6 +62,7 @@ pub fn cpu_time_of(pid: u32) -> Duration {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     // The name in parentheses may have spaces and parentheses of its own.
     let fields = stat.rsplit_once(") ").map_or("", |(_, fields)| fields);
+    // utime and stime: fields 14 and 15 in proc(5). `fields` starts at field 3.
     let ticks: u64 = fields.split(' ').skip(11).take(2).filter_map(|n| n.parse::<u64>().ok()).sum();
     Duration::from_millis(ticks * 1000 / rustix::param::clock_ticks_per_second().max(1))
 }

@@ -12,6 +12,7 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
+/// The length of an abstract name: the 108 bytes of `sun_path`, less the leading NUL.
 const NAME_MAX: usize = 107;
 
 /// The padded abstract address for a name. Names are truncated to 106 bytes, as upstream does for

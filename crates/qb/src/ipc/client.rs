@@ -94,6 +94,7 @@ impl Client {
         let answer = ConnectResponse::parse(&answer).map_err(io::Error::from_raw_os_error)?;
         let server = peer::credentials(&stream)?;
         let is_own_server = answer.is_of_own_server();
+        // Connection type 1 is shared memory and 0 is sockets.
         let files = match answer.connection_type {
             1 => [&answer.request, &answer.response, &answer.event]
                 .into_iter()
@@ -112,6 +113,7 @@ impl Client {
                 let max = answer.max_msg_size;
                 Channels::Socket(Datagrams::client(&control, &answer.response, max)?)
             }
+            // libqb's obsolete message queue transports.
             2 | 3 => return Err(error(Errno::NOTSUP)),
             _ => return Err(error(Errno::INVAL)),
         };
@@ -152,8 +154,8 @@ impl Client {
         self.max_msg_size
     }
 
-    /// Makes flow-control values from 1 to `word` block sending. CPG multicasts use 2, all other
-    /// requests 1.
+    /// The server publishes a flow-control value; this makes the values from 1 to `word` block
+    /// sending. CPG multicasts use 2, all other requests 1.
     pub fn set_flow_control_max(&mut self, word: u32) {
         self.flow_control_max = word;
     }
@@ -178,6 +180,7 @@ impl Client {
         if self.broken {
             return Err(error(Errno::NOTCONN));
         }
+        // A reference count of 2 means that both the server and this client have the ring mapped.
         let (flow_control, attached) = match &self.channels {
             Channels::Shm { request, .. } => (
                 request.flow_control().load(Ordering::Acquire),
@@ -439,6 +442,7 @@ pub(super) fn receive_handshake(stream: &OwnedFd) -> io::Result<Vec<u8>> {
     Ok(answer)
 }
 
+/// What a read from the stream would return: a wakeup byte, nothing yet, or end of file.
 enum Peeked {
     Byte,
     Nothing,

@@ -1,7 +1,7 @@
 //! The server's side of an accepted connection: its transport and its send queues.
 //!
 //! libqb itself does not queue. As in corosync's layer above it, messages that do not fit into the
-//! ring are queued here in order, and the server retries on a timer.
+//! ring buffer are queued here in order, and the server retries on a timer.
 //!
 //! Source: `spec/libqb-ipc.md` §5–§8, §13.
 
@@ -325,6 +325,7 @@ impl Open {
         Ok(most)
     }
 
+    /// Writes a message to the transport, bypassing the queue.
     fn put(&mut self, channel: Channel, parts: &[&[u8]]) -> Result<(), RingError> {
         match (&mut self.channels, channel) {
             (Channels::Shm { response, .. }, Channel::Response) => response.write(parts),
@@ -334,6 +335,8 @@ impl Open {
         }
     }
 
+    /// Counts a message that was written, and wakes the client for an event unless that is
+    /// deferred.
     fn sent(&mut self, channel: Channel, stream: &OwnedFd) -> Result<(), RingError> {
         match channel {
             Channel::Response => self.stats.responses += 1,

@@ -20,8 +20,9 @@ use std::fs::File;
 use std::io::IoSlice;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-/// Length of the control file: three pairs of {sent, flow control}.
+/// Length of the control file: three pairs of {messages in flight, flow control}.
 pub(crate) const CONTROL_FILE: usize = 24;
+// The byte offset of each channel's pair in the control file.
 const REQUEST: usize = 0;
 const RESPONSE: usize = 8;
 const EVENT: usize = 16;

@@ -20,6 +20,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize, Ordering}
 pub(crate) struct Mapping {
     start: NonNull<u8>,
     len: usize,
+    /// The index of this mapping's entry in [`SLOTS`].
     slot: usize,
 }
 
@@ -138,6 +139,7 @@ impl Slot {
         SLOTS.iter().position(|slot| !slot.taken.swap(true, Ordering::AcqRel))
     }
 
+    /// Publishes the address range in which the signal handler recovers from SIGBUS.
     fn guard(&self, start: usize, len: usize) {
         self.truncated.store(false, Ordering::Relaxed);
         self.start.store(start, Ordering::Relaxed);

@@ -16,10 +16,13 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
+// A chunk's second word shows its state: complete, being written, or already read.
 const MAGIC: u32 = 0xA1A1_A1A1;
 const MAGIC_ALLOC: u32 = 0xA110_CED0;
 const MAGIC_DEAD: u32 = 0xD0D0_D0D0;
 
+// Byte offsets of the fields in the header file. `WRITE_PT` and `READ_PT` hold word indices, and
+// `WORD_SIZE` holds the length of the data file in words.
 const WRITE_PT: usize = 0;
 const READ_PT: usize = 4;
 const WORD_SIZE: usize = 8;
@@ -33,7 +36,8 @@ const HEADER_SIZE: usize = 8248;
 /// The length of the header file: the header plus four bytes of user data.
 const HEADER_FILE: usize = HEADER_SIZE + 4;
 const PATH_MAX: usize = 4096;
-/// Two words before the payload and one that stays free.
+/// The bytes that a chunk needs besides its payload: two words (length, magic) before it, and one
+/// that stays free.
 const CHUNK_MARGIN: usize = 12;
 
 /// Length of the data file for a message limit. Both sides compute it.
@@ -89,7 +93,8 @@ impl Ring {
         }
         Semaphore::new(&header, SEMAPHORE).init();
         header.u32_at(REF_COUNT).store(1, Ordering::Release);
-        // Upstream writes this marker one word past the end, which wraps to the first word.
+        // Upstream writes the value 5 one word past the end of the data, which wraps to the first
+        // word.
         data.u32_at(0).store(5, Ordering::Relaxed);
         Ok(Ring { header, data, words, position: 0 })
     }

@@ -51,7 +51,8 @@ impl<'a> Semaphore<'a> {
         self.take(0)
     }
 
-    /// If the value is positive, decrements it and subtracts `waiters` from the waiter count.
+    /// If the value is positive, decrements it and subtracts `waiters` (0, or [`WAITER`] for one
+    /// waiter) from the waiter count.
     fn take(&self, waiters: u64) -> bool {
         let word = self.map.u64_at(self.at);
         word.fetch_update(Ordering::Acquire, Ordering::Relaxed, |word| {

@@ -34,7 +34,7 @@ impl ConnectionDir {
         Err(Errno::EXIST)
     }
 
-    /// The path of an object in it, e.g. `qb-request-cmap`.
+    /// The path for a file or socket name in this directory, e.g. `qb-request-cmap`.
     pub(crate) fn object(&self, name: &str) -> Result<PathBuf, Errno> {
         let path = self.path.join(name);
         if path.as_os_str().len() > 254 {

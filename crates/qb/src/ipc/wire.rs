@@ -19,9 +19,10 @@ pub const CONNECT_REQUEST: usize = 24;
 /// Size of the handshake response, including a denial. Also the smallest message size limit that a
 /// client requests.
 pub const CONNECT_RESPONSE: usize = 12328;
+/// Size of each of the three path fields in the handshake response.
 const PATH_FIELD: usize = 4096;
-/// Marks our servers, in the upper half of the connection id. Upstream's servers send a pointer
-/// there, which never has these bits.
+/// Marks Quorate's servers: "QUOR" in the upper half of the connection id. Upstream's servers send
+/// a pointer there, which never has these bits.
 const OWN_SERVER: u64 = 0x5155_4f52 << 32;
 
 /// Reads an i32 at an offset.
@@ -115,11 +116,16 @@ pub(crate) fn connect_request(max_msg_size: u32) -> Vec<u8> {
 /// The response to an accepted handshake.
 #[derive(Debug, PartialEq, Eq, Clone)]
 pub(crate) struct ConnectResponse {
+    /// The transport: 0 for sockets, 1 for shared memory.
     pub(crate) connection_type: i32,
     pub(crate) max_msg_size: u32,
+    /// The connection id; see [`OWN_SERVER`].
     pub(crate) connection: u64,
+    /// The base path of the request ring's files; with sockets, the path of the control file.
     pub(crate) request: Vec<u8>,
+    /// The base path of the response ring's files; with sockets, the base of their names.
     pub(crate) response: Vec<u8>,
+    /// The base path of the event ring's files; unused with sockets.
     pub(crate) event: Vec<u8>,
 }
 
@@ -173,7 +179,7 @@ impl ConnectResponse {
     }
 }
 
-/// A denial with an errno.
+/// The handshake response that rejects a client with this (positive) errno.
 pub(crate) fn connect_denial(errno: i32) -> Vec<u8> {
     response(ID_AUTHENTICATE, -errno, CONNECT_RESPONSE)
 }

@@ -5,8 +5,8 @@
 //! needs no allocation and can run in a signal handler. `qb-blackbox` can read our files, and
 //! [`decode`] reads both ours and upstream's.
 //!
-//! Source: `spec/corosync-conf-and-tools.md` §7, `spec/libqb-ipc.md` §5.4. The tags were observed
-//! with Debian's corosync.
+//! Source: `spec/corosync-conf-and-tools.md` §7, `spec/libqb-ipc.md` §5.4. The subsystem tags were
+//! observed with Debian's corosync.
 
 use base::log::{Priority, Record};
 use std::fs::{File, OpenOptions};
@@ -16,12 +16,15 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, TryLockError};
 use std::time::Duration;
 
-/// In bytes. Memory is allocated on demand.
+/// The recorder's size in bytes. Memory is allocated on demand.
 const CAPACITY: usize = 2 << 20;
 /// Longest record.
 const RECORD_MAX: usize = 4096;
+/// The second word of every chunk, after its length.
 const MAGIC: u32 = 0xa1a1_a1a1;
+/// The first five words of a dump file.
 const MARKER: [u32; 5] = [0, 0xccbb_ccbb, 0xbbcc_bbcc, 2, 0];
+/// The size of a dump file's header in bytes: [`MARKER`] and five words about the ring buffer.
 const HEADER: usize = 40;
 /// The size of a record's fixed fields: line, tag, priority, two lengths, time.
 const FIXED: usize = 33;
@@ -102,6 +105,7 @@ impl Ring {
         // One word stays free, as in every ring.
         let words = used + 1;
         let mut header = [0; HEADER];
+        // Size in words, write index, read index, version, and the sum of these four.
         let numbers = MARKER.into_iter().chain([words, used, 0, 1, words + used + 1]);
         for (place, number) in header.chunks_exact_mut(4).zip(numbers) {
             place.copy_from_slice(&number.to_ne_bytes());

@@ -13,6 +13,7 @@ use super::blackbox::Recorder;
 
 /// Limits the dumps triggered by errors, so that a failing daemon does not fill the disk.
 const MIN_INTERVAL: Duration = Duration::from_secs(10);
+/// How often to try a dump while the recorder is locked, at intervals of 1 ms.
 const TRIES: usize = 100;
 
 pub(super) struct Dumps {

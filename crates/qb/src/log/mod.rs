@@ -5,7 +5,7 @@
 //! daemon does when debug output is requested.
 //!
 //! Two line formats exist. Corosync's has the subsystem in brackets, and each subsystem may have
-//! priorities and a file of its own; pacemaker's has the function's name.
+//! priorities and a file of its own; Pacemaker's has the function's name.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §3.6, `spec/cli-pacemaker.md` §5.
 

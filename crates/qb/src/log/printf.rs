@@ -74,6 +74,8 @@ impl<'a> Arguments<'a> {
     }
 }
 
+/// Formats the next argument. `spec` is the whole conversion, such as `%08x`, and `kind` is its
+/// last character.
 fn one(kind: char, spec: &str, is_long: bool, arguments: &mut Arguments<'_>) -> Option<String> {
     let size = if is_long { 8 } else { 4 };
     let signed = |value: u64| if is_long { value as i64 } else { i64::from(value as i32) };

@@ -5,6 +5,7 @@
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct WallClock {
     pub(crate) year: i32,
+    /// 0 is January.
     pub(crate) month: u8,
     pub(crate) day: u8,
     pub(crate) hour: u8,

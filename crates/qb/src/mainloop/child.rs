@@ -58,7 +58,8 @@ pub enum ChildExit {
     Signal(i32),
 }
 
-/// Watches a child by pidfd. Dropping it neither kills nor reaps the child.
+/// Watches a child through the descriptor from [`exit_fd`]. Dropping it neither kills nor reaps the
+/// child.
 #[derive(Debug)]
 pub struct ChildWatch {
     pid: u32,

@@ -30,8 +30,8 @@ pub fn without_signals<T>(start: impl FnOnce() -> T) -> T {
 /// Blocks signals and delivers them through a descriptor instead.
 ///
 /// Create it before spawning threads: existing threads keep the signals unblocked, so a signal
-/// could still kill the process. Children started by `std::process::Command` begin with an empty
-/// mask.
+/// could still kill the process. Children started by `std::process::Command` inherit the blocked
+/// signals, unless the mask is reset for them.
 #[derive(Debug)]
 pub struct Signals {
     fd: OwnedFd,

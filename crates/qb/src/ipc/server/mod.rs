@@ -34,7 +34,8 @@ use rustix::time::{TimerfdClockId, TimerfdFlags};
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
 
-/// Roughly the number of wakeup bytes that a client's socket can buffer.
+/// The most requests read from one client in one pass (its *turn*). This is roughly the number of
+/// wakeup bytes that a client's socket can buffer.
 const REQUESTS_PER_TURN: usize = 256;
 /// The limit on incomplete handshakes per user. Beyond it, the oldest is dropped.
 const HANDSHAKES_MAX: usize = 128;
@@ -45,6 +46,7 @@ const RETRY_MIN_NANOS: i64 = 100_000;
 /// The longest retry delay, reached when the client is not reading.
 const RETRY_MAX_NANOS: i64 = 5_000_000;
 
+// The epoll tokens of the server's own descriptors.
 const LISTENER: u64 = 0;
 const TIMER: u64 = 1;
 const KICK: u64 = 2;
@@ -81,20 +83,26 @@ pub struct Server {
     timer: OwnedFd,
     /// The timer's current delay; 0 if it is stopped.
     retry_nanos: i64,
+    /// An eventfd that makes [`Server::fd`] readable when there is work that epoll would not
+    /// report.
     kick: OwnedFd,
     /// A spare descriptor, released to accept and close a connection when descriptors run out.
     reserve: Option<OwnedFd>,
     conns: BTreeMap<u64, Conn>,
     next_id: u64,
+    /// Connections that may have requests to read, in round-robin order.
     ready: VecDeque<u64>,
     /// Clients that recently sent a request; see [`Server::try_next_recent`].
     recent: VecDeque<u64>,
+    /// Connect and disconnect events that [`Server::next`] has yet to return.
     outbox: VecDeque<ServerEvent>,
+    /// A reused buffer for epoll's results.
     events: Vec<Event>,
     in_pass: bool,
     closed: u64,
     /// Wakeups are deferred until [`Server::flush_wakeups`].
     defers_wakeups: bool,
+    /// Connections with deferred wakeups.
     to_wake: Vec<u64>,
 }
 

@@ -21,6 +21,7 @@ use rustix::time::{Itimerspec, TimerfdTimerFlags, Timespec};
 pub(super) enum ReadResult {
     Request,
     Nothing,
+    /// The connection must be closed: the client disconnected or sent an invalid request.
     End,
 }
 
@@ -241,6 +242,7 @@ impl Server {
         }
     }
 
+    /// Handles the retry timer: sends the queued messages of all connections as far as they fit.
     pub(super) fn flush_all(&mut self) {
         let mut expirations = [0; 8];
         let _ = rustix::io::read(&self.timer, &mut expirations);
@@ -309,8 +311,8 @@ impl Server {
 }
 
 /// Adapts the retry delay to how many quarters of the transport's capacity the client freed during
-/// the last one. The goal is to refill before the client runs dry, but in large batches: refilling
-/// after every message would take CPU time away from the client.
+/// the last delay. The goal is to refill the transport before it is empty, but in large batches:
+/// refilling after every message would take CPU time away from the client.
 fn next_retry(waited_nanos: i64, freed_quarters: usize) -> i64 {
     let next = match freed_quarters {
         0 => waited_nanos * 2,
@@ -325,7 +327,7 @@ mod tests {
     use super::*;
 
     /// In the time that a client needs to drain the transport, it is refilled up to four times and
-    /// never runs dry.
+    /// never becomes empty.
     #[test]
     fn a_client_is_refilled_before_it_waits_and_not_for_every_message() {
         for empties in [400_000, 1_000_000, 3_000_000, 8_000_000_i64] {

@@ -28,6 +28,7 @@ pub enum Transport {
 }
 
 impl Transport {
+    /// The connection type in the handshake response.
     pub(crate) fn wire(self) -> i32 {
         match self {
             Transport::Shm => 1,
