@@ -41,7 +41,7 @@ pub struct Command {
 }
 
 impl Command {
-    /// A command without environment and input.
+    /// A command with no additional environment variables and no input.
     pub fn new(program: impl Into<PathBuf>, args: &[&str]) -> Command {
         Command {
             program: program.into(),
@@ -66,7 +66,7 @@ pub enum Step {
     Run(Command),
 }
 
-/// What to do for a call.
+/// The steps that carry out a [`Call`]. Unrelated to the scheduler's plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Plan {
     /// The steps in order, and the rules for interpreting the exit status of the [`Step::Run`].

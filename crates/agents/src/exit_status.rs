@@ -128,7 +128,7 @@ pub enum Ended {
         path: String,
         errno: i32,
     },
-    /// It was not started because a secret parameter could not be read. Carries the reason.
+    /// It was not started because a secret parameter could not be read. Holds the exit reason.
     NoSecrets(String),
 }
 
@@ -231,6 +231,7 @@ fn exited(rules: Rules, code: i32, stderr: &str) -> Outcome {
             0..=7 => code,
             _ => ocf::UNKNOWN_ERROR,
         },
+        // 150 and 151 are Pacemaker's additions to LSB's status codes.
         Rules::LsbStatus => match code {
             0 => ocf::OK,
             1..=3 => ocf::NOT_RUNNING,

@@ -52,7 +52,7 @@ impl Capabilities {
         }
     }
 
-    /// The bits of `st_device_support_flags`.
+    /// The value of `st_device_support_flags`, an attribute of the fencer's query replies.
     pub fn support_flags(self) -> u32 {
         [
             (self.list, 1),
@@ -68,7 +68,7 @@ impl Capabilities {
     }
 }
 
-/// One action on a target.
+/// One call of a fence agent.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct FenceCall {
     /// `off`, `reboot`, `on`, `list`, `status`, `monitor`.

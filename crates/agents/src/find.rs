@@ -53,8 +53,8 @@ impl AgentDirs {
         places
     }
 
-    /// Makes the real machine's agents available to a simulated host with its own root directory.
-    /// Init scripts and units are not shared.
+    /// Makes the real machine's agents available to a simulated host, which has its own root
+    /// directory (`QUORATE_ROOT`). Init scripts and units are not shared.
     fn share(&mut self, machine: AgentDirs) {
         if !self.ocf_root.is_dir() {
             self.ocf_root = machine.ocf_root;

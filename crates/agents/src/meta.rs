@@ -21,9 +21,9 @@ pub struct Metadata {
 pub struct Parameter {
     pub name: String,
     pub required: bool,
-    /// Must differ between instances (OCF 1.0), which also meant "needs a restart".
+    /// OCF 1.0: the value must differ between resources, and changing it requires a restart.
     pub unique: bool,
-    /// Must differ between instances together with the others of this group.
+    /// OCF 1.1: the combined values of this group's parameters must differ between resources.
     pub unique_group: Option<String>,
     /// May be changed while the resource runs.
     pub reloadable: bool,

@@ -80,6 +80,7 @@ impl Message {
         self.bytes.extend(bytes);
     }
 
+    /// Returns the encoded message, with its length and sequence number filled in.
     fn numbered(mut self, sequence: u32) -> Vec<u8> {
         let length = u32::try_from(self.bytes.len()).unwrap_or(u32::MAX);
         self.bytes[0..4].copy_from_slice(&length.to_ne_bytes());
@@ -132,6 +133,7 @@ impl Netlink {
                 }
                 match kind {
                     NLMSG_DONE => return Ok(answers),
+                    // Error code 0 is the acknowledgement; others are a negated errno.
                     NLMSG_ERROR => {
                         return match u32_at(body, 0).map(u32::cast_signed) {
                             Some(0) => Ok(answers),
@@ -171,7 +173,7 @@ fn next_message(bytes: &[u8]) -> Option<(u16, u32, &[u8], &[u8])> {
     Some((u16_at(bytes, 4)?, u32_at(bytes, 8)?, body, after))
 }
 
-/// Parses the attributes that follow a message's fixed header.
+/// Parses the attributes that follow a message's fixed header into their types and values.
 pub fn attributes(mut bytes: &[u8]) -> Vec<(u16, &[u8])> {
     let mut found = Vec::new();
     while let (Some(length), Some(kind)) = (u16_at(bytes, 0), u16_at(bytes, 2)) {

@@ -44,7 +44,8 @@ impl FenceProgram {
         }
     }
 
-    /// The command that prints the capabilities. All plugins have those of `fence_legacy`.
+    /// The command that prints the metadata from which the agent's capabilities are read. All
+    /// plugins have the capabilities of `fence_legacy`.
     pub fn metadata_command(&self) -> Command {
         match self {
             FenceProgram::Agent(program) | FenceProgram::Plugin { legacy: program, .. } => {

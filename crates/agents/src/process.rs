@@ -1,7 +1,7 @@
 //! Runs one agent in its own process group and collects its output without blocking.
 //!
-//! The owner watches [`Process::wakers`] and calls [`Process::advance`] when one is readable.
-//! `advance` returns the result once the process has exited.
+//! The caller polls the descriptors from [`Process::wakers`] and calls [`Process::advance`] when
+//! one is readable. `advance` returns the result once the process has exited.
 //!
 //! Source: `spec/pacemaker-cluster.md` §16.3.
 
@@ -29,12 +29,13 @@ pub struct Process {
     pid: Pid,
     /// A pidfd, readable once the process has exited.
     end: OwnedFd,
+    /// The pipe and the input that is not written yet.
     stdin: Option<(File, Vec<u8>)>,
     stdout: Option<File>,
     stderr: Option<File>,
     out: Vec<u8>,
     err: Vec<u8>,
-    /// The end of both outputs, also beyond the limit of `out` and `err`.
+    /// The last `RECENT_MAX` bytes of both outputs. Still updated when `out` and `err` are full.
     recent: Vec<u8>,
     killed: bool,
 }
@@ -140,6 +141,7 @@ impl Process {
         };
     }
 
+    /// Writes pending input without blocking. Closes the pipe once all of it is written.
     fn feed(&mut self) {
         let Some((pipe, rest)) = &mut self.stdin else { return };
         loop {
@@ -168,8 +170,8 @@ fn prepare(pid: Pid, started: &Started) -> std::io::Result<OwnedFd> {
     qb::mainloop::exit_fd(pid)
 }
 
-/// Reads what is there. At the end of the stream the pipe is closed; output beyond the limit is
-/// read and dropped, so that the agent does not block on it.
+/// Reads the available output, and closes the pipe at the end of the stream. Output beyond the
+/// limit is read and dropped, so that the agent does not block on it.
 fn drain<R: Read>(pipe: &mut Option<R>, kept: &mut Vec<u8>, recent: &mut Vec<u8>) {
     let Some(reader) = pipe else { return };
     let mut chunk = [0u8; 8192];

@@ -129,9 +129,9 @@ mod tests {
         let lines: Vec<&str> = printed.lines().map(str::trim).collect();
         let [blocked, ignored, group, own] = lines[..] else { panic!("{printed}") };
         assert_eq!(blocked, "SigBlk:\t0000000000000000");
-        // The C library ignores two internal signals until it needs them. Signals ignored by the
-        // test's parent, such as a shell running it in the background, stay ignored. SIGPIPE, which
-        // this process ignores itself, must be reset.
+        // The C library ignores its internal signals 32 and 33 (bits 31 and 32) until it needs
+        // them. Signals ignored by the test's parent, such as a shell running it in the background,
+        // stay ignored. SIGPIPE, which this process ignores itself, must be reset.
         let mask = |line: &str| u64::from_str_radix(line.split_once('\t').unwrap().1, 16).unwrap();
         let own_status = std::fs::read_to_string("/proc/self/status").unwrap();
         let ours = mask(own_status.lines().find(|line| line.starts_with("SigIgn")).unwrap());

@@ -13,7 +13,7 @@ const PROCESSES_MAX: usize = 32;
 const LINES_MAX: usize = 5;
 /// The limit on the characters of an output line.
 const LINE_MAX: usize = 200;
-/// The summary mentions a pressure if it is at least this percentage.
+/// The summary mentions a [`Pressure`] if it is at least this percentage.
 const HIGH_PRESSURE: f64 = 40.0;
 
 /// Kernel functions, by prefix, and what a process in them is waiting for.
@@ -59,7 +59,7 @@ struct Task {
     name: String,
     /// `R`, `S`, `D`, `T`, `Z`, ….
     state: char,
-    /// The kernel function in which it sleeps.
+    /// The wait channel (`wchan`): the kernel function in which it sleeps.
     channel: Option<String>,
 }
 
@@ -106,7 +106,8 @@ impl Task {
     }
 }
 
-/// The share of the last 10 seconds in which a task of the host waited for a resource.
+/// Linux pressure stall information (PSI): the share of the last 10 seconds in which at least one
+/// task of the host waited for CPU, I/O or memory.
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Pressure {
     resource: &'static str,
@@ -187,7 +188,7 @@ impl Stall {
     /// One line, such as "in mount.nfs, waiting for a network file system; I/O pressure 87 %".
     /// `None` if the process has disappeared.
     pub fn summary(&self) -> Option<String> {
-        // In a pipeline the first command is the one that the others wait for.
+        // `rev` makes the first task win a tie: in a pipeline, the others wait for the first.
         let task = self.tasks.iter().rev().max_by_key(|task| task.rank())?;
         let high = self.pressures.iter().filter(|pressure| pressure.percent >= HIGH_PRESSURE);
         let highest = high.max_by(|one, other| one.percent.total_cmp(&other.percent));

@@ -2,7 +2,8 @@
 //! executor runs it for resources of class systemd.
 //!
 //! It is a separate process so that timeouts and cancellation work as for any other agent. It exits
-//! with an OCF code, [`PENDING`] or [`NO_BUS`], and prints an OCF exit reason to stderr.
+//! with an OCF code, [`PENDING`], [`TIMED_OUT`] or [`NO_BUS`], and prints an OCF exit reason to
+//! stderr.
 //!
 //! Like Pacemaker 3, it waits for systemd's signal that a job has ended. Pacemaker 2.1 polls
 //! instead.
@@ -240,7 +241,7 @@ impl Systemd<'_> {
         let (code, state) = self.state(path)?;
         Ok(match (is_stop, code) {
             (true, ocf::NOT_RUNNING) | (false, ocf::OK) => done(),
-            // The stop job ended but the unit has not stopped. This is a failure, as upstream.
+            // The stop job ended but the unit has not stopped. This is a failure, as in Pacemaker.
             (true, _) => (ocf::UNKNOWN_ERROR, format!("{unit} is {state} ({result})")),
             (false, PENDING) if result == "done" => done(),
             (false, _) => (ocf::UNKNOWN_ERROR, format!("{unit} is {state} ({result})")),
@@ -268,7 +269,7 @@ impl Systemd<'_> {
 
     /// Whether a unit still has this job.
     fn has_job(&mut self, job: &str, path: &str) -> Result<bool, CallError> {
-        // (id, job) in a variant
+        // The property `Job` is a variant that holds (job id, job path).
         let Value::Variant(now) = self.property(path, "Job")? else { return Ok(false) };
         let Value::Struct(parts) = *now else { return Ok(false) };
         Ok(parts.get(1).and_then(Value::text) == Some(job))
@@ -293,7 +294,7 @@ mod tests {
 
     enum Answer {
         Reply(Value),
-        /// Sends job signals (sender and result), then replies.
+        /// Replies, then sends job signals (sender and result).
         SignalsThenReply(Value, Vec<(&'static str, &'static str)>),
         Failure(&'static str),
         /// Replies, then closes the connection.

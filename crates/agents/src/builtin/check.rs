@@ -77,6 +77,7 @@ struct Settings {
     rise: u32,
     timeout: Option<Duration>,
     user: Option<String>,
+    /// The parameter `init_fail`.
     is_bad_at_first: bool,
 }
 
@@ -191,6 +192,7 @@ fn value(state: State) -> &'static str {
 fn monitor(settings: &Settings, file: &Path) -> i32 {
     let Ok(text) = fs::read_to_string(file) else { return ocf::NOT_RUNNING };
     let interval = meta("interval").unwrap_or_default();
+    // Interval 0 is a probe, which does not run the command.
     if interval.is_zero() {
         return ocf::OK;
     }

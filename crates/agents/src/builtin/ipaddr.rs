@@ -122,6 +122,7 @@ fn settings() -> Result<Settings, String> {
     Ok(Settings { address, nic: param("nic"), prefix, label: param("iflabel") })
 }
 
+/// The entries for the configured address, one for each interface that has it.
 fn present(socket: &mut Rtnetlink, settings: &Settings) -> io::Result<Vec<Address>> {
     let mut addresses = socket.addresses()?;
     addresses.retain(|address| address.address == settings.address);

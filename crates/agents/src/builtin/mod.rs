@@ -2,8 +2,10 @@
 //! demo run without extra packages, and are short examples of agents in Rust. `Check` and `Script`
 //! run user commands, as a node health check and as a resource.
 //!
-//! An agent is an applet: `argv[1]` is the action, parameters are in the environment, the exit
-//! status is the result. Source: `spec/agents.md` §2.
+//! An agent is an applet, that is, a program within the multi-call executable. `argv[1]` is the
+//! action, parameters are in the environment, and the exit status is the result.
+//!
+//! Source: `spec/agents.md` §2.
 
 mod arp;
 mod check;

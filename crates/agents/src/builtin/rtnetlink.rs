@@ -82,6 +82,7 @@ impl Rtnetlink {
     }
 }
 
+/// Parses a reply whose `body` is a `struct ifinfomsg` (16 bytes) followed by attributes.
 fn link(kind: u16, body: &[u8]) -> Option<Interface> {
     if kind != RTM_NEWLINK {
         return None;
@@ -108,6 +109,7 @@ fn ip(bytes: &[u8]) -> Option<IpAddr> {
     }
 }
 
+/// Parses a reply whose `body` is a `struct ifaddrmsg` (8 bytes) followed by attributes.
 fn address(kind: u16, body: &[u8]) -> Option<Address> {
     if kind != RTM_NEWADDR {
         return None;
@@ -132,11 +134,13 @@ fn address_message(
         IpAddr::V6(v6) => (AF_INET6, v6.octets().to_vec()),
     };
     let flags = if family == AF_INET6 { IFA_F_NODAD } else { 0 };
+    // `struct ifaddrmsg`: family, prefix length, flags, scope, interface index.
     let [a, b, c, d] = address.interface.to_ne_bytes();
     let mut message =
         Message::new(kind, operation, &[family, address.prefix, flags, 0, a, b, c, d]);
     message.attribute(IFA_LOCAL, &bytes);
     message.attribute(IFA_ADDRESS, &bytes);
+    // Networks of /31 and /32 have no broadcast address.
     if let (IpAddr::V4(v4), true) = (address.address, address.prefix < 31) {
         let hosts = u32::MAX.checked_shr(address.prefix.into()).unwrap_or(0);
         message.attribute(IFA_BROADCAST, &(u32::from(v4) | hosts).to_be_bytes());
