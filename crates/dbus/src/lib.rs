@@ -11,6 +11,8 @@ use std::time::Duration;
 const MESSAGE_MAX: usize = 1 << 20;
 /// Size limit for the authentication reply. "OK" and the bus id take 37 bytes.
 const AUTH_REPLY_MAX: usize = 512;
+
+/// A D-Bus value. Each variant is documented with its type codes in a D-Bus signature.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Value {
     /// `s`.
@@ -77,6 +79,7 @@ pub struct Message {
     pub interface: String,
     /// The method or signal.
     pub member: String,
+    /// The error name, in a message of kind `Error`.
     pub error: String,
     /// The serial of the call that this message answers.
     pub reply_to: u32,
@@ -112,11 +115,13 @@ impl Message {
             Kind::Error => 3,
             Kind::Signal => 4,
         };
+        // Little-endian, message type, no flags, protocol version 1.
         let mut bytes = vec![b'l', kind, 0, 1];
         write_u32(&mut bytes, body.len() as u32);
         write_u32(&mut bytes, self.serial);
         let signature: String = self.body.iter().map(Value::signature).collect();
         let mut fields = Vec::new();
+        // The header fields, with their codes from the specification.
         for (code, value, wanted) in [
             (1, Value::Path(self.path.clone()), !self.path.is_empty()),
             (2, Value::Str(self.interface.clone()), !self.interface.is_empty()),
@@ -154,6 +159,7 @@ impl Message {
         };
         let (body, fields) = (number(4) as usize, number(12) as usize);
         let total = 16usize.checked_add(fields)?.next_multiple_of(8).checked_add(body)?;
+        // Byte 3 is the protocol version.
         (head[3] == 1 && total <= MESSAGE_MAX).then_some(total)
     }
 
@@ -167,6 +173,7 @@ impl Message {
             _ => return None,
         };
         let mut reader = Reader { bytes, at: 4, big: *bytes.first()? == b'B' };
+        // Skip the body length.
         reader.u32()?;
         let mut message = Message { serial: reader.u32()?, ..Message::new(kind) };
         let Value::Array(fields) = reader.value(&mut Types(b"a(yv)"), 0)? else { return None };
@@ -192,7 +199,7 @@ impl Message {
             }
         }
         reader.align(8)?;
-        // Offsets of the body count from its own beginning, which is a multiple of 8, too.
+        // The body starts at a multiple of 8, so `reader` can go on aligning by message offset.
         let mut types = Types(signature.as_bytes());
         while !types.0.is_empty() {
             message.body.push(reader.value(&mut types, 0)?);
@@ -253,7 +260,7 @@ fn write_value(bytes: &mut Vec<u8>, value: &Value) {
     }
 }
 
-/// Types still to be read.
+/// The unread rest of a type signature.
 struct Types<'a>(&'a [u8]);
 
 impl Types<'_> {
