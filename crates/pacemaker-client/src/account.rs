@@ -35,7 +35,8 @@ impl From<Entry> for User {
     }
 }
 
-/// On a simulated host with its own root directory, the current user acts as the cluster user.
+/// On a simulated host, which has its own root directory (`QUORATE_ROOT`), the current user acts as
+/// [`DAEMON_USER`].
 fn simulated_host_user() -> Option<User> {
     let id = || (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
     paths::is_relocated().then(id).map(|(uid, gid)| User { name: DAEMON_USER.to_owned(), uid, gid })
@@ -109,7 +110,7 @@ pub fn cluster_ids() -> ClusterIds {
     ClusterIds { uid, gid }
 }
 
-/// Whose permissions apply to a request of a client: the client's own user, unless the client is
+/// The user whose permissions apply to a request: the client's own user, unless the client is
 /// privileged and names another one.
 ///
 /// Source: `spec/pacemaker-ipc.md` §3.2.

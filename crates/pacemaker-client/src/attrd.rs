@@ -26,7 +26,7 @@ pub enum Which<'a> {
 pub struct Update<'a> {
     /// The new value; `None` deletes. `value++` and `value+=N` increment.
     pub value: Option<&'a str>,
-    /// Delay before the CIB is written, as interval (`5s`).
+    /// The delay before the CIB is written, such as `5s`.
     pub dampening: Option<&'a str>,
     /// Node; `None` is the local one.
     pub node: Option<&'a str>,
@@ -40,7 +40,7 @@ pub struct Update<'a> {
     pub is_utilization: bool,
     /// Delay the reply until the update has reached this sync point: `local` or `cluster`.
     pub sync_point: Option<&'a str>,
-    /// Whose permissions apply in the CIB.
+    /// The user whose permissions apply in the CIB.
     pub user: Option<&'a str>,
 }
 
@@ -111,12 +111,14 @@ impl Attrd {
         let timeout = if update.sync_point.is_some() { SYNC_TIMEOUT } else { DEFAULT_TIMEOUT };
         let answer = self.client.call(&op, timeout)?;
         match envelope::ack_status(&answer) {
+            // 112 is `CRM_EX_INDETERMINATE`: the request was accepted.
             Some(0 | 112) | None => Ok(()),
             Some(status) => Err(ClientError::Protocol(format!("refused: {status}"))),
         }
     }
 
-    /// Sets or deletes an attribute. The reply only confirms that the request was received.
+    /// Sets or deletes an attribute. Without a sync point, the reply only confirms that the request
+    /// was received.
     ///
     /// # Errors
     /// The attribute manager disconnected or did not answer.
@@ -173,7 +175,8 @@ impl Attrd {
         Ok(Some(values.collect()))
     }
 
-    /// Clears failures, optionally only those of one resource, operation or node.
+    /// Clears failures, optionally only those of one resource, operation or node. `operation` is
+    /// the name and, optionally, the interval. `is_remote` means that `node` is a remote node.
     ///
     /// # Errors
     /// Same as [`update`](Self::update).

@@ -84,7 +84,8 @@ impl ClientError {
     }
 }
 
-/// Whether a connection error means that the daemon is still starting.
+/// Whether a connection error means that the daemon is still starting. A daemon that is not
+/// listening counts as starting while `pacemakerd` is running.
 fn is_starting(service: &str, error: io::ErrorKind) -> bool {
     const PARENT: &str = "pacemakerd";
     match error {

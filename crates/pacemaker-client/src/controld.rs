@@ -1,5 +1,9 @@
 //! Client of the controller: find the DC, list nodes, and fail or clean up resources.
 //!
+//! In requests about resources, `target` is the node concerned. `router` is the cluster node whose
+//! controller handles the request: the target itself or, for a remote node, the node that holds its
+//! connection.
+//!
 //! Source: `spec/pacemaker-ipc.md` §7.
 
 use std::os::fd::BorrowedFd;
@@ -95,7 +99,8 @@ impl Controld {
         self.client.fd()
     }
 
-    /// Sends a request and returns its reference, which the reply carries.
+    /// Sends a request and returns its reference, which the reply carries. `sys_to` is the
+    /// receiving subsystem, such as `crmd`, `dc` or `lrmd`.
     ///
     /// # Errors
     /// The controller disconnected.
@@ -259,6 +264,7 @@ impl Controld {
         offline: bool,
         resource: &ResourceName<'_>,
     ) -> Result<String, ClientError> {
+        // The request belongs to no transition, so it has `crm_resource`'s placeholder key.
         let key = format!("0:{}:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx", std::process::id());
         let mut data = Element::new("rsc_op").with("transition-key", key).with("on_node", target);
         if router != target {

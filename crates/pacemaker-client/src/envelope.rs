@@ -11,7 +11,8 @@ use xml::Element;
 /// The suffix that makes each reference unique within the process.
 static NEXT_REFERENCE: AtomicU32 = AtomicU32::new(0);
 
-/// Builds a request. `sys_from` is `PID_PROGRAM` for library clients.
+/// Builds a request to the subsystem `sys_to` on the node `host`. Tools pass the result of
+/// [`sender`] as `sys_from`.
 pub fn request(
     task: &str,
     sys_to: Option<&str>,
@@ -47,12 +48,12 @@ pub fn data(message: &Element) -> Option<&Element> {
     message.child("crm_xml").and_then(|wrapper| wrapper.children().next())
 }
 
-/// `PID_PROGRAM`, the sender name of library clients.
+/// The sender name of a tool: its pid and program name, such as `1234_crm_node`.
 pub fn sender(program: &str) -> String {
     format!("{}_{program}", std::process::id())
 }
 
-/// The status of an `<ack>`; `None` for any other element.
+/// The status of an `<ack>` or `<nack>`, or 1 (error) if it has none. `None` for any other element.
 pub fn ack_status(answer: &Element) -> Option<i32> {
     matches!(answer.name(), "ack" | "nack")
         .then(|| answer.get("status").and_then(|status| status.parse().ok()).unwrap_or(1))

@@ -16,7 +16,8 @@ pub const PROTOCOL: &str = "1.1";
 
 /// Report the result only to the client that requested the operation.
 pub const NOTIFY_ORIGINATOR_ONLY: u32 = 0x2;
-/// Stop this resource's recurring operations when we disconnect.
+/// Stop this resource's recurring operations when we disconnect. The value is upstream's, and
+/// overlaps [`NOTIFY_ORIGINATOR_ONLY`].
 pub const DROP_RECURRING: u32 = 0x3;
 /// Report a recurring operation only when its result changes.
 pub const NOTIFY_CHANGES_ONLY: u32 = 0x4;
@@ -97,6 +98,7 @@ pub struct Executed {
 #[derive(Debug)]
 pub struct Execd {
     client: Client,
+    /// The client id that the executor assigned at registration.
     token: String,
 }
 
@@ -196,7 +198,7 @@ impl Execd {
             .map(|(class, agent)| (class, get("lrmd_provider"), agent)))
     }
 
-    /// Runs an operation; returns the number its result will carry.
+    /// Runs an operation and returns the call id that its result will carry.
     ///
     /// # Errors
     /// Same as [`command`](Self::command), or an error from the executor (`ENODEV`: not registered).
@@ -275,7 +277,8 @@ fn rc_of(reply: &Element) -> Result<i32, ClientError> {
     }
 }
 
-/// Encodes parameters as `<attributes>`. Names that are not valid in XML use `<param>` children.
+/// Encodes parameters as `<attributes>`. A name that starts with a digit is not a valid attribute
+/// name, so it becomes a `<param>` child.
 pub fn attributes(params: &BTreeMap<String, String>) -> Element {
     let mut element = Element::new("attributes");
     for (name, value) in params {

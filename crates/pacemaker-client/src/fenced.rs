@@ -31,7 +31,7 @@ pub mod options {
     pub const TIMEOUT_UPDATES: u32 = 0x2000;
     /// Delete history instead of reading it.
     pub const CLEANUP: u32 = 0x8_0000;
-    /// On all nodes.
+    /// Apply the request on all nodes.
     pub const BROADCAST: u32 = 0x10_0000;
 }
 
@@ -40,13 +40,13 @@ pub mod options {
 pub struct Outcome {
     /// Execution status; 0 is done.
     pub status: i32,
-    /// Exit status of the agent or of the daemon's decision.
+    /// The agent's exit status, or the fencer's own if no agent ran.
     pub rc: i32,
     /// The exit reason.
     pub reason: Option<String>,
     /// What the agent printed.
     pub output: Option<String>,
-    /// The legacy code.
+    /// The result as a single code (`st_rc`). It is used if the reply lacks `status` or `rc`.
     pub legacy: ResultCode,
     /// Data of the answer.
     pub data: Option<Element>,
@@ -59,6 +59,7 @@ impl Outcome {
         let legacy = number("st_rc").map_or(ResultCode::OK, ResultCode::from_wire);
         let failed = i32::from(!legacy.is_ok());
         Outcome {
+            // Execution status 0 is "done", 4 is "error".
             status: number("op-status").unwrap_or(if legacy.is_ok() { 0 } else { 4 }),
             rc: number("rc-code").unwrap_or(failed),
             reason: reply.get("exit-reason").map(str::to_owned),
@@ -95,7 +96,9 @@ pub struct Fence<'a> {
 #[derive(Debug)]
 pub struct Fenced {
     client: Client,
+    /// The client id that the fencer assigned at registration.
     token: String,
+    /// Starts at 2, because the registration counts as call 1.
     next_call: u32,
     timeouts: CallTimeouts,
 }
@@ -198,6 +201,7 @@ impl Fenced {
         self.timeouts.next_deadline()
     }
 
+    /// Updates the call timeouts from an event, and returns the event.
     fn track(&mut self, event: Option<Element>) -> Option<Element> {
         if let Some(event) = &event {
             self.timeouts.handle_event(now(), event);
@@ -356,8 +360,8 @@ impl Fenced {
         Ok(self.track(event))
     }
 
-    /// Removes a node from the caches of all fencers. `request` is a crm envelope and gets no
-    /// reply.
+    /// Removes a node from the caches of all fencers. `request` has the format of
+    /// [`envelope::request`](crate::envelope::request) and gets no reply.
     ///
     /// # Errors
     /// The fencer disconnected.

@@ -1,4 +1,4 @@
-//! Pacemaker's IPC framing: a libqb header, some fields of its own, one XML text.
+//! Pacemaker's IPC framing: a libqb header, Pacemaker's own header fields, and one XML text.
 //!
 //! A pure codec: bytes in, text out, and back. There are two [`Layout`]s. Up to Pacemaker 3.0.0 a
 //! message that does not fit into the connection's buffer is compressed; later releases send it in
@@ -47,6 +47,7 @@ pub enum Layout {
 impl Layout {
     /// Detects a connection's layout from its first message; `None` if it is not recognized.
     pub fn of(first: &[u8]) -> Option<Layout> {
+        // The version byte is at offset 36 in `Whole`, and at offset 32 in `Parts`.
         match (first.get(36)?, first.get(32)?) {
             (&VERSION, _) => Some(Layout::Whole),
             (0, &VERSION) => Some(Layout::Parts),
@@ -62,7 +63,7 @@ impl Layout {
         }
     }
 
-    /// Id and flags of a message whose text may be unreadable.
+    /// Reads the id and flags from the header. Works even if the text is invalid.
     pub fn id_and_flags(self, message: &[u8]) -> (i32, u32) {
         (word(message, 0) as i32, word(message, self.flags_at()))
     }
@@ -135,7 +136,7 @@ pub enum FrameError {
     },
 }
 
-/// Puts a text into a frame of [`Layout::Whole`], for a connection whose messages may have
+/// Puts a text into a frame of [`Layout::Whole`], for a connection whose maximum message size is
 /// `max_send` bytes.
 ///
 /// # Errors
@@ -146,8 +147,8 @@ pub fn encode(id: i32, flags: u32, text: &str, max_send: usize) -> Result<Vec<u8
     Ok(letter.packed.or(letter.plain).unwrap_or_default())
 }
 
-/// An outgoing message for several connections. Each encoding (plain, compressed, multipart) is
-/// built on first use and cached.
+/// An outgoing message, which may be sent on several connections. Each encoding (plain, compressed,
+/// multipart) is built on first use and cached.
 #[derive(Debug)]
 pub struct Letter<'a> {
     id: i32,
@@ -213,7 +214,8 @@ impl<'a> Letter<'a> {
     }
 }
 
-/// The messages of [`Layout::Parts`] that carry a text.
+/// Splits a text into frames of [`Layout::Parts`]. After libqb's header, each has the body length
+/// (offset 24), flags (28), version (32) and part number (34).
 fn parts(id: i32, flags: u32, text: &str) -> Vec<Vec<u8>> {
     let text = text.as_bytes();
     // A text that fills its last part is followed by an empty one.
@@ -240,7 +242,8 @@ fn parts(id: i32, flags: u32, text: &str) -> Vec<Vec<u8>> {
         .collect()
 }
 
-/// The header fields common to both layouts, with capacity reserved for the rest of the frame.
+/// libqb's header, common to both layouts: id, total size and error code, each padded to 8 bytes.
+/// Reserves capacity for the rest of the frame.
 fn qb_header(id: i32, body: usize) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(HEADER_LEN + body);
     bytes.extend_from_slice(&id.to_ne_bytes());
@@ -250,6 +253,8 @@ fn qb_header(id: i32, body: usize) -> Vec<u8> {
     bytes
 }
 
+/// The header of [`Layout::Whole`]. After libqb's header, it has the uncompressed length (offset
+/// 24), the compressed length or 0 (28), flags (32) and version (36). `body` is the length sent.
 fn header(id: i32, flags: u32, plain: usize, packed: usize, body: usize) -> Vec<u8> {
     let mut bytes = qb_header(id, body);
     bytes.extend_from_slice(&(plain as u32).to_ne_bytes());
@@ -301,7 +306,8 @@ pub(crate) fn text_of(mut bytes: Vec<u8>) -> Result<String, FrameError> {
     String::from_utf8(bytes).map_err(|_| FrameError::Text)
 }
 
-/// bzip2 of a text and its final NUL, with upstream's block size (also used on the CPG wire).
+/// Compresses a text and its final NUL with bzip2, with upstream's block size. CPG messages use the
+/// same compression.
 pub fn compress(text: &str) -> Vec<u8> {
     let mut input = text.as_bytes().chain(&[0_u8][..]);
     let mut packed = Vec::new();

@@ -57,6 +57,7 @@ impl Pacemakerd {
         let deadline = Instant::now() + timeout;
         let ack = self.client.call(&request, timeout)?;
         match envelope::ack_status(&ack) {
+            // `CRM_EX_INDETERMINATE`: the request was accepted, and the reply follows as an event.
             Some(112) => {}
             Some(0) | None => return Ok(ack),
             Some(status) => return Err(ClientError::Protocol(format!("refused: {status}"))),

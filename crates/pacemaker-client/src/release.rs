@@ -22,7 +22,7 @@ pub(crate) fn layout(server: &qb::ipc::Client, program: &str) -> Layout {
 
 /// Detects the layout by pinging `pacemakerd`; all daemons on a host are of the same release. A
 /// ping without the response flag is valid in both layouts. Returns `None` if `pacemakerd` is not
-/// running or this is a remote node.
+/// running, is Quorate's, or this is a remote node.
 fn probe_pacemakerd(program: &str) -> Option<Layout> {
     let mut launcher = qb::ipc::Client::connect("pacemakerd", DEFAULT_BUFFER as u32).ok()?;
     if launcher.is_own_server() {

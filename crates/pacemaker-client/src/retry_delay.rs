@@ -6,7 +6,8 @@ use std::fmt;
 /// The attribute's name.
 pub const ATTRIBUTE: &str = "#transition-brake";
 
-/// The attribute with the exit reason of a repeated notification, which the CIB does not record.
+/// The attribute with the exit reason of a clone's `notify` action that fails repeatedly. The CIB
+/// does not record that reason.
 pub const REASON_ATTRIBUTE: &str = "#transition-brake-reason";
 
 /// How long a notice stays valid after its delay ends. This allows for slow actions; an older

@@ -58,8 +58,10 @@ pub fn subscription(kind: &str, on: bool) -> Element {
 /// Builds and numbers the requests of one registered client.
 #[derive(Debug, Clone)]
 pub struct Calls {
+    /// The client id that the manager assigned at registration.
     token: String,
     name: Option<String>,
+    /// The next call number. Starts at 2, as in upstream's library.
     next: u32,
 }
 
@@ -111,7 +113,8 @@ impl Calls {
     }
 }
 
-/// Result code and data of a reply. A patch that arrived too late is not an error for clients.
+/// The result code and data of a reply. `DIFF_RESYNC` (the manager has missed earlier patches) is
+/// not an error for clients.
 pub(super) fn read_reply(reply: &Element) -> (ResultCode, Option<Element>) {
     let rc = reply
         .get("cib_rc")
@@ -141,6 +144,7 @@ pub fn read_event(event: Element) -> Event {
             Event::Diff { rc: ResultCode::from_wire(rc), op, patch, notify: event }
         }
         (Some("cib_notify"), Some("cib_refresh_notify")) => {
+            // By default, all three sections count as changed.
             let bits = number("cib_change_section").unwrap_or(7);
             Event::Refresh { sections: u32::try_from(bits).unwrap_or(7) }
         }

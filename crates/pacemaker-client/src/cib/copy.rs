@@ -43,8 +43,9 @@ impl Copy {
         };
     }
 
-    /// Returns the document if its version matches `root`. Copies the root's attributes, because
-    /// patches omit the author and time of the last change.
+    /// Returns the document if it has the version of `root`, the manager's current root element.
+    /// Otherwise invalidates the copy. Takes over the attributes of `root`, because patches omit
+    /// the author and time of the last change.
     pub fn at(&mut self, root: &Element) -> Option<Arc<Element>> {
         let document = self.document.as_mut()?;
         if root.name() != document.name() || CibVersion::of(root) != CibVersion::of(document) {

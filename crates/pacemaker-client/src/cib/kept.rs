@@ -1,4 +1,4 @@
-//! Fetches saved scheduler inputs and logs from other nodes, for `crm history`.
+//! Fetches the files that other nodes have kept (scheduler inputs and logs), for `crm history`.
 //!
 //! The CIB managers already authenticate clients and relay requests, so the transfer goes through
 //! them ([`Op::Kept`](super::Op::Kept)). The client lists the files first and then reads them in

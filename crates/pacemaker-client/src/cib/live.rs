@@ -34,6 +34,7 @@ enum Link {
 pub struct Live {
     link: Link,
     calls: Calls,
+    /// Set by [`Live::keep_copy`].
     copy: Option<Copy>,
     /// Pending full queries that use the cached copy, by call number.
     whole: BTreeMap<u32, FullQuery>,
@@ -158,7 +159,7 @@ impl Live {
     /// unless [`call::DISCARD_REPLY`] is set.
     ///
     /// # Errors
-    /// The manager disconnected, or sending blocked for five seconds.
+    /// The manager disconnected, or sending blocked for 5 seconds (60 for a remote manager).
     pub fn send(&mut self, op: Op, request: &Request<'_>) -> Result<u32, ClientError> {
         let is_whole = op == Op::Query
             && request.section.is_none_or(str::is_empty)

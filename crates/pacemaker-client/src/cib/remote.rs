@@ -149,8 +149,8 @@ impl Remote {
     /// Connects and logs in. `name` is the client name sent to the server.
     ///
     /// # Errors
-    /// As upstream: `ENOTCONN` if the server is unreachable, `EPERM` if TLS fails, and a protocol
-    /// error if the login is rejected.
+    /// The same as upstream's: `ENOTCONN` if the server is unreachable, `EPERM` if TLS fails, and a
+    /// protocol error if the login is rejected.
     pub fn connect(target: &Target, name: &str) -> Result<(Remote, Calls), ClientError> {
         let stream = dial(target).map_err(|_| ClientError::Rc(cib::ResultCode::ENOTCONN))?;
         // Send short messages without delay.

@@ -18,11 +18,12 @@ struct Partial {
     id: i32,
     /// The flags of the first part.
     flags: u32,
+    /// The number of the part that must come next.
     next: u16,
     text: Vec<u8>,
 }
 
-/// One message of [`Layout::Parts`].
+/// One frame of [`Layout::Parts`].
 struct Part<'a> {
     id: i32,
     flags: u32,
@@ -88,6 +89,8 @@ impl Inbox {
     }
 }
 
+/// Parses a frame of [`Layout::Parts`]. After libqb's header, it has the body length (offset 24),
+/// flags (28), version (32) and part number (34).
 fn part_of(bytes: &[u8]) -> Result<Part<'_>, FrameError> {
     let short = |wanted| FrameError::Short { got: bytes.len(), wanted };
     let (head, body) = bytes.split_at_checked(HEADER_LEN).ok_or_else(|| short(HEADER_LEN))?;
@@ -124,7 +127,8 @@ mod tests {
         Letter::new(id, flags, text).fit(Layout::Parts, DEFAULT_BUFFER).unwrap().to_vec()
     }
 
-    /// The registration of a client of Pacemaker 3.0.0 and of one of 3.0.3, as recorded: 101 bytes.
+    /// The headers were recorded from clients of Pacemaker 3.0.0 and 3.0.3. Each belongs to a
+    /// registration with a body of 101 bytes.
     #[test]
     fn the_first_message_determines_the_layout() {
         let text =

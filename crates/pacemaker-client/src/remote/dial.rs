@@ -41,7 +41,8 @@ impl Dial {
     /// Starts connecting.
     ///
     /// # Errors
-    /// An address cannot be reached at all, or the host is short of threads or descriptors.
+    /// `host` is an IP address and connecting to it fails immediately, or this host is out of
+    /// threads or descriptors.
     pub fn begin(host: &str, port: u16) -> Result<Dial, DialError> {
         if let Ok(address) = host.parse::<IpAddr>() {
             return Dial::first(vec![SocketAddr::new(address, port)]);

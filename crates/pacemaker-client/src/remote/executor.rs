@@ -101,10 +101,13 @@ pub struct RemoteExecutor {
     identity: Identity,
     /// Wraps the underlying descriptor, which changes while connecting.
     watch: Loop,
+    /// The interest that is registered with `watch`; `None` if no descriptor is registered.
     waiting_for: Option<Interest>,
     /// The deadline for connecting and registering; `None` once registered.
     deadline: Option<Time>,
+    /// The number of the latest command.
     commands: u32,
+    /// The client id that the remote node assigned at registration.
     token: String,
 }
 
@@ -113,7 +116,7 @@ impl RemoteExecutor {
     /// variables such as `PCMK_authkey_location`.
     ///
     /// # Errors
-    /// There is no key, or the address cannot be reached at all.
+    /// There is no key, or connecting fails immediately.
     pub fn begin(
         host: &str,
         port: u16,
@@ -147,7 +150,7 @@ impl RemoteExecutor {
         Ok(new)
     }
 
-    /// Readable when something happened. It is the same descriptor for the connection's life.
+    /// Readable when [`next`](Self::next) should be called. The descriptor never changes.
     pub fn fd(&self) -> BorrowedFd<'_> {
         self.watch.as_fd()
     }

@@ -11,7 +11,7 @@ use crate::frame::{MAX_TEXT, decompress, text_of};
 /// The header size in bytes.
 pub const HEADER_LEN: usize = 40;
 
-/// The first four bytes, in the sender's byte order.
+/// The magic number that starts a frame. It also shows the sender's byte order.
 const ENDIAN: u32 = 0xBADA_DBBD;
 
 /// The version of the frame that we send.
@@ -26,7 +26,7 @@ pub enum RemoteFrameError {
     /// The lengths in the header contradict each other.
     #[error("a message header has inconsistent lengths")]
     Header,
-    /// A message that is larger than this connection may send.
+    /// The message exceeds this connection's size limit.
     #[error("a message of {len} bytes is larger than {limit}")]
     TooBig {
         /// What the header announces.
@@ -34,7 +34,7 @@ pub enum RemoteFrameError {
         /// What is allowed.
         limit: usize,
     },
-    /// The compressed body is corrupt.
+    /// The compressed body is corrupt, or the peer is not yet allowed to use compression.
     #[error("a compressed message is corrupt")]
     Packed,
     /// The body is not NUL-terminated UTF-8.
@@ -44,12 +44,13 @@ pub enum RemoteFrameError {
 
 /// Frames a text. `id` is the message's sequence number on its connection.
 ///
-/// In TLS the first [`HEADER_LEN`] bytes must be a record of their own: upstream's 2.1.5 loses the
-/// rest of a record that does not end with the header (found by experiment).
+/// In TLS the first [`HEADER_LEN`] bytes must be a record of their own: Pacemaker 2.1.5 loses any
+/// bytes that follow the header in the same record (found by experiment).
 pub fn encode(id: u64, text: &str) -> Vec<u8> {
     let plain = text.len() + 1;
     let mut bytes = Vec::with_capacity(HEADER_LEN + plain);
     let word = |number: usize| u32::try_from(number).unwrap_or(u32::MAX).to_ne_bytes();
+    // Magic number, version, id, flags, then the four fields of `Header`.
     bytes.extend_from_slice(&ENDIAN.to_ne_bytes());
     bytes.extend_from_slice(&VERSION.to_ne_bytes());
     bytes.extend_from_slice(&id.to_ne_bytes());
@@ -63,10 +64,15 @@ pub fn encode(id: u64, text: &str) -> Vec<u8> {
     bytes
 }
 
+/// The sizes in a frame's header, in bytes.
 struct Header {
+    /// The length of header and body.
     total: usize,
+    /// Where the body begins.
     offset: usize,
+    /// The length of the compressed body; 0 if it is not compressed.
     packed: usize,
+    /// The length of the uncompressed text, including its NUL.
     plain: usize,
 }
 

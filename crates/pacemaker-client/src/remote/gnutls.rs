@@ -131,8 +131,8 @@ impl Session {
     /// Continues the handshake.
     ///
     /// # Errors
-    /// `WouldBlock` until it is done (for which direction: [`wants_write`](Self::wants_write));
-    /// anything else ends the connection.
+    /// `WouldBlock` until it is done; [`wants_write`](Self::wants_write) then gives the direction
+    /// to poll for. Any other error ends the connection.
     pub fn handshake(&mut self) -> io::Result<()> {
         for _ in 0..WARNINGS_MAX {
             // SAFETY: the handle is valid, its descriptor is open.

@@ -1,4 +1,4 @@
-//! How controllers and remote nodes authenticate: with certificates or with the cluster's key.
+//! How controllers and remote nodes authenticate: with certificates or the Pacemaker Remote key.
 //!
 //! The methods are mutually exclusive, so both hosts must use the same one.
 //!

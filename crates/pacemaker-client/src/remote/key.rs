@@ -1,4 +1,4 @@
-//! The pre-shared key of a cluster and its remote nodes.
+//! The Pacemaker Remote key: the pre-shared key of a cluster and its remote nodes.
 //!
 //! Source: `spec/pacemaker-cluster.md` §17.1.
 
@@ -61,7 +61,7 @@ impl Key {
     /// environment variables.
     ///
     /// # Errors
-    /// None of them holds a key.
+    /// None of the files holds a valid key.
     pub fn find(get: impl Fn(&str) -> Option<String>) -> Result<Key, KeyError> {
         let own = get("PCMK_authkey_location").filter(|path| !path.is_empty());
         // Fall back to Corosync's key.

@@ -49,7 +49,9 @@ pub struct Link {
     queue: VecDeque<Vec<u8>>,
     /// How many bytes of the first record have been sent.
     done: usize,
+    /// The total length of the records in `queue`.
     queued: usize,
+    /// The number of messages queued so far, which is also the id of the latest one.
     sent: u64,
 }
 

@@ -89,7 +89,7 @@ unsafe extern "C" fn converse(
     {
         return PAM_CONV_ERR;
     }
-    // SAFETY: `data` is the `Answers` of `check`, which outlives the PAM transaction.
+    // SAFETY: `data` is the `Answers` of `run`, which outlives the PAM transaction.
     let answers = unsafe { &*data.cast::<Answers>() };
     // SAFETY: a plain zeroed allocation. PAM frees it and the strings in it.
     let buffer = unsafe { libc::calloc(count, size_of::<Response>()) }.cast::<Response>();

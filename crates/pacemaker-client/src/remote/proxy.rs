@@ -38,7 +38,7 @@ pub enum ToCluster {
     },
     /// The tool disconnected, or the session is unknown.
     Destroy { session: String },
-    /// The remote node wants to shut down: its resources have to be stopped first.
+    /// The remote node requests shutdown. The cluster has to stop its resources first.
     ShutdownRequest,
 }
 

@@ -249,7 +249,7 @@ impl Drop for Credentials {
     }
 }
 
-/// The group for a Diffie-Hellman exchange over finite fields.
+/// The GnuTLS security level, which selects the finite-field Diffie-Hellman group.
 fn level(min_bits: u32) -> c_int {
     if min_bits > 2048 { SEC_PARAM_HIGH } else { SEC_PARAM_MEDIUM }
 }

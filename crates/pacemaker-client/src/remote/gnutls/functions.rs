@@ -71,7 +71,7 @@ fn load() -> Result<Functions, LoadError> {
     // initialises it.
     let library = unsafe { Library::load(c"libgnutls.so.30") }
         .map_err(|error| LoadError(format!("TLS needs GnuTLS (package libgnutls30): {error}")))?;
-    // SAFETY: the field's types are the prototypes of gnutls.h (handles as untyped pointers, enums
+    // SAFETY: the fields' types are the prototypes of gnutls.h (handles as untyped pointers, enums
     // as int, ssize_t as isize), under the names given here. `gnutls_malloc` is a variable that the
     // library has set when it is loaded.
     unsafe {
