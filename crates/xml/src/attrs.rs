@@ -4,8 +4,8 @@
 //! pairs of strings they would be several times the size of the document they came from; packed,
 //! an element's attributes are one allocation, smaller than their text was. Each attribute is
 //!
-//! 1. one character: the index of its name in [`KNOWN`] plus one; or 0, then the length of the
-//!    name, then the name;
+//! 1. one character, the *code* of its name: the name's index in [`KNOWN`] plus one. Any other name
+//!    has the code 0, followed by the length of the name and the name;
 //! 2. the length of the value, then the value.
 //!
 //! A length below 127 is one character; a longer one is the character 127 and five characters of
@@ -172,7 +172,7 @@ static IN_TAG: [([u8; IN_TAG_MAX], u8); KNOWN.len() + 1] = {
 /// Large enough for the longest known name.
 const IN_TAG_MAX: usize = 28;
 
-/// Marks a length of five more characters.
+/// Marks a long length, which is stored in the next five characters.
 const LONG: u8 = 127;
 
 /// The code of a known name, or 0. Inlined so that it is evaluated at compile time for literals.
@@ -232,7 +232,7 @@ fn push_attr(packed: &mut String, code: u8, name: &str, value: &str) {
     packed.push_str(value);
 }
 
-/// Where one attribute is in the packed text.
+/// The offsets in the packed text of an attribute's start, its value and its end.
 #[derive(Clone, Copy)]
 struct Span {
     from: usize,
@@ -397,14 +397,14 @@ impl ExactSizeIterator for Iter<'_> {}
 pub(crate) struct Packer {
     packed: String,
     count: u32,
-    /// Known names seen in this tag.
+    /// The known names seen in this tag, as a bit set indexed by code.
     seen: [u64; 2],
-    /// The latest known name in this tag. `next` maps each name to its most recent successor.
+    /// The code of the latest name in this tag; 0 before the first.
     last: u8,
     next: Successors,
 }
 
-/// See [`Packer::next`].
+/// For each name code, the code that followed it most recently.
 struct Successors([u8; 128]);
 
 impl Default for Successors {
@@ -452,7 +452,7 @@ impl Packer {
         true
     }
 
-    /// The attributes since the last call.
+    /// Removes and returns the attributes added since the last call.
     pub(crate) fn take(&mut self) -> Attrs {
         let attrs = Attrs { packed: self.packed.as_str().to_owned(), count: self.count };
         self.clear();

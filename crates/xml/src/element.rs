@@ -13,7 +13,7 @@ use crate::plain::name_for_xml;
 pub enum Node {
     /// An element, shared with other versions of the document.
     Element(Arc<Element>),
-    /// Text, unescaped; never only white space next to elements.
+    /// Text, unescaped. The parser drops text that is only white space.
     Text(EcoString),
     /// A comment, without `<!--` and `-->`.
     Comment(EcoString),
@@ -316,8 +316,8 @@ impl Element {
         self.descendants().find(|element| element.id() == Some(id))
     }
 
-    /// Calls `edit` on this element and all below it, in document order. Copies everything that
-    /// is shared, so it is for small trees and whole rewrites.
+    /// Calls `edit` on this element and all below it, in document order. Copies every shared
+    /// element, so use it only for small trees or to rewrite a whole document.
     pub fn for_each_mut(&mut self, edit: &mut impl FnMut(&mut Element)) {
         edit(self);
         for child in self.children_mut() {

@@ -41,6 +41,7 @@ pub enum InputError {
     },
 }
 
+/// Advice for [`InputError::InvalidByte`]: this one for UTF-8, the next for other encodings.
 const UNDECLARED: &str = "save the document as UTF-8, or declare its encoding in the first line: \
                           <?xml version=\"1.0\" encoding=\"ISO-8859-1\"?>";
 const DECLARED: &str = "save the document in the encoding that its first line declares";

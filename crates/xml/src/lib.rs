@@ -1,10 +1,10 @@
 //! An XML tree with a parser, editing methods, canonical output and XPath.
 //!
 //! An [`Element`] owns its name, its attributes in document order and its children. Children are
-//! shared ([`Arc`](std::sync::Arc)) and copied when written to: cloning a document is one pointer,
-//! a change costs the path from the root to the changed element, and a comparison can skip what
-//! two documents share (`Element::ptr_eq_child`). There are no parent pointers; code that needs
-//! an ancestor keeps a [`NodePath`].
+//! shared ([`Arc`](std::sync::Arc)) and copied when written to. A clone therefore copies only the
+//! root, and a change copies only the elements from the root to the changed one. A comparison can
+//! skip the subtrees that two documents share ([`Element::shared_children`]). There are no parent
+//! pointers; code that needs an ancestor keeps a [`NodePath`].
 //!
 //! DTDs are rejected to prevent entity attacks. Processing instructions and white space between
 //! elements are dropped.

@@ -41,7 +41,7 @@ pub struct Parsed {
 
 /// Parses a document: one root element, optionally preceded by a declaration and comments.
 ///
-/// White space between elements is dropped; text inside elements without child elements is kept.
+/// Text that is only white space is dropped; all other text inside elements is kept.
 ///
 /// # Errors
 /// Malformed XML, a DTD, an unknown entity, nesting deeper than
@@ -287,7 +287,7 @@ impl Builder<'_> {
         Ok(())
     }
 
-    /// Text is content unless it is only white space.
+    /// Adds the collected text to the innermost open element, unless it is only white space.
     fn end_text(&mut self) {
         if self.content.is_empty() {
             return;
@@ -360,7 +360,7 @@ impl Resolver {
         Ok(value)
     }
 
-    /// The five entities of XML and character references.
+    /// Expands one of XML's five predefined entities, or a character reference.
     fn resolve(&mut self, name: &str) -> Result<EcoString, String> {
         let named = match name {
             "lt" => '<',

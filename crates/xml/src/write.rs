@@ -28,6 +28,7 @@ fn escape(text: &str, out: &mut String, in_attr: bool) {
             b'\t' | b'\n' | b' '..=b'~' => continue,
             // A continuation byte, or the first byte of a character that needs no escaping.
             0x80..=0xc1 | 0xc3..=0xe1 | 0xe3..=0xee | 0xf0.. => continue,
+            // ASCII controls, and the first bytes of all other characters that may need escaping.
             0..b' ' | 0x7f | 0xc2 | 0xe2 | 0xef => {
                 let Some(c) = text[at..].chars().next().filter(|c| needs_escape(*c)) else {
                     continue;
@@ -152,7 +153,7 @@ impl Element {
 
 fn write_comment(text: &str, out: &mut String) {
     out.push_str("<!--");
-    // There are no references in comments.
+    // XML does not expand character references in comments, so they cannot be used here.
     out.push_str(&base::text::escape_lines(text));
     out.push_str("-->");
 }

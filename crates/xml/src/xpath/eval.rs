@@ -30,6 +30,7 @@ pub(super) struct Context {
 /// One evaluation.
 pub(super) struct Eval<'a> {
     pub(super) index: Index<'a>,
+    /// The unspent part of [`BUDGET`].
     left: usize,
 }
 
@@ -40,6 +41,7 @@ impl<'a> Eval<'a> {
         Eval { index, left: BUDGET }
     }
 
+    /// Deducts the cost of visiting that many nodes from the budget. Fails if it is exhausted.
     pub(super) fn spend(&mut self, nodes: usize) -> Result<()> {
         match self.left.checked_sub(nodes) {
             Some(left) => {
@@ -122,6 +124,7 @@ impl<'a> Eval<'a> {
                 });
                 let found = match found {
                     Ok(found) => found,
+                    // The budget is exhausted; `spend` produces the error.
                     Err(()) => return self.spend(usize::MAX).map(|()| Vec::new()),
                 };
                 next.extend(self.filter(found, &step.predicates)?);
@@ -176,6 +179,7 @@ impl<'a> Eval<'a> {
 
     pub(super) fn string_value(&mut self, node: Id) -> Result<String> {
         let text = self.index.string_value(node);
+        // Eight bytes of text cost as much as one node.
         self.spend(1 + text.len() / 8)?;
         Ok(text)
     }
@@ -302,7 +306,8 @@ pub(super) fn in_order(mut nodes: Vec<Id>) -> Vec<Id> {
     nodes
 }
 
-/// number(): optional white space, `-`, digits with a dot; everything else is not a number.
+/// XPath's `number()`: accepts digits with an optional `-`, decimal point and surrounding white
+/// space. Anything else gives NaN.
 pub(super) fn to_number(text: &str) -> f64 {
     let trimmed = text.trim_matches([' ', '\t', '\n', '\r']);
     let digits = trimmed.strip_prefix('-').unwrap_or(trimmed);
@@ -311,7 +316,7 @@ pub(super) fn to_number(text: &str) -> f64 {
     if plain && any { trimmed.parse().unwrap_or(f64::NAN) } else { f64::NAN }
 }
 
-/// string() of a number: integers without a point, never an exponent.
+/// XPath's `string()` of a number: integers have no decimal point, and there is never an exponent.
 pub(super) fn number_text(number: f64) -> String {
     if number.is_nan() {
         "NaN".into()

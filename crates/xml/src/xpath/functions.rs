@@ -126,7 +126,7 @@ fn name_of<'a>(eval: &Eval<'a>, id: Id) -> &'a str {
     }
 }
 
-/// id(): without a DTD only `xml:id` is an ID, as with libxml2.
+/// XPath's `id()`. Without a DTD only `xml:id` is an ID, as with libxml2.
 fn id(eval: &mut Eval<'_>, arg: Option<Item>) -> Result<Item> {
     let mut wanted = String::new();
     match arg {

@@ -7,7 +7,7 @@ use crate::path::NodePath;
 use super::parse::{Axis, Test};
 
 /// Identifies a node: its index in document order, then 0 for the node itself or N for its Nth
-/// attribute.
+/// attribute. Index 0 is the document, and index 1 the root element.
 pub(super) type Id = (u32, u32);
 
 #[derive(Clone, Copy)]

@@ -98,7 +98,7 @@ impl Axis {
     }
 }
 
-/// What a step accepts.
+/// The node test of a step.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Test {
     Any,
@@ -117,7 +117,7 @@ macro_rules! functions {
         pub(super) enum Function { $($variant,)+ }
 
         impl Function {
-            /// The function, and how many arguments it takes.
+            /// The function of that name, and its minimum and maximum number of arguments.
             fn of(name: &str) -> Option<(Function, usize, usize)> {
                 match name { $($name => Some((Function::$variant, $min, $max)),)+ _ => None }
             }
@@ -469,6 +469,7 @@ fn is_node_type(name: &str) -> bool {
     matches!(name, "node" | "text" | "comment" | "processing-instruction")
 }
 
+/// The step that `//` abbreviates.
 fn any_depth() -> Step {
     Step { axis: Axis::DescendantOrSelf, test: Test::Node, predicates: Vec::new() }
 }
