@@ -20,14 +20,16 @@ use std::time::{Duration, Instant};
 use crate::bench::{Side, bare_tree, median, number, show};
 use crate::lab::{Lab, address, name, wait_until};
 
-/// The token timeout of every configuration.
+/// The token timeout. Rings of more than [`MANY`] nodes use five times this value.
 const TOKEN: Duration = Duration::from_millis(1000);
 /// Argument that runs the clients without real-time priority.
 const ORDINARY: &str = "ordinary";
 /// Argument that measures only latency.
 const LATENCY: &str = "latency";
-/// Larger rings are used only to measure scaling.
+/// The largest ring that does not saturate the machine. Larger rings get a longer token timeout,
+/// and their latency is measured one side at a time.
 const MANY: usize = 4;
+/// Throughput tests: message size in bytes, label, and the limit on messages in flight.
 const LOADS: [(usize, &str, &str); 4] = [
     (64, "64 B", "1000"),
     (1024, "1 KiB", "1000"),
@@ -51,7 +53,7 @@ impl Transport {
         }
     }
 
-    /// For a ring of the hosts after the first `skipped`.
+    /// The `corosync.conf` for a ring of `nodes` hosts, starting at host `skipped + 1`.
     fn conf(self, skipped: usize, nodes: usize) -> String {
         let list: String = (skipped + 1..=skipped + nodes)
             .map(|n| {
@@ -76,10 +78,11 @@ impl Transport {
     }
 }
 
-/// Rows in insertion order, with both sides' values for each measurement.
+/// A table of results. It compares two *sides*: our engine and Debian's.
 struct Table {
     title: &'static str,
     measures: &'static [&'static str],
+    /// In insertion order: the label and, for each measure, our samples and Debian's.
     rows: Vec<(String, Vec<[Vec<f64>; 2]>)>,
 }
 
@@ -132,17 +135,18 @@ struct Bench<'a> {
     /// Number of hosts before the first one of this ring.
     skipped: usize,
     tree: &'a Path,
+    /// The tree for hosts that run Debian's engine. It adds only our test programs.
     bare: &'a Path,
     /// `chrt` arguments for the clients.
     priority: [&'static str; 2],
     throughput: Table,
     latency: Table,
     other: Table,
-    /// Ring, median and p99 of bare sockets in the same hosts.
+    /// Latency without an engine: the ring's label, and the samples of its median and p99.
     baseline: Vec<(String, [Vec<f64>; 2])>,
 }
 
-/// The rings and measurements to run.
+/// A ring to measure, with its entries of [`LOADS`].
 struct Plan {
     wire: Transport,
     nodes: usize,
@@ -276,7 +280,8 @@ impl Bench<'_> {
         (1..=self.lab.hosts().len()).try_for_each(|n| self.lab.power_off(n))
     }
 
-    /// Starts the engines and returns the time until the first one sees all members.
+    /// Powers all hosts off and starts a new ring. Returns the time until its first host is quorate
+    /// with all members.
     fn form(&mut self, wire: Transport, count: usize) -> io::Result<Duration> {
         self.off()?;
         self.skipped = 0;
@@ -319,6 +324,8 @@ impl Bench<'_> {
         waited.map(|_| ()).ok_or_else(|| io::Error::other(format!("no ring of {count}")))
     }
 
+    /// Measures a ring's startup time, memory and throughput. With three nodes, it also measures an
+    /// unlimited flood and failure detection.
     fn ring(&mut self, plan: &Plan) -> io::Result<()> {
         let (wire, count) = (plan.wire, plan.nodes);
         let took = self.form(wire, count)?;
@@ -351,6 +358,7 @@ impl Bench<'_> {
             self.select_side(*side, count);
             self.add_ring(wire, count)?;
         }
+        // Number of senders, `cpg-load` arguments, label.
         let measures = [
             (1, &["-w", "1"][..], format!("{at}, one message in flight")),
             (count, &["-r", "500"], format!("{at}, 500/s each")),
@@ -401,7 +409,7 @@ impl Bench<'_> {
         Ok(())
     }
 
-    /// Waits for the programs and keeps what the first of them measured.
+    /// Waits for the clients and records the latency that the first one measured.
     fn note_latency(&mut self, label: &str, running: Vec<Child>) -> io::Result<()> {
         let output = outputs(running)?;
         let value = |name| output.first().and_then(|text| number(text, name));
@@ -419,13 +427,15 @@ impl Bench<'_> {
         self.other.add(what, self.side, &[Some(value)]);
     }
 
+    /// Measures throughput while all nodes send, each with at most `window` messages in flight ("0"
+    /// is unlimited).
     fn flood(&mut self, label: &str, count: usize, size: usize, window: &str) {
         let before = self.engine_seconds(count);
         let running = self.start_load(count, count, size, &["-w", window]);
         let output = running.and_then(outputs).unwrap_or_default();
         let spent = self.engine_seconds(count).zip(before).map(|(after, before)| after - before);
         let sum: f64 = output.iter().filter_map(|text| number(text, "delivered")).sum();
-        // Members deliver at different times; count only the messages that all have delivered.
+        // Members deliver at different rates; report the lowest.
         let rates: Option<Vec<f64>> =
             output.iter().map(|text| number(text, "msgs_per_s")).collect();
         let rate = rates.and_then(|rates| rates.into_iter().reduce(f64::min));
@@ -434,7 +444,8 @@ impl Bench<'_> {
         self.throughput.add(label, self.side, &[rate, megabytes, cost]);
     }
 
-    /// `cpg-load` on all hosts, of which the first `senders` send.
+    /// Starts `cpg-load` on the ring's hosts. The first `senders` send, with the arguments `words`;
+    /// the others only receive.
     fn start_load(
         &self,
         count: usize,
@@ -534,6 +545,7 @@ impl Bench<'_> {
         Some(kib * 1024.0 / 1e6)
     }
 
+    /// Powers the last host off and measures the time until the others form a new ring.
     fn lose_one(&mut self, at: &str, count: usize) -> io::Result<()> {
         let cut = Instant::now();
         self.lab.power_off(count)?;

@@ -29,6 +29,7 @@ const STATES: [(State, &str); 3] = [
 /// Resource usage of one run.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Cost {
+    /// CPU time in user mode, in seconds.
     user: f64,
     pub(crate) peak_mb: f64,
 }
@@ -55,8 +56,9 @@ impl Run {
 /// Internal option: generate a CIB and call the library.
 const CHILD: &str = "--child";
 
-/// Measures all sizes, or those whose numbers of resources and nodes (`1000x16`) are in `args`;
-/// `--patience SECONDS` waits longer for Debian's program, which needs minutes from 5,000 on.
+/// Measures the default sizes, or those in `args` (resources × nodes, such as `1000x16`).
+/// `--patience SECONDS` sets the time limit per run; Debian's program needs minutes for 5,000
+/// resources or more.
 pub(crate) fn run(args: &[String]) -> i32 {
     if let [word, resources, nodes, state, file] = args
         && word == CHILD
@@ -178,6 +180,7 @@ fn in_a_child(
     seconds.map_err(|error| io::Error::other(format!("the child: {}: {error}", output.status)))
 }
 
+/// In the child process: writes a generated CIB to `file` and times the library call.
 fn child(resources: &str, nodes: &str, state: &str, file: &Path) -> io::Result<f64> {
     let number = |text: &str| text.parse::<usize>().map_err(io::Error::other);
     let (state, _) = STATES
@@ -189,7 +192,7 @@ fn child(resources: &str, nodes: &str, state: &str, file: &Path) -> io::Result<f
     library_call(&text)
 }
 
-/// Seconds of the scheduler alone, the best of three.
+/// The run time of the scheduler alone in seconds, the best of three runs.
 fn library_call(text: &str) -> io::Result<f64> {
     let invalid = |error: xml::ParseError| io::Error::new(io::ErrorKind::InvalidData, error);
     let cib = Arc::new(xml::parse(text).map_err(invalid)?);
@@ -217,7 +220,7 @@ fn best_of(times: usize, program: &Path, file: &Path, timeout: Duration) -> io::
     Ok(best.map_or(Run::Failed, Run::Done))
 }
 
-/// `crm_simulate --run` on a file.
+/// Measures one `crm_simulate --run` on a CIB file.
 fn one_run(program: &Path, file: &Path, timeout: Duration) -> io::Result<Run> {
     let mut command = Command::new(program);
     command.arg0("crm_simulate").arg("-R").arg("-x").arg(file);

@@ -43,7 +43,7 @@ pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<()> {
     }
     let sides: &[&str] = if etcd.is_some() { &["ours", "etcd"] } else { &["ours"] };
     let mut results = [Vec::new(), Vec::new()];
-    // One of the hosts is etcd's leader, so each host takes its turn.
+    // Measure on every host, because only one of them is etcd's leader.
     for n in (1..=3).cycle().take(3 * rounds) {
         for (side, results) in sides.iter().zip(&mut results) {
             results.push(measure_on(&lab, n, side)?);
@@ -78,7 +78,8 @@ fn start_etcd(lab: &Lab, n: usize) -> io::Result<()> {
     lab.start(n, &["sh", "-c", &line], "/var/log/etcd.out")
 }
 
-/// Retries while the daemons start.
+/// Runs [`measure`] on host `n` and returns its output. Retries for up to 60 s, because the daemons
+/// may still be starting.
 fn measure_on(lab: &Lab, n: usize, side: &str) -> io::Result<String> {
     let mut last = String::new();
     let done = wait_until(Duration::from_secs(60), || {
@@ -129,6 +130,7 @@ fn measure_etcd() -> io::Result<[String; 3]> {
     ])
 }
 
+/// Times `operation`. Returns the JSON members `KEY_p50` and `KEY_p99`, in microseconds.
 fn time(key: &str, mut operation: impl FnMut() -> io::Result<()>) -> io::Result<String> {
     let mut sample = |_| {
         let start = Instant::now();

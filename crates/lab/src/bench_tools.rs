@@ -37,7 +37,7 @@ const TOOLS: [&str; 20] = [
     "stonith_admin",
 ];
 
-/// The command; `args[0]` is its name.
+/// Runs the benchmark. `args` may contain the number of rounds.
 pub(crate) fn run(args: &[String]) -> i32 {
     let rounds = match args.first().map(|rounds| rounds.parse::<usize>()) {
         None => 20,
@@ -56,7 +56,7 @@ pub(crate) fn run(args: &[String]) -> i32 {
     }
 }
 
-/// Milliseconds and MB.
+/// The duration and peak memory of one `--version` run.
 #[derive(Clone, Copy)]
 struct Start {
     milliseconds: f64,
@@ -104,7 +104,7 @@ fn better(best: Option<Start>, new: Option<Start>) -> Option<Start> {
     }
 }
 
-/// `None` if the command failed.
+/// Measures `program --version`, invoked under the name `tool`. Returns `None` if it fails.
 fn start(program: &Path, tool: &str) -> io::Result<Option<Start>> {
     let mut command = Command::new(program);
     command.arg0(tool).arg("--version");

@@ -17,7 +17,7 @@ use crate::xorshift::Xorshift;
 
 /// Large enough for an unsegmented frame and its header.
 const FRAME_MAX: usize = 70_000;
-/// Socket buffer size in bytes, for when the thread is not scheduled.
+/// Receive buffer size in bytes. It holds the frames that arrive while the thread is not running.
 const BUFFER: libc::c_int = 16 << 20;
 /// Queue limit. Further frames are dropped, as in a switch.
 const WAITING_MAX: usize = 20_000;
@@ -39,7 +39,8 @@ impl Impairment {
     }
 }
 
-/// Connects two interfaces in the caller's network namespace until one of them is removed.
+/// Connects two interfaces, given by index in the caller's network namespace, until one of them is
+/// removed.
 pub fn connect(one: u32, other: u32, impairment: Arc<Impairment>, seed: u64) -> io::Result<()> {
     let ends = [open(one)?, open(other)?];
     std::thread::Builder::new()
@@ -59,8 +60,8 @@ fn open(interface: u32) -> io::Result<OwnedFd> {
         }
         OwnedFd::from_raw_fd(raw)
     };
-    // Do not receive our own outgoing frames.
     set(&socket, libc::SOL_PACKET, libc::PACKET_VNET_HDR, 1)?;
+    // Do not receive our own outgoing frames.
     set(&socket, libc::SOL_PACKET, libc::PACKET_IGNORE_OUTGOING, 1)?;
     // Enlarge the buffer. Without privileges, the system's limit applies.
     set(&socket, libc::SOL_SOCKET, libc::SO_RCVBUFFORCE, BUFFER)
@@ -96,13 +97,14 @@ fn set(socket: &OwnedFd, level: i32, option: i32, value: libc::c_int) -> io::Res
     if result < 0 { Err(io::Error::last_os_error()) } else { Ok(()) }
 }
 
-/// Queued frames by due time. The counter makes the keys unique.
+/// Queued frames by due time, each with the index of the end that will send it. The counter makes
+/// the keys unique.
 type Waiting = BTreeMap<(Instant, u64), (usize, Vec<u8>)>;
 
 /// Gives this thread real-time priority, if permitted. The engines have it too, and on a busy
 /// machine they could otherwise delay frames by 30 s, so that no ring forms.
 fn raise_priority() {
-    // SAFETY: the call only reads its arguments, all zeros are a value of the structure, and 0 means
+    // SAFETY: the call only reads its arguments, all zeros is a valid `sched_param`, and 0 means
     // this thread.
     unsafe {
         let mut param = std::mem::zeroed::<libc::sched_param>();

@@ -1,5 +1,5 @@
-//! An HTTP client outside the cluster that requests the page ten times a second to measure
-//! downtime.
+//! An HTTP client outside the cluster. It requests the cluster's web page ten times a second to
+//! measure downtime.
 
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
@@ -76,8 +76,9 @@ impl Client {
         self.samples().into_iter().find(|sample| sample.at > moment && sample.page.is_some())
     }
 
-    /// Time from the last good answer before `moment` to the first good one after the first
-    /// failure that follows it; zero when no request failed.
+    /// The time from the last successful request before `moment` to the first successful one after
+    /// the next failure. Zero if no request has failed since `moment`; `None` if either successful
+    /// request is missing.
     pub fn outage_after(&self, moment: Instant) -> Option<Duration> {
         let samples = self.samples();
         let last_good = samples.iter().rfind(|s| s.at <= moment && s.page.is_some())?;

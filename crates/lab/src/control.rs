@@ -1,4 +1,8 @@
 //! Entry points of `demo`, `acceptance`, `bench` and `lab`, and of the internal `lab-*` commands.
+//!
+//! A lab is a set of simulated hosts. Its *director* is the process that controls them. Internal
+//! commands take WHAT (the director's task, such as `demo`), TREE (the installation that is
+//! overlaid on each host's `/usr`) and `keep` or `end` (whether the lab outlives the task).
 #![allow(unsafe_code)]
 
 use std::fs;
@@ -77,7 +81,7 @@ fn asks_for_help(args: &[String]) -> bool {
     args.get(1).is_some_and(|word| matches!(word.as_str(), "--help" | "-h" | "help"))
 }
 
-/// `quorate demo [--keep]`.
+/// `quorate demo [--keep] [--plain]`.
 pub(crate) fn demo(args: &[String]) -> i32 {
     if asks_for_help(args) {
         print!("{DEMO_USAGE}{PLAIN_HOSTS}");
@@ -127,7 +131,7 @@ pub(crate) fn acceptance(args: &[String]) -> i32 {
         jobs = number;
         names.drain(at..at + 2);
     }
-    // Plain hosts share the addresses of the machine.
+    // Plain hosts share the machine's addresses, so their scenarios run one at a time.
     if jobs == 1 || is_plain || !matches!(sandbox::unavailable_reason(), Ok(None)) {
         return run_lab("acceptance", &names, false, is_plain);
     }
@@ -249,8 +253,9 @@ fn run_sandboxed(what: &str, args: &[String]) -> i32 {
     }
 }
 
-/// Starts a director under `holder`, which cleans up after it. Relays its output until it exits or
-/// prints [`KEPT`].
+/// Starts a director under the subcommand `holder` (`lab-sandbox`, or `lab-guardian` for plain
+/// hosts), which cleans up after it. Relays the director's output until it exits or prints
+/// [`KEPT`].
 fn run(what: &str, args: &[String], keep: bool, holder: &str) -> i32 {
     // The host names would collide with those of the running lab.
     if keep && !kept("lab-director").is_empty() {
@@ -319,7 +324,7 @@ fn run(what: &str, args: &[String], keep: bool, holder: &str) -> i32 {
     }
 }
 
-/// `lab-guardian WHAT TREE keep|end ARGS…`.
+/// `lab-guardian WHAT TREE keep|end ARGS…`: the supervisor of a lab with plain hosts.
 pub(crate) fn supervisor(args: &[String]) -> i32 {
     crate::plain::supervise(&args[1..]).unwrap_or_else(|error| report_error("lab-guardian", &error))
 }
@@ -329,7 +334,7 @@ pub(crate) fn node(_: &[String]) -> i32 {
     crate::plain::node()
 }
 
-/// `lab-sandbox WHAT TREE keep|end ARGS…`.
+/// `lab-sandbox WHAT TREE keep|end ARGS…`: runs the director in new namespaces.
 pub(crate) fn sandbox(args: &[String]) -> i32 {
     match sandbox::hold(&args[1..]) {
         Ok(status) => status.code().unwrap_or(1),
@@ -337,7 +342,7 @@ pub(crate) fn sandbox(args: &[String]) -> i32 {
     }
 }
 
-/// `lab-director WHAT TREE keep|end ARGS…`: the first process of a sandbox.
+/// `lab-director WHAT TREE keep|end ARGS…`: performs the task WHAT. In a sandbox, it is PID 1.
 pub(crate) fn director(args: &[String]) -> i32 {
     let [_, what, tree, stay, rest @ ..] = args else {
         return report_error("lab-director", &io::Error::other("expected WHAT TREE keep|end"));
@@ -348,6 +353,7 @@ pub(crate) fn director(args: &[String]) -> i32 {
     if let Err(error) = initialized {
         return report_error(what, &error);
     }
+    // `sandbox::unavailable_reason` only tests whether namespaces and mounts work.
     if what == "probe" {
         return crate::lab::mount_scratch("probe", |_| true)
             .map_or_else(|error| report_error(what, &error), |_| 0);
@@ -419,7 +425,7 @@ fn mount_proc() -> io::Result<()> {
     Ok(())
 }
 
-/// `lab-host NAME DISK TREE SHARED hide|show`.
+/// `lab-host NAME DISK TREE SHARED hide|show`: creates a host's namespaces and starts `lab-init`.
 pub(crate) fn host(args: &[String]) -> i32 {
     match sandbox::make_host(&args[1..]) {
         Ok(()) => 0,
@@ -427,7 +433,8 @@ pub(crate) fn host(args: &[String]) -> i32 {
     }
 }
 
-/// `lab-init NAME DISK TREE SHARED hide|show`: the first process of a host. It only reaps orphans.
+/// `lab-init NAME DISK TREE SHARED hide|show`: the first process of a host. It sets up the host's
+/// file systems and then only reaps orphans.
 pub(crate) fn init(args: &[String]) -> i32 {
     let [_, name, disk, tree, shared, hide] = args else {
         return report_error(
@@ -452,6 +459,8 @@ pub(crate) fn init(args: &[String]) -> i32 {
     }
 }
 
+/// Switches to the host's root file system, then creates the file `ready` that the director waits
+/// for.
 fn boot(plan: &Plan) -> io::Result<()> {
     use rustix::fs::{CWD, Mode, OFlags, openat};
     // Open it now: the path is unreachable once the host has changed its root.
@@ -465,7 +474,7 @@ fn boot(plan: &Plan) -> io::Result<()> {
     Ok(())
 }
 
-/// `lab-exec PID COMMAND…`.
+/// `lab-exec PID COMMAND…`: runs a command on the host whose first process is PID.
 pub(crate) fn exec(args: &[String]) -> i32 {
     let Some((pid, command)) = args.get(1).and_then(|pid| pid.parse().ok()).zip(args.get(2..))
     else {
@@ -483,7 +492,7 @@ pub(crate) fn lab(args: &[String]) -> i32 {
         print!("{LAB_USAGE}{PLAIN_HOSTS}");
         return 0;
     }
-    // The option belongs to `up`; a command to be run in a host has its own.
+    // Parse `--plain` only for `up`: after `enter`, it belongs to the user's command.
     let (is_plain, rest) = match args.get(1) {
         Some(word) if word == "up" => without_plain(&args[1..]),
         _ => (false, args[1..].to_vec()),
@@ -546,11 +555,13 @@ pub(crate) fn lab(args: &[String]) -> i32 {
     }
 }
 
+/// The PID and name of each running host.
 fn kept_hosts() -> Vec<(u32, String)> {
     [kept("lab-init"), kept("lab-node")].concat()
 }
 
-/// Finds the processes of persistent labs by subcommand, and returns each with its first argument.
+/// Finds the processes that run the subcommand `word`, and returns the PID and first argument of
+/// each.
 fn kept(word: &str) -> Vec<(u32, String)> {
     let Ok(entries) = fs::read_dir("/proc") else { return Vec::new() };
     let mut found = Vec::new();
@@ -575,7 +586,8 @@ fn kept(word: &str) -> Vec<(u32, String)> {
     found
 }
 
-/// `lab-shown PAGE COMMAND`: whether standard input is what the page shows for the command.
+/// `lab-shown PAGE COMMAND`: checks that standard input matches the output that the documentation
+/// file PAGE shows for COMMAND.
 pub(crate) fn shown(args: &[String]) -> i32 {
     let [_, page, command] = args else {
         return report_error("lab-shown", &io::Error::other("expected PAGE COMMAND"));

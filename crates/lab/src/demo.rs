@@ -13,8 +13,8 @@ const PORT: u16 = 80;
 /// For hosts without namespaces ([`crate::plain`]), where port 80 may be in use or require root.
 const PLAIN_PORT: u16 = 8080;
 
-/// The engine's configuration of `n` hosts: unicast UDP, a token timeout of one second, times in
-/// milliseconds in the log.
+/// The `corosync.conf` for `n` hosts: unicast UDP, a token timeout of one second, and log time
+/// stamps with milliseconds.
 pub fn engine_conf(n: usize) -> String {
     engine_conf_with_token(n, Duration::from_secs(1))
 }
@@ -142,6 +142,7 @@ pub fn run(tree: &Path) -> io::Result<()> {
     println!("  time after the cut");
     println!("  {:>7.3} s  {:<12} the power is cut", 0.0, lab.host(served_by).name());
     let first = first_good(&client, cut).unwrap_or(answered);
+    // Show the log events up to 50 ms after the recovery.
     let limit = (first - cut).as_secs_f64() + 0.05;
     for event in timeline::since(&lab, moment) {
         if event.after <= limit && event.host != lab.host(served_by).name() {

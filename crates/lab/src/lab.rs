@@ -1,6 +1,11 @@
+//! Creates the simulated hosts of a lab, and controls their power, network and processes.
+//!
 //! A lab consists of a switch, a client, and hosts `pacemaker01`, `pacemaker02`, … with addresses
 //! from 192.168.100.10. Without namespaces it uses [`plain`] hosts, with addresses from 127.0.0.1
 //! and no switch.
+//!
+//! The switch is the bridge `br0`. During a partition, `br1` connects the isolated hosts. `br2` is
+//! an optional second network. Host N has the switch port `pN`, and `qN` on the second network.
 
 use std::fs;
 use std::io;
@@ -19,12 +24,13 @@ pub use crate::root::name;
 use crate::root::{CLUSTER_DIRS, Plan, write_executable};
 use crate::sandbox;
 
-/// The client's address, which is the bridge's own.
+/// The address of the client, which is outside the cluster. It is assigned to the bridge `br0`.
 pub const CLIENT: Ipv4Addr = Ipv4Addr::new(192, 168, 100, 1);
 
-/// A running lab. It lives in the sandbox of the process that made it.
+/// A running lab. It exists until the sandbox of the process that created it ends.
 #[derive(Debug)]
 pub struct Lab {
+    /// The directory with the hosts' disks and the shared directory.
     state: PathBuf,
     /// `None` with plain hosts.
     switch: Option<Netlink>,
@@ -37,7 +43,7 @@ pub struct Lab {
 pub struct Host {
     /// Counted from 1.
     pub number: usize,
-    /// PID of the host's init process in the director's namespace, while it is powered on.
+    /// PID of the host's init process in the lab's PID namespace, while the host is powered on.
     init: Option<u32>,
     plan: Plan,
 }
@@ -53,12 +59,12 @@ impl Host {
         address(self.number)
     }
 
-    /// The id its engine derives from the address.
+    /// The node ID that the engine derives from the address if none is configured.
     pub fn node_id(&self) -> u32 {
         u32::from(self.address()) & 0x7fff_ffff
     }
 
-    /// Process id of its first process, while it is on.
+    /// PID of the host's init process, while the host is powered on.
     pub fn pid(&self) -> Option<u32> {
         self.init
     }
@@ -77,7 +83,7 @@ pub fn address(n: usize) -> Ipv4Addr {
     }
 }
 
-/// The floating address of the handbook.
+/// The address that the cluster moves between hosts in the demo and the acceptance tests.
 pub fn floating_address() -> Ipv4Addr {
     match plain::current() {
         Some(current) => current.address(100),
@@ -142,8 +148,8 @@ impl Lab {
         self.switch.as_mut().ok_or_else(|| io::Error::other(missing))
     }
 
-    /// Adapts a command, configuration or expected output to host `n` if it is plain. Scenarios are
-    /// written for hosts with namespaces.
+    /// If the hosts are plain, rewrites the paths and addresses in a command, configuration or
+    /// expected output for host `n`. Callers write these texts for hosts with namespaces.
     pub fn translate(&self, n: usize, text: &str) -> String {
         plain::current().map_or_else(|| text.to_owned(), |current| current.translate(n, text))
     }
@@ -173,8 +179,8 @@ impl Lab {
         write_executable(&self.host(n).plan.own_usr().join(path), &self.translate(n, text))
     }
 
-    /// Changes the tree of a powered-off host. `hide` hides upstream's commands even if the tree
-    /// lacks them.
+    /// Changes the tree (the installation overlaid on `/usr`) of a powered-off host. With `hide`,
+    /// upstream commands that the tree does not replace are hidden.
     pub fn set_tree(&mut self, n: usize, tree: &Path, hide: bool) {
         let plan = &mut self.hosts[n - 1].plan;
         plan.tree = tree.to_owned();
@@ -232,7 +238,8 @@ impl Lab {
         self.impairment = impairment;
     }
 
-    /// Inserts a lossy link between the host's port `pN` and a new switch port, `yN`.
+    /// If loss and delay are enabled, inserts a lossy link between the host and the switch: a
+    /// thread forwards frames between `pN` and `xN`, whose veth peer `yN` becomes the switch port.
     fn lossy_link(&mut self, n: usize) -> io::Result<()> {
         let (inner, outer) = (format!("x{n}"), format!("y{n}"));
         if let Ok(old) = self.switch()?.index(&outer) {
@@ -281,12 +288,13 @@ impl Lab {
         self.switch()?.set_up(port, true)
     }
 
-    /// Pulls a host's cable (0 or 1) out of the switch, or puts it back.
+    /// Connects (`is_in`) or disconnects a host's first (0) or second (1) network link.
     pub fn plug_link(&mut self, n: usize, link: usize, is_in: bool) -> io::Result<()> {
         let port = self.switch()?.index(&format!("{}{n}", if link == 0 { 'p' } else { 'q' }))?;
         self.switch()?.set_up(port, is_in)
     }
 
+    /// Attaches the host's first link to `bridge`.
     fn plug(&mut self, n: usize, bridge: &str) -> io::Result<()> {
         let outer = self.switch()?.index(&format!("y{n}"));
         let port = outer.or_else(|_| self.switch()?.index(&format!("p{n}")))?;
@@ -330,7 +338,7 @@ impl Lab {
         Ok(())
     }
 
-    /// Splits the network: hosts of `island` see each other, the rest sees the rest and the client.
+    /// Splits the network in two: the hosts in `island`, and the other hosts with the client.
     pub fn partition(&mut self, island: &[usize]) -> io::Result<()> {
         if self.switch()?.index("br1").is_err() {
             self.switch()?.add_bridge("br1")?;
@@ -351,7 +359,7 @@ impl Lab {
         Ok(())
     }
 
-    /// A command to be run in a host.
+    /// Builds a command that runs `words` on host `n`.
     pub fn command(&self, n: usize, words: &[&str]) -> io::Result<Command> {
         let host = self.host(n);
         let pid =
@@ -444,7 +452,7 @@ fn make_switch() -> io::Result<Netlink> {
     Ok(switch)
 }
 
-/// Writes a host's initial files and directories.
+/// Writes a host's initial files and directories. `n` is the number of hosts in the lab.
 fn populate_disk(plan: &Plan, n: usize, conf: &str) -> io::Result<()> {
     let etc = plan.disk.join("etc");
     let var = plan.disk.join("var");
@@ -465,7 +473,7 @@ fn populate_disk(plan: &Plan, n: usize, conf: &str) -> io::Result<()> {
         for dir in ["cache", "lib", "log", "spool", "tmp"] {
             fs::create_dir_all(var.join(dir))?;
         }
-        // One user runs everything.
+        // Plain hosts run everything as one user, so they need no accounts.
         return Ok(());
     }
     accounts(&etc)?;
@@ -488,8 +496,8 @@ fn cluster_account(etc: &Path) -> Option<(u32, u32)> {
     Some((fields.next()?.parse().ok()?, fields.next()?.parse().ok()?))
 }
 
-/// Adds the cluster's user and group if the machine lacks them. Without root, only one user ID is
-/// available.
+/// Adds the cluster's user and group if the machine lacks them. A sandbox created without root has
+/// only user ID 0, so both get that ID there.
 fn accounts(etc: &Path) -> io::Result<()> {
     let is_single_user = fs::read_to_string("/proc/self/uid_map")?
         .lines()
@@ -508,6 +516,7 @@ fn accounts(etc: &Path) -> io::Result<()> {
         text.push_str(&line);
         fs::write(etc.join(file), text)
     };
+    // 189 is the conventional ID of `hacluster` and `haclient`.
     let id = if is_single_user { 0 } else { 189 };
     add("group", "haclient", format!("haclient:x:{id}:\n"))?;
     add(

@@ -1,9 +1,9 @@
 //! Simulates several hosts on one machine, for the demo, acceptance tests and benchmarks. It needs
 //! only this executable. If namespaces are unavailable, hosts are ordinary processes ([`plain`]).
 //!
-//! The process that controls a lab is its *director*. A *tree* is an installation of Quorate that
-//! is overlaid on a host's `/usr`. Start reading at [`lab`] (operations on hosts), then [`sandbox`]
-//! (isolation and cleanup).
+//! A *lab* is a set of such hosts, and the process that controls it is its *director*. A *tree* is
+//! an installation of Quorate that is overlaid on a host's `/usr`. Start reading at [`lab`]
+//! (operations on hosts), then [`sandbox`] (isolation and cleanup).
 
 pub mod acceptance;
 pub mod bench;

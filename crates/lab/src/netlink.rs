@@ -31,14 +31,14 @@ const IFA_BROADCAST: u16 = 4;
 const RTA_GATEWAY: u16 = 5;
 const IFF_UP: u32 = 1;
 
-/// All bridges can share it, because they are not connected to each other.
+/// All bridges can have this MAC address, because they are not connected to each other.
 const BRIDGE_MAC: [u8; 6] = [0x52, 0x54, 0x00, 0x9b, 0xd4, 0x01];
 
 /// A socket that changes the network namespace it was opened in.
 #[derive(Debug)]
 pub struct Netlink(netlink::Netlink);
 
-/// A message about a link: `struct ifinfomsg`.
+/// A message about a link (`struct ifinfomsg`). `change` is the mask of the `flags` to apply.
 fn link(kind: u16, action: Operation, index: u32, flags: u32, change: u32) -> Message {
     let mut fixed = [0; 16];
     for (at, number) in [(4, index), (8, flags), (12, change)] {
@@ -120,7 +120,7 @@ impl Netlink {
     }
 
     pub fn add_address(&mut self, index: u32, address: Ipv4Addr, prefix: u8) -> io::Result<()> {
-        // struct ifaddrmsg: family, prefix length, flags, scope, interface
+        // struct ifaddrmsg: family (2 is AF_INET), prefix length, flags, scope, interface
         let [a, b, c, d] = index.to_ne_bytes();
         let fixed = [2, prefix, 0, 0, a, b, c, d];
         let mut message = Message::new(RTM_NEWADDR, Operation::CreateNew, &fixed);
@@ -133,7 +133,8 @@ impl Netlink {
     }
 
     pub fn add_default_route(&mut self, gateway: Ipv4Addr) -> io::Result<()> {
-        // struct rtmsg: family, lengths, tos, table main, protocol static, scope universe, unicast
+        // struct rtmsg: AF_INET, destination and source prefix lengths, TOS, RT_TABLE_MAIN,
+        // RTPROT_STATIC, RT_SCOPE_UNIVERSE, RTN_UNICAST, four bytes of flags
         let fixed = [2, 0, 0, 0, 254, 4, 0, 1, 0, 0, 0, 0];
         let mut message = Message::new(RTM_NEWROUTE, Operation::Create, &fixed);
         message.attribute(RTA_GATEWAY, &gateway.octets());

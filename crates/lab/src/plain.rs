@@ -3,9 +3,10 @@
 //! `base::paths`).
 //!
 //! There is no PID namespace to clean up processes, so a supervisor (`lab-guardian`) runs as the
-//! director's parent and adopts all orphans. When the director or the user's command exits, it
-//! kills the remaining processes and removes the lab's directory. If the supervisor itself is
-//! killed, [`sweep`] later removes the unlocked directory.
+//! parent of the director (the process that controls the lab) and adopts all orphans. When the
+//! director or the user's command exits, the supervisor kills the remaining processes and removes
+//! the lab's directory. If the supervisor itself is killed, its lock on the directory is released,
+//! and [`sweep`] removes the directory later.
 #![allow(unsafe_code)]
 
 use std::fs::{self, File};
@@ -32,7 +33,7 @@ const PREFIX: &str = "quorate-lab-";
 const RING_PORT: u16 = 5405;
 /// Free bytes needed to keep a lab in memory, including IPC buffers.
 const FREE_SPACE_MIN: u64 = 1 << 30;
-/// Candidate networks; each lab on a machine needs its own.
+/// Candidates for N in the network 127.0.N.0/24. Each lab on a machine needs its own.
 const NETWORKS: std::ops::Range<u8> = 0..100;
 
 /// The directory and loopback network of a plain lab.
@@ -52,7 +53,8 @@ pub(crate) fn current() -> Option<&'static PlainLab> {
     CURRENT.get()
 }
 
-/// In the director: adopts the directory that the supervisor created, if any.
+/// In the director: adopts the directory that the supervisor created and reserves a network.
+/// Returns false if there is no supervisor, which means that the lab uses namespaces.
 pub(crate) fn init() -> io::Result<bool> {
     let Some(folder) = std::env::var_os(FOLDER) else { return Ok(false) };
     let (network, claim) = NETWORKS
@@ -76,7 +78,7 @@ impl PlainLab {
         &self.folder
     }
 
-    /// An address of the lab's network: hosts begin with 1.
+    /// The address in the lab's network with this last octet. Host N has the octet N.
     pub(crate) fn address(&self, last: u8) -> Ipv4Addr {
         Ipv4Addr::new(127, 0, self.network, last)
     }
@@ -295,7 +297,7 @@ pub(crate) fn node() -> i32 {
     }
 }
 
-/// The director's process id, for the handler of signals.
+/// The director's PID, for the signal handler.
 static DIRECTOR: AtomicI32 = AtomicI32::new(0);
 
 /// Kills the director, after which the supervisor cleans up.

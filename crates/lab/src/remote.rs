@@ -2,8 +2,11 @@
 //!
 //! `quorate lab-sshd` executes commands, and refuses to start outside a lab host. `quorate lab-ssh`
 //! and `quorate lab-scp` accept the arguments of ssh and scp. The client sends a command line and
-//! its input. The server replies with blocks: a type byte (1 stdout, 2 stderr, 0 end), a four-byte
-//! length, and the data. There is no authentication, because a lab's network is private.
+//! its input. The server replies with blocks: a type byte (1 stdout, 2 stderr, 0 exit status), a
+//! four-byte length, and the data.
+//!
+//! There is no authentication. Hosts with namespaces have a private network; plain hosts (those
+//! without namespaces) listen on the machine's loopback addresses.
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -26,6 +29,7 @@ const UNREACHABLE: i32 = 255;
 /// The options of ssh and scp that have an argument.
 const WITH_ARGUMENT: &str = "oplicFbEJDLRSWPm";
 
+/// Returns the exit status, or prints the error and returns [`UNREACHABLE`].
 fn ended(what: &str, result: io::Result<i32>) -> i32 {
     result.unwrap_or_else(|error| {
         eprintln!("{what}: {error}");
@@ -40,6 +44,7 @@ pub(crate) fn server(_: &[String]) -> i32 {
 
 fn serve() -> io::Result<i32> {
     let first = std::fs::read("/proc/1/cmdline")?;
+    // `addresses_of` returns addresses only on a plain host.
     let listener = if let Some(own) = paths::addresses_of(&paths::host_name()).first() {
         TcpListener::bind((*own, PLAIN_PORT))?
     } else if first.starts_with(b"quorate\0lab-init\0") {
@@ -203,7 +208,7 @@ fn in_folder_of(name: &str, line: &str) -> String {
     }
 }
 
-/// `quorate lab-scp [options] FILE… HOST:DIRECTORY`, by tar.
+/// `quorate lab-scp [options] FILE… HOST:DIRECTORY`: copies the files as a tar archive.
 pub(crate) fn scp(args: &[String]) -> i32 {
     let words = operands(args.get(1..).unwrap_or_default());
     let parts = words.split_last().and_then(|(to, files)| Some((files, to.split_once(':')?)));

@@ -1,5 +1,6 @@
-//! Builds a host's root file system. The tree under test is overlaid on the machine's `/usr`;
-//! `/etc` and `/var` get private writable overlays; everything else is created fresh.
+//! Builds a lab host's root file system. The installation under test (the *tree*) is overlaid on
+//! the machine's `/usr`; `/etc` and `/var` get private writable overlays; everything else is
+//! created fresh.
 
 use std::fs;
 use std::io;
@@ -24,7 +25,8 @@ pub struct Plan {
     pub disk: PathBuf,
     /// The installed tree (`make install DESTDIR=…`) that goes over `/usr`.
     pub tree: PathBuf,
-    /// A directory that all hosts and the director share, at `/run/lab` in the host.
+    /// A directory that all hosts share with the process that controls the lab. Hosts see it as
+    /// `/run/lab`.
     pub shared: PathBuf,
     /// Whether to hide the upstream commands installed on the machine.
     pub hide: bool,
@@ -99,10 +101,10 @@ pub(crate) fn write_executable(path: &Path, text: &str) -> io::Result<()> {
     fs::set_permissions(path, fs::Permissions::from_mode(0o755))
 }
 
-/// Entry on a host's disk that names an alternative root file system.
+/// The file on a host's disk that contains the path of an alternative root file system.
 pub(crate) const SYSTEM: &str = "system";
 
-/// The root of the system that a host with this disk runs; the machine's own if nothing was chosen.
+/// The root file system that a host with this disk is based on. The default is the machine's `/`.
 fn system_root(disk: &Path) -> PathBuf {
     fs::read_to_string(disk.join(SYSTEM)).map_or_else(|_| "/".into(), PathBuf::from)
 }
@@ -139,7 +141,7 @@ pub fn become_host(plan: &Plan) -> io::Result<()> {
     mount("proc", root.join("proc"), "proc", MountFlags::empty(), None)
         .map_err(io::Error::from)
         .map_err(context("/proc"))?;
-    // Few agents look into /sys; a sandbox without root may not be given one.
+    // Ignore failure: a sandbox without root may be unable to mount sysfs, and few agents read it.
     let _ = mount("sysfs", root.join("sys"), "sysfs", MountFlags::RDONLY, None);
     let run = root.join("run");
     mount("lab-run", &run, "tmpfs", MountFlags::empty(), Some(c"mode=0755"))?;
@@ -164,7 +166,8 @@ pub fn become_host(plan: &Plan) -> io::Result<()> {
     Ok(())
 }
 
-/// `/bin` and its like: links into `/usr` on merged systems, directories on others.
+/// Recreates a top-level entry such as `/bin`: as a link if the system has a merged `/usr`,
+/// otherwise as a bind mount.
 fn copy_top(system: &Path, root: &Path, dir: &str) -> io::Result<()> {
     let here = system.join(dir);
     match fs::symlink_metadata(&here) {
@@ -196,7 +199,8 @@ fn usr(plan: &Plan, system: &Path, root: &Path) -> io::Result<()> {
     overlay(&lower, None, &root.join("usr"))
 }
 
-/// Fills `hidden` with overlayfs whiteouts (character devices 0/0).
+/// Hides upstream's files that the tree does not replace, by creating overlayfs whiteouts
+/// (character devices 0/0) in `hidden`.
 fn hide(usr: &Path, tree: &Path, hidden: &Path) -> io::Result<()> {
     use rustix::fs::{CWD, FileType, Mode, makedev, mknodat};
     let white_out =
@@ -224,6 +228,8 @@ fn hide(usr: &Path, tree: &Path, hidden: &Path) -> io::Result<()> {
     Ok(())
 }
 
+/// Mounts an overlay. `upper` is the upper and the work directory; without it, the mount is
+/// read-only.
 fn overlay(lower: &str, upper: Option<(&Path, &Path)>, target: &Path) -> io::Result<()> {
     let mut options = format!("lowerdir={lower}");
     if let Some((upper, work)) = upper {
@@ -238,7 +244,7 @@ fn overlay(lower: &str, upper: Option<(&Path, &Path)>, target: &Path) -> io::Res
         .map_err(io::Error::from)
 }
 
-/// `/etc` or `/var`: the system's, with the host's changes on its disk.
+/// Mounts `/etc` or `/var` as an overlay of the system's directory. Changes go to the host's disk.
 fn layered(plan: &Plan, system: &Path, root: &Path, top: &str) -> io::Result<()> {
     let (upper, work) = (plan.disk.join(top), plan.disk.join(format!("{top}.work")));
     fs::create_dir_all(&upper)?;

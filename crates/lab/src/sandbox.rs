@@ -1,7 +1,8 @@
 //! Namespaces: the sandbox that holds a whole lab, and the hosts in it.
 //!
 //! A lab's processes, mounts, links and files all belong to one set of namespaces, whose PID 1 is
-//! the director. When it exits for any reason, the kernel removes everything else.
+//! the director (the process that controls the lab). When it exits for any reason, the kernel
+//! removes everything else.
 //!
 //! Only the *child* of a process can become PID 1 of a new namespace, so each step re-executes this
 //! program with another subcommand. `lab-sandbox` creates the namespaces and starts the director.
@@ -27,15 +28,15 @@ pub fn reexec(word: &str) -> Command {
     command
 }
 
-/// Puts the calling process (its children, for process namespaces) into new namespaces.
+/// Moves the calling process into new namespaces. A new PID namespace applies only to its children.
 fn unshare(flags: UnshareFlags) -> io::Result<()> {
     // SAFETY: only `UnshareFlags::FILES` can break descriptors that threads share; it is never
     // among the flags of this module.
     unsafe { rustix::thread::unshare_unsafe(flags) }.map_err(io::Error::from)
 }
 
-/// In `lab-sandbox`: makes the sandbox's namespaces, starts `director` as its first process and
-/// waits for it.
+/// In `lab-sandbox`: creates the sandbox's namespaces, starts `lab-director` in them with the
+/// arguments `director`, and waits for it.
 pub fn hold(director: &[String]) -> io::Result<ExitStatus> {
     isolate()?;
     let mut command = reexec("lab-director");
@@ -97,8 +98,8 @@ pub fn spawn_detached(command: &mut Command) -> io::Result<Child> {
     command.process_group(0).spawn()
 }
 
-/// In `lab-host`: makes a host's namespaces, starts `lab-init` in them, prints its process id as
-/// the director sees it, and ends.
+/// In `lab-host`: creates a host's namespaces, starts `lab-init` in them, and prints its PID as the
+/// director sees it.
 pub fn make_host(args: &[String]) -> io::Result<()> {
     unshare(
         UnshareFlags::NEWNS
@@ -163,7 +164,8 @@ pub fn enter(pid: u32, command: &[String]) -> io::Result<ExitStatus> {
     child.wait()
 }
 
-/// The environment of a host's first process; none for a process of a host with namespaces.
+/// The environment of a plain host's first process. `None` if `pid` does not belong to a plain host
+/// (a host without namespaces).
 fn environment_of(pid: u32) -> Option<Vec<(String, String)>> {
     let environ = fs::read(format!("/proc/{pid}/environ")).ok()?;
     let all: Vec<(String, String)> = environ
@@ -174,7 +176,7 @@ fn environment_of(pid: u32) -> Option<Vec<(String, String)>> {
     all.iter().any(|(name, _)| name == paths::ROOT_VARIABLE).then_some(all)
 }
 
-/// A command with a host's environment, in its folder.
+/// Builds a command that runs with a plain host's environment and in its directory.
 fn command_in(environment: Vec<(String, String)>, program: &str) -> Command {
     let mut command = Command::new(program);
     let root = environment.iter().find(|(name, _)| name == paths::ROOT_VARIABLE);
@@ -185,8 +187,8 @@ fn command_in(environment: Vec<(String, String)>, program: &str) -> Command {
     command
 }
 
-/// Reaps every child that has ended; for the first process of a namespace. Waits for one if
-/// `block`. `false` when there are no children at all.
+/// Reaps exited children, as PID 1 of a namespace must. With `block`, it waits for one child;
+/// otherwise it reaps all that have exited. Returns false if there are no children.
 pub fn reap(block: bool) -> bool {
     use rustix::process::{WaitOptions, wait};
     let options = if block { WaitOptions::empty() } else { WaitOptions::NOHANG };
@@ -201,7 +203,7 @@ pub fn reap(block: bool) -> bool {
     }
 }
 
-/// Whether a path is a directory that can be mounted over.
+/// Whether a path is a directory.
 pub fn is_dir(path: impl AsRef<Path>) -> bool {
     path.as_ref().is_dir()
 }

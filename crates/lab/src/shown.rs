@@ -19,7 +19,7 @@ pub struct Example {
 pub fn examples(page: &str) -> Vec<Example> {
     let mut found: Vec<Example> = Vec::new();
     let mut is_fenced = false;
-    // Whether the block of code that this line is in began with a prompt.
+    // Whether the current code block has had a shell prompt.
     let mut is_example = false;
     for line in page.lines() {
         if line.starts_with("```") {
@@ -75,7 +75,8 @@ fn prompt(line: &str) -> Option<Prompt<'_>> {
     before.chars().all(|c| c.is_ascii_alphanumeric()).then_some(Prompt::Shell(rest))
 }
 
-/// Describes where the output differs from the example. Numbers, dates and codes are ignored.
+/// Describes where the actual output (`printed`) differs from the example's (`shown`). Numbers,
+/// dates and join codes are ignored.
 pub fn difference(shown: &[String], printed: &str) -> Option<String> {
     let wanted: Vec<String> = shown.iter().map(|line| normalize(line)).collect();
     let printed: Vec<&str> = printed.lines().collect();
@@ -94,8 +95,9 @@ pub fn difference(shown: &[String], printed: &str) -> Option<String> {
 }
 
 enum Reached {
+    /// All lines match.
     End,
-    /// The furthest pair of lines at which matching failed.
+    /// Matching failed at these indexes of the expected and the actual lines.
     Line(usize, usize),
 }
 
@@ -147,7 +149,7 @@ const DAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
 const MONTHS: [&str; 12] =
     ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
-/// Normalizes what varies between runs: numbers, dates, codes and column widths.
+/// Normalizes what varies between runs: numbers, dates, join codes and column widths.
 fn normalize(line: &str) -> String {
     let indent = line.len() - line.trim_start().len();
     let words: Vec<String> = line.split_whitespace().map(normalize_word).collect();

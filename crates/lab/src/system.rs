@@ -1,5 +1,5 @@
-//! Runs a host on another root file system, such as one made by `debootstrap`. That directory is
-//! never modified; changes go to the host's disk.
+//! Runs a lab host on another root file system (a *system*), such as one made by `debootstrap`.
+//! That directory is never modified; changes go to the host's disk.
 
 use std::fs;
 use std::io;
@@ -23,6 +23,7 @@ const FOLDERS: [&str; 5] = [
 pub fn install(lab: &mut Lab, n: usize, root: &Path, tree: &Path, hide: bool) -> io::Result<()> {
     let disk = lab.host(n).disk().to_owned();
     lab.set_tree(n, tree, hide);
+    // The overlay whiteouts depend on the system and the tree. The next power-on recreates them.
     match fs::remove_dir_all(disk.join("hidden")) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         _ => {}

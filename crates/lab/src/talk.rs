@@ -15,8 +15,11 @@ use corosync_client::{CsError, retry};
 
 const GROUP: &[u8] = b"lab-talk";
 const MAGIC: u32 = 0x7461_6c6b;
+/// Size of the message header: [`MAGIC`], incarnation, message number and kind, each a `u32`.
 const HEAD: usize = 16;
+/// Message kind with a payload.
 const DATA: u32 = 1;
+/// Message kind without a payload: the sender's final message.
 const LAST: u32 = 2;
 /// A message size that forces the client library to fragment.
 const FRAGMENTED_SIZE: usize = 1_200_000;
@@ -33,12 +36,13 @@ struct Options {
     incarnation: u32,
     /// Messages to send at full speed once enough members have joined.
     burst: u32,
+    /// The number of group members to wait for before sending.
     members: usize,
     /// Messages per second after the burst.
     rate: f64,
 }
 
-/// `lab-talk DIR LIFE BURST MEMBERS RATE`.
+/// `lab-talk DIR LIFE BURST MEMBERS RATE`. LIFE is the number of the first incarnation.
 pub(crate) fn main(args: &[String]) -> i32 {
     let options = (|| {
         let [_, dir, incarnation, burst, members, rate] = args else { return None };
@@ -97,16 +101,20 @@ impl From<io::Error> for Error {
 struct Client<'a> {
     options: &'a Options,
     cpg: Cpg,
+    /// The local node ID.
     me: u32,
+    /// One line per event. `m` is a message and `r` a new ring. `j`, `l` and `p` are a member that
+    /// joined, left or was already present.
     record: BufWriter<File>,
     pattern: Vec<u8>,
     /// Current members, as node ID and process ID.
     present: BTreeSet<(u32, u32)>,
-    /// Members whose final message has arrived.
+    /// Nodes whose final message has arrived.
     ended: BTreeSet<u32>,
     is_joined: bool,
     has_sent_last: bool,
     sent: u32,
+    /// How many of the sent messages have been delivered back to this client.
     own: u32,
     delivered: u64,
 }
@@ -146,6 +154,7 @@ impl<'a> Client<'a> {
     fn run(mut self) -> Result<(), Error> {
         let mut next_poll = Instant::now();
         let mut is_over = false;
+        // When the burst ended, and how many messages had been sent by then.
         let mut paced: Option<(Instant, u32)> = None;
         loop {
             if next_poll <= Instant::now() {
@@ -280,7 +289,7 @@ impl<'a> Client<'a> {
         Ok(())
     }
 
-    /// Writes the status file for the director.
+    /// Writes the status file that the test polls.
     fn write_status(&mut self) -> io::Result<()> {
         self.record.flush()?;
         let text = format!(
@@ -297,12 +306,13 @@ impl<'a> Client<'a> {
     }
 }
 
+/// 1 if the process itself joined or left the group, 0 if its node joined or left the ring.
 fn by_itself(reason: Reason) -> u32 {
     u32::from(!matches!(reason, Reason::NodeDown | Reason::NodeUp))
 }
 
-/// Whether the message with this number is fragmented. On every engine, a member that joins between
-/// the fragments misses the message.
+/// Whether the message with this number is fragmented (one in 1000). With our engine and with
+/// Debian's, a member that joins between the fragments misses the message.
 pub(crate) fn is_fragmented(count: u32) -> bool {
     count % 1000 == 397
 }

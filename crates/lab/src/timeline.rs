@@ -5,7 +5,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use crate::lab::Lab;
 
-/// One notable line.
+/// A log line that is shown in the timeline.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Event {
     /// Seconds since the start of the timeline.
@@ -29,7 +29,7 @@ const NOTABLE: &[(&str, &str)] = &[
 ];
 
 /// Parses a log line's time (`Nov 21 03:18:53.123` or `Nov 21 03:18:53 [1234] host …`) as seconds
-/// since local midnight. A run never spans midnight twice.
+/// since local midnight. The date is ignored.
 fn seconds(line: &str) -> Option<f64> {
     let clock = line.split_whitespace().find(|word| word.matches(':').count() == 2)?;
     let mut parts = clock.splitn(3, ':');
@@ -47,7 +47,7 @@ pub fn now() -> f64 {
     day.rem_euclid(86_400.0)
 }
 
-/// Seconds that local time is ahead of UTC, as the hosts' logs have it.
+/// Seconds that local time, which the hosts' logs use, is ahead of UTC.
 fn local_offset() -> f64 {
     let output = std::process::Command::new("date").arg("+%z").output();
     let text = output.map(|o| String::from_utf8_lossy(&o.stdout).trim().to_owned());
@@ -56,7 +56,7 @@ fn local_offset() -> f64 {
     f64::from((number / 100) * 3600 + (number % 100) * 60)
 }
 
-/// The notable lines of all hosts from `moment` (of [`now`]) on, in order.
+/// The events of all hosts since `moment` (a result of [`now`]), sorted by time.
 pub fn since(lab: &Lab, moment: f64) -> Vec<Event> {
     let mut events = Vec::new();
     for host in lab.hosts() {
@@ -74,6 +74,7 @@ pub fn since(lab: &Lab, moment: f64) -> Vec<Event> {
 fn event(line: &str, host: &str, moment: f64) -> Option<Event> {
     let (marker, label) = NOTABLE.iter().find(|(marker, _)| line.contains(marker))?;
     let after = seconds(line)? - moment;
+    // Allow for time stamps that are truncated to milliseconds.
     if after < -0.001 {
         return None;
     }

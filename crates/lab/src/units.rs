@@ -1,4 +1,4 @@
-//! A mock systemd for lab hosts: a D-Bus server that provides only the unit manager.
+//! A mock systemd for lab hosts: a D-Bus server that provides only systemd's manager and units.
 //!
 //! `quorate lab-systemd` listens on the system bus socket and implements what the executor uses:
 //! LoadUnit, StartUnit, StopUnit, RestartUnit, Reload, Subscribe, a unit's ActiveState, and the
@@ -21,6 +21,7 @@ const PREFIX: &str = "/org/freedesktop/systemd1/unit/";
 #[derive(Debug, Default)]
 struct Units {
     running: BTreeMap<String, Child>,
+    /// The id of the last job.
     jobs: u32,
 }
 
@@ -89,6 +90,7 @@ fn serve() -> io::Result<()> {
 fn serve_client(stream: UnixStream, units: &Mutex<Units>) -> io::Result<()> {
     let mut reader = BufReader::new(stream.try_clone()?);
     let mut writer = stream;
+    // D-Bus authentication: accept every command until `BEGIN`.
     loop {
         let mut line = Vec::new();
         reader.read_until(b'\n', &mut line)?;
@@ -131,7 +133,7 @@ fn answer(call: &Message, units: &mut Units) -> (Message, Option<Message>) {
     match call.member.as_str() {
         "Hello" => (returned(vec![Value::Str(":1.1".into())]), None),
         "AddMatch" | "Subscribe" | "Reload" => (returned(vec![]), None),
-        // As systemd does, a unit without a file can be loaded; it is just never active.
+        // As in systemd, a unit without a file can be loaded, but is never active.
         "LoadUnit" => (returned(vec![Value::Path(format!("{PREFIX}{}", escaped(&arg)))]), None),
         "Get" => {
             let object = call.path.strip_prefix(PREFIX).unwrap_or("").to_owned();
@@ -170,8 +172,8 @@ fn answer(call: &Message, units: &mut Units) -> (Message, Option<Message>) {
     }
 }
 
-/// Escapes a unit name for an object path: other bytes than letters and digits become `_` and two
-/// hex digits.
+/// Escapes a unit name for an object path: each byte other than a letter or digit becomes `_` and
+/// two hex digits.
 fn escaped(unit: &str) -> String {
     let plain = |byte: u8| byte.is_ascii_alphanumeric();
     unit.bytes()

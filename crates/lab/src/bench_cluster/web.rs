@@ -13,10 +13,12 @@ use crate::lab::{Lab, address, wait_until};
 const OPEN_PAGES: usize = 100;
 const ROUNDS: usize = 10;
 const DAY_MS: i64 = 86_400_000;
-/// Every host records each probe. One machine cannot do that for more than about this many.
+/// Probes are disabled above this number (resources × nodes). Every host records every probe, and
+/// one machine cannot handle more.
 const PROBES_MAX: usize = 5000;
 
-/// An agent that starts no process. The monitors of 1,000 real ones would occupy two cores.
+/// A resource agent that uses only shell builtins. The monitors of 1,000 real agents would occupy
+/// two cores.
 const AGENT: &str = r#"#!/bin/sh
 state=/run/bench-${OCF_RESOURCE_INSTANCE%%:*}
 case $1 in
@@ -66,6 +68,7 @@ impl Client {
     }
 }
 
+/// A `curl` process that reads server-sent events. It is killed on drop.
 struct Stream(Child);
 
 impl Drop for Stream {
@@ -81,7 +84,7 @@ fn now_ms() -> i64 {
     i64::try_from(since_1970.as_millis()).unwrap_or(0) % DAY_MS
 }
 
-/// The time of an event, in milliseconds since midnight.
+/// The time stamp (`at`) of a JSON event, in milliseconds since midnight.
 fn recorded_ms(line: &str) -> Option<i64> {
     let time = line.split_once("\"at\":\"")?.1.get(11..23)?;
     let parts: Vec<i64> = time.split([':', '.']).filter_map(|part| part.parse().ok()).collect();
@@ -144,6 +147,7 @@ pub(super) fn measure(cluster: &mut Cluster<'_>, resources: usize) -> io::Result
         cluster.run_checked(1, &format!("crm resource {command} probe"))?;
         let (arrived, recorded) = first(&events, recorded_ms)?;
         let (shown, ()) = first(&fragments, |line| line.contains('<').then_some(()))?;
+        // Milliseconds since the event was recorded, also correct across midnight.
         let after =
             |time: i64| ((time - recorded + DAY_MS / 2).rem_euclid(DAY_MS) - DAY_MS / 2) as f64;
         in_api.push(after(arrived));
@@ -171,6 +175,7 @@ fn idle_cost(cluster: &Cluster<'_>) -> io::Result<f64> {
     Ok(Daemons::of(cluster.lab)?.since(&before, cluster.lab).seconds.iter().sum())
 }
 
+/// A field of the web server's `smaps_rollup`, in MiB.
 fn memory(cluster: &Cluster<'_>, field: &str) -> io::Result<f64> {
     let line = format!(
         "awk '$1 == \"{field}:\" {{print $2}}' /proc/$(pgrep -xf 'quorate web')/smaps_rollup"

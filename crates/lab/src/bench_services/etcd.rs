@@ -1,4 +1,4 @@
-//! The part of gRPC that the benchmark needs: small calls, one at a time, without TLS.
+//! A minimal etcd client for the benchmark: small gRPC calls, one at a time, without TLS.
 //!
 //! etcd's JSON gateway would be simpler, but it adds a hop that its own clients do not have.
 
@@ -33,7 +33,7 @@ fn varint(mut number: u64) -> Vec<u8> {
     bytes
 }
 
-/// A field of a protocol buffer.
+/// Encodes a length-delimited protobuf field (wire type 2).
 fn bytes_field(number: u8, bytes: &[u8]) -> Vec<u8> {
     [&[number << 3 | 2], &varint(bytes.len() as u64)[..], bytes].concat()
 }
@@ -49,11 +49,12 @@ pub(super) struct Etcd {
 }
 
 impl Etcd {
-    /// Connects, and takes the lease that locks need.
+    /// Connects, and creates the lease (valid for 600 s) that locks need.
     pub fn connect() -> io::Result<Etcd> {
         let mut socket = TcpStream::connect(ADDRESS)?;
         socket.set_nodelay(true)?;
         socket.set_read_timeout(Some(Duration::from_secs(20)))?;
+        // A 1 GiB flow control window is never exhausted, so it needs no updates.
         let window = frame(WINDOW_UPDATE, 0, 0, &(1_u32 << 30).to_be_bytes());
         let preface = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec();
         socket.write_all(&[preface, frame(SETTINGS, 0, 0, &[]), window].concat())?;
@@ -79,7 +80,8 @@ impl Etcd {
             "/v3lockpb.Lock/Lock",
             &[bytes_field(1, name.as_bytes()), number_field(2, self.lease)],
         )?;
-        // The next run has another lease, so it would block if this key were wrong.
+        // etcd stores the lock under this key. A wrong key would be noticed: the lock would stay
+        // held and block the next run, which has another lease.
         let key = format!("{name}/{:x}", self.lease);
         self.call("/v3lockpb.Lock/Unlock", &[bytes_field(1, key.as_bytes())])
     }
@@ -100,6 +102,7 @@ impl Etcd {
         let headers =
             headers.map(|(name, value)| [vec![0], literal(name), literal(value)].concat());
         let message = fields.concat();
+        // A gRPC message: compression flag, length, payload.
         let body = [&[0], &(message.len() as u32).to_be_bytes()[..], &message].concat();
         let head = frame(HEADERS, END_HEADERS, stream, &headers.concat());
         self.socket
@@ -121,6 +124,7 @@ impl Etcd {
             let [high, middle, low, kind, flags, ..] = header;
             let mut payload = vec![0; u32::from_be_bytes([0, high, middle, low]) as usize];
             self.socket.read_exact(&mut payload)?;
+            // `ACK` and `END_STREAM` are the same bit.
             match (kind, flags & ACK) {
                 (DATA, _) => has_data = true,
                 (HEADERS, END_STREAM) => return Ok(has_data),
