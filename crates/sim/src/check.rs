@@ -8,16 +8,19 @@
 //! - *Virtual synchrony*: nodes that move together from one configuration to the next deliver the
 //!   same messages in between, with the transitional configuration at the same position.
 //!
-//! Messages of several fragments are exempt where a node joined after their first fragment was
-//! sent (upstream's format has no way to repeat it).
+//! An *incarnation* is a node's run from one start to the next crash.
+//!
+//! A fragmented message is exempt on a node that joined after its first fragment was sent, because
+//! upstream's format cannot repeat that fragment.
 
 use crate::node::{Incarnation, MessageId, Seen};
 use base::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 use totem::{ConfigKind, RingId};
 
+/// A violated invariant, with a description of where it occurred.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs)] // The texts in the fields say it.
+#[allow(missing_docs)] // The module documentation lists the invariants.
 pub enum Violation {
     Garbled(String),
     Twice(String),
@@ -54,8 +57,10 @@ fn messages(incarnation: &Incarnation) -> impl Iterator<Item = MessageId> {
 
 fn check_incarnation(incarnation: &Incarnation, found: &mut Vec<Violation>) {
     let mut all = BTreeSet::new();
+    // The last message number of each (sender, incarnation).
     let mut last: BTreeMap<(u32, u32), u32> = BTreeMap::new();
     let mut together: BTreeSet<NodeId> = BTreeSet::new();
+    // Senders that have joined this node's ring. Their fragmented messages may be missing.
     let mut long_gap = BTreeSet::new();
     for seen in &incarnation.seen {
         match seen {
@@ -144,7 +149,8 @@ fn check_members(incarnations: &[Incarnation], found: &mut Vec<Violation>) {
 }
 
 fn check_synchrony(incarnations: &[Incarnation], found: &mut Vec<Violation>) {
-    // (old ring, new ring, survivors) -> deliveries between the two rings
+    // (old ring, new ring, survivors) -> the first node that made this change, and what it
+    // delivered between the two rings. `None` marks the transitional configuration.
     let mut known: BTreeMap<(RingId, RingId, Vec<NodeId>), (String, Vec<Option<MessageId>>)> =
         BTreeMap::new();
     for incarnation in incarnations {

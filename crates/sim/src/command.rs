@@ -86,8 +86,8 @@ fn links_of(seed: u64) -> Links {
     Links { count: 1 + (seed % 3) as u8, policy, encrypted: seed.is_multiple_of(5) }
 }
 
-/// The fixed packet latency, for seeds without jitter. With a longer token rotation, the ring would
-/// not have delivered everything by the end of the run.
+/// The fixed packet latency, for seeds without jitter. A token rotation takes at most 30 ms; with a
+/// longer one, the ring would not deliver everything by the end of the run.
 fn latency_for(seed: u64, nodes: usize) -> Option<Duration> {
     let round = Duration::from_millis([1, 5, 10, 30][(seed / 6 % 4) as usize]);
     (seed % 6 == 3).then(|| round / nodes as u32)
@@ -400,7 +400,7 @@ mod tests {
     /// Seeds for which a cluster once failed to recover:
     ///
     /// - 16: a vote was read before the membership that contained its sender.
-    /// - 248: votes outbid each other.
+    /// - 248: the nodes outbid each other's election votes endlessly.
     /// - 276, 277, 1039: the DC waited for actions of a killed controller.
     /// - 331, 369: a result was lost between a join and the DC's update for it.
     /// - 5016: attributes changed while the CIB manager was down.
@@ -408,6 +408,7 @@ mod tests {
     /// - 7011: the CIB was synchronized from a node that had been offline.
     #[test]
     fn whole_clusters_recover() {
+        // Seed, nodes, faults.
         let once_lost = [
             (16, 2, 12),
             (248, 2, 12),

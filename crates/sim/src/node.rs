@@ -1,6 +1,7 @@
 //! A simulated node: the Totem state machine, persistent storage for the ring number, and a minimal
 //! service. As in corosync, the members exchange barriers after each regular configuration before
-//! application messages flow again.
+//! application messages flow again. Barriers use the Totem group `sync`, application messages the
+//! group `a`.
 
 use crate::transport::{Datagram, Links, Transport};
 use base::{NodeId, Time};
@@ -74,13 +75,15 @@ pub struct Incarnation {
 #[derive(Debug)]
 pub struct Node {
     pub(crate) id: NodeId,
+    /// The Totem state machine (single ring protocol); `None` while powered off.
     pub(crate) srp: Option<Srp>,
     pub(crate) transport: Option<Transport>,
     pub(crate) frozen: bool,
-    /// What arrived while frozen.
+    /// Packets that arrived while the node was frozen: sender index, link, packet.
     pub(crate) inbox: Vec<(usize, u8, totem::Bytes)>,
-    /// The wakeup that is scheduled, so that stale ones are recognised.
+    /// The time of the scheduled wakeup, used to recognize stale wakeup events.
     pub(crate) wakeup: Option<Time>,
+    /// The ring sequence number on disk, which survives a crash.
     stored_seq: u64,
     /// Messages that the ping-pong client has yet to send, each after the previous one is
     /// delivered.
@@ -93,6 +96,7 @@ pub struct Node {
     past: Vec<Incarnation>,
     sync_ring: RingId,
     sync_members: Vec<NodeId>,
+    /// The members whose barrier for `sync_ring` has been delivered.
     sync_seen: BTreeSet<NodeId>,
 }
 
@@ -163,7 +167,7 @@ impl Node {
         self.srp.as_ref().is_some_and(|srp| !srp.waiting_trans_ack())
     }
 
-    /// Multicasts one message of about `size` bytes, if the ring takes it.
+    /// Multicasts one message of about `size` bytes, if Totem has room for it.
     pub(crate) fn send(&mut self, now: Time, size: usize) {
         let Some(srp) = &mut self.srp else { return };
         // As in corosync, applications wait while services synchronize.
@@ -209,6 +213,7 @@ impl Node {
         packets
     }
 
+    /// Passes a Totem packet to the transport. If `to` is `None`, it goes to all other nodes.
     fn post(
         &mut self,
         now: Time,

@@ -24,7 +24,7 @@ pub struct RunConfig {
     pub bad_network: bool,
     /// The fixed packet latency of the healthy network, if it has no jitter.
     pub fixed_latency: Option<Duration>,
-    /// knet's links between the nodes, or the bare network.
+    /// The knet configuration; `None` runs Totem directly on the network.
     pub links: Option<Links>,
     /// Whether to print Totem's log.
     pub verbose: bool,
@@ -39,7 +39,7 @@ pub struct Outcome {
     pub delivered: usize,
     /// Regular configurations, at all nodes together.
     pub configurations: usize,
-    /// Events and checksum: equal for equal seeds.
+    /// The number of events and their checksum. Both are equal for equal seeds.
     pub trace: (u64, u64),
     /// Virtual time that passed.
     pub lasted: Duration,
@@ -57,6 +57,7 @@ fn good_network(run_config: &RunConfig) -> Network {
     }
 }
 
+/// Injects or clears one random fault.
 fn fault(world: &mut World, run_config: &RunConfig) {
     let count = run_config.nodes;
     let pick = world.random.random_range(0..count);
@@ -66,6 +67,7 @@ fn fault(world: &mut World, run_config: &RunConfig) {
         2 | 3 => (0..count).for_each(|index| world.start(index)),
         4 => world.freeze(pick),
         5 => (0..count).for_each(|index| world.thaw(index)),
+        // Split the network in two.
         6 => {
             let side: Vec<bool> = (0..count).map(|_| world.random.random_bool(0.5)).collect();
             for a in 0..count {
@@ -74,6 +76,7 @@ fn fault(world: &mut World, run_config: &RunConfig) {
                 }
             }
         }
+        // Block one direction between two nodes.
         7 => {
             let other = world.random.random_range(0..count);
             world.network.blocked[pick][other] = true;
@@ -85,6 +88,7 @@ fn fault(world: &mut World, run_config: &RunConfig) {
         9 if run_config.bad_network => {
             world.network.delay_max = world.network.delay_min + world.random.random_range(0..9000);
         }
+        // Disconnect or reconnect one knet link, on one node or on all.
         10 | 11 if run_config.links.is_some() => {
             let link =
                 world.random.random_range(0..run_config.links.map_or(1, |links| links.count));
@@ -101,6 +105,7 @@ fn fault(world: &mut World, run_config: &RunConfig) {
     }
 }
 
+/// Runs for `span` while random nodes send messages.
 fn load(world: &mut World, run_config: &RunConfig, span: Duration) {
     let mut left = span;
     while !left.is_zero() {
@@ -173,6 +178,7 @@ pub fn run_ring(run_config: &RunConfig) -> Outcome {
     Outcome {
         violations,
         delivered: seen(|seen| matches!(seen, crate::node::Seen::Message(_))),
+        // Each regular configuration follows a transitional one.
         configurations: seen(|seen| matches!(seen, crate::node::Seen::Config(_))) / 2,
         trace: world.trace(),
         lasted: Duration::from_nanos(world.now().as_nanos()),

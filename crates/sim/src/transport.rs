@@ -32,9 +32,9 @@ pub(crate) struct Datagram {
 /// One node's transport.
 #[derive(Debug)]
 pub(crate) enum Transport {
-    /// Packets are sent unchanged.
+    /// Packets are sent unchanged. `me` is this node's index, and `nodes` the number of nodes.
     Bare { me: usize, nodes: usize },
-    /// Links, heartbeats, fragments.
+    /// Packets pass through the knet state machine.
     Knet(Box<Knet>),
 }
 
@@ -42,7 +42,7 @@ fn address(node: u32, link: u8) -> SocketAddr {
     SocketAddr::from(([10, link, (node >> 8) as u8, node as u8], 5405))
 }
 
-/// A node's address on a link.
+/// The address of the node with index `position` on a link.
 fn source(position: usize, link: u8) -> IpAddr {
     address(position as u32 + 1, link).ip()
 }

@@ -11,7 +11,7 @@ use totem::{Bytes, Config};
 
 /// The capacity of a frozen node's socket buffer, in packets.
 const INBOX: usize = 500;
-/// Packets remembered for tampering.
+/// How many recent packets are kept for tests that corrupt them.
 const RECENT: usize = 64;
 /// Limit on the links between two nodes.
 const LINKS: usize = knet::LINKS as usize;
@@ -21,7 +21,7 @@ const MOST_EVENTS_A_SECOND: u64 = 2_000_000;
 const PATH: usize = 1472;
 /// The delay between a delivery and the ping-pong client's next message.
 const PING_DELAY: Duration = Duration::from_micros(15);
-/// The latency of an immediate wakeup.
+/// The minimum delay before a timer fires, which models process scheduling.
 const SCHEDULING: Duration = Duration::from_micros(20);
 
 /// How the network behaves.
@@ -42,7 +42,7 @@ pub struct Network {
 }
 
 impl Network {
-    /// A good network for `count` nodes.
+    /// A network of `count` nodes without loss, duplicates or partitions.
     pub fn good(count: usize) -> Network {
         Network {
             loss: 0,
@@ -84,14 +84,14 @@ pub struct World {
     next_event: u64,
     config: Config,
     links: Option<Links>,
-    /// Events handled, and a running checksum of what they were: equal for equal seeds.
+    /// The number of events handled and their checksum. Both are equal for equal seeds.
     trace: (u64, u64),
     /// The latest packets, for tests that corrupt them.
     recent: VecDeque<Bytes>,
 }
 
 impl World {
-    /// `count` nodes with ids 1.., all off.
+    /// Creates `count` nodes with ids from 1, all powered off.
     pub fn new(seed: u64, count: usize, config: Config) -> World {
         World {
             network: Network::good(count),
@@ -121,7 +121,7 @@ impl World {
         self.trace
     }
 
-    /// The nodes; number 0 has id 1.
+    /// The nodes; index 0 has id 1.
     pub fn nodes(&self) -> &[Node] {
         &self.nodes
     }
@@ -228,6 +228,7 @@ impl World {
         &self.recent
     }
 
+    /// Advances virtual time by `span` and handles the events that become due.
     pub fn run(&mut self, span: Duration) {
         let end = self.now + span;
         let most = MOST_EVENTS_A_SECOND * (1 + end.as_nanos() / 1_000_000_000);
@@ -296,6 +297,7 @@ impl World {
         }
     }
 
+    /// Puts a datagram on the network, which may drop, duplicate or delay it.
     fn post(&mut self, from: usize, posted: Datagram) {
         let Datagram { to, link, packet } = posted;
         if to >= self.nodes.len() || (self.links.is_some() && packet.len() > PATH) {

@@ -21,9 +21,10 @@ pub(super) enum AgentFault {
 #[derive(Debug, Default)]
 pub(super) struct Running {
     resources: BTreeSet<String>,
-    /// How often each was stopped.
+    /// How often each resource was stopped while it ran.
     stops: BTreeMap<String, u32>,
-    /// Action and resource of each call since the last `take_actions`.
+    /// Action and resource of each call since the last `take_actions`. Monitors, metadata,
+    /// notifications and failed calls are omitted.
     actions: Vec<(String, String)>,
     /// By resource and action.
     faults: BTreeMap<(String, String), AgentFault>,

@@ -1,4 +1,5 @@
-//! Runs the attribute manager's core on a simulated host, in place of its shell.
+//! Runs the attribute manager's core (its state machine) on a simulated host. It replaces
+//! `pacemaker::attrd::shell`, which does the real daemon's I/O.
 
 use std::time::Duration;
 
@@ -14,11 +15,13 @@ use xml::Element;
 use super::engine::{CpgRequest, Daemon, EngineEvent, id_of};
 use super::host::{ATTRD, Env, Host, Port, Queued};
 
+/// The attribute manager with its connections.
 pub(super) struct AttrdSide {
     pub(super) core: Attrd,
     pub(super) group: Group,
     pid: u32,
     cib: CibLink<Calls>,
+    /// The call id of each pending CIB write, and the tag that the core gave the write.
     writes: Vec<(u32, u64)>,
 }
 
@@ -28,6 +31,7 @@ impl AttrdSide {
     }
 }
 
+/// The CIB notifications that the attribute manager subscribes to.
 const KINDS: [&str; 2] = ["cib_refresh_notify", "cib_diff_notify"];
 
 impl Host {

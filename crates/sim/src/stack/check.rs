@@ -45,7 +45,7 @@ fn controllers(cluster: &mut Cluster, problems: &mut Vec<String>) {
     }
 }
 
-/// All nodes have the same CIB.
+/// All nodes have the same CIB. Returns whether that holds.
 fn documents(cluster: &Cluster, problems: &mut Vec<String>) -> bool {
     let digests: Vec<Option<String>> =
         cluster.hosts.iter().map(|host| host.document().map(cib::digest::v2)).collect();
@@ -145,7 +145,7 @@ fn resources(cluster: &Cluster, problems: &mut Vec<String>) {
             problems.push(format!("left to do: {}", line.text));
         }
     }
-    // Like a virtual machine, a connection needs a member that is not in standby.
+    // A remote or guest node is connected only if some member is not in standby.
     let connected = [(cluster.has_remote, REMOTE), (cluster.has_guest, GUEST)]
         .into_iter()
         .filter_map(|(is_there, node)| (is_there && in_service > 0).then_some(node));
@@ -183,7 +183,8 @@ fn is_standby(cib: &Element, name: &str) -> bool {
         })
 }
 
-/// The instance count of each primitive; `None` means one per node. Fence devices are excluded.
+/// The id and expected instance count of each primitive; `None` means one per node. Fence devices
+/// and remote connections are excluded.
 fn expected(cib: &Element) -> Vec<(String, Option<usize>)> {
     let Some(resources) = cib.at(&["configuration", "resources"]) else { return Vec::new() };
     let mut found = Vec::new();

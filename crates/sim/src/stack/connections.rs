@@ -10,6 +10,7 @@ use xml::Element;
 use super::{Cluster, Daemon};
 
 const NODES: usize = 3;
+/// Long enough for the cluster to become idle after a change.
 const SETTLED: Duration = Duration::from_secs(40);
 
 fn meta(more: &str) -> String {
@@ -87,7 +88,7 @@ impl Cluster {
         remote.map_or(Vec::new(), |r| r.running.resources().iter().map(String::as_str).collect())
     }
 
-    /// Which hosts hold a connection.
+    /// The cluster nodes that are connected to the remote or guest node `node`.
     fn holders(&self, node: &str) -> Vec<usize> {
         let holds = |at: &usize| self.remotes.is_held(node, *at);
         (0..NODES).filter(holds).collect()
@@ -104,7 +105,7 @@ const REMOTE: &str = "<primitive id='rem' class='ocf' provider='pacemaker' type=
 const FAR_IS_REMOTE: &str = "<constraints><rsc_location id='l' rsc='far' node='rem' \
     score='INFINITY'/></constraints>";
 
-/// With a remote node that runs `far`.
+/// Like [`cluster`], plus the remote node `rem`, which runs the resource `far`.
 fn with_remote(seed: u64) -> Cluster {
     let mut cluster = cluster(seed);
     let constraints = xml::parse(FAR_IS_REMOTE).unwrap();

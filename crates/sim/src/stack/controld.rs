@@ -33,6 +33,7 @@ pub(super) struct ControldSide {
     fencer_calls: Option<BTreeMap<u32, u64>>,
     last_fencer_call: u32,
     updates: VecDeque<Element>,
+    /// When to try again to send `updates`.
     retry: Option<Time>,
     /// Whether it has subscribed to quorum notifications.
     pub(super) tracks_quorum: bool,
@@ -207,6 +208,7 @@ impl Host {
             Output::StoreLastQuorum(ring) => self.last_quorum = ring,
             Output::Exit(code) => {
                 self.log(env, format!("the controller exits with status {code}"));
+                // 100 is `CrmExit::Fatal`, after which the real pacemakerd does not respawn it.
                 if code == 100 {
                     self.errors.push(format!("{}: the controller gave up", self.name));
                 }

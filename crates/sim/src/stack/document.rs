@@ -26,6 +26,7 @@ const SPECIAL_CHARS: [char; 32] = [
 /// Gives each Dummy resource a parameter with special characters. Inconsistent serialization would
 /// look like a configuration change and restart the resource.
 pub(super) fn add_texts(document: &mut Element, seed: u64) {
+    // The arbitrary constant separates these random numbers from the run's.
     let mut random = StdRng::seed_from_u64(seed ^ 0x0074_6578_7473);
     let Some(resources) = document.at_mut(&["configuration", "resources"]) else { return };
     add_text(resources, &mut random);
@@ -58,9 +59,9 @@ fn add_text(parent: &mut Element, random: &mut StdRng) {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Device {
     pub id: String,
-    /// Empty means all hosts.
+    /// The indexes of the hosts that it can fence. Empty means all hosts.
     pub targets: Vec<usize>,
-    /// Parameters, as `crates/sim/src/stack/power.rs` reads them, and the cluster's own (`pcmk_…`).
+    /// Parameters of the simulated agent (listed in `power.rs`) and of the fencer (`pcmk_…`).
     pub params: Vec<(&'static str, String)>,
 }
 
@@ -168,7 +169,7 @@ impl Fencing {
                 fencing.levels = vec![vec!["f-bad".into()], vec!["f-good".into()]];
                 fencing.options.push(("stonith-timeout", "20s".into()));
             }
-            // Two supplies, a switch for each.
+            // Two power supplies, each with its own device.
             _ => {
                 for supply in 1..=2 {
                     let takes = random.random_range(100..4000);

@@ -63,15 +63,18 @@ pub(super) type Listener = (usize, Daemon);
 pub(super) struct Engine {
     /// Each host's partition; `None` if it is powered off.
     partition: Vec<Option<usize>>,
+    /// Each host's ring sequence number.
     ring: Vec<u64>,
+    /// The highest ring sequence number so far. Each new ring adds 4.
     next_ring: u64,
-    /// Process ids of the members.
+    /// The PID of each daemon that has joined its group.
     joined: BTreeMap<Listener, u32>,
     /// The member list last delivered to each daemon.
     seen: BTreeMap<Listener, Vec<Address>>,
+    /// Each daemon's unprocessed requests, with the PID that sent them.
     posts: BTreeMap<Listener, VecDeque<(u32, CpgRequest)>>,
-    /// Either of two nodes has quorum alone, once it has seen the other (`two_node`, which brings
-    /// `wait_for_all`).
+    /// Corosync's `two_node`, which implies `wait_for_all`: either node has quorum alone, once it
+    /// has seen the other.
     two_node: bool,
     /// Whether a host has seen all others since it came up.
     has_seen_all: Vec<bool>,
@@ -209,7 +212,8 @@ impl Engine {
         events
     }
 
-    /// Assigns new partitions; `None` means powered off. `tracking` hosts get quorum notifications.
+    /// Assigns new partitions; `None` means powered off. Only hosts whose entry in `tracking` is
+    /// true get quorum notifications.
     pub(super) fn repartition(
         &mut self,
         partition: Vec<Option<usize>>,

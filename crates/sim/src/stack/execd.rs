@@ -1,4 +1,5 @@
-//! Runs the executor's core on a simulated host, in place of its shell.
+//! Runs the executor's core (its state machine) on a simulated host, and simulates the real
+//! daemon's I/O. The controller is its only client, with the number 1.
 
 use std::io;
 use std::time::Duration;
@@ -53,6 +54,7 @@ impl Host {
         self.drain_executor(env);
     }
 
+    /// Performs the executor's outputs, and returns its reply to the controller, if any.
     pub(super) fn drain_executor(&mut self, env: &mut Env<'_>) -> Option<Element> {
         let mut answer = None;
         while let Some(output) =
@@ -137,6 +139,7 @@ impl Host {
 
     // --- fence devices --------------------------------------------------------------------------
 
+    /// Passes an action of a fence device resource to the fencer.
     fn ask_about_device(&mut self, env: &mut Env<'_>, job: JobId, call: Call) {
         let is_connected =
             self.daemons.as_ref().is_some_and(|daemons| daemons.fencer_requests.is_some())

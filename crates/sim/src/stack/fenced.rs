@@ -1,4 +1,5 @@
-//! Runs the fencer's core on a simulated host, in place of its shell.
+//! Runs the fencer's core (its state machine) on a simulated host, and simulates the real daemon's
+//! I/O.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,6 +24,7 @@ use super::power::{self, PowerAction};
 /// The delay between attempts to connect to the CIB manager.
 const CIB_RETRY: Duration = Duration::from_millis(200);
 
+/// The fencer with its connections.
 pub(super) struct FencedSide {
     core: Core,
     group: Group,
@@ -45,6 +47,7 @@ pub(super) struct AgentEnd {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Report {
     pub(super) target: usize,
+    /// The agent succeeded, and the fencer received its result.
     pub(super) is_good: bool,
     /// When the agent started.
     pub(super) begun: Time,
@@ -144,7 +147,8 @@ impl Host {
 
     // --- clients --------------------------------------------------------------------------------
 
-    /// Connects a client; false while there is no fencer.
+    /// Connects a client and subscribes it to the notifications `kinds`. Returns false if the
+    /// fencer is not running.
     pub(super) fn connect_fencer(
         &mut self,
         env: &mut Env<'_>,

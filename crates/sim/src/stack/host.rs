@@ -1,4 +1,5 @@
-//! A simulated host: the cores of its daemons, with a queue for each connection.
+//! A simulated host: the cores of its daemons (their state machines, without I/O), with a queue for
+//! each connection.
 //!
 //! Each queue is FIFO and has its own random latency. This explores the event orders that process
 //! scheduling, slow disks and late wakeups can produce.
@@ -35,12 +36,12 @@ use super::power::PowerAction;
 /// How long pacemakerd takes to see that a daemon died and to start it again.
 const RESPAWN: Duration = Duration::from_millis(1000);
 
-/// The CIB manager's clients, by number.
+/// Client numbers, used for connections to the CIB manager and to the fencer.
 pub(super) const CONTROLD: u64 = 1;
 pub(super) const ATTRD: u64 = 2;
 pub(super) const ADMIN: u64 = 3;
 pub(super) const FENCER: u64 = 4;
-/// An additional client of the fencer.
+/// The executor, which is a client of the fencer only.
 pub(super) const EXECD: u64 = 5;
 /// The first client number for administrators who wait for a reply.
 pub(super) const WAITING: u64 = 100;
@@ -91,8 +92,11 @@ pub(super) enum Queued {
     Engine(EngineEvent),
     Xml(Element),
     Document(Arc<Element>),
+    /// The resource agent call that ended.
     Ended(Box<Call>),
+    /// Identifies the agent whose metadata was requested.
     Key(String),
+    /// A power action, with the start time of its fence agent.
     PowerAction(Time, PowerAction),
     AgentEnd(Box<AgentEnd>),
     Nothing,
@@ -139,7 +143,9 @@ pub(super) struct Daemons {
 }
 
 pub(super) struct Host {
+    /// This host's index, from 0.
     pub(super) at: usize,
+    /// The number of hosts in the cluster.
     pub(super) hosts: usize,
     pub(super) has_fencer: bool,
     pub(super) name: String,
@@ -147,6 +153,7 @@ pub(super) struct Host {
     disk: Element,
     /// The controller's file `last-quorum`.
     pub(super) last_quorum: Option<u64>,
+    /// `None` while the host is powered off.
     pub(super) daemons: Option<Daemons>,
     pub(super) running: Running,
     /// It does nothing before this time.
@@ -154,8 +161,11 @@ pub(super) struct Host {
     /// The earliest timer of all daemons. Cached, because every event asks every host for it.
     deadline: Option<Time>,
     queues: BTreeMap<Port, VecDeque<(Time, Queued)>>,
+    /// Requests that the engine has yet to receive, each with its daemon and that daemon's PID.
     pub(super) cpg_requests: Vec<(Daemon, u32, CpgRequest)>,
+    /// Daemons whose death has yet to be reported to the engine.
     pub(super) deaths: Vec<Daemon>,
+    /// A daemon has requested a panic, so the cluster must crash this host.
     pub(super) panicked: bool,
     /// The number of scheduler runs on this host.
     pub(super) plans: u32,
@@ -170,8 +180,10 @@ pub(super) struct Host {
     pub(super) reports: Vec<Report>,
     /// The hosts whose fencing the fencer has reported to its clients as successful.
     pub(super) fenced_hosts: Vec<usize>,
+    /// The resources whose start has begun.
     pub(super) started: Vec<String>,
     pub(super) failed_stops: u64,
+    /// The client numbers of administrators whose CIB change succeeded.
     pub(super) acknowledged: Vec<u64>,
     /// The controller's requests for remote node connections.
     pub(super) orders: Vec<(String, RemoteAction)>,
@@ -343,7 +355,7 @@ impl Host {
         }
     }
 
-    /// A daemon ends or is killed; pacemakerd starts it again.
+    /// Handles a daemon's exit or kill. pacemakerd restarts it after [`RESPAWN`].
     pub(super) fn die(&mut self, env: &mut Env<'_>, party: Daemon) {
         let Some(daemons) = &mut self.daemons else { return };
         match party {
@@ -495,6 +507,7 @@ impl Host {
         self.executor_timeout(env);
     }
 
+    /// The simulated CPU time for elections, as seconds and microseconds: 100 µs per event.
     pub(super) fn age(&self) -> (u64, u64) {
         let work = self.daemons.as_ref().map_or(0, |daemons| daemons.work);
         (work / 10_000, work % 10_000 * 100)
@@ -502,7 +515,8 @@ impl Host {
 
     // --- the CIB manager ----------------------------------------------------------------------
 
-    /// Connects a client. Returns `None` if the CIB manager is not running.
+    /// Connects a client and subscribes it to the notifications `kinds`. Returns `None` if the CIB
+    /// manager is not running.
     pub(super) fn connect_cib(
         &mut self,
         env: &mut Env<'_>,
@@ -553,7 +567,7 @@ impl Host {
         }
     }
 
-    /// Returns the responses to synchronous requests.
+    /// Passes one input to the CIB manager, and returns its responses to synchronous requests.
     fn based_input(&mut self, env: &mut Env<'_>, input: BasedInput<'_>) -> Vec<Element> {
         if let Some(side) = self.based() {
             side.core.handle_input(env.clocks(), input);

@@ -99,8 +99,9 @@ pub(super) struct Invariants {
     /// Per host, the times of faults for which it has not been fenced yet.
     reasons: BTreeMap<usize, Vec<Time>>,
     now: Time,
+    /// The last fencing of each host.
     fencings: BTreeMap<usize, FenceRecord>,
-    /// When each host was last disturbed.
+    /// When the membership of each host's partition last changed.
     quiet: BTreeMap<usize, Time>,
     /// When two hosts last joined the same partition.
     met: BTreeMap<(usize, usize), Time>,
@@ -109,10 +110,12 @@ pub(super) struct Invariants {
     without_status: BTreeSet<usize>,
     /// Acknowledged changes that a majority has held ever since.
     changes: BTreeSet<String>,
+    /// Scheduler runs since the last external event.
     plans: u32,
     plans_in_all: u32,
     n_fencings: BTreeMap<usize, u32>,
     broken: Vec<Violation>,
+    /// The rule and subject (such as a resource or host) of each violation reported so far.
     reported_rules: BTreeSet<(Rule, String)>,
 }
 
@@ -288,8 +291,8 @@ impl Invariants {
             );
             self.report_violation(Rule::ShotTwice, now, &host.to_string(), what);
         }
-        // The result does not show whether the power was cut before or after the host rejoined. The
-        // lost host could therefore be alive, and must be fenced again.
+        // If the host rejoined around the agent's start, the result does not show whether the power
+        // was cut before or after the join. The host could be alive, and must be fenced again.
         if self.met.get(&(by, host)).is_some_and(|at| *at + JOIN_LATENCY > begun) {
             self.allow_fencing(host);
         }
@@ -297,7 +300,8 @@ impl Invariants {
         self.fencings.insert(host, FenceRecord { at: now, by, known_to: here, is_reported: false });
     }
 
-    /// The results of this host's fence agents are lost, so other nodes may repeat their actions.
+    /// Records that the results of this host's fence agents are lost, so other nodes may repeat
+    /// their actions. `leads` means that its fencer was busy, and so may have been an originator.
     pub(super) fn agent_results_lost(&mut self, host: usize, leads: bool) {
         let unheard = |(target, fenced): (&usize, &mut FenceRecord)| {
             let is_unheard = fenced.by == host && !std::mem::replace(&mut fenced.is_reported, true);
@@ -319,7 +323,7 @@ impl Invariants {
         }
     }
 
-    /// A host's CIB manager dies.
+    /// Records that a host's CIB manager died. If the host was alone, the CIB's status is lost.
     pub(super) fn status_lost(&mut self, partitions: &[Option<usize>], host: usize) {
         if neighbours(partitions, host).len() == 1 {
             self.without_status.insert(host);
@@ -333,7 +337,7 @@ impl Invariants {
         lost.into_iter().for_each(|host| self.allow_fencing(host));
     }
 
-    /// An agent has ended on `host`.
+    /// Records the result of a fence agent that ended on `host`.
     pub(super) fn reported(&mut self, partitions: &[Option<usize>], host: usize, report: Report) {
         let fenced = self.fencings.get_mut(&report.target);
         if let Some(fenced) = fenced.filter(|fenced| fenced.by == host && fenced.at >= report.begun)
@@ -361,7 +365,7 @@ impl Invariants {
         }
     }
 
-    /// A host begins to start a resource.
+    /// Checks a resource start on `host` against [`Rule::StartedUnfenced`].
     pub(super) fn started(&mut self, now: Time, host: usize, resource: &str) {
         // Each node has its own instance of a clone.
         if !self.fencing || resource == CLONED {
@@ -381,7 +385,7 @@ impl Invariants {
     }
 }
 
-/// Whether a document has an element with an id among its constraints.
+/// Whether the CIB has the constraint `id`. Each tracked change adds one constraint.
 fn has_change(cib: &Element, id: &str) -> bool {
     cib.at(&["configuration", "constraints"])
         .is_some_and(|constraints| constraints.children().any(|element| element.id() == Some(id)))
@@ -445,7 +449,8 @@ impl Cluster {
         }
     }
 
-    /// A change of the configuration was acknowledged. One that only a minority has may be lost.
+    /// Starts tracking an acknowledged change if a majority has it. Otherwise it may validly be
+    /// lost.
     pub(super) fn acknowledged(&mut self, id: String) {
         let holders = self
             .hosts

@@ -1,4 +1,5 @@
-//! Simulates whole clusters: the daemons' cores on an ideal ring ([`engine`]).
+//! Simulates whole clusters: the daemons' cores (their state machines, without I/O) on an ideal
+//! ring ([`engine`]).
 //!
 //! This tests elections, joins, CIB replication, transitions and attributes; [`crate::world`] tests
 //! the ring itself. Each [`host`] runs the cores of the CIB manager, the scheduler, [`attrd`],
@@ -7,7 +8,8 @@
 //! configuration changes. The [`invariants`] are checked after every event, and the cluster must be
 //! healthy at the end ([`check`]). The application [`services`] undergo the same faults.
 //!
-//! A run is determined by its seed. Scripted tests use [`Scenario`].
+//! A run is determined by its seed. Scripted tests use [`Scenario`]. A host is identified by its
+//! index, usually called `at`; host 0 is named `n1`.
 
 mod agents;
 mod attrd;
@@ -97,11 +99,11 @@ struct Cluster {
     verbose: bool,
     /// The number of events handled, and their checksum.
     trace: (u64, u64),
-    /// Whether the hosts have fencers and their power has switches.
+    /// Whether the hosts have fencers and fence devices.
     has_fencing: bool,
-    /// The network partition that each host is connected to.
+    /// The network partition that each host is connected to, even while it is off or frozen.
     sides: Vec<usize>,
-    /// Whether each host's two supplies have power.
+    /// Whether each of a host's two power supplies is on.
     supplies: Vec<[bool; 2]>,
     /// The supplies that devices have turned off since the host last counted as fenced.
     cut_supplies: Vec<[bool; 2]>,
@@ -109,6 +111,7 @@ struct Cluster {
     last_switched: Vec<Time>,
     boot_mode: Vec<BootMode>,
     devices: Vec<Device>,
+    /// Scheduled boots and thaws, unsorted.
     agenda: Vec<(Time, HostEvent)>,
     invariants: Invariants,
     /// Hosts that run nothing but an executor.
@@ -120,7 +123,7 @@ struct Cluster {
 }
 
 impl Cluster {
-    /// A cluster whose hosts are off.
+    /// A cluster with the standard test CIB. Its hosts are powered off.
     fn of(
         seed: u64,
         hosts: usize,
@@ -238,10 +241,12 @@ impl Cluster {
         }
     }
 
+    /// Whether the host's controller has subscribed to quorum notifications.
     fn tracks(&mut self, at: usize) -> bool {
         self.hosts[at].controld().is_some_and(|side| side.tracks_quorum)
     }
 
+    /// Queues engine events for the daemons that receive them.
     fn deliver(&mut self, notice: Vec<(Listener, EngineEvent)>) {
         for ((at, party), notice) in notice {
             if self.hosts[at].daemons.is_none() {
@@ -258,6 +263,7 @@ impl Cluster {
 
     // --- host faults ---------------------------------------------------------------------------
 
+    /// Each host's partition; `None` if it is powered off.
     fn partitions(&self) -> Vec<Option<usize>> {
         (0..self.hosts.len()).map(|at| self.engine.partition_of(at)).collect()
     }
@@ -309,7 +315,7 @@ impl Cluster {
         self.power_off(at, None);
     }
 
-    /// Cuts a host's power. `fenced` is set if a device did so.
+    /// Cuts a host's power. `fenced` is `Some(at)` if a fence device did so.
     fn power_off(&mut self, at: usize, fenced: Option<usize>) {
         if self.hosts[at].daemons.is_none() {
             return;
@@ -346,7 +352,8 @@ impl Cluster {
         self.with_host(at, |host, env| host.boot(env));
     }
 
-    /// Powers a host on manually, unless it is being fenced.
+    /// Powers a host on manually, unless it is being fenced. A host whose supplies were switched
+    /// off stays off until [`POWER_ON_DELAY`] has passed.
     fn switch_on(&mut self, at: usize) {
         if self.supplies[at] == [false; 2] && self.last_switched[at] + POWER_ON_DELAY <= self.now {
             self.supplies[at] = [true; 2];
@@ -366,6 +373,7 @@ impl Cluster {
 
     /// Applies a power action of an agent that started on host `by` at `begun`.
     fn switch(&mut self, by: usize, begun: Time, power_action: PowerAction) {
+        // The only other target is the remote node.
         if power_action.target >= self.hosts.len() {
             self.log(format!(
                 "{REMOTE} is switched {}",
@@ -390,7 +398,8 @@ impl Cluster {
             for (at, supply) in cut_supplies.iter_mut().enumerate() {
                 *supply |= power_action.supply.is_none_or(|supply| supply == at);
             }
-            // One fencing switches both supplies, whatever they were before.
+            // Fencing a host that is already down counts once both supplies have been switched off,
+            // whatever their earlier state.
             let is_alive = self.hosts[power_action.target].daemons.is_some();
             if !has_power && (is_alive || *cut_supplies == [true; 2]) {
                 *cut_supplies = [false; 2];
@@ -413,6 +422,7 @@ impl Cluster {
         self.services.freeze(self.now, at, span);
         if self.has_fencing && span > TOKEN && self.hosts[at].daemons.is_some() {
             let mut partitions = self.partitions();
+            // Partition numbers from `hosts.len()` up each isolate one frozen host.
             partitions[at] = Some(self.hosts.len() + at);
             self.repartition(partitions);
             self.agenda.push((self.now + span, HostEvent::Thaws(at)));
@@ -519,6 +529,7 @@ impl Cluster {
             };
         }
         let pick = self.random.random_range(0..choices.len());
+        // `mark` is an arbitrary number that identifies the event in the trace checksum.
         let mark = match choices.swap_remove(pick) {
             Choice::HostEvent(at) => {
                 let (_, plan) = self.agenda.swap_remove(at);
@@ -564,7 +575,7 @@ impl Cluster {
         while self.step(until) {}
     }
 
-    /// Values of an attribute in a host's copy of the document, by node.
+    /// A transient attribute's values in a host's CIB, by node.
     fn attribute(&self, at: usize, name: &str) -> BTreeMap<String, String> {
         let mut values = BTreeMap::new();
         let Some(status) = self.hosts[at].document().and_then(|cib| cib.child("status")) else {

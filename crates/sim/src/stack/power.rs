@@ -18,10 +18,11 @@ use agents::fence::Capabilities;
 use rand::RngExt;
 use rand::rngs::StdRng;
 
+/// A fence device switches a host's power on or off.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct PowerAction {
     pub(super) target: usize,
-    /// Which of its supplies; `None` is both.
+    /// The index of the power supply; `None` means both.
     pub(super) supply: Option<usize>,
     pub(super) on: bool,
 }
@@ -54,7 +55,8 @@ pub(super) fn host_of(name: &str) -> Option<usize> {
     name.strip_prefix('n')?.parse::<usize>().ok()?.checked_sub(1)
 }
 
-/// Simulates an agent on a host that cannot reach the switches in `broken`.
+/// Simulates an agent on a host that cannot reach the switches in `broken`. `input` is the agent's
+/// standard input, with `name=value` lines.
 pub(super) fn agent_run(
     input: &str,
     timeout: Duration,

@@ -22,18 +22,19 @@ use super::clock::epoch_at;
 pub(super) enum LinkEvent {
     /// The attempt to connect has ended.
     Opened(Result<Report, Failure>),
-    /// The answer to a command.
+    /// The reply to a command, with the command's tag.
     Reply(u64, Element),
     /// A notification.
     Event(Element),
-    /// It broke.
+    /// The connection broke.
     Lost,
 }
 
-/// A controller's link.
+/// The connection from a controller to a remote node.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Link {
     host: usize,
+    /// The number that the controller gave the connection.
     number: u64,
 }
 
@@ -46,7 +47,9 @@ enum Queued {
 pub(super) struct Remote {
     executor: Option<Executor>,
     pub(super) running: Running,
+    /// The open links, by the executor's client number.
     links: BTreeMap<u64, Link>,
+    /// How many links were ever opened, which is also the last client number.
     n_links: u64,
     /// Sorted by time.
     queue: Vec<(Time, Queued)>,
@@ -76,6 +79,7 @@ impl Remote {
         self.drain(now, tag, random);
     }
 
+    /// Performs the executor's outputs. Replies carry `tag`, and are discarded if it is 0.
     fn drain(&mut self, now: Time, tag: u64, random: &mut StdRng) {
         while let Some(output) = self.executor.as_mut().and_then(Executor::poll_output) {
             let soon = now + Duration::from_micros(random.random_range(100..3000));
@@ -97,7 +101,7 @@ impl Remote {
                 | Output::Kill { .. }
                 | Output::Alert { .. }
                 | Output::CheckWatchdog { .. }
-                // No tools run there.
+                // Simulated remote nodes run no tools, so no IPC is proxied.
                 | Output::ProviderRegistered { .. }
                 | Output::Forward { .. } => {}
             }
@@ -132,6 +136,7 @@ impl Remote {
         }
     }
 
+    /// Reports a client's disconnection to the executor.
     fn left(&mut self, now: Time, client: u64) {
         let Some(executor) = &mut self.executor else { return };
         executor.handle_input(clocks(now), Input::Disconnected { client });
@@ -242,7 +247,8 @@ impl Remotes {
         queued.map(|(at, _)| *at).chain(due).min()
     }
 
-    /// Handles a due event. Returns the event for a controller, if any, with its host.
+    /// Handles a due event. If a controller must receive it, returns the controller's host, the
+    /// remote node, the link number and the event.
     pub(super) fn step(
         &mut self,
         now: Time,

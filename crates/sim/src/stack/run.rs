@@ -36,7 +36,7 @@ pub struct StackConfig {
 pub struct StackOutcome {
     /// Empty if the run passed.
     pub problems: Vec<String>,
-    /// Events and checksum: equal for equal seeds.
+    /// The number of events and their checksum. Both are equal for equal seeds.
     pub trace: (u64, u64),
     /// Virtual time that passed.
     pub lasted: Duration,
@@ -77,7 +77,8 @@ impl Cluster {
         });
     }
 
-    /// Adds a constraint that changes nothing and waits for the answer.
+    /// Adds a constraint with score 0, which affects no resource. Once the CIB manager acknowledges
+    /// it, the invariant checker tracks it.
     fn change(&mut self, at: usize, number: u64) {
         self.log(format!("n{}: change {number}", at + 1));
         let data = Element::new("rsc_location")
@@ -89,7 +90,7 @@ impl Cluster {
         self.administrate_as(WAITING + number, at, Op::Modify, "constraints", data);
     }
 
-    /// `stonith_admin --reboot`, `--fence` or, with `is_confirmed`, `--confirm`.
+    /// Runs `stonith_admin --reboot`, `--fence` or, with `is_confirmed`, `--confirm` on host `at`.
     pub(super) fn ask_fencing(
         &mut self,
         at: usize,
@@ -134,6 +135,7 @@ impl Cluster {
         }
     }
 
+    /// `attrd_updater` on host `at`. Returns false if its attribute manager is not running.
     pub(super) fn set_attribute(&mut self, at: usize, name: &str, value: &str) -> bool {
         let update = Element::new("attrd_update")
             .with("t", "attrd")
@@ -173,6 +175,7 @@ impl Cluster {
         self.with_host(at, |host, env| host.controld_input(env, input));
     }
 
+    /// Sets the standby attribute of `node` through the CIB manager of host `at`.
     pub(super) fn standby(&mut self, at: usize, node: usize, on: bool) {
         let (id, name) = (node + 1, format!("n{}", node + 1));
         let value = if on { "on" } else { "off" };
@@ -186,7 +189,7 @@ impl Cluster {
         }
     }
 
-    /// Takes the agent calls since the last call, as (host, action, resource).
+    /// Returns and clears the recorded resource agent actions, as (host, action, resource).
     pub(super) fn take_actions(&mut self) -> Vec<(String, String, String)> {
         let hosts = self.hosts.iter_mut().map(|host| (host.name.clone(), &mut host.running));
         let remotes = self.remotes.hosts.iter_mut();
@@ -218,6 +221,7 @@ impl Cluster {
         }
     }
 
+    /// Changes `cluster-delay`, as an example of an option that affects no resource.
     fn set_delay(&mut self, at: usize) {
         let text = format!(
             "<cluster_property_set id='cib-bootstrap-options'><nvpair id='o-2' \
@@ -230,6 +234,7 @@ impl Cluster {
         }
     }
 
+    /// Injects a random fault or administrator action. `number` is its position in the run.
     fn fault(&mut self, number: u64) {
         let count = self.hosts.len();
         let pick = self.random.random_range(0..count);
@@ -433,7 +438,7 @@ impl Cluster {
             .find(|at| self.hosts[*at].controld().is_some_and(|side| side.core.is_dc()))
     }
 
-    /// The devices' switches.
+    /// The names of the power switches, which equal the ids of their fence devices.
     fn switches(&self) -> Vec<String> {
         self.devices.iter().map(|device| device.id.clone()).collect()
     }
@@ -488,6 +493,7 @@ impl Cluster {
 
 /// Performs one run.
 pub fn run_stack(run_config: &StackConfig) -> StackOutcome {
+    // The arbitrary constant separates these random numbers from the cluster's.
     let mut rng = StdRng::seed_from_u64(run_config.seed ^ 0x0066_656e_6365);
     let fencing = run_config.fencing.then(|| Fencing {
         has_remote: run_config.remotes || run_config.seed.is_multiple_of(3),
@@ -529,6 +535,7 @@ pub fn run_stack(run_config: &StackConfig) -> StackOutcome {
     for node in 0..run_config.nodes {
         cluster.standby(0, node, false);
     }
+    // Set an attribute on every host, and check below that all CIBs have the values.
     let mut wanted = Vec::new();
     for at in 0..run_config.nodes {
         let value = format!("last-{at}");

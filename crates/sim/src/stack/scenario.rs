@@ -77,7 +77,7 @@ impl Scenario {
         self.cluster.split_network(sides);
     }
 
-    /// What a host does when a device has switched it on again.
+    /// Sets what a host does when a fence device powers it on again.
     pub fn boot_mode(&mut self, host: usize, how: BootMode) {
         self.cluster.boot_mode[host] = how;
     }
@@ -87,7 +87,7 @@ impl Scenario {
         self.cluster.ask_fencing(host, target, "reboot", false);
     }
 
-    /// An action of a resource fails on a host from now on.
+    /// Makes an action of a resource fail on a host from now on.
     pub fn fail_action(&mut self, host: usize, resource: &str, action: &str) {
         self.cluster.hosts[host].running.set_fault(resource, action, Some(AgentFault::Fails));
     }
@@ -120,7 +120,7 @@ impl Scenario {
         self.cluster.administrate(0, op, section, data);
     }
 
-    /// Takes the agent calls since the last call, as (host, action, resource).
+    /// Returns and clears the recorded resource agent actions, as (host, action, resource).
     pub fn actions(&mut self) -> Vec<(String, String, String)> {
         self.cluster.take_actions()
     }

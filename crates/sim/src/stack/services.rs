@@ -1,4 +1,4 @@
-//! Passes the cluster's faults to the simulation of the application services.
+//! Passes the cluster's faults to the simulation of the application services (`quorate-ais`).
 //!
 //! That simulation has its own random numbers and event queue, and returns only its violations.
 //! A seed therefore gives the same run of the resource manager with and without it.
@@ -10,7 +10,7 @@ use base::Time;
 
 use super::engine::Engine;
 
-/// Client actions around each fault. More would add over 10 % to the time of a run.
+/// The number of client actions around each fault. More would add over 10 % to the time of a run.
 const ACTIVITY: usize = 6;
 
 pub(super) struct Services {
@@ -43,7 +43,7 @@ impl Services {
         self.world.freeze(at, now + span);
     }
 
-    /// `at` may be the remote node, which runs no services.
+    /// Reports that host `at` was fenced. `at` may be the remote node, which runs no services.
     pub(super) fn confirm_fencing(&mut self, now: Time, at: usize) {
         if at < self.hosts && self.world.awaits_fencing(at) {
             self.world.advance(now);
