@@ -12,7 +12,7 @@ use crate::layout::is_valid_name;
 
 pub use base::paths::BOOTH_CONF as CONF;
 pub use base::paths::BOOTH_KEY as KEY;
-/// The smallest number of members that keeps a majority when one is lost.
+/// The fewest booth members (sites and arbitrators) that keep a majority when one is lost.
 const MEMBERS_MIN: usize = 3;
 
 /// A cluster, and the floating address at which its booth daemon is reached.
@@ -104,6 +104,7 @@ pub fn conf(sites: &[Site], arbitrator: Option<IpAddr>, tickets: &[String]) -> S
     line("authfile", &KEY);
     for ticket in tickets {
         line("ticket", ticket);
+        // The ticket's lease time, in seconds.
         line("expire", &600);
     }
     text
@@ -125,6 +126,7 @@ pub fn majority_warning(sites: &[Site], arbitrator: Option<IpAddr>) -> Option<St
 pub struct Members {
     sites: Vec<String>,
     arbitrators: Vec<String>,
+    /// The path in `authfile`.
     key: Option<String>,
 }
 

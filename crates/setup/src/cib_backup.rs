@@ -10,7 +10,7 @@ use jiff::tz::TimeZone;
 use xml::Element;
 
 /// The CIB folder, moved to a backup location. Dropping this value without calling
-/// [`CibBackup::commit`] restores the folder.
+/// [`CibBackup::commit`] restores the folder. Holds `None` if the host had no CIB folder.
 #[derive(Debug)]
 pub(crate) struct CibBackup(Option<Moved>);
 
@@ -84,7 +84,7 @@ fn remove(dir: &Path) -> io::Result<()> {
 }
 
 /// Whether the folder holds a configured CIB. One that cannot be read or parsed also counts, and
-/// so do earlier revisions without a `cib.xml`: an administrator may be able to recover them.
+/// so does a folder with only earlier revisions: an administrator may be able to recover them.
 fn has_configuration(dir: &Path) -> bool {
     match fs::read_to_string(dir.join("cib.xml")) {
         Ok(text) => xml::parse(&text).map_or(true, |cib| is_configured(&cib)),

@@ -142,6 +142,7 @@ impl FromStr for JoinCode {
         let mut bytes = Vec::with_capacity(BYTES);
         for eight in digits.chunks(8) {
             let bits = eight.iter().fold(0, |bits, digit| bits << 5 | digit);
+            // Eight characters hold 40 bits: the last five bytes of the `u64`.
             bytes.extend_from_slice(&bits.to_be_bytes()[3..]);
         }
         let (content, checked) = bytes.split_at(BYTES - 1);

@@ -57,6 +57,7 @@ const NOT_ALLOWED: i32 = 77;
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 struct Args {
     command: String,
+    /// The arguments after the subcommand.
     words: Vec<String>,
     links: Vec<String>,
     yes: bool,
@@ -70,7 +71,7 @@ struct Args {
     help: bool,
 }
 
-/// The help text describes these, so the rows have no help of their own.
+/// The options' help strings are empty because [`USAGE`] is the help text.
 const OPTIONS: &[Opt] = &[
     value("link", 'l', "ADDRESS", "", ""),
     value("from", ' ', "DIR", "", ""),
@@ -84,7 +85,7 @@ const OPTIONS: &[Opt] = &[
     flag("help", 'h', "", ""),
 ];
 
-/// Released versions accept `--yes=ANYTHING` and ignore the value.
+/// Strips the value from a flag such as `--yes=ANYTHING`, which released versions accept.
 fn without_flag_value(word: &str) -> &str {
     let is_flag = |long| OPTIONS.iter().any(|row| row.long == long && row.arg == Arg::None);
     match word.split_once('=') {
@@ -96,6 +97,7 @@ fn without_flag_value(word: &str) -> &str {
 fn parse(argv: &[String]) -> Result<Args, UsageError> {
     let words: Vec<&str> = argv.iter().map(|word| without_flag_value(word)).collect();
     let parsed = options::parse(OPTIONS, &words)?;
+    // Reject a lone `-` as an unknown option, unless the command line contains `--`.
     if parsed.rest.iter().any(|word| word == "-") && !words.contains(&"--") {
         return Err(UsageError::Unknown("-".into()));
     }

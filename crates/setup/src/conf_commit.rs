@@ -18,6 +18,7 @@ use std::time::Duration;
 use base::{NodeId, Time};
 use serde::{Deserialize, Serialize};
 
+/// The name of the corosync process group (CPG).
 pub const GROUP: &[u8] = b"quorate-setup";
 /// How long the coordinator waits for the replies of one phase.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(20);
@@ -59,11 +60,11 @@ pub enum CommitMessage {
     /// The node with this id could not leave, for the given reason, and is still in the cluster.
     #[serde(rename = "stays")]
     LeaveFailed(u32, String),
-    /// Asks the node `by` to remove the node `name`.
+    /// Asks the node with the id `by` to coordinate the removal of the node `name`.
     Remove { by: u32, name: String },
-    /// Asks all nodes for their engine's measurements.
+    /// Asks all nodes for the corosync statistics from which a token timeout is chosen.
     RequestMeasurements,
-    /// The reply to `RequestMeasurements`: the keys of [`corosync::measurements`].
+    /// The reply to `RequestMeasurements`: the values of [`corosync::measurements`], by cmap key.
     Measurements(BTreeMap<String, u64>),
 }
 
@@ -203,7 +204,9 @@ pub enum CoordinatorOutput {
 pub struct Coordinator {
     /// The nodes that have not replied in this phase, with their names.
     missing: BTreeMap<NodeId, String>,
+    /// All nodes that take part in the change.
     all: BTreeMap<NodeId, String>,
+    /// Whether the second phase has begun.
     is_applying: bool,
     deadline: Option<Time>,
     outputs: VecDeque<CoordinatorOutput>,

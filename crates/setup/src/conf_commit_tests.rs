@@ -18,7 +18,10 @@ impl Coordinator {
 
 /// Simulated participants with their files, and a coordinator on node 1.
 struct Cluster {
+    /// For each node: its participant, its file, and the other version of the file. That is the
+    /// staged one before `Apply`, and the old one after it.
     participants: BTreeMap<NodeId, (Participant, String, Option<String>)>,
+    /// The id of a node on which staging fails.
     fails_to_stage: Option<u32>,
     fails_to_apply: Option<u32>,
 }

@@ -14,6 +14,7 @@ use crate::machine::{self, ExistingCluster};
 use crate::message::Files;
 use crate::units;
 
+/// The size of a new Pacemaker Remote key, in bytes.
 const REMOTE_KEY_SIZE: usize = 4096;
 
 #[derive(Clone, Debug, Default)]
@@ -127,6 +128,7 @@ fn firewall() -> Option<Finding> {
     let is_active = words.next_back() == Some("active");
     let has_rule = ufw.lines().any(|line| line.starts_with(&PORT.to_string()));
     (is_active && !has_rule).then(|| {
+        // Each of knet's eight links has its own UDP port.
         let last = PORT + 7;
         Finding::warning(
             "firewall",
@@ -136,6 +138,8 @@ fn firewall() -> Option<Finding> {
     })
 }
 
+/// Generates the first node's keys and validates its files. Reuses an existing key for
+/// Pacemaker Remote.
 fn files(draft: &Draft) -> Result<Files, String> {
     let random = |size: usize| {
         let mut bytes = vec![0; size];

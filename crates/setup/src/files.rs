@@ -18,6 +18,7 @@ pub struct NewFile<'a> {
 #[derive(Debug)]
 struct Item {
     target: PathBuf,
+    /// The staged file, until it is renamed into place.
     new: Option<TempFile>,
     /// A hard link to the previous file, for rollback.
     old: Option<PathBuf>,

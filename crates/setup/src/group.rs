@@ -18,6 +18,7 @@ use crate::machine;
 
 const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
 
+/// The size of an HMAC-SHA256 tag, in bytes.
 const MAC_LENGTH: usize = 32;
 
 #[derive(Debug)]
@@ -31,14 +32,17 @@ pub(crate) enum GroupEvent {
 pub(crate) struct Group {
     cpg: Cpg,
     pub(crate) own: Peer,
+    /// The nodes in the current Totem membership.
     ring: Vec<NodeId>,
+    /// The processes in the group.
     peers: Vec<Peer>,
 }
 
 /// Returns the HMAC key and the data to sign.
 ///
-/// Unprivileged users may be able to join the group, but only root can read the ring's key. The
-/// sender's identity is signed too, so that other processes cannot replay a message.
+/// Unprivileged users may be able to join the group, but only root can read corosync's key
+/// (`authkey`). The sender's identity is signed too, so that other processes cannot replay a
+/// message.
 fn mac_input(from: Peer, bytes: &[u8]) -> (hmac::Key, Vec<u8>) {
     let key = hmac::Key::new(hmac::HMAC_SHA256, &machine::ring_key());
     let from = [from.node.0.to_be_bytes(), from.pid.to_be_bytes()].concat();
@@ -126,10 +130,12 @@ impl Group {
         }
     }
 
+    /// Whether the node is in the ring.
     pub(crate) fn has_node(&self, node: NodeId) -> bool {
         self.ring.contains(&node)
     }
 
+    /// Whether another process on that node is in the group, normally `quorate-member.service`.
     pub(crate) fn has_participant(&self, node: NodeId) -> bool {
         self.peers.iter().any(|peer| peer.node == node && *peer != self.own)
     }

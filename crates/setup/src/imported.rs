@@ -24,6 +24,7 @@ pub struct Imported {
     folder: PathBuf,
 }
 
+/// The file in the import folder to which the definitions of the other nodes are written.
 const DEFERRED_FILE: &str = "nodes.crm";
 
 fn read(path: &Path) -> Result<Vec<u8>, String> {
@@ -59,8 +60,9 @@ pub fn imported(folder: &Path, request: &CreateOptions) -> Result<Imported, Stri
     Ok(Imported { draft, others, initial, deferred, folder: folder.to_owned() })
 }
 
-/// Splits off the definitions of other nodes. The cluster fences a node that is defined but has
-/// never been seen, and that host may still be running the old cluster.
+/// Returns the definitions to load now and, separately, those of the nodes other than `own`. The
+/// latter must wait: the cluster fences a node that is defined but has never been seen, and that
+/// host may still be running the old cluster.
 fn split(definitions: &str, own: &str) -> (String, String) {
     let (mut initial, mut deferred) = (String::new(), String::new());
     let mut is_continuation = false;

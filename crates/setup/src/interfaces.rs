@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 
+/// The interface of the default route; IPv4 is preferred. `root` is `/` except in tests.
 pub fn of_default_route(root: &Path) -> Option<String> {
     let v4 = fs::read_to_string(root.join("proc/net/route")).unwrap_or_default();
     let v6 = fs::read_to_string(root.join("proc/net/ipv6_route")).unwrap_or_default();
@@ -43,6 +44,7 @@ fn is_host_only_bridge(root: &Path, dir: &Path) -> bool {
     let ports = fs::read_dir(dir.join("brif")).into_iter().flatten().flatten();
     let is_external = |port: fs::DirEntry| {
         let port = root.join("sys/class/net").join(port.file_name());
+        // A VLAN has a link `lower_NAME` to the interface below it.
         let has_lower = fs::read_dir(&port)
             .into_iter()
             .flatten()

@@ -99,7 +99,8 @@ impl Connection {
     }
 }
 
-/// Joins the cluster of `host` and returns the join code for the next host.
+/// Joins the cluster of `host` and returns the join code for the next host. `links` has the values
+/// of `--link`; if it is empty, the join server selects the addresses.
 ///
 /// # Errors
 /// Changes to this host and the cluster are rolled back, unless the message says otherwise.
@@ -143,7 +144,7 @@ pub fn join(
     if !matches!(reply, Ok(Reply::Refused(_)))
         && let Some(change) = key_change.take()
     {
-        // Keep the key: the cluster may already be using it.
+        // Keep the Pacemaker Remote key even without a reply: the cluster may already be using it.
         change.commit();
     }
     let reply = reply.map_err(|failure| {

@@ -1,5 +1,5 @@
 //! The sockets and threads around [`crate::join_server::JoinServer`]. `quorate-join.service` runs
-//! this as `quorate cluster door` while a join code is valid.
+//! this while a join code is valid, as the internal subcommand `quorate cluster door`.
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
@@ -23,9 +23,9 @@ use crate::{layout, machine, remote, remove, tls};
 
 /// The TCP port. It has the same number as the ring's UDP port.
 pub(crate) const PORT: u16 = 5405;
-/// Passes the first join code to the command that started the service.
+/// This file passes the first join code to the command that started the service.
 pub(crate) use base::paths::JOIN_CODE as CODE_FILE;
-/// Exists during a join and contains the joining host's name.
+/// This file exists during a join and contains the joining host's name.
 pub(crate) use base::paths::JOIN_PENDING_NODE as PENDING_FILE;
 const CONNECTIONS_MAX: usize = 16;
 /// How long a client may take to send its first request.
@@ -44,7 +44,9 @@ struct JoinListener {
     server: JoinServer,
     fingerprint: Fingerprint,
     started: Instant,
+    /// The connections that have not sent a request yet, and when each was opened.
     handshaking: BTreeMap<ConnectionId, (TcpStream, Instant)>,
+    /// For each unanswered request, the channel to its connection's thread.
     replies: BTreeMap<ConnectionId, Sender<Reply>>,
 }
 
@@ -78,6 +80,7 @@ fn write_code(code: &str) -> std::io::Result<()> {
 }
 
 fn accept(listener: &TcpListener, config: &Arc<ServerConfig>, events: &Sender<ConnectionEvent>) {
+    // Each connection thread holds a clone, so the reference count limits the connections.
     let count = Arc::new(());
     for (conn, stream) in (0..).zip(listener.incoming()) {
         let Ok(stream) = stream else {

@@ -33,7 +33,7 @@ pub const START_TIMEOUT: Duration = Duration::from_secs(240);
 /// How many used codes are remembered, to give a better error if one is reused.
 const USED_CODES_MAX: usize = 32;
 
-/// Never reused.
+/// Identifies a client's connection. Ids are never reused.
 pub type ConnectionId = u64;
 
 /// Computes the files for a host that presented a valid code from the given address.
@@ -65,9 +65,10 @@ pub enum Output {
         old: Vec<u8>,
         new: Vec<u8>,
     },
-    /// Add a connection to this remote node, then report with [`Input::RemoteConnected`].
+    /// Add a connection resource for the remote node with this name and address, then report with
+    /// [`Input::RemoteConnected`].
     ConnectRemote(String, IpAddr),
-    /// Roll back a failed join, and reply to the host if it is still connected.
+    /// Remove the named node after its join failed, and reply to it if it is still connected.
     RemoveNode(String, Option<ConnectionId>),
     /// The host has joined. Generate the next code ([`Input::NewCode`]) and send it as the reply.
     Welcome(ConnectionId),
@@ -144,7 +145,7 @@ impl From<Rejection> for Reply {
 pub struct JoinServer {
     /// The current secret and its expiry time.
     code: Option<(Secret, Time)>,
-    /// Each with the name of the host that used it.
+    /// The secrets of used codes, each with the name of the host that used it.
     used_codes: Vec<(Secret, String)>,
     invalid_codes: u32,
     pending: Option<PendingNode>,
@@ -375,7 +376,7 @@ impl JoinServer {
                 outputs.extend(is_node.then_some(Output::RemoveNode(name, None)));
                 return outputs;
             }
-            // The remote daemon is running; only the cluster's connection attempt decides now.
+            // pacemaker-remoted is running, so the join succeeds if the cluster can connect to it.
             Phase::Connecting => {}
         }
         Vec::new()

@@ -115,6 +115,7 @@ fn a_remote_node_changes_no_file() {
     let mut gone = server();
     remote(&mut gone);
     assert_eq!(gone.feed(at(3), Input::Disconnected(1)).len(), 1, "nothing is to be removed");
+    // After each failure, the same code is accepted again.
     for server in [&mut unreachable, &mut failed, &mut gone] {
         remote(server);
     }

@@ -70,7 +70,7 @@ pub(crate) fn is_usable(address: &&LocalAddress) -> bool {
         IpAddr::V4(ip) => !ip.is_link_local(),
         IpAddr::V6(ip) => !ip.is_unicast_link_local(),
     };
-    // Test nodes that share one host do communicate over loopback.
+    // Loopback is usable for test nodes that share one host, each with its own `QUORATE_ROOT`.
     let is_unreachable = address.ip.is_loopback() && !base::paths::is_relocated();
     address.is_up && is_routable && !is_unreachable
 }
@@ -114,7 +114,8 @@ impl Transport {
 }
 
 /// Selects one address per network, skipping host-only interfaces. All have the same family: IPv6
-/// is preferred if `v6` is set, otherwise IPv4. The interface `first` becomes link 0.
+/// is preferred if `v6` is set, otherwise IPv4. The interface `first` becomes link 0. Host-only
+/// interfaces are tunnels and the bridges of local guests.
 pub fn links(
     addresses: &[LocalAddress],
     is_host_only: &dyn Fn(&str) -> bool,
@@ -235,7 +236,7 @@ pub struct LocalNode<'a> {
 }
 
 impl LocalNode<'_> {
-    /// The cluster's links, with this node's address on each.
+    /// The number of each of the cluster's links, with this node's address on it.
     fn links(&self, nodes: &[Node]) -> Vec<(u8, Option<Address>)> {
         let numbers = nodes.first().map(|node| node.addresses.iter().map(|(link, _)| *link));
         let own = |link: u8| {
@@ -340,8 +341,9 @@ pub fn only_own_node(
     Ok((conf.text(), others))
 }
 
-/// Replaces host names in a one-node file with the addresses in `links`. If the user has `chosen`
-/// the links, IP addresses are replaced too. Also returns each link's address and interface.
+/// Replaces host names in a one-node file with the addresses in `links`. If `chosen` is set (the
+/// user gave `--link`), IP addresses are replaced too. Returns the new file, and each link's
+/// address and interface.
 ///
 /// # Errors
 /// There are fewer addresses than links.

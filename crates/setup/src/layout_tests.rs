@@ -105,7 +105,7 @@ fn a_new_node_gets_an_address_on_each_link() {
         addresses: vec![(0, "10.0.0.2".into()), (1, "10.1.0.2".into())],
     };
     assert_eq!(conf.nodes()[1], node);
-    // `two_node` follows the number of nodes.
+    // `two_node` is set only while the cluster has exactly two nodes.
     assert_eq!(conf.get("quorum.two_node").unwrap(), ["1"]);
     let alone = without_node(text.as_bytes(), "m2").unwrap();
     let alone = Conf::parse(&alone).unwrap();

@@ -31,6 +31,7 @@ pub(crate) const TOOL: &str = "quorate";
 const INTERRUPTS: [i32; 3] = [libc::SIGINT, libc::SIGTERM, libc::SIGHUP];
 const START_TIMEOUT: Duration = Duration::from_secs(90);
 
+/// This host's node name (`uname -n`).
 pub(crate) fn name() -> String {
     Machine.nodename()
 }
@@ -87,7 +88,7 @@ impl ExistingCluster {
     }
 
     /// Why the host cannot be used for another cluster. Packages install a default cluster with one
-    /// node and no resources, which may be replaced.
+    /// node and no resources, which may be replaced. The text has the form `REASON; ADVICE`.
     pub(crate) fn conflict(&self) -> Option<String> {
         let (name, nodes) = (&self.name, self.nodes.join(", "));
         let what = if self.nodes.len() > 1 {
@@ -106,12 +107,13 @@ fn key_path(conf: &[u8]) -> String {
     named.unwrap_or_else(|| key::PATH.to_owned())
 }
 
-/// Empty if the key does not exist or cannot be read.
+/// Corosync's key (`authkey`). Empty if it does not exist or cannot be read.
 pub(crate) fn ring_key() -> Vec<u8> {
     fs::read(key_path(&file::read().unwrap_or_default())).unwrap_or_default()
 }
 
-/// The local host as if the key were already written, for validating a configuration in advance.
+/// The local host as if corosync's key were already written, for validating a configuration in
+/// advance.
 struct WithKey<'a> {
     path: String,
     key: &'a [u8],
@@ -141,7 +143,7 @@ impl corosync_conf::host::Host for WithKey<'_> {
     }
 }
 
-/// The engine does not start if its log folder is missing. An imported configuration may use one,
+/// Corosync does not start if its log folder is missing. An imported configuration may use one,
 /// such as `/var/log/cluster`, that only the old packages created.
 fn make_log_folder(conf: &[u8]) -> Result<(), String> {
     let logs = Conf::parse(conf).ok().and_then(|conf| conf.get("logging.logfile").ok());
@@ -309,7 +311,7 @@ fn wait_until_online(conf: &[u8], is_interrupted: &dyn Fn() -> bool) -> Result<(
     }
 }
 
-/// Also removes staged copies that a killed command left in the same folder.
+/// Removes the file if it exists, and staged copies that a killed command left in the same folder.
 fn remove_file(path: &str) -> Result<(), String> {
     if let Some(dir) = Path::new(path).parent() {
         files::remove_leftovers(dir);
@@ -322,7 +324,7 @@ fn remove_file(path: &str) -> Result<(), String> {
     }
 }
 
-/// A host must not keep this key after leaving the cluster.
+/// Removes the Pacemaker Remote key, which a host must not keep after leaving the cluster.
 pub(crate) fn remove_remote_key() -> Result<(), String> {
     remove_file(&REMOTE_KEY)
 }

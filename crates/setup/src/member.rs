@@ -1,6 +1,6 @@
 //! `quorate cluster member`, which `quorate-member.service` runs on every node. Does the I/O for
 //! [`crate::conf_commit::Participant`] and carries out requests to leave, to remove a node or to
-//! send the engine's measurements.
+//! send the corosync statistics from which a token timeout is chosen ("measurements").
 
 use std::process::{Command, Stdio};
 use std::sync::mpsc::{Receiver, Sender, channel};
@@ -94,6 +94,7 @@ fn spawn_removal(name: String, failures: Sender<(String, String)>) {
     });
 }
 
+/// Sends each failed removal to the group, where the node that asked to leave waits for it.
 fn report_failures(group: &mut Group, failures: &Receiver<(String, String)>) -> Result<(), String> {
     for (name, reason) in failures.try_iter() {
         let nodes = crate::nodes::from_conf(&file::read()?, None)?;

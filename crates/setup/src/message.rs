@@ -2,7 +2,7 @@
 //! each.
 //!
 //! A message is a 4-byte big-endian length followed by JSON. Unknown fields are ignored, so later
-//! releases can add some.
+//! releases can add some. The `rename` attributes keep the names that released versions use.
 
 use std::io::{self, Read, Write};
 use std::net::IpAddr;
@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::code::Secret;
 
+/// The version of the join protocol.
 pub const PROTOCOL: u32 = 1;
 /// Size limit in bytes. It is small because requests are read before authentication.
 pub const REQUEST_MAX: usize = 16 << 10;

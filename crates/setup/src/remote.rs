@@ -102,13 +102,13 @@ fn is_online(cib: &Element, name: &str) -> bool {
         .any(|state| MembershipAttr::Ring.is_member(state))
 }
 
-/// Checks that GnuTLS is installed. The remote daemon and the controller load it at run time.
+/// Checks that GnuTLS is installed. pacemaker-remoted and the controller load it at run time.
 pub(crate) fn check() -> Result<(), String> {
     gnutls::available().map_err(|error| error.to_string())
 }
 
-/// Installs the key for remote nodes and starts the remote daemon. Commit the result once the cluster has
-/// connected; dropping it restores the old key.
+/// Installs the Pacemaker Remote key and starts the remote daemon. Commit the result once the
+/// cluster has connected; dropping it restores the old key.
 pub(crate) fn become_remote(key: &[u8]) -> Result<FileTransaction, String> {
     let change = machine::stage_remote_key(key)?.apply()?;
     let started = units::systemctl(&["enable", "--quiet", UNIT])

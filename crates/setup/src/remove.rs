@@ -128,6 +128,8 @@ pub fn leave(force: bool) -> Result<(), String> {
     }
     let mut group = Group::join()?;
     let id = group.own.node;
+    // Another node must coordinate the removal, because corosync on this one stops before the
+    // change is applied.
     let by = nodes.keys().find(|node| **node != id && group.has_node(**node)).ok_or_else(|| {
         "no other node is running. Start one, or use --force to leave without notifying the others"
             .to_owned()
@@ -150,6 +152,7 @@ pub fn leave(force: bool) -> Result<(), String> {
     }
 }
 
+/// Leaving deletes `corosync.conf`. If the file still exists, corosync stopped for another reason.
 fn check_has_left() -> Result<(), String> {
     if file::PATH.path().exists() {
         return Err(

@@ -27,7 +27,8 @@ pub struct SbdOptions {
     pub watchdog: Option<String>,
 }
 
-/// The path of the settings file on this host.
+/// The path of the settings file on this host. If none exists yet, it is in `/etc/default` if that
+/// folder exists, otherwise in `/etc/sysconfig`.
 pub(crate) fn settings() -> &'static str {
     let existing = SETTINGS.into_iter().find(|place| place.path().exists());
     let has_default = SETTINGS[0].path().parent().is_some_and(Path::exists);
@@ -63,7 +64,8 @@ pub fn prepare(request: &SbdOptions, confirm: &dyn Fn(&str) -> bool) -> Result<V
                 "{device} was not initialized for sbd: overwriting it was not confirmed"
             ));
         }
-        // The target counts as fenced after msgwait (-4), so allow twice the watchdog timeout (-1).
+        // A node counts as fenced after `msgwait` (option -4), so set that to twice the watchdog
+        // timeout (option -1).
         let (wait, timeout) = ((2 * WATCHDOG_TIMEOUT).to_string(), WATCHDOG_TIMEOUT.to_string());
         run(PROGRAM, &["-4", &wait, "-1", &timeout, "-d", device, "create"])?;
     }

@@ -1,5 +1,6 @@
-//! Collects the engines' measurements and changes the token timeout on all nodes, for `quorate
-//! doctor --apply`.
+//! Collects each node's measurements and changes Totem's token timeout on all nodes, for `quorate
+//! doctor --apply`. Measurements are the statistics of the engine (the corosync daemon) from which
+//! a timeout is chosen, such as round-trip times and the longest pause.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -13,7 +14,8 @@ use crate::conf_commit::CommitMessage;
 use crate::group::{Group, GroupEvent};
 use crate::{layout, nodes, remove};
 
-/// Earlier releases ignore the request, so this is also how long it takes to recognize them.
+/// How long to wait for measurements. A node with an earlier release ignores the request, so it
+/// always causes the full wait.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the engines may take to report the new timeout.
 const RELOAD_TIMEOUT: Duration = Duration::from_secs(10);
@@ -25,7 +27,8 @@ pub(crate) fn run_doctor(argv: &[String]) -> i32 {
     doctor::run(argv, &mut LiveNodes::default())
 }
 
-/// Joins the group at the first use, since the doctor must work without a running engine.
+/// The nodes of the running cluster. Joins the process group only at the first use, because
+/// `quorate doctor` must also work while corosync is stopped.
 #[derive(Default)]
 struct LiveNodes(Option<Group>);
 
@@ -54,7 +57,7 @@ impl Nodes for LiveNodes {
         let old = file::read()?;
         let new = layout::with_token(&old, timeout_ms).map_err(|error| error.to_string())?;
         remove::change_and_reload(self.group()?, &old, &new, None, &mut |_| Ok(()))?;
-        // A reload reports only the local engine's result.
+        // A reload reports only the local engine's result, so poll until all nodes use the timeout.
         let until = Instant::now() + RELOAD_TIMEOUT;
         let uses_it = |report: &NodeReport| match report {
             NodeReport::Measured(new) => new.timeout_ms == u64::from(timeout_ms),
@@ -78,7 +81,7 @@ impl Nodes for LiveNodes {
     }
 }
 
-/// Returns the replies that arrive in time. An engine that measures nothing has `None`.
+/// Returns the replies that arrive in time. `None` means that the engine has no measurements.
 fn request_measurements(
     group: &mut Group,
     listed: &BTreeMap<NodeId, String>,

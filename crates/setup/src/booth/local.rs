@@ -17,7 +17,7 @@ const UNIT: &str = "booth@booth.service";
 /// Hex encoding doubles this to 64 characters, which is booth's limit.
 const KEY_BYTES: usize = 32;
 
-/// `booth.conf` and the optional key, shared by all members.
+/// `booth.conf` and the optional key, which all sites and the arbitrator share.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Files {
     pub conf: Vec<u8>,

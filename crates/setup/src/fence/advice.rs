@@ -149,6 +149,7 @@ mod tests {
         Host { kind, instance: None, bmc: None, watchdogs: vec![], disks: vec![] }
     }
 
+    /// The agent in each proposal's last line, `quorate cluster add-fence AGENT …`.
     fn agents(host: &Host) -> Vec<String> {
         let last = |proposal: Proposal| {
             let words = proposal.lines.last()?.split(' ').map(str::to_owned).collect::<Vec<_>>();

@@ -40,7 +40,8 @@ pub struct Device {
 }
 
 impl Device {
-    /// Parses `NAME=VALUE` parameters and `NODE[=ALIAS]` targets.
+    /// Parses the `NAME=VALUE` parameters in `words` and the `NODE[=ALIAS]` targets in `nodes`.
+    /// `name` overrides the default resource id.
     pub fn read(
         agent: &str,
         words: &[String],
@@ -162,7 +163,8 @@ impl Device {
     }
 }
 
-/// Whether this is a two-node cluster whose nodes would fence each other simultaneously.
+/// Whether this is a two-node cluster without a fencing delay. Its nodes would fence each other
+/// simultaneously when they lose contact.
 pub fn lacks_delay(cib: &Element) -> bool {
     let is_delay = |e: &Element| e.get("name").is_some_and(|name| name.starts_with("pcmk_delay_"));
     node_names(cib).len() == 2 && !cib.descendants().any(is_delay)

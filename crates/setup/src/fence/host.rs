@@ -47,6 +47,7 @@ pub struct Disk {
     pub bus: &'static str,
     /// In bytes.
     pub size: u64,
+    /// Whether the disk has an sbd header.
     pub is_sbd: bool,
 }
 
@@ -57,7 +58,8 @@ pub struct Host {
     pub instance: Option<String>,
     pub bmc: Option<Bmc>,
     pub watchdogs: Vec<Watchdog>,
-    /// Writable disks on a shared bus that have no partitions or holders.
+    /// Writable disks on a shared bus that are blank or have an sbd header. Disks with partitions
+    /// or holders (devices stacked on them, such as LVM volumes) are omitted.
     pub disks: Vec<Disk>,
 }
 
@@ -185,7 +187,7 @@ fn disks(root: &Path) -> Vec<Disk> {
 }
 
 /// Whether the first megabyte is readable and all zeros. A file system or volume that another node
-/// uses has no partition and no holder on this one, but it has its signature there.
+/// uses may have no partition or holder on this node, but has a signature in that megabyte.
 fn is_blank(device: &Path) -> bool {
     let mut start = Vec::new();
     let read = fs::File::open(device).and_then(|file| file.take(1 << 20).read_to_end(&mut start));

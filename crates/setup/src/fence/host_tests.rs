@@ -40,6 +40,7 @@ const DMI: &str = "sys/class/dmi/id";
 
 #[test]
 fn the_firmware_names_the_hypervisor() {
+    // `more` is the name and the content of a further DMI file; `x` is a placeholder.
     for (vendor, product, more, kind) in [
         ("QEMU\n", "Standard PC (Q35 + ICH9, 2009)", ("x", ""), Kind::Kvm),
         ("Red Hat", "KVM", ("x", ""), Kind::Kvm),

@@ -74,8 +74,9 @@ pub struct Added {
     pub delay: Option<String>,
 }
 
-/// Tests a device and adds it to the cluster. `progress` is called for each test that passes. On
-/// failure, the configuration is unchanged.
+/// Tests a device and adds it to the cluster. The first four arguments are those of
+/// [`Device::read`]. `progress` is called for each test that passes. On failure, the configuration
+/// is unchanged.
 pub fn add(
     agent: &str,
     words: &[String],
