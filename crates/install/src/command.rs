@@ -180,7 +180,7 @@ fn do_install(args: &Args) -> io::Result<()> {
     }
     if !args.enable.is_empty() {
         let mut words = vec!["enable"];
-        // The services of another root folder cannot be started from here.
+        // Services can be started only on the running system, not under `--root DIR`.
         let starts = args.now && machine.is_this_host();
         if starts {
             words.push("--now");

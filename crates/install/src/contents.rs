@@ -39,10 +39,11 @@ pub enum Content {
     Settings(Cow<'static, [u8]>),
 }
 
-/// The files of `share/`: path, text, whether it is executable.
+/// The files of the repository's `share/` folder, embedded at build time: the path relative to `/`,
+/// the content, and whether the file is executable.
 const SHARE: &[(&str, &[u8], bool)] = include!(concat!(env!("OUT_DIR"), "/share.rs"));
 
-/// Folders whose files contain absolute paths of programs.
+/// Folders whose files contain absolute paths of programs, which must be adapted to the prefix.
 const PREFIX_DEPENDENT: [&str; 2] = ["usr/lib/systemd/", "etc/logrotate.d/"];
 
 /// Lists all files in installation order: the executable comes before the links to it.

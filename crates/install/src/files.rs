@@ -16,7 +16,7 @@ use md5::{Digest, Md5};
 use crate::contents::{Content, Entry};
 use crate::prefix::Prefix;
 
-/// Relative to the prefix.
+/// The manifest's path, relative to the prefix.
 const MANIFEST: &str = "share/quorate/installed";
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -31,6 +31,7 @@ pub struct Outcome {
     pub foreign: Vec<PathBuf>,
 }
 
+/// The digest of each installed file, by its path on the target system.
 type Manifest = BTreeMap<PathBuf, String>;
 
 /// Returns an empty manifest if nothing is installed.
@@ -46,7 +47,8 @@ pub fn read_manifest(root: &Path, prefix: &Prefix) -> io::Result<Manifest> {
     Ok(text.lines().filter_map(line).collect())
 }
 
-/// The entries that already exist but do not come from an earlier installation.
+/// The entries that already exist but do not come from an earlier installation. Settings files are
+/// omitted, because they are never replaced.
 pub fn conflicting_files(
     root: &Path,
     prefix: &Prefix,

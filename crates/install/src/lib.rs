@@ -2,7 +2,7 @@
 //!
 //! * [`contents`]: the list of files for a given [`prefix`]. Installations, packages and test hosts
 //!   are all built from it.
-//! * `libraries`: the C libraries, the only files that are not in the executable.
+//! * `libraries`: the AIS C libraries (`libSa*`), the only files that are not in the executable.
 //! * [`files`]: writes those files under a root folder, records them, and removes them again.
 //! * [`machine`]: accounts, folders, systemd, and queries to the package manager.
 //! * [`command`]: `quorate install` and `quorate uninstall`.

@@ -1,5 +1,5 @@
-//! The C libraries of the application services. The executable does not contain them, so that it
-//! can be built without them.
+//! The C libraries of the AIS services (`libSaLck` and others, as in OpenAIS). The executable does
+//! not contain them, so that it can be built without them.
 
 use std::borrow::Cow;
 use std::fs;
@@ -22,8 +22,8 @@ const LIBRARIES: [(&str, u32); 7] = [
 ];
 
 /// The libraries with their links and pkg-config files. They come from the folder where `make`
-/// builds them, or from the installation that this executable belongs to. Otherwise those below
-/// `root` are kept.
+/// builds them, or from the installation that this executable belongs to. If neither has a library,
+/// the copy installed below `root` is listed, so that an update does not remove it.
 pub(crate) fn entries(root: &Path, prefix: &Prefix) -> io::Result<Vec<Entry>> {
     let program = fs::read_link("/proc/self/exe")?;
     let (built, installed) =

@@ -70,7 +70,7 @@ impl Machine {
         Ok(created)
     }
 
-    /// Creates the group and the user with the shadow tools or BusyBox.
+    /// Creates the group and the user with `groupadd` and `useradd`, or BusyBox's equivalents.
     fn make_account(&self) -> io::Result<Vec<String>> {
         let (group, user) = (self.gid(GROUP).is_ok(), self.uid(USER).is_ok());
         let release = ["/etc/os-release", "/usr/lib/os-release"]
@@ -113,7 +113,8 @@ impl Machine {
         Ok(created)
     }
 
-    /// Tries the first command with the reserved id. If that fails, lets the system choose the id.
+    /// Tries the first command with `option` set to the reserved `id`. If that fails or `id` is
+    /// empty, lets the system choose the id.
     fn run_with_id(&self, commands: &[&[&str]], option: &str, id: &str) -> io::Result<()> {
         if let Some((first, _)) = commands.split_first().filter(|_| !id.is_empty()) {
             let mut words = vec![first[0], option, id];
@@ -166,6 +167,7 @@ impl Machine {
         self.id_in("/etc/group", name).ok_or_else(|| missing("group", name))
     }
 
+    /// Looks up the numeric id of `name` in the target's `/etc/passwd` or `/etc/group`.
     fn id_in(&self, file: &str, name: &str) -> Option<u32> {
         let text = fs::read_to_string(below(&self.root, Path::new(file))).ok()?;
         let mut lines = text.lines().map(|line| line.split(':'));
@@ -277,7 +279,8 @@ fn reserved_id(release: &str) -> Option<&'static str> {
     }
 }
 
-/// Parses the package names from `NAME, NAME:ARCH: /path`. Lines about diversions yield none.
+/// Parses the package names from a line of `dpkg-query --search`: `NAME, NAME:ARCH: /path`. Lines
+/// about diversions yield none.
 fn packages_in(line: &str) -> Vec<&str> {
     match line.rsplit_once(": ") {
         Some((names, _)) if !names.contains(' ') || names.contains(", ") => {
@@ -291,6 +294,7 @@ fn missing(kind: &str, name: &str) -> io::Error {
     io::Error::new(io::ErrorKind::NotFound, format!("this system has no {kind} {name}"))
 }
 
+/// The folders that the `tmpfiles.d` files among the entries list.
 fn wanted_folders(entries: &[Entry]) -> Vec<folders::Folder> {
     let lists = entries.iter().filter_map(|entry| match &entry.content {
         Content::File { text, .. } if entry.path.parent()?.ends_with("tmpfiles.d") => {
