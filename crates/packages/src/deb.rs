@@ -57,7 +57,8 @@ fn release(index: &str) -> String {
     )
 }
 
-/// Only the executable depends on the architecture, but we declare what Debian's packages do.
+/// Only the executable depends on the architecture. Even so, a package is `all` only if Debian's
+/// package of that name is.
 fn architecture(package: &Package) -> &'static str {
     match (package.name, std::env::consts::ARCH) {
         ("pacemaker-common" | "pacemaker-resource-agents" | "crmsh", _) => "all",
@@ -173,8 +174,10 @@ fn archive(package: &Package, files: &[File], control_file: &str) -> io::Result<
         ("control.tar.xz", control.packed()?),
         ("data.tar.xz", data.packed()?),
     ] {
+        // The header of an `ar` member: name, time, uid, gid, mode (octal digits) and size.
         writeln!(out, "{name:<16}{MTIME:<12}{:<6}{:<6}{:<8}{:<10}`", 0, 0, 100_644, bytes.len())?;
         out.extend(&bytes);
+        // Members begin at even offsets.
         if out.len() % 2 == 1 {
             out.push(b'\n');
         }
@@ -182,8 +185,8 @@ fn archive(package: &Package, files: &[File], control_file: &str) -> io::Result<
     Ok(out)
 }
 
-/// Debian 12 packages install units under `/lib`. dpkg is unaware that this links to `/usr/lib`, so
-/// using the other path would make it delete the file during the upgrade.
+/// Moves units to `/lib`, where Debian 12's packages have them. dpkg ignores that `/lib` links to
+/// `/usr/lib`: if our path differed, it would delete our file when it removes the old package's.
 fn packaged_path(path: &str) -> String {
     match path.strip_prefix("/usr/lib/systemd/") {
         Some(rest) => format!("/lib/systemd/{rest}"),

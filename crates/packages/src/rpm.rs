@@ -10,11 +10,12 @@ use crate::scripts;
 use crate::table::{PACKAGES, PROGRAM, Package};
 use crate::tree::{Content, File, required_glibc};
 
+/// Makes our versions sort above the distribution's.
 const EPOCH: u32 = 1;
 const IS_64_BIT: bool = cfg!(target_pointer_width = "64");
 
 /// Writes the packages to `folder` and returns their file names. `packages` has the Debian packages
-/// with their files; those with the same RPM name are the parts of one RPM package. `files` is the
+/// with their files; those with the same RPM name are merged into one RPM package. `files` is the
 /// whole installed tree. It includes the settings in `/etc`, which the lists in `packages` omit.
 pub fn write_all(
     packages: &[(&'static Package, Vec<File>)],
@@ -81,7 +82,8 @@ fn build(
             builder.provides(Dependency::any(*provided));
         }
         for file in tree.iter().filter(|file| package.has_settings(&file.path)) {
-            // Unless we own these files, rpm removes them with the package that ours replaces.
+            // Our package must own the settings files. Otherwise rpm removes them together with
+            // the distribution's package that it replaces.
             if let Content::Regular { bytes, .. } = &file.content {
                 let path = file.path.replace("/etc/default/", "/etc/sysconfig/");
                 let options = FileOptions::new(path).permissions(0o644).config().noreplace();
@@ -139,9 +141,9 @@ fn build(
     builder.build()
 }
 
-/// The check that Quorate supports the cluster's feature set. It runs before rpm changes anything.
-/// rpm skips a package whose script fails but still installs the others, so every package has the
-/// check. Only the package `quorate` prints the reason (`is_verbose`).
+/// The `%pretrans` script: checks that Quorate supports the cluster's feature set before rpm
+/// changes anything. rpm skips a package whose script fails but still installs the others, so every
+/// package has the check. Only the package `quorate` prints the reason (`is_verbose`).
 /// The script is wrapped in Lua because a system that is being bootstrapped has no shell yet.
 fn pretrans(is_verbose: bool) -> Scriptlet {
     let quiet = if is_verbose { "" } else { "exec >/dev/null 2>&1\n" };
@@ -154,7 +156,7 @@ fn pretrans(is_verbose: bool) -> Scriptlet {
     Scriptlet::new(lua).prog(vec!["<lua>"])
 }
 
-/// Its timestamp records the start of the rpm transaction.
+/// A file whose timestamp records the start of the rpm transaction, for [`POSTTRANS`].
 const TRANSACTION_MARKER: &str = "/run/quorate-swap";
 
 /// Runs after rpm has removed the packages that ours replace. Restores modified settings, which rpm
@@ -191,6 +193,7 @@ fn library_capabilities(path: &str, bytes: &[u8]) -> Vec<String> {
     let Some(soname) = path.strip_prefix("/usr/lib/").and_then(|it| it.strip_suffix(".0.0")) else {
         return Vec::new();
     };
+    // The library's ELF symbol version.
     let version = bytes.split(|byte| *byte == 0).find(|text| text.starts_with(b"OPENAIS_"));
     let version = String::from_utf8_lossy(version.unwrap_or_default());
     match IS_64_BIT {

@@ -15,7 +15,8 @@ pub fn can_join() -> String {
     join_check("/var/lib/pacemaker/cib/cib.xml", "pacemakerd")
 }
 
-/// The cluster counts as running if a process named `daemon` exists.
+/// The script of [`can_join`]. The cluster counts as running if a process with the name in `daemon`
+/// exists.
 fn join_check(cib_file: &str, daemon: &str) -> String {
     let version = env!("CARGO_PKG_VERSION");
     let (min, max) = (FeatureSet::MIN, FeatureSet::MAX);
@@ -85,7 +86,8 @@ pub fn after_install(package: &Package) -> Option<String> {
     ))
 }
 
-/// Stops and disables the optional services when the executable is removed. No package enables them.
+/// Stops and disables the optional services when the executable is removed. Only administrators
+/// enable them; no package does.
 pub const DISABLE_OPTIONAL: &str = "if [ -d /run/systemd/system ]; then systemctl disable --now --quiet quorate-web.service quorate-ais.service || :; fi";
 
 /// `prerm`.
@@ -144,6 +146,7 @@ mod tests {
 
     #[test]
     fn installation_fails_if_the_node_could_not_rejoin() {
+        // The daemon `sh` simulates a running cluster, and `none` a stopped one.
         for (set, daemon, status, word) in [
             ("3.16.1", "sh", 0, "can join it"),
             ("3.20.5", "sh", 0, "can join it"),

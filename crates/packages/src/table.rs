@@ -11,7 +11,8 @@ pub struct Package {
     pub rpm_provides: &'static [&'static str],
     pub summary: &'static str,
     /// Path patterns; a trailing `*` matches any suffix. A file goes into the first package that
-    /// matches, and into matching packages that conflict with that one.
+    /// matches. It also goes into matching packages that conflict with that one, since those are
+    /// never installed together.
     pub files: &'static [&'static str],
     /// Dependencies in addition to `quorate`.
     pub depends: &'static [&'static str],
@@ -30,7 +31,8 @@ pub struct Service {
     pub starts_on_install: bool,
 }
 
-/// The first package. It contains the executable and all files that no other package matches.
+/// The name of the first of the [`PACKAGES`]. It contains the executable and all files that no
+/// other package matches.
 pub const PROGRAM: &str = "quorate";
 
 const DEFAULTS: Package = Package {

@@ -31,7 +31,7 @@ pub fn files(tree: &Path) -> io::Result<Vec<File>> {
     Ok(files)
 }
 
-/// Packages without files are omitted.
+/// Assigns the files to their packages. Packages without files are omitted.
 pub fn group_by_package(files: &[File]) -> io::Result<Vec<(&'static Package, Vec<File>)>> {
     let of = |package: &Package| {
         files.iter().filter(|file| package.has(&file.path)).cloned().collect::<Vec<_>>()
