@@ -39,12 +39,14 @@ Options of `add`:
 Exit status: 0 success, 1 failure, 64 invalid command line.
 ";
 
+/// The client name for connections to the cluster's daemons.
 const TOOL: &str = "quorate-alert";
 const PASSWORD_FILE: &str = "password-file";
+/// At most this many bytes are read from the password file.
 const PASSWORD_FILE_MAX: u64 = 4096;
 
-/// `USAGE` describes these options, so the rows have no help of their own. Most options are named
-/// after the alert's setting that they set.
+/// The options' help strings are empty because [`USAGE`] is the help text. Most options have the
+/// name of the setting that they set.
 const OPTIONS: &[Opt] = &[
     value(key::LEVEL, ' ', "LEVELS", "", ""),
     value(key::NAME, ' ', "NAME", "", ""),

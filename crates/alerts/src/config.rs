@@ -14,6 +14,7 @@ use crate::webhook::Webhook;
 pub const WEBHOOK_PROGRAM: &str = "quorate-alert-webhook";
 pub const MAIL_PROGRAM: &str = "quorate-alert-mail";
 
+/// The longest value of a setting, in bytes.
 const VALUE_MAX: usize = 2000;
 
 /// Identifies an alert. It is safe in file names, attribute names and XML ids.
@@ -90,13 +91,15 @@ impl fmt::Display for Target {
 
 /// An alert whose settings were parsed and validated.
 pub struct Alert {
+    /// Only problems of these urgency levels are reported.
     pub levels: Vec<Level>,
     /// An address to append to each message, such as the URL of `quorate web`.
     pub link: Option<String>,
     pub target: Target,
 }
 
-/// One of our entries in the `alerts` section. It may have been edited by hand.
+/// An entry of the `alerts` section that runs one of Quorate's alert programs. Its settings are not
+/// validated yet and may have been edited by hand.
 pub struct Entry {
     pub id: String,
     pub medium: Medium,

@@ -1,8 +1,9 @@
-//! Decides what to send. This is a pure core: the caller passes the problems and the time.
+//! Decides which problems an alert reports. No I/O: the caller passes the problems and the time.
 //!
 //! A resource event runs alert programs only on the node of that resource, so any node may have to
-//! send. The nodes therefore share a [`Ledger`] of what was sent. A node first publishes its claim
-//! to a message, and then sends the parts for which no other node has a newer claim.
+//! send. The nodes therefore share a [`Ledger`] of what was sent. Before it sends a message, a node
+//! *claims* the problems in it: it marks them in the ledger and publishes the ledger. It then sends
+//! only the problems that no other node has claimed later.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
@@ -16,7 +17,8 @@ const PROBLEMS_MAX: usize = 50;
 /// Resolved problems are remembered so that an outdated copy of the ledger cannot reopen them.
 const RESOLVED_MAX: usize = 50;
 
-/// When and by which node something was written. The greater stamp wins.
+/// When (in Unix milliseconds) and by which node a ledger entry was written. A merge keeps the
+/// entry with the greater stamp.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 struct Stamp(i64, String);
 
@@ -30,7 +32,7 @@ pub struct Reported {
     pub since: i64,
     /// The node that sees the problem, if other nodes cannot.
     local_to: Option<String>,
-    /// False while the node of the stamp is still sending it.
+    /// False while the node that claimed the problem is still sending it.
     is_delivered: bool,
 }
 
@@ -41,7 +43,7 @@ pub struct Ledger {
     problems: BTreeMap<String, (Stamp, Option<Reported>)>,
     /// The times of the last hour's messages, in milliseconds.
     sent: BTreeSet<i64>,
-    /// The number of messages that exceeded the limit.
+    /// The number of messages that were held back because of [`MESSAGES_PER_HOUR`].
     held: (Stamp, u32),
 }
 
@@ -67,6 +69,7 @@ impl ProblemChanges {
 pub struct Claim {
     stamp: Stamp,
     changes: ProblemChanges,
+    /// The ledger before the claim, for [`Ledger::release`].
     before: Ledger,
 }
 
@@ -94,7 +97,7 @@ impl Ledger {
         self
     }
 
-    /// A stamp that wins against all known ones, even if this node's clock is behind.
+    /// A stamp that is greater than all in the ledger, even if this node's clock is behind.
     fn stamp(&self, node: &str, now_ms: i64) -> Stamp {
         let known = self.problems.values().map(|(stamp, _)| stamp).chain([&self.held.0]);
         let after = known.map(|stamp| stamp.0.saturating_add(1));
@@ -105,7 +108,8 @@ impl Ledger {
         self.problems.get(id)?.1.as_ref()
     }
 
-    /// Compares the current problems with those reported, and records the difference.
+    /// Compares the current problems with those reported, and records the difference as a claim of
+    /// the local `node`. New problems count only if they have one of the `levels`.
     pub fn decide(
         &mut self,
         problems: &[Problem],
@@ -126,6 +130,7 @@ impl Ledger {
             .collect();
         let is_news = |problem: &&Problem| {
             let level = self.reported(&problem.id).and_then(|old| Level::parse(&old.level));
+            // A worse level compares as less.
             level.is_none_or(|level| problem.level < level)
         };
         let begun = selected.iter().filter(is_news).cloned().collect();
@@ -151,8 +156,11 @@ impl Ledger {
         Decision::Send(Claim { stamp, changes, before })
     }
 
+    /// The reported problems that have ended. A resource's problem has not ended while another
+    /// problem lists the resource as unavailable (`away`).
     fn resolved(&self, problems: &[Problem], node: &str) -> Vec<(String, Reported)> {
-        // A problem of the whole cluster hides the others, which are not resolved by that.
+        // While the whole cluster has a problem, others may be missing from the list although they
+        // are not resolved.
         let hides_others = problems.iter().any(|problem| {
             problem.level != Level::Watch
                 && matches!(problem.kind, Kind::NoQuorum | Kind::NoDc | Kind::NoFenceDevice)
@@ -166,6 +174,7 @@ impl Ledger {
             .collect()
     }
 
+    /// Enters the changes under `stamp`, and drops the oldest resolved problems.
     fn record(&mut self, changes: &ProblemChanges, stamp: &Stamp) {
         for problem in &changes.begun {
             let is_local =
@@ -183,6 +192,8 @@ impl Ledger {
         for (id, _) in &changes.over {
             self.problems.insert(id.clone(), (stamp.clone(), None));
         }
+        // Keep about `RESOLVED_MAX` resolved problems. Those resolved at the same time are kept or
+        // dropped together, and those of this change are always kept.
         let resolved = self.problems.values().filter(|(_, reported)| reported.is_none());
         let times: BTreeSet<i64> = resolved.map(|(stamp, _)| stamp.0).collect();
         let mut kept = 0;
@@ -194,7 +205,8 @@ impl Ledger {
         self.problems.retain(|_, (at, reported)| reported.is_some() || Some(at.0) > too_old);
     }
 
-    /// The parts of a claim that this node has won. Call it on the merged copies of all nodes.
+    /// The parts of a claim that no later claim has replaced, and that this node must therefore
+    /// send. Call it on the merged copies of all nodes.
     pub fn confirm(&self, claim: &Claim) -> ProblemChanges {
         let is_won = |id: &String| self.problems.get(id).is_some_and(|(at, _)| *at == claim.stamp);
         let mut changes = claim.changes.clone();
@@ -216,8 +228,8 @@ impl Ledger {
         }
     }
 
-    /// Drops the undelivered claims of nodes that have left. A node that cannot reach the receiver
-    /// is often about to be fenced.
+    /// Drops the undelivered claims of nodes that have left, so that this node sends them instead.
+    /// This is a common case: a node that cannot reach the receiver is often about to be fenced.
     pub fn take_over(&mut self, is_online: impl Fn(&str) -> bool) {
         for (at, reported) in self.problems.values_mut() {
             reported.take_if(|reported| !reported.is_delivered && !is_online(&at.1));

@@ -1,9 +1,9 @@
-//! Sends problems to webhooks and by mail.
+//! Reports the cluster's problems (those of `crm status problems`) to webhooks and by mail.
 //!
-//! `quorate alert add` writes an entry into the CIB's `alerts` section ([`config`]). A cluster
-//! event runs the entry's program, which only wakes a background [`sender`]. The sender reads the
-//! problem list, and the [`ledger`] decides what is new or resolved. The resulting [`message`] goes
-//! to a [`webhook`] or by [`mail`].
+//! `quorate alert add` writes an entry into the CIB's `alerts` section ([`config`]). On a cluster
+//! event, the executor runs the entry's alert program (Pacemaker's "alert agent"), which only wakes
+//! a background [`sender`]. The sender reads the problem list, and the [`ledger`] decides what is
+//! new or resolved. The resulting [`message`] goes to a [`webhook`] or by [`mail`].
 
 mod command;
 mod config;

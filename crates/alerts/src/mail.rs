@@ -15,7 +15,7 @@ use crate::settings::{Settings, key};
 
 const SENDMAIL: &str = "/usr/sbin/sendmail";
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// The port on which TLS starts before SMTP.
+/// The port for implicit TLS, which starts before SMTP ("submissions" in RFC 8314).
 const SUBMISSIONS_PORT: u16 = 465;
 
 pub struct Mail {
@@ -146,8 +146,8 @@ impl Mail {
     }
 }
 
-/// Unlike lettre's transport, this has a timeout. A `sendmail` that hangs would block all later
-/// messages of the alert.
+/// Pipes the mail to `sendmail`. The `lettre` crate's sendmail transport is not used because it has
+/// no timeout: a `sendmail` that hangs would block all later messages of the alert.
 fn sendmail(mut command: Command, mail: &lettre::Message) -> Result<(), String> {
     let envelope = mail.envelope();
     let from = envelope.from().into_iter().flat_map(|from| ["-f".to_owned(), from.to_string()]);

@@ -1,4 +1,4 @@
-//! The texts and the JSON of a message.
+//! Formats an alert's message: as a headline, as plain text, and as JSON for webhooks.
 
 use base::text::escape_line;
 use events::At;
@@ -14,6 +14,7 @@ pub struct Message {
     /// Whether its partition has quorum.
     pub quorate: bool,
     pub at: At,
+    /// A URL to append to the text.
     pub link: Option<String>,
     pub content: Content,
 }
@@ -87,7 +88,8 @@ impl Message {
         hex(&digest.as_ref()[..16])
     }
 
-    /// The body for a webhook: the first event with the text of the whole message, and all events.
+    /// The body for a webhook. `events` has one object per change. The fields of the first one are
+    /// repeated at the top level, except that `text` there is the whole message.
     pub fn json(&self) -> Value {
         let events: Vec<Value> = match &self.content {
             Content::Test => vec![json!({ "kind": "test", "text": self.headline() })],
@@ -113,7 +115,8 @@ impl Message {
         body["cluster"] = json!(self.cluster);
         body["node"] = json!(self.node);
         body["quorate"] = json!(self.quorate);
-        // Chat programs read `<…>` as a link or a mention, and an exit reason must stay text.
+        // Chat services treat `<…>` as a link or a mention. An agent's exit reason must not create
+        // either, so replace the brackets with similar characters.
         body["text"] = json!(self.text().replace('<', "‹").replace('>', "›"));
         body["events"] = json!(events);
         body

@@ -25,6 +25,7 @@ pub fn problem(level: Level, kind: Kind, subject: &str) -> Problem {
         subject: Subject::Resource(subject.into()),
         since: Some(1),
         text: format!("{subject} has a problem."),
+        // An exit reason with a chat mention and a non-ASCII letter.
         says: Some("<!channel> übel".into()),
         now: None,
         help: "Fix it.".into(),
@@ -57,6 +58,7 @@ pub fn serve<T: Send + 'static>(
 /// Returns the head and the body of the request.
 pub fn answer_http(stream: impl Read + Write, status: &str) -> io::Result<(String, String)> {
     let (mut stream, mut head) = (BufReader::new(stream), String::new());
+    // The head ends with an empty line, which is two bytes long.
     while stream.read_line(&mut head)? > 2 {}
     let length = head.lines().find_map(|line| line.strip_prefix("Content-Length: ")?.parse().ok());
     let mut body = String::new();

@@ -15,26 +15,30 @@ use crate::ledger::{Decision, Ledger};
 use crate::message::{Content, Message};
 use crate::trigger::Trigger;
 
+/// The client name for connections to the cluster's daemons.
 const TOOL: &str = "quorate-alert";
-/// The cluster solves most problems within this time, and those cause no message.
+/// The wait before each reading of the problems. The cluster solves most problems within this time,
+/// and those cause no message.
 const DELAY: Duration = Duration::from_secs(10);
 /// The time for a claim to reach the other nodes.
 const CLAIM_TIME: Duration = Duration::from_secs(1);
 const RETRY_DELAYS_S: [u64; 3] = [5, 30, 120];
-/// After an event, the list is read again for this long while the cluster is still working. Not
-/// every change of the list raises an event.
+/// For how long after an event the sender keeps polling the problems while the cluster is still
+/// solving one. Polling is needed because not every change of the problems raises an event.
 const FOLLOW_TIME: Duration = Duration::from_secs(600);
-/// The number of nodes that store the ledger. The attributes of a node are lost when it leaves.
+/// The number of nodes that store the ledger. One is not enough, because a node's attributes are
+/// lost when it leaves.
 const COPIES: usize = 3;
 
 /// When to read the problems again, if no event arrives earlier.
 enum Next {
     Never,
+    /// After [`DELAY`].
     Soon,
     At(At),
 }
 
-/// Returns when there is nothing left to wait for.
+/// Reads the problems and sends messages, until only a new event could require another one.
 pub fn run(name: &Name, trigger: &Trigger) {
     let mut last_event = Instant::now();
     loop {
@@ -59,6 +63,7 @@ pub fn run(name: &Name, trigger: &Trigger) {
     }
 }
 
+/// Reads the problems once, and sends a message if any began or ended.
 fn round(name: &Name) -> Result<Next, String> {
     // Reading fails while this node shuts down. That is not an error.
     let Ok((view, problems)) = doctor::problems::read(&CibLocation::local(), TOOL) else {
@@ -90,7 +95,8 @@ fn round(name: &Name) -> Result<Next, String> {
     };
     store.write(&ledger)?;
     sleep(CLAIM_TIME);
-    // A duplicate is better than no message.
+    // If the other nodes' claims cannot be read, send anyway: a duplicate is better than no
+    // message.
     let changes = store.read().unwrap_or(ledger).confirm(&claim);
     if changes.is_empty() {
         return Ok(Next::Soon);
@@ -133,7 +139,7 @@ pub fn message(view: &View, alert: &Alert, content: Content) -> Message {
     }
 }
 
-/// Adds the result of an attempt to the journal: the headline that was sent, or the error.
+/// Adds the result of a delivery to the journal of events: the headline sent, or the error.
 pub fn record(name: &Name, result: &Result<String, String>) {
     let (Ok(says) | Err(says)) = result;
     let data = EventData::Alert {
@@ -158,6 +164,7 @@ impl Store<'_> {
         format!("cannot reach the attribute manager: {error}")
     }
 
+    /// Each node that stores the ledger, with its copy as JSON.
     fn copies(&self, attrd: &mut Attrd) -> Result<Vec<(String, String)>, String> {
         let values = attrd.query(&self.attribute, None).map_err(Store::error)?.unwrap_or_default();
         Ok(values.into_iter().filter_map(|(node, value)| Some((node, value?))).collect())

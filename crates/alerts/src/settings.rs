@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 /// The instance attributes of an alert, by name.
 pub type Settings = BTreeMap<String, String>;
 
-/// The names of the instance attributes. Those of secrets begin with `passw`, because the tools of
-/// all releases hide such values.
+/// The names of the instance attributes. Those of secrets, including a webhook's URL, begin with
+/// `passw`, because the tools of all releases hide the values of such attributes.
 pub mod key {
     pub const NAME: &str = "name";
     pub const LEVEL: &str = "level";

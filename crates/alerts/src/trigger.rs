@@ -1,4 +1,5 @@
-//! Passes events from the alert programs to the sender, through two files.
+//! Lets an alert program signal the background sender that a cluster event has occurred. A flag
+//! file is the signal, and a lock file ensures that only one sender runs.
 
 use std::fs::{File, TryLockError};
 use std::io;
@@ -6,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use crate::config::Name;
 
-/// Passes events to the one sender of an alert on this node.
+/// The flag and the lock of one alert on this node.
 pub struct Trigger {
     /// Locked while a sender runs.
     lock: File,
@@ -32,8 +33,8 @@ impl Trigger {
         let _ = std::fs::remove_file(&self.flag);
     }
 
-    /// Runs `work` unless another process does. `work` must clear the trigger. An event that
-    /// arrives just before the lock is released is found by the check after it.
+    /// Runs `work` while the trigger is set, unless another process holds the lock. `work` must
+    /// clear the trigger. The trigger is checked again after unlocking, so no event is missed.
     pub fn serve(&self, mut work: impl FnMut()) -> io::Result<()> {
         while self.is_set() {
             match self.lock.try_lock() {

@@ -1,5 +1,6 @@
-//! The alert programs. They start a background sender and exit at once, because the executor ends
-//! a program after its timeout and waits for it at shutdown.
+//! The alert programs `quorate-alert-webhook` and `quorate-alert-mail`. They start a background
+//! sender and exit at once, because the executor kills a program after its timeout and waits for it
+//! at shutdown.
 
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
@@ -11,10 +12,12 @@ use crate::sender;
 use crate::settings::key;
 use crate::trigger::Trigger;
 
+/// The internal option with which the program starts itself as the background sender.
 const SEND: &str = "--send";
 
 pub fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("", String::as_str);
+    // The executor passes the alert's settings as environment variables.
     let name = std::env::var(key::NAME).ok().and_then(|name| Name::parse(&name).ok());
     let is_sender = args.get(1..) == Some(&[SEND.to_owned()]);
     let Some(name) = name.filter(|_| is_sender || args.len() == 1) else {

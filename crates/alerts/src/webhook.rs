@@ -28,6 +28,7 @@ pub struct Webhook {
     port: u16,
     /// The path and query, which usually contain a secret.
     path: String,
+    /// The key for the header `Quorate-Signature`.
     secret: Option<hmac::Key>,
 }
 
