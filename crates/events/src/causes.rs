@@ -8,7 +8,8 @@ use base::Time;
 use crate::event::{ActionResult, Event, EventData, FencingResult};
 use crate::id::EventId;
 
-/// An older event does not count as the cause of a decision, such as a timer.
+/// For how long an event counts as the cause of a scheduler decision. A later decision has another
+/// cause, such as a timer.
 const TRIGGER_TIMEOUT: Duration = Duration::from_secs(60);
 /// The limit on the fencing targets that are tracked.
 const TARGETS_MAX: usize = 1024;
@@ -18,6 +19,7 @@ const TARGETS_MAX: usize = 1024;
 struct Trigger {
     id: EventId,
     until: Time,
+    /// Whether the event is a node joining or leaving.
     is_membership: bool,
     /// The transition that was planned because of it.
     transition: Option<u32>,
@@ -26,13 +28,14 @@ struct Trigger {
 #[derive(Debug, Default)]
 pub(crate) struct Causes {
     trigger: Option<Trigger>,
-    /// The DC's latest decision and its transition.
+    /// The number of the latest transition, and the id of the `Decision` event that planned it.
     decision: Option<(u32, EventId)>,
     /// For each target, the decision or request to fence it.
     fencing: BTreeMap<String, EventId>,
 }
 
 impl Causes {
+    /// The id of the event that caused this new one, if it is known.
     pub(crate) fn of(&self, now: Time, data: &EventData) -> Option<EventId> {
         let trigger = self.trigger.as_ref().filter(|trigger| now < trigger.until);
         match data {
@@ -54,6 +57,7 @@ impl Causes {
         self.trigger = None;
     }
 
+    /// Stores the event as a possible cause of later ones.
     pub(crate) fn note(&mut self, now: Time, event: &Event) {
         let (id, until) = (event.id, now + TRIGGER_TIMEOUT);
         let trigger = |is_membership| Some(Trigger { id, until, is_membership, transition: None });

@@ -59,11 +59,11 @@ pub struct Event {
     pub data: EventData,
     /// The event that caused this one.
     pub because: Option<EventId>,
-    /// One sentence for people.
+    /// A human-readable description in one sentence.
     pub text: String,
 }
 
-/// An event that has no id yet.
+/// An event that has no id yet. The node's [recorder](crate::recorder) assigns one.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Draft {
     pub at: At,
@@ -79,8 +79,8 @@ pub struct Draft {
     pub key: Option<Key>,
 }
 
-/// Identifies a fact by a subject and its state. A report is a repeat if the subject's latest
-/// report has the same state.
+/// `Key(subject, state)` identifies a fact that several nodes observe, such as a node's loss. A
+/// report of it is a repeat if the latest report about the subject has the same state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Key(pub String, pub String);
 
@@ -108,7 +108,7 @@ impl Draft {
         Draft { key: Some(Key(subject.into(), state.into())), ..self }
     }
 
-    /// Completes the draft on `own_node`.
+    /// Builds the event. `own_node` is used if the draft names no node.
     pub fn into_event(self, id: EventId, own_node: &str) -> Event {
         let node = self.node.unwrap_or_else(|| own_node.to_owned());
         let text = self.text.unwrap_or_else(|| self.data.sentence(&node));
@@ -116,7 +116,7 @@ impl Draft {
     }
 }
 
-/// The kind of an event, with the members of that kind.
+/// The kind of an event, with the fields of that kind.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum EventData {
@@ -134,7 +134,7 @@ pub enum EventData {
         /// The saved scheduler input, such as `pe-input-12`.
         input: Option<String>,
         steps: Vec<Step>,
-        /// The number of steps beyond the size limit of an event.
+        /// The number of steps that were left out to keep the event within its size limit.
         omitted: u32,
     },
     /// An operation of a resource ended on the event's node.
@@ -160,6 +160,7 @@ pub enum EventData {
         /// `None` if the event is about the whole operation.
         device: Option<String>,
         result: FencingResult,
+        /// The exit reason or error text.
         says: Option<String>,
     },
     /// Something other than an operation's result happened to a resource on the event's node.
@@ -167,7 +168,8 @@ pub enum EventData {
         resource: String,
         state: ResourceState,
         says: Option<String>,
-        /// For a timeout: the agent's processes, its last output and the host's pressure.
+        /// For a timeout: the agent's processes, its last output and the host's load (Linux's
+        /// pressure stall information).
         details: Vec<String>,
     },
     /// The configuration was changed from the event's node. Values are never recorded.
@@ -181,19 +183,20 @@ pub enum EventData {
         /// The ids of the changed objects.
         objects: Vec<String>,
     },
-    /// A problem began. Several nodes may report it: the journal keeps one event per `problem`
-    /// and level until it is over.
+    /// A problem (see `crm status problems`) began. Several nodes may report it: the journal keeps
+    /// one event per `problem` and level until it is over.
     Problem {
         /// The problem's id, which is the same on all nodes.
         problem: String,
         problem_kind: String,
         level: String,
         subject: String,
+        /// The exit reason of the resource agent or fence agent.
         says: Option<String>,
     },
     /// A problem ended.
     ProblemOver { problem: String, subject: String, lasted_s: Option<f64> },
-    /// An alert program sent a message, or failed to.
+    /// An alert program sent a message, or failed to. `says` is the headline or the error.
     Alert { alert: String, delivered: bool, says: Option<String> },
     /// A kind that a later release added.
     #[serde(other)]
@@ -254,7 +257,7 @@ pub struct Step {
 
 macro_rules! kinds {
     ($($kind:ident = $name:literal,)*) => {
-        /// The kind of an event, without its members.
+        /// The kind of an event, without its fields.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Kind {
             $($kind,)*
@@ -263,7 +266,7 @@ macro_rules! kinds {
         impl Kind {
             pub const ALL: &[Kind] = &[$(Kind::$kind,)*];
 
-            /// The value of the member `kind`.
+            /// The value of the JSON field `kind`.
             pub fn name(self) -> &'static str {
                 match self {
                     $(Kind::$kind => $name,)*

@@ -1,4 +1,4 @@
-//! Completes one journal with the records of another.
+//! Reads events from the local journal, and fetches those that it lacks from other nodes' journals.
 //!
 //! Journals differ only while their nodes were offline or partitioned. The reader therefore sends a
 //! checksum of the ids that it has for each period, and receives only the periods that differ.
@@ -16,13 +16,15 @@ use crate::store::Journal;
 
 /// A period is 2^30 ticks of an [`EventId`] (1,024 per millisecond), which is about 17 minutes.
 const PERIOD_BITS: u32 = 30;
-/// A request has checksums for at most this many periods. Later ones are asked for afterwards.
+/// A request has checksums for at most this many periods. Later periods need another request.
 const PERIODS_MAX: usize = 1000;
 /// The limit on the records of one reply, in bytes.
 const REPLY_MAX: usize = 64 << 10;
 
+/// For each period, the checksum of its ids.
 type Checksums = BTreeMap<u64, u64>;
 
+/// Adds a hash of the id to its period's checksum. The order of the ids does not matter.
 fn add(checksums: &mut Checksums, id: EventId) {
     let mixed = (id.tick ^ id.origin.rotate_left(34)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     let sum = checksums.entry(id.tick >> PERIOD_BITS).or_default();
@@ -39,7 +41,7 @@ struct Request {
 
 #[derive(Debug, Serialize, Deserialize)]
 struct Reply {
-    /// Encoded records, which the answering node need not understand.
+    /// The journal's lines, unparsed, so that a node can pass on records of a later release.
     records: Vec<String>,
     /// Where the next request begins, if the reply is incomplete.
     next: Option<EventId>,
@@ -127,8 +129,8 @@ impl<'a> Collection<'a> {
         journal.scan(|id, line| self.add_line(id, line))
     }
 
-    /// Asks another journal for what is missing. `from` is `None` at first, and then what
-    /// [`add_reply`](Self::add_reply) returned.
+    /// Builds a request for the records of another journal that this collection lacks. `from` is
+    /// `None` at first, and then what [`add_reply`](Self::add_reply) returned.
     pub fn request(&self, from: Option<EventId>) -> String {
         let from = from.unwrap_or_else(|| self.filter.first_id());
         let mut request = Request { from, until: None, checksums: Checksums::new() };

@@ -31,7 +31,8 @@ impl Filter {
             && any(&self.resources, Event::resources)
     }
 
-    /// No matching event has a smaller id, because an id is never behind its event's time.
+    /// A lower bound for the ids of matching events. `since` gives one because the time in an id is
+    /// never earlier than its event's time.
     pub(crate) fn first_id(&self) -> EventId {
         let since = self.since.map(|since| EventId::first_at(since.0));
         since.max(self.after).unwrap_or_default()

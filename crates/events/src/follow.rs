@@ -29,12 +29,15 @@ pub enum JournalUpdate {
 #[derive(Debug)]
 pub struct Follower {
     journal: Journal,
+    /// The number of the segment file being read; 0 until the journal has one.
     segment: u64,
+    /// The bytes of that segment that were read.
     offset: u64,
     cursor: Option<EventId>,
     /// Returned before anything else is read.
     backlog: Option<JournalUpdate>,
     repeats: Repeats,
+    /// The inotify instance that watches the journal's folder.
     watch: Option<OwnedFd>,
 }
 
@@ -66,8 +69,8 @@ impl Journal {
                 follower.cursor = Some(id);
                 let Some(after) = after else { continue };
                 is_covered |= id <= after;
-                // Concurrent events of different nodes may be written out of order. The position
-                // of the cursor is therefore more exact than its value.
+                // Concurrent events of different nodes may be written out of id order. So return
+                // the lines that follow `after`, and compare ids only if it is not found.
                 if id == after {
                     is_found = true;
                     missed.clear();
@@ -77,6 +80,7 @@ impl Journal {
             }
         }
         let missed = follower.without_repeats(missed);
+        // Events may be lost if all ids are greater than `after` and segment 1 was deleted.
         if after.is_some() && !is_covered && segments.first().is_some_and(|first| *first > 1) {
             follower.backlog = Some(JournalUpdate::Reset);
         } else if !missed.is_empty() {

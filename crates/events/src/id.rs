@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 const DIGITS: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 const TICK_DIGITS: usize = 12;
 const ORIGIN_DIGITS: usize = 6;
-/// A tick is a millisecond of Unix time, followed by a counter of this many bits.
+/// A tick has Unix time in milliseconds in its upper bits, and a counter in this many lower bits.
 const COUNTER_BITS: u32 = 10;
 const TICK_MAX: u64 = (1 << (5 * TICK_DIGITS)) - 1;
 
@@ -20,6 +20,7 @@ const TICK_MAX: u64 = (1 << (5 * TICK_DIGITS)) - 1;
 )]
 #[serde(into = "String", try_from = "String")]
 pub struct EventId {
+    /// The time of the recording node's [`Clock`].
     pub(crate) tick: u64,
     /// A hash of the recording node's name.
     pub(crate) origin: u64,
@@ -31,6 +32,7 @@ impl EventId {
 
     /// The smallest id that a clock issues at this Unix time, in milliseconds.
     pub(crate) fn first_at(wall_ms: i64) -> EventId {
+        // Limit the time to half of the range, so that a wrong clock leaves room for later ids.
         let wall = u64::try_from(wall_ms).unwrap_or(0).min(TICK_MAX >> (COUNTER_BITS + 1));
         EventId { tick: wall << COUNTER_BITS, origin: 0 }
     }
@@ -100,6 +102,7 @@ impl Clock {
     pub fn new(node: &str) -> Clock {
         // FNV-1a. Unlike the standard library's hasher, its result is the same in every release.
         let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
+        // Keep 30 bits, which fit into `ORIGIN_DIGITS` digits.
         let origin = u64::from(node.bytes().fold(0x811c_9dc5, step) >> 2);
         Clock { latest: EventId { tick: 0, origin } }
     }

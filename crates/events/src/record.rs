@@ -43,8 +43,9 @@ pub(crate) fn id_of(line: &[u8]) -> Option<EventId> {
 /// Recognizes a fact that another node has already reported.
 #[derive(Debug, Default)]
 pub(crate) struct Repeats {
-    /// Each subject's latest state, and the first report of it.
+    /// Each subject's latest state, and the id of the first event that reported this state.
     seen: BTreeMap<String, (String, EventId)>,
+    /// The subjects in `seen`, oldest first.
     order: VecDeque<String>,
 }
 

@@ -1,4 +1,5 @@
-//! The core of a node's recorder: gives ids to drafts, and exchanges records with the other nodes.
+//! The state machine of a node's recorder, which runs in the controller. It gives ids to drafts
+//! (new events) and exchanges the resulting records with the other nodes. No I/O.
 //!
 //! The recorders form a process group. Facts that all nodes observe are recorded by one of them,
 //! the reporter. That is the DC if it has a recorder, so that causes, decisions and results get
@@ -19,10 +20,11 @@ use crate::record::{Record, Repeats};
 const JOIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a draft waits for the reporter. Exceeds the time to detect a node failure.
 const HOLD_TIME: Duration = Duration::from_secs(120);
-/// The limit on the drafts that wait.
+/// The most drafts that are queued while joining, or while waiting for the reporter.
 const WAITING_MAX: usize = 4096;
-/// The first byte of a message with a record, or with the sender's latest id. Others are ignored.
+/// The first byte of a message that carries a record.
 const RECORD: u8 = b'R';
+/// The first byte of a message with the sender's latest id. Messages of other types are ignored.
 const LATEST: u8 = b'L';
 
 #[derive(Clone, Debug)]
@@ -36,7 +38,7 @@ pub enum Input {
     Members(Vec<NodeId>),
     /// From another node's recorder.
     Message(Vec<u8>),
-    /// Record the drafts that were queued while this recorder was joining. The process is about to exit.
+    /// The process is about to exit. Drafts that were queued while joining are processed now.
     Shutdown,
 }
 
@@ -74,12 +76,13 @@ pub struct Recorder {
 }
 
 impl Recorder {
-    /// `latest` is the end of this node's journal.
+    /// `latest` has the last records of this node's journal.
     pub fn new(now: Time, own: NodeId, name: &str, latest: &[Record]) -> Recorder {
         let mut clock = Clock::new(name);
         latest.iter().for_each(|record| clock.observe(record.event.id));
         let mut repeats = Repeats::default();
-        // Keys of shared facts are unique only while the cluster runs.
+        // Skip records with a key. A key can recur after a cluster restart, and the new event must
+        // not count as a repeat.
         for record in latest.iter().filter(|record| record.key.is_none()) {
             repeats.note(record);
         }
@@ -129,7 +132,8 @@ impl Recorder {
         dc.or_else(|| self.members.iter().copied().min()).unwrap_or(self.own)
     }
 
-    /// The reporter misses this node's join if its own controller joins later.
+    /// Whether the draft is about this node coming online. A node records that itself, because the
+    /// reporter misses it if the reporter's controller joins later.
     fn is_own_join(&self, draft: &Draft) -> bool {
         draft.data == EventData::Node { state: NodeState::Online }
             && draft.node.as_ref() == Some(&self.name)
@@ -145,7 +149,7 @@ impl Recorder {
         if let Phase::Joining { drafts, .. } = &mut self.phase {
             drafts.extend((drafts.len() < WAITING_MAX).then_some(draft));
         } else if draft.key.as_ref().is_some_and(|key| self.repeats.contains(key)) {
-            // The reporter was faster.
+            // The reporter's record of this fact has already arrived.
         } else if draft.key.is_none() || self.reporter() == self.own || self.is_own_join(&draft) {
             self.record(now, draft);
         } else {

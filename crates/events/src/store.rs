@@ -65,6 +65,7 @@ impl Journal {
         };
         file.seek(io::SeekFrom::Start(offset))?;
         let mut bytes = Vec::new();
+        // The limit only guards against a damaged file; valid segments are much smaller.
         file.take(4 * SEGMENT_SIZE).read_to_end(&mut bytes)?;
         Ok(bytes)
     }
@@ -109,7 +110,7 @@ impl Journal {
         match fs::DirBuilder::new().mode(0o700).create(&self.folder) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
             Err(error) => return Err(error),
-            // The cluster user must be able to continue what root began.
+            // The cluster user (`hacluster`) must be able to write to a folder that root created.
             Ok(()) if rustix::process::geteuid().is_root() => {
                 let parent = fs::metadata(self.folder.join(".."))?;
                 chown(&self.folder, Some(parent.uid()), Some(parent.gid()))?;

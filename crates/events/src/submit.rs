@@ -141,6 +141,7 @@ impl Inbox {
         };
         let earlier = std::mem::take(&mut self.incomplete);
         let mut drafts = Vec::new();
+        // Limit the connections per call, so that a flood of senders cannot block the caller.
         for mut sender in earlier.into_iter().chain(std::iter::from_fn(accept).take(4096)) {
             if !sender.read_and_expect_more() {
                 drafts.extend(serde_json::from_slice::<Draft>(&sender.received).ok());
