@@ -16,6 +16,9 @@
 //! | [`daemon`] | the daemon: files, sockets, clients, the loop | shell |
 //! | [`tools`] | `corosync-cfgtool`, `-cmapctl`, `-quorumtool`, `-cpgtool`, `-keygen` | tools |
 //!
+//! Kinds: *pure* code only computes; a *core* is a state machine without I/O or clock; the *shell*
+//! does the I/O for the cores.
+//!
 //! Start reading at [`engine`]. Its tests run several engines on a fake ring and show what the
 //! services do.
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-/// Keys with this prefix are listed only on request, so that a listing of the whole map has the
-/// same keys as in earlier releases.
+/// Keys with this prefix are listed only if a client asks for the prefix. A listing of the whole
+/// map thus has the same keys as in earlier releases.
 pub const PREFIX: &str = "stats.quorate.";
 
 /// What one engine has measured; see `totem::Delays` and cmap_keys(7).
@@ -12,9 +12,13 @@ pub struct Measurements {
     /// The token timeout in use, including `token_coefficient`.
     pub timeout_ms: u64,
     pub consensus_ms: u64,
+    /// How long the token has rotated in a ring of two or more members.
     pub observed_ms: u64,
+    /// The longest wait for the token in the last week.
     pub silence_max_ms: u64,
+    /// The longest time in the last week for which the engine was due to run but did not.
     pub pause_max_ms: u64,
+    /// How often the token was lost although no member had failed.
     pub false_losses: u64,
     pub round_trip_mean_us: u64,
     pub round_trips: u64,

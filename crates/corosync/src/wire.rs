@@ -1,9 +1,9 @@
 //! Reads and writes the fixed C structs of IPC and cluster messages by offset.
 //!
 //! The tables of the specification give every member's offset; code that uses [`Fields`] and
-//! [`Message`] repeats exactly those numbers, so the two can be compared side by side. Integers
-//! are in host order; a cluster message of a node of the other byte order is read with `swapped`
-//! set. Reading never panics: past the end, it gives `None`.
+//! [`Message`] repeats exactly those numbers, so the two can be compared side by side. Integers are
+//! in host order; a cluster message from a node with the other byte order is read with `swapped`
+//! set. Reading never panics: past the end, it returns `None`.
 //!
 //! Source: `spec/corosync-services.md` §2.4, `spec/libqb-ipc.md` §2.
 

@@ -1,5 +1,5 @@
-//! Accepts client connections and passes their requests to the engine. Multicasts are parked while
-//! the ring's queue is full.
+//! Accepts client connections and passes their requests to the engine. While the ring's queue is
+//! full, multicasts are parked: they wait in `Daemon::parked`.
 
 use std::cell::RefCell;
 
@@ -15,6 +15,7 @@ use crate::cmap::Value;
 use crate::engine::{Admission, ConnId, Engine, Input, ServiceId};
 use crate::wire::{CsError, Fields};
 
+/// The id of CPG's multicast request.
 const CPG_MCAST: i32 = 2;
 /// CPG's request for one fragment, the offset of its type field, and the type of the last fragment.
 const CPG_PART: i32 = 12;
@@ -25,8 +26,9 @@ const PART_LAST: u32 = 3;
 const FAST_PATH_MAX: usize = 8;
 
 impl Daemon {
-    /// Handles the requests of a service's clients. If `token_waits`, stops once a full batch is
-    /// queued.
+    /// Handles the requests of the clients of endpoint `index`. `token_waits` means that ring
+    /// packets are waiting to be read; it then stops once enough is queued for the next token
+    /// visit.
     pub(super) fn serve(&mut self, index: usize, token_waits: bool) {
         let mut request = std::mem::take(&mut self.request);
         while let Some(endpoint) = self.ipc.endpoints.get_mut(index) {
@@ -52,8 +54,8 @@ impl Daemon {
         self.request = request;
     }
 
-    /// Fast path: reads pending CPG requests before the system calls for their wakeups, so that the
-    /// messages can leave with a token that has just arrived.
+    /// Fast path: reads pending CPG requests before making the system calls that consume their
+    /// wakeups, so that the messages can leave with a token that has just arrived.
     pub(super) fn serve_fast_path(&mut self) {
         let found = self.ipc.endpoints.iter().position(|one| one.service == ServiceId::Cpg);
         let Some(index) = found else { return };
@@ -101,7 +103,8 @@ impl Daemon {
         self.notify_stats(conn, true);
     }
 
-    /// Notifies trackers of the statistics map that a client has connected or is disconnecting.
+    /// Notifies trackers of the statistics map that a client has connected (`is_new`) or is
+    /// disconnecting.
     fn notify_stats(&mut self, conn: ConnId, is_new: bool) {
         let Some(base) = self.ipc.stats_base(conn) else { return };
         let Some(client) = self.ipc.clients.get(&conn) else { return };
@@ -120,11 +123,13 @@ impl Daemon {
         self.ipc.remove_client(conn);
         self.engine.handle_input(now, Input::Disconnect(conn));
         self.drain_engine(now);
+        // The client's descriptors are free now, which may end a shortage.
         if self.ipc.descriptors.is_short() {
             self.ipc.descriptors.admit(std::io::stderr());
         }
     }
 
+    /// Whether the ring's queue has room for `size` bytes. Messages in `overflow` go first.
     pub(super) fn admission(&self, size: usize) -> Admission {
         match self.srp.admit(size) {
             totem::Admission::Room(_) if self.overflow.is_empty() => Admission::Room,
@@ -216,6 +221,7 @@ impl Daemon {
         }
     }
 
+    /// Handles a request to allocate, free or multicast a zero-copy buffer.
     fn zero_copy(&mut self, now: Time, conn: ConnId, id: i32, bytes: &[u8]) {
         let message = Fields::new(bytes);
         let answer = match id {

@@ -1,4 +1,4 @@
-//! The command line. Options of corosync 3 and those of 2.x that still make sense.
+//! Parses the daemon's command line: the options of Corosync 3, and the scheduling options of 2.x.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §2.1; corosync 2.x manual page (`-p -P -r -R`).
 

@@ -13,8 +13,9 @@ use qb::log::{Logger, blackbox};
 struct Prepared {
     logger: Logger,
     path: PathBuf,
-    /// The paths for the symlink, as C strings.
+    /// `path` as a C string.
     target: CString,
+    /// The symlink `fdata`, which points to the latest dump.
     link: CString,
 }
 

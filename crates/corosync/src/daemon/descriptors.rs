@@ -7,6 +7,7 @@
 
 use std::os::fd::{AsFd, AsRawFd};
 
+/// New clients are rejected when fewer descriptors than this are free.
 const RESERVED: u64 = 16;
 /// Clients are accepted again when this many are free.
 const RESUME_AT: u64 = 24;
@@ -38,7 +39,8 @@ impl Descriptors {
         }
     }
 
-    /// Returns whether a new client can be accepted, and logs when that changes.
+    /// Returns whether a new client can be accepted, and logs when that changes. `any` is any open
+    /// descriptor; it is duplicated to find the lowest free number.
     pub(super) fn admit(&mut self, any: impl AsFd) -> bool {
         let available = available(any);
         match self.update(available) {

@@ -22,8 +22,10 @@ use crate::config::totem::TotemConfig;
 use crate::engine::{ConnId, Engine, Input};
 use crate::transport::{Link, Member, Transport, Udp, UdpConfig, Udpu, UdpuConfig};
 
+// A `Token` identifies a descriptor in the event loop. It is unrelated to the ring's token.
 const RING: Token = Token(0);
 const SIGNALS: Token = Token(1);
+/// The IPC servers use the `Token` values from this one upwards.
 const FIRST_IPC: u64 = 16;
 
 /// More consecutive gather rounds or send failures than this indicate a network fault.
@@ -68,15 +70,23 @@ pub(super) struct Daemon {
     pub(super) parked: VecDeque<(ConnId, Vec<u8>)>,
     /// Consecutive datagrams that the kernel rejected.
     pub(super) send_failures: u32,
+    /// The newest ring has no other member.
     pub(super) is_alone: bool,
+    /// When to check the network interface next (`totem.downcheck`).
     pub(super) downcheck_at: Time,
     pub(super) bad_packet_logged_at: Option<Time>,
+    /// The highest expected votes, as stored on disk for `expected_votes_tracking`.
     pub(super) barrier: u32,
+    /// The exit status. Setting it ends the event loop.
     pub(super) exit: Option<i32>,
     pub(super) is_leaving: bool,
+    /// When a network fault was last logged.
     pub(super) warned_at: Option<Time>,
+    /// `logging.*` keys changed and are not applied yet.
     pub(super) log_changed: bool,
+    /// `totem.*` keys changed and are not applied yet.
     pub(super) totem_changed: bool,
+    /// The reusable buffer for reading a client's request.
     pub(super) request: Vec<u8>,
     pub(super) watchdog: Watchdog,
     pub(super) nozzle: Nozzle,
@@ -182,7 +192,8 @@ impl Daemon {
             self.watch_schedule(deadline, woken);
             self.srp.note_wakeup(woken, deadline.unwrap_or(woken));
             // Read requests first, so that their messages can leave with a token that has just
-            // arrived.
+            // arrived. "Flooded" means that this node's messages pile up in the ring's queue;
+            // requests are then read in whole batches instead of on the fast path.
             let ring_waits = events.iter().any(|event| event.token == RING);
             let is_flooded = self.srp.is_flooded(woken);
             if !is_flooded && (ring_waits || self.ipc.has_client_events(&events)) {
@@ -316,6 +327,7 @@ impl Daemon {
 
     // --- The ring's sockets ---
 
+    /// Adds the transport's sockets to the event loop.
     fn watch_ring(&mut self) {
         self.watch(&self.transport.fds());
     }
@@ -446,7 +458,7 @@ impl Daemon {
     }
 }
 
-/// The listed nodes.
+/// The nodes of the nodelist.
 pub(super) fn members(config: &TotemConfig) -> Vec<Member> {
     config.nodes.iter().map(|node| Member { node: node.id, addr: node.addr }).collect()
 }

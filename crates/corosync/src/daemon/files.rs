@@ -1,4 +1,4 @@
-//! Files of the daemon: configuration, ring number, expected-votes barrier, pid.
+//! The daemon's files: configuration, ring sequence number, highest expected votes and pid.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §1, §2.3; `spec/totem.md` §3.
 
@@ -58,7 +58,8 @@ fn ring_file(dir: &Path, node: NodeId) -> PathBuf {
     dir.join(format!("ringid_{node}"))
 }
 
-/// The stored barrier of `expected_votes_tracking`; 0 when there is none.
+/// The highest expected votes that `expected_votes_tracking` has stored (upstream's "barrier"); 0
+/// if none are stored.
 pub(super) fn load_barrier(dir: &Path) -> u32 {
     let bytes = fs::read(dir.join("ev_tracking")).unwrap_or_default();
     bytes.try_into().map_or(0, u32::from_ne_bytes)

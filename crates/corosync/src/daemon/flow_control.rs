@@ -33,12 +33,13 @@ const DELAY_MAX: Duration = Duration::from_millis(500);
 /// How often an active delay is recomputed, since the clients may have caught up.
 pub(super) const RECHECK_INTERVAL: Duration = Duration::from_millis(1);
 
+/// How a lagging client progresses in reading its events.
 #[derive(Debug, Default, Clone, Copy)]
 pub(super) struct Progress {
-    /// The number of events it has read, and when that number last changed.
+    /// The number of events that the client has read, and when that number last changed.
     taken: u64,
     at: Option<Time>,
-    /// It may not multicast.
+    /// The client may not multicast until it has caught up.
     pub(super) is_muted: bool,
 }
 

@@ -9,6 +9,7 @@ use crate::config::host::{Host, LocalAddress};
 use crate::config::parse::Accounts;
 use crate::transport;
 
+/// The host that this process runs on.
 #[derive(Clone, Copy, Debug)]
 pub struct Machine;
 

@@ -18,7 +18,8 @@ use crate::engine::{ConnId, ServiceId};
 /// A `ConnId` has the server's own connection id in this many low bits, and the endpoint index
 /// above them.
 const SERVER_SHIFT: u32 = 48;
-/// Values of the flow control word: allow or block multicasts.
+/// Values of the flow control word, which a client checks before it sends: allow or block
+/// multicasts.
 const WORD_OPEN: u32 = 0;
 const WORD_OFF: u32 = 2;
 /// A CPG client with this many bytes queued may not multicast, since it could overflow its own
@@ -63,10 +64,10 @@ pub(super) struct Ipc {
     transport: Transport,
     first_token: u64,
     flow: Flow,
-    /// Clients that are blocked because one of their messages is parked.
+    /// Clients that are blocked because one of their messages waits in `Daemon::parked`.
     pub(super) held: BTreeSet<ConnId>,
-    /// Clients that do not keep up with their events: the ring slows down for them, and some may not
-    /// multicast.
+    /// Clients that do not keep up with their events. The ring slows down for them. Those with more
+    /// than `LAGGING` bytes queued are also muted: they may not multicast.
     lagging: BTreeMap<ConnId, Progress>,
     /// Clients that have sent the first part of a message and not the last.
     mid_message: BTreeSet<ConnId>,
@@ -134,7 +135,7 @@ impl Ipc {
         Ok(())
     }
 
-    /// Which endpoint a token of the loop belongs to.
+    /// The index of the endpoint that an event loop `Token` belongs to.
     pub(super) fn index_of(&self, token: Token) -> Option<usize> {
         let index = usize::try_from(token.0.checked_sub(self.first_token)?).ok()?;
         (index < self.endpoints.len()).then_some(index)
@@ -168,6 +169,7 @@ impl Ipc {
         }
     }
 
+    /// Queues an event for a client, and starts to throttle a CPG client that lags.
     pub(super) fn event(&mut self, conn: ConnId, bytes: Vec<u8>) {
         let is_busy = self.mid_message.contains(&conn);
         let is_exempt = self.exempt_bytes.contains_key(&conn);
@@ -298,7 +300,7 @@ impl Ipc {
         }
     }
 
-    /// Where a client's statistics are: `stats.ipcs.serviceN.PID.CONN`.
+    /// The prefix of a client's statistics keys: `stats.ipcs.serviceN.PID.CONN`.
     pub(super) fn stats_base(&self, conn: ConnId) -> Option<String> {
         let (index, _) = split_id(conn)?;
         let service = self.endpoints.get(index)?.service as usize;

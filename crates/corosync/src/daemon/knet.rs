@@ -88,7 +88,7 @@ pub(super) fn open(config: &TotemConfig, settings: &KnetConfig) -> std::io::Resu
     Ok(knet)
 }
 
-/// Whether a new configuration can replace the running one.
+/// Returns an error if the new knet settings cannot replace the running ones.
 pub(super) fn check_change(current: &TotemConfig, new: &TotemConfig) -> Result<(), String> {
     let (Some(old), Some(fresh)) = (&current.knet, &new.knet) else { return Ok(()) };
     if let Some(reason) = refuse_change(old, fresh) {
@@ -182,7 +182,7 @@ impl Daemon {
     }
 }
 
-/// Formats an address as upstream does: IPv6 addresses always have a scope.
+/// Formats an address as upstream does: IPv6 addresses always have a scope, here the constant `%2`.
 fn shown(ip: IpAddr) -> String {
     match ip {
         IpAddr::V4(v4) => v4.to_string(),
@@ -230,7 +230,8 @@ pub(super) fn node_status(
     (!links.is_empty()).then_some(NodeStatus { is_reachable, links })
 }
 
-/// Each link's name and one status character per node: `n` local, `3` up, `1` down.
+/// Each link's name and one status character per node: `n` local, `3` up, `1` down, `d` not
+/// configured for that node.
 pub(super) fn ring_status(
     knet: &Knet,
     config: &KnetConfig,
@@ -251,14 +252,14 @@ pub(super) fn ring_status(
     each.collect()
 }
 
-/// The keys of the links to other nodes, with their values.
+/// The statistics below `stats.knet.node`, which are those of the links.
 fn link_stats(knet: &Knet) -> BTreeMap<String, Value> {
     let mut all = Vec::new();
     stats(knet, &mut all);
     all.into_iter().filter(|(key, _)| key.starts_with("stats.knet.node")).collect()
 }
 
-/// The keys below `stats.knet.`.
+/// Appends the statistics below `stats.knet.` to `all`.
 pub(super) fn stats(knet: &Knet, all: &mut Vec<(String, Value)>) {
     for (host, number, link) in knet.core().links() {
         let base = format!("stats.knet.node{host}.link{number}");
@@ -309,6 +310,7 @@ pub(super) fn stats(knet: &Knet, all: &mut Vec<(String, Value)>) {
     handle_stats(knet, all);
 }
 
+/// Appends the statistics of the knet instance as a whole, which knet calls the handle.
 fn handle_stats(knet: &Knet, all: &mut Vec<(String, Value)>) {
     let stats = knet.core().stats();
     let mut put = |key: &str, value: u64| {

@@ -8,7 +8,7 @@ use qb::log::{Config, Facility, Format, Targets};
 
 use crate::config::logging::{Filter, LogConfig, Timestamp};
 
-/// The log's configuration. `mute_stderr`: in the background there is no stderr.
+/// The logger's configuration. `mute_stderr` overrides `to_stderr` and turns that target off.
 pub(super) fn config(settings: &LogConfig, mute_stderr: bool) -> Config {
     let timestamp = match settings.timestamp {
         Timestamp::Off => qb::log::Timestamp::Off,

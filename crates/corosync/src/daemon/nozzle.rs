@@ -1,5 +1,5 @@
-//! Creates, changes and removes the nozzle device, running the administrator's scripts between the
-//! steps.
+//! Creates, changes and removes the nozzle device, a tap device whose frames travel over the knet
+//! links. The administrator's scripts run between the steps.
 //!
 //! Scripts run asynchronously so that they cannot delay the token; upstream blocks instead. The
 //! next step starts when a script exits. Errors here never stop the engine.
@@ -20,9 +20,9 @@ use crate::config::nozzle::NozzleConfig;
 use crate::transport::Knet;
 use base::text::strerror;
 
-/// The device has frames.
+/// Event loop token: the device has frames to read.
 pub(super) const DEVICE: Token = Token(2);
-/// A script ended.
+/// Event loop token: a script has exited.
 pub(super) const SCRIPT: Token = Token(3);
 
 /// Maximum number of frames read per loop iteration.
@@ -138,6 +138,7 @@ impl Nozzle {
         }
     }
 
+    /// Creates the device. The error includes the failed operation, worded for the log line.
     fn open(&self, lp: &Loop, new: &NozzleConfig) -> Result<Tap, (&'static str, io::Error)> {
         let mac: Vec<String> = new.mac.iter().map(|byte| format!("{byte:02x}")).collect();
         base::info!(sub: "TOTEM", "Local nozzle MAC address is {}", mac.join(":"));

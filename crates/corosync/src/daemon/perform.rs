@@ -37,6 +37,7 @@ const EARLY_DELIVERY_BYTES: usize = 4096;
 const DELIVERY_COST: usize = 500;
 
 impl Daemon {
+    /// Performs all pending outputs of the ring and the engine, then updates the flow control.
     pub(super) fn pump(&mut self, now: Time) {
         // A packet can bring dozens of messages: each client is woken once for all of them.
         self.ipc.defer_wakeups();
@@ -77,6 +78,7 @@ impl Daemon {
             if failed == 0 { 0 } else { self.send_failures.saturating_add(failed as u32) };
     }
 
+    /// Performs the ring's pending outputs. Returns whether there were any.
     pub(super) fn drain_ring(&mut self, now: Time) -> bool {
         let mut busy = false;
         let mut delivered_bytes = 0;
@@ -146,6 +148,7 @@ impl Daemon {
         self.engine.handle_input(now, Input::Membership { change: &change, ip_text: &ip_text });
     }
 
+    /// Performs the engine's pending outputs. Returns whether there were any.
     pub(super) fn drain_engine(&mut self, now: Time) -> bool {
         let mut busy = false;
         while let Some(output) = self.engine.poll_output() {
@@ -228,7 +231,8 @@ impl Daemon {
         }
     }
 
-    /// False when the ring's queue is full; the payload is then left as it was.
+    /// Queues a message on the ring. Returns false if the queue is full; the payload is then
+    /// unchanged.
     fn send(&mut self, now: Time, group: &[u8], payload: &mut Vec<u8>) -> bool {
         let sent = self.srp.multicast(now, totem::Guarantee::Agreed, group, payload);
         match sent {
@@ -352,7 +356,7 @@ impl Daemon {
 /// Rejects a changed node address. The node must be removed in one reload and added in another.
 fn check_addresses(current: &TotemConfig, new: &TotemConfig) -> Result<(), String> {
     if current.knet.is_some() {
-        // knet addresses are checked per link elsewhere.
+        // `knet::check_change` checks the addresses of knet links.
         return Ok(());
     }
     let moved = current.nodes.iter().find_map(|old| {

@@ -16,8 +16,8 @@ use base::text::strerror;
 /// Forks. The parent exits with status 0, and the child starts a new session.
 pub(crate) fn go_to_background() -> io::Result<()> {
     base::log::flush();
-    // SAFETY: this process has one thread, so the child can continue normally. If the log daemon is
-    // stuck there is a second thread, but it holds no lock while it waits.
+    // SAFETY: this process has one thread, so the child can continue normally. If the syslog daemon
+    // is stuck there is a second thread, but it holds no lock while it waits.
     match unsafe { libc::fork() } {
         -1 => return Err(io::Error::last_os_error()),
         0 => {}
@@ -75,6 +75,7 @@ pub(super) fn set_scheduling(wanted: Option<&Scheduling>, map: &Map) -> Result<(
     Ok(())
 }
 
+/// Switches to SCHED_RR at the highest priority. The error includes that priority.
 fn round_robin() -> Result<(), (i32, io::Error)> {
     // SAFETY: both calls only read their arguments.
     unsafe {
@@ -121,8 +122,8 @@ fn set_nice(value: i32) {
 
 fn move_to_root_cgroup() {
     if base::paths::is_relocated() {
-        // A node that shares its machine must keep all its processes in the cgroup it was started
-        // in.
+        // With `QUORATE_ROOT`, several nodes share this host. Each must keep all its processes in
+        // the cgroup that it was started in.
         return;
     }
     let root = Path::new("/sys/fs/cgroup");
@@ -145,8 +146,9 @@ fn move_to_root_cgroup() {
     }
 }
 
-/// Keeps the process in memory: a page fault at the wrong time costs the token. Pages are locked
-/// when they are first touched, so that untouched buffers cost nothing. Returns whether they are.
+/// Locks the process in memory, because a page fault can cause a token timeout. Pages are locked
+/// when they are first touched, so that untouched buffers cost nothing. Returns whether it
+/// succeeded.
 pub(super) fn lock_memory() -> bool {
     let unlimited = rustix::process::Rlimit { current: None, maximum: None };
     if let Err(error) = rustix::process::setrlimit(rustix::process::Resource::Memlock, unlimited) {
@@ -178,9 +180,9 @@ fn lock_all() -> rustix::io::Result<()> {
     rustix::mm::mlockall(MlockAllFlags::CURRENT | MlockAllFlags::FUTURE | MlockAllFlags::ONFAULT)
 }
 
-/// Locks the memory if `CAP_IPC_LOCK` exempts this process from the limit, as in containers that
-/// may not raise limits. Without it, allocations would fail at the limit. With a limit of 0, the
-/// kernel accepts the call only from an exempt process.
+/// Locks the memory if `CAP_IPC_LOCK` exempts this process from `RLIMIT_MEMLOCK`, as in containers
+/// that may not raise limits. Without that exemption, allocations would fail at the limit. To test
+/// for it, the limit is set to 0: the kernel then accepts `mlockall` only from an exempt process.
 fn lock_beyond_limit() -> bool {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
     let limit = getrlimit(Resource::Memlock);
@@ -240,7 +242,8 @@ pub(super) fn release_memory() {
 
 /// Borrows a transport's descriptor for polling.
 pub(super) fn borrow_fd(fd: std::os::fd::RawFd) -> std::os::fd::BorrowedFd<'static> {
-    // SAFETY: the transport that just named the descriptor keeps it open; the result is used for
-    // one call of epoll_ctl or poll and not kept. Closing a descriptor takes it out of the epoll set.
+    // SAFETY: the transport that just returned the descriptor keeps it open. The result is used for
+    // one call of epoll_ctl or poll and not kept. Closing a descriptor removes it from the epoll
+    // set.
     unsafe { std::os::fd::BorrowedFd::borrow_raw(fd) }
 }

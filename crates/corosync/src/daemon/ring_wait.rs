@@ -1,5 +1,5 @@
-//! Waits on the ring's sockets only. During a flood this batches client requests, each of which
-//! would otherwise wake the engine.
+//! Waits on the ring's sockets only. During a flood, when this node's messages pile up in the
+//! ring's queue, this batches client requests. Each of them would otherwise wake the engine.
 
 use base::Time;
 use qb::mainloop::now;

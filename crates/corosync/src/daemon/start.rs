@@ -44,12 +44,13 @@ pub(super) fn run(args: &[String]) -> i32 {
     }
 }
 
-/// Logs why the process ends.
+/// Logs the exit status and the source line that caused it. Returns the status.
 fn log_exit(code: i32, line: u32) -> i32 {
     base::error!(sub: "MAIN", "Corosync Cluster Engine exiting with status {code} at start.rs:{line}.");
     code
 }
 
+/// Sets up and runs the daemon. Both `Ok` and `Err` hold an exit status.
 fn start(options: &command_line::Options) -> Result<i32, i32> {
     let parsed = match files::read_config(&options.config) {
         Ok(parsed) => parsed,
@@ -84,8 +85,8 @@ fn start(options: &command_line::Options) -> Result<i32, i32> {
     let state_dir =
         map.get_text("system.state_dir").unwrap_or_else(|| paths::COROSYNC_STATE.to_owned());
     let state_dir = absolute(&paths::resolve(&state_dir));
-    // Change to the state directory so that core files go there. Reloads then need an absolute
-    // path.
+    // Change to the state directory so that core files go there. Reloads then need the absolute
+    // path of the configuration file.
     let config_path = absolute(&options.config);
     if let Err(error) = std::env::set_current_dir(&state_dir) {
         base::error!(

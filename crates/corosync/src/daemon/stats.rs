@@ -25,7 +25,8 @@ pub(super) struct View<'a> {
     pub(super) transport: &'a Transport,
     pub(super) ipc: &'a Ipc,
     pub(super) send_failures: u32,
-    /// When the process was not scheduled, newest first.
+    /// The last times the process was not scheduled, newest first: when (ms since 1970), how long
+    /// (ms).
     pub(super) sched_misses: &'a VecDeque<(u64, f32)>,
     pub(super) is_memory_locked: bool,
     /// Statistics to reset when the request is done.
@@ -130,6 +131,7 @@ impl View<'_> {
 
     fn ring_stats(&self) -> Vec<(String, Value)> {
         let stats = self.srp.stats(self.now);
+        // The same limits as `GATHERS_MAX` and `SEND_FAILURES_MAX` in `event_loop.rs`.
         let firewall = stats.continuous_gather > 3 || self.send_failures > 30;
         let mut all: Vec<(String, Value)> = Vec::new();
         for (key, value) in [

@@ -111,6 +111,7 @@ impl Tap {
         let _ = (&self.file).write(frame);
     }
 
+    /// An ioctl argument that is empty except for the device's name.
     fn request(&self) -> libc::ifreq {
         // SAFETY: an all-zero `ifreq` is valid.
         let mut request: libc::ifreq = unsafe { zeroed() };

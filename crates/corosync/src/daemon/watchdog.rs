@@ -23,7 +23,9 @@ const WDIOC_GETTIMEOUT: libc::c_ulong = opcode::read::<libc::c_int>(b'W', 7) as 
 #[derive(Debug, Default)]
 pub(super) struct Watchdog {
     device: Option<File>,
+    /// The feeding interval.
     every: Duration,
+    /// When to feed the device next.
     next: Option<Time>,
     /// A resource failed, so the watchdog is left to expire.
     is_expiring: bool,
@@ -67,7 +69,7 @@ impl Watchdog {
     }
 
     fn open(&mut self, now: Time, path: &str, timeout: u32) {
-        // A node that shares its machine must not use the machine's watchdog.
+        // With `QUORATE_ROOT`, several nodes share this host, so none may use its watchdog.
         if base::paths::is_relocated() {
             return base::warning!(sub: "WD", "Not using watchdog {path}: QUORATE_ROOT is set, so \
                                               this node shares its machine with others");
@@ -106,8 +108,9 @@ impl Watchdog {
         self.next = Some(now + self.every);
     }
 
-    /// Disarms the watchdog on a clean shutdown. As in 3.1.7, this applies even if it was left to
-    /// expire, because the node has left the cluster.
+    /// Disarms the watchdog on a clean shutdown by writing the "magic close" character `V`. As in
+    /// Corosync 3.1.7, this applies even if it was left to expire, because the node has left the
+    /// cluster.
     pub(super) fn close(&mut self) {
         let Some(mut device) = self.device.take() else { return };
         base::info!(sub: "WD", "magically closing the watchdog.");

@@ -1,6 +1,6 @@
-//! Buffers that a CPG client shares with the engine instead of copying messages through the request
-//! ring. They are files in memory. The engine reads them without mapping them, so a client cannot
-//! crash it by truncating one.
+//! Buffers that a CPG client shares with the engine instead of copying messages through the IPC
+//! ring buffer. They are files in memory. The engine reads them without mapping them, so a client
+//! cannot crash it by truncating one.
 //!
 //! Source: `spec/corosync-services.md` §5.7.
 
@@ -13,13 +13,13 @@ use std::path::Path;
 use crate::engine::ConnId;
 use crate::wire::{CsError, Fields};
 
-/// The buffer's own header in front of the message.
+/// The size of the buffer's own header, which precedes the message.
 const HEADER: u64 = 16;
 /// The offset of the buffer's id in that header.
 const ADDRESS_AT: u64 = 8;
 /// libcpg sends at most 1 MiB per message. The buffer itself may be larger.
 const MESSAGE_MAX: u64 = 1 << 20;
-/// Limited because each buffer uses a descriptor.
+/// Maximum number of buffers per client. Each buffer uses a descriptor.
 const PER_CLIENT_MAX: usize = 512;
 
 /// The zero-copy request ids.
@@ -37,11 +37,13 @@ struct Buffer {
 #[derive(Debug, Default)]
 pub(super) struct Buffers {
     buffers: BTreeMap<(ConnId, u64), Buffer>,
+    /// The buffer id that was assigned last.
     next: u64,
 }
 
 impl Buffers {
-    /// ZC_ALLOC by a client of this user.
+    /// Handles ZC_ALLOC from a client that runs as `uid`: opens its file and writes a new id into
+    /// it.
     pub(super) fn alloc(&mut self, conn: ConnId, uid: u32, message: &Fields<'_>) -> CsError {
         let (Some(size), Some(path)) = (message.u64(16), message.c_string(24, 128)) else {
             return CsError::InvalidParam;
@@ -68,7 +70,7 @@ impl Buffers {
         CsError::Ok
     }
 
-    /// ZC_FREE.
+    /// Handles ZC_FREE.
     pub(super) fn free(&mut self, conn: ConnId, message: &Fields<'_>) -> CsError {
         match message.u64(24).and_then(|name| self.buffers.remove(&(conn, name))) {
             Some(_) => CsError::Ok,
@@ -79,6 +81,7 @@ impl Buffers {
     /// The MCAST request in the buffer that a ZC_EXECUTE names.
     pub(super) fn read(&self, conn: ConnId, message: &Fields<'_>) -> Option<Vec<u8>> {
         let buffer = self.buffers.get(&(conn, message.u64(16)?))?;
+        // An MCAST request has 40 bytes before its payload, with the payload's length at 32.
         let mut head = [0; 40];
         buffer.file.read_exact_at(&mut head, HEADER).ok()?;
         let len = u64::from(Fields::new(&head).u32(32)?);

@@ -9,13 +9,15 @@ use super::{ConnId, ServiceId};
 use crate::cmap::Map;
 use crate::wire::{CsError, Message};
 
+/// The Totem group of the services' messages, named as upstream. Totem groups are not CPG groups.
 pub const GROUP_SERVICES: &[u8] = b"a";
+/// The Totem group of the synchronisation messages.
 pub const GROUP_SYNC: &[u8] = b"sync";
 
-/// Process group of the quorum provider `corosync_ykd`.
+/// The Totem group of the quorum provider `corosync_ykd`.
 pub const GROUP_YKD: &[u8] = b"ykd";
 
-/// A step of changing the key of the transport.
+/// A step of changing the transport's encryption key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CryptoPhase {
     /// Send with the new key.
@@ -24,7 +26,7 @@ pub enum CryptoPhase {
     CleanUp,
 }
 
-/// Something the shell has to do.
+/// An action for the shell, which is the code that drives the engine and does its I/O.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Output {
     /// Send to all nodes, in total order.
@@ -60,7 +62,7 @@ pub enum Output {
     ReadStats,
     /// Measure memory use and load, and respond with `Input::Sample`.
     ReadLoad,
-    /// Perform the next step of a key change.
+    /// Perform the next step of changing the encryption key.
     Crypto(CryptoPhase),
     /// The keys of `logging.` changed.
     LogConfigChanged,
@@ -70,7 +72,7 @@ pub enum Output {
     ReopenLogs {
         conn: ConnId,
     },
-    /// Give up the ring and gather (a debugging aid).
+    /// Enter Totem's gather state to form a new ring (a debugging aid).
     ForceGather,
     /// Write the flight recorder to disk.
     DumpBlackbox,
@@ -79,6 +81,7 @@ pub enum Output {
     Watchdog(Watchdog),
     /// Leave the ring cleanly and exit.
     Shutdown,
+    /// Exit immediately, without leaving the ring.
     Exit {
         status: i32,
     },
@@ -105,7 +108,7 @@ pub enum Watchdog {
     PowerOff,
 }
 
-/// Counters of cluster messages, per service and function.
+/// Counters of cluster messages, indexed by service and then by function (message type).
 #[derive(Debug, Default)]
 pub struct Counters {
     /// Multicast by this node.
@@ -124,7 +127,8 @@ pub struct Ctx<'a> {
 }
 
 impl Ctx<'_> {
-    /// Multicasts a service's message; the function is in the message's header.
+    /// Multicasts a service's message. `function`, the message type, only selects the counter; the
+    /// payload's header must already contain it.
     pub fn mcast(&mut self, service: ServiceId, function: u16, payload: Vec<u8>) {
         if let Some(count) = self.counters.tx[service as usize].get_mut(usize::from(function)) {
             *count += 1;
@@ -157,7 +161,7 @@ impl Ctx<'_> {
     }
 }
 
-/// The number in the header of a service's cluster message.
+/// The id in the header of a cluster message. It combines the service and the message type.
 pub fn exec_id(service: ServiceId, function: u16) -> i32 {
     ((service as i32) << 16) | i32::from(function)
 }

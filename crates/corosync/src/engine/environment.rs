@@ -1,4 +1,4 @@
-//! The information that the engine queries from its shell while answering a request.
+//! The information that the engine queries from the daemon while answering a request.
 
 use std::net::IpAddr;
 

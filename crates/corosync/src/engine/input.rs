@@ -1,4 +1,5 @@
-//! The events that the shell passes to the engine.
+//! The events that the shell passes to the engine. The shell is the code that drives the engine and
+//! does its I/O.
 
 use base::NodeId;
 
@@ -8,7 +9,7 @@ use crate::config::parse::Parsed;
 
 /// One event for the engine. Messages are borrowed, so passing them in copies nothing.
 pub enum Input<'a> {
-    /// The ring changed. `ip_text` returns a member's entry for `runtime.members`.
+    /// The ring changed. `ip_text` returns the value for a member's key `runtime.members.ID.ip`.
     Membership {
         change: &'a Membership,
         ip_text: &'a dyn Fn(NodeId) -> String,
@@ -45,7 +46,7 @@ pub enum Input<'a> {
         read: Result<Parsed, String>,
         check: &'a dyn Fn(&mut Map) -> Result<(), String>,
     },
-    /// The transport has loaded a new key after a reload.
+    /// The transport has loaded a new encryption key after a reload.
     CryptoLoaded,
     /// The result of `Output::ReopenLogs`.
     LogsReopened {

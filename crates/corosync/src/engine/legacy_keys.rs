@@ -48,7 +48,7 @@ pub(super) fn publish(map: &mut Map, stats: &[(String, Value)]) {
     }
 }
 
-/// `stats.ipcs.serviceN.PID.CONN.FIELD` as `runtime.connections.NAME:PID:CONN.FIELD`.
+/// Converts `stats.ipcs.serviceN.PID.CONN.FIELD` to `runtime.connections.NAME:PID:CONN.FIELD`.
 fn connections(stats: &[(String, Value)]) -> Vec<(String, Value)> {
     let split = |key: &str| -> Option<(u32, u32, String, String)> {
         let mut words = key.strip_prefix("stats.ipcs.service")?.split('.');

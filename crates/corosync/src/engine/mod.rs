@@ -1,5 +1,6 @@
-//! The state machine above the ring: the services, their synchronisation and the map. It takes
-//! [`Input`]s and the time, and returns [`Output`]s. It has no sockets, files or clock.
+//! The state machine above the ring: the services, their synchronisation and the map (cmap). It
+//! takes [`Input`]s and the time, and returns [`Output`]s. It has no sockets, files or clock; those
+//! belong to its caller, the *shell* (normally [`crate::daemon`]).
 //!
 //! Reading order: [`Input`], [`context`], [`sync`], then [`crate::services`].
 //!
@@ -121,6 +122,7 @@ pub struct Engine {
     pload: Pload,
     wd: Wd,
     is_reloading: bool,
+    /// When the keys with Corosync 2.x names were last refreshed.
     legacy_keys_at: Option<Time>,
 }
 
@@ -167,7 +169,7 @@ impl Engine {
         &self.map
     }
 
-    /// Changes the map from outside; pass [`Input::MapChanged`] afterwards.
+    /// Lets the shell change the map. It must pass [`Input::MapChanged`] afterwards.
     pub fn map_mut(&mut self) -> &mut Map {
         &mut self.map
     }
@@ -223,12 +225,14 @@ impl Engine {
         self.sync.members()
     }
 
-    /// The stored value of `expected_votes_tracking`, when that is on.
+    /// The highest expected votes so far, which the shell must store. `None` if
+    /// `expected_votes_tracking` is off.
     pub fn tracking_barrier(&self) -> Option<u32> {
         self.votequorum.as_ref()?.tracking_barrier()
     }
 
-    /// Loads all services.
+    /// Loads all services. `tracking_barrier` is the value of [`Engine::tracking_barrier`] that the
+    /// previous run stored.
     ///
     /// # Errors
     /// A service failed to load. The engine must not be used afterwards.
@@ -289,6 +293,7 @@ impl Engine {
         Ok(())
     }
 
+    /// Creates a loaded service's cmap keys, logs it and reports it to the shell.
     fn announce(&mut self, now: Time, id: ServiceId) {
         let Some(info) = info(id) else { return };
         let number = id as usize;
@@ -419,6 +424,7 @@ impl Engine {
         }
     }
 
+    /// Routes a cluster message to its service. The id has the format of [`exec_id`].
     fn deliver(&mut self, now: Time, from: NodeId, message: &Fields<'_>) {
         let Some(id) = message.i32(0).and_then(|id| u32::try_from(id).ok()) else { return };
         let (service, function) = (id >> 16, (id & 0xffff) as u16);
@@ -465,6 +471,8 @@ impl Engine {
         }
     }
 
+    /// Lets a service send its state, and sends the barrier once it is done. `service` is the
+    /// number of a [`ServiceId`]: 0 cmap, 2 cpg, 3 quorum, 5 votequorum.
     fn process(&mut self, now: Time, service: u32) {
         let done = match service {
             0 => {
@@ -488,6 +496,7 @@ impl Engine {
         }
     }
 
+    /// Lets a service apply the synchronised state. `service` is numbered as in `process`.
     fn activate(&mut self, now: Time, service: u32) {
         match service {
             0 => {
@@ -514,6 +523,7 @@ impl Engine {
         self.out.push_back(Output::SyncComplete);
     }
 
+    /// Passes votequorum's decisions on to the quorum service.
     fn publish_quorum(&mut self, now: Time) {
         let Some(votequorum) = &mut self.votequorum else { return };
         while let Some(update) = votequorum.poll_output() {

@@ -51,7 +51,7 @@ fn requests_of(service: ServiceId) -> (i32, &'static [i32]) {
 }
 
 impl Engine {
-    /// Whether credentials may connect.
+    /// Whether a client with this user and group may connect.
     pub fn is_permitted(&self, uid: u32, gid: u32) -> bool {
         qb::access::is_listed(uid, gid, |who| {
             let entry = match who {
@@ -145,6 +145,7 @@ impl Engine {
         self.propagate(now);
     }
 
+    /// Checks that a request is valid and can be served now. The error's text is for the log.
     fn admit(
         &self,
         service: ServiceId,
@@ -171,6 +172,7 @@ impl Engine {
         }
     }
 
+    /// Responds with an error. A CPG multicast has no response, so its error is logged instead.
     fn refuse(
         &mut self,
         now: Time,
@@ -222,7 +224,7 @@ impl Engine {
         }
     }
 
-    /// The message counters of the services, as keys.
+    /// Copies the services' message counters into the map.
     pub(super) fn publish_counters(&mut self) {
         let loaded: Vec<_> = SERVICES.iter().filter(|info| self.is_loaded(info.id)).collect();
         for info in loaded {
@@ -238,7 +240,7 @@ impl Engine {
 }
 
 impl Engine {
-    /// The shell's own answer to a request it handled itself (zero copy buffers).
+    /// Builds the response to a request that the daemon handles itself (zero-copy buffers).
     pub fn answer(conn: ConnId, id: i32, error: CsError) -> Output {
         let message = crate::wire::Message::response(id, crate::wire::RESPONSE_HEADER, error);
         Output::Respond { conn, bytes: message.into_bytes() }

@@ -1,5 +1,8 @@
-//! Synchronisation: after each membership change all nodes walk through their services together,
-//! one barrier per service, before application messages flow again.
+//! Synchronises the services after each membership change, before application messages flow again.
+//!
+//! Each node first multicasts its list of services (SERVICE_BUILD, id 1). Then, for one service
+//! after the other, each node sends that service's state and a BARRIER (id 0). The next service
+//! starts once the barriers of all members have arrived.
 //!
 //! This state machine returns [`Step`]s, which the engine performs.
 //!
@@ -44,9 +47,13 @@ pub struct Sync {
     phase: Phase,
     ring: RingId,
     members: Vec<NodeId>,
+    /// The transitional membership: members of the old ring that are in the new one too.
     trans: Vec<NodeId>,
+    /// The members whose service list or barrier has arrived in this phase.
     received: BTreeSet<NodeId>,
+    /// The ids of the services that any member has listed.
     services: Vec<u32>,
+    /// The position of the current service in `services`.
     index: usize,
 }
 

@@ -25,14 +25,15 @@ pub enum ServiceId {
 #[derive(Debug)]
 pub struct ServiceInfo {
     pub id: ServiceId,
-    /// Its name in the map.
+    /// The name in cmap.
     pub name: &'static str,
-    /// The name in log lines; `name` is used in cmap.
+    /// The name in log lines.
     pub title: &'static str,
-    /// Its socket, if it has clients.
+    /// The name of its IPC socket, if it serves clients.
     pub ipc: Option<&'static str>,
     /// The number of its cluster message types.
     pub functions: u16,
+    /// It takes part in the synchronisation after a membership change.
     pub syncs: bool,
 }
 

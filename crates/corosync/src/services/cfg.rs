@@ -1,6 +1,8 @@
 //! The cfg service: link and node status, shutdown with a client vote, killing a node, and
 //! configuration reload.
 //!
+//! Numeric response ids, sizes and offsets are those of the C structs in the specification.
+//!
 //! Source: `spec/corosync-services.md` §6.
 
 use corosync_client::request::cfg as request;
@@ -14,10 +16,12 @@ use crate::engine::{ConnId, CryptoPhase, Ctx, Environment, Output, ServiceId, ex
 use crate::wire::{CsError, Fields, Message};
 
 const SUBSYS: &str = "CFG";
-/// Longest wait for votes about a shutdown.
+/// How long to wait for the clients' votes on a shutdown, unless `cfg.shutdown_timeout` is set.
 const SHUTDOWN_TIMEOUT_MS: u32 = 5000;
+/// The exit status after `corosync-cfgtool -k`.
 const STATUS_KILLED: i32 = -1;
 
+/// The cluster message types.
 mod function {
     pub(super) const KILLNODE: u16 = 1;
     pub(super) const SHUTDOWN: u16 = 2;
@@ -25,11 +29,13 @@ mod function {
     pub(super) const CRYPTO_RECONFIG: u16 = 4;
 }
 
-/// Steps of changing the key.
+/// Steps of changing the transport's encryption key.
 const PHASE_ACTIVATE: u32 = 1;
 const PHASE_CLEANUP: u32 = 2;
 
+/// Shutdown request: ask the clients, but shut down even if they object.
 const FLAG_REGARDLESS: u32 = 1;
+/// Shutdown request: do not ask the clients.
 const FLAG_IMMEDIATE: u32 = 2;
 
 /// A vote about shutting this node down.
@@ -37,6 +43,7 @@ const FLAG_IMMEDIATE: u32 = 2;
 struct Vote {
     requester: ConnId,
     flags: u32,
+    /// The number of clients that were asked.
     expected: usize,
     yes: usize,
     no: usize,
@@ -50,6 +57,7 @@ enum Ballot {
     No,
 }
 
+/// A client that has registered to vote on shutdowns.
 #[derive(Debug)]
 struct Tracker {
     conn: ConnId,
@@ -242,6 +250,7 @@ impl Cfg {
         Some(())
     }
 
+    /// Decides on the shutdown once all votes have arrived.
     fn evaluate(&mut self, ctx: &mut Ctx<'_>) {
         let Some(vote) = &self.vote else { return };
         if vote.yes + vote.no < vote.expected {
@@ -429,6 +438,7 @@ fn send_shutdown(ctx: &mut Ctx<'_>) {
     ctx.mcast(ServiceId::Cfg, function::SHUTDOWN, request.into_bytes());
 }
 
+/// The event that asks a client whether the node may shut down.
 fn test_shutdown(error: CsError, flags: u32) -> Message {
     let mut event = Message::response(10, 32, error);
     event.put_u32(24, flags);

@@ -1,3 +1,6 @@
+//! Tests of the cfg service. Request ids are those of `corosync_client::request::cfg`, and `error`
+//! returns the number of a `CsError` (1 is `Ok`).
+
 use super::*;
 use crate::engine::tests::{Cluster, error, id};
 

@@ -1,6 +1,8 @@
 //! The cmap service: client access to the map, and the check that all nodes have the same
 //! `config_version`.
 //!
+//! Numeric response ids, sizes and offsets are those of the C structs in the specification.
+//!
 //! Source: `spec/corosync-services.md` §7.
 
 use corosync_client::request::cmap as request;
@@ -24,6 +26,7 @@ const STATS_POLL: Duration = Duration::from_millis(1500);
 /// The statistics that can be reset by writing to the hidden keys `stats.clear.*`.
 const CLEARABLE: &[&str] = &["knet", "ipc", "totem", "schedmiss", "all"];
 
+/// The prefix of the services' message counters.
 const COUNTERS: &str = "runtime.services.";
 
 const TRACK_DELETE: i32 = 1;
@@ -42,6 +45,7 @@ struct Iterator {
     conn: ConnId,
     map: MapKind,
     prefix: String,
+    /// The key that was returned last.
     last: Option<String>,
 }
 
@@ -58,12 +62,15 @@ impl Iterator {
     }
 }
 
+/// A client's subscription to changes of a key or prefix.
 #[derive(Debug)]
 struct Tracker {
     conn: ConnId,
     map: MapKind,
     key: String,
+    /// The `TRACK_*` flags.
     kind: i32,
+    /// The client's own handle for this tracker, which is sent back in each event.
     instance: u64,
     /// The tracked statistic's value at the last poll.
     seen: Option<Value>,
@@ -96,6 +103,7 @@ fn event_of(change: &Change) -> i32 {
 
 #[derive(Debug, Default)]
 pub struct Cmap {
+    /// The clients that have selected the statistics map.
     on_stats: Vec<ConnId>,
     iterators: BTreeMap<u64, Iterator>,
     trackers: BTreeMap<u64, Tracker>,
@@ -103,6 +111,7 @@ pub struct Cmap {
     /// message.
     are_counters_tracked: bool,
     next_handle: u64,
+    /// A snapshot of the statistics, taken at `stats_at`.
     stats: Map,
     stats_at: Option<Time>,
     polled_at: Time,
@@ -450,6 +459,7 @@ impl Cmap {
         self.send_version(ctx, 1);
     }
 
+    /// Multicasts `config_version`. `reason` is 0 in a synchronisation and 1 after a change.
     fn send_version(&self, ctx: &mut Ctx<'_>, reason: u8) {
         let version = ctx.map.get_u64(VERSION_KEY);
         let size = if version.is_some() { 336 } else { 328 };
@@ -458,6 +468,7 @@ impl Cmap {
         message.put_u8(24, 1);
         message.put_name(48, VERSION_KEY.as_bytes());
         if let Some(version) = version {
+            // The value's type (8 is u64), its length and the value.
             message.put_u8(48 + 264, 8);
             message.put_u64(48 + 272, 8);
             message.put_u64(48 + 280, version);
@@ -465,7 +476,7 @@ impl Cmap {
         ctx.mcast(ServiceId::Cmap, 0, message.into_bytes());
     }
 
-    /// A node's version arrived.
+    /// Records the version that a node has sent.
     pub fn handle_delivery(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: &Fields<'_>) {
         let Some(version) = version_in(message) else { return };
         ctx.map.put(&format!("runtime.members.{from}.config_version"), Value::U64(version));
@@ -474,7 +485,8 @@ impl Cmap {
         }
     }
 
-    /// Shuts down a newly started node whose version is not the highest.
+    /// Shuts down a newly started node whose version is not the highest. `trans` is the
+    /// transitional membership.
     pub fn sync_activate(&mut self, ctx: &mut Ctx<'_>, trans: &[NodeId]) {
         let debug = |ctx: &mut Ctx<'_>, text: &str| {
             ctx.log(Priority::Debug, SUBSYS, || text.to_owned());
@@ -566,10 +578,12 @@ fn status(id: i32, error: CsError) -> Message {
     Message::response(id, crate::wire::RESPONSE_HEADER, error)
 }
 
+/// The response id for a request id. They are equal except for SET_CURRENT_MAP (9).
 fn answer_id(request: i32) -> i32 {
     if request == 9 { 10 } else { request.max(0) }
 }
 
+/// The size of the fixed part of the response, by request id.
 fn answer_size(request: i32) -> usize {
     match request {
         2 => 40,

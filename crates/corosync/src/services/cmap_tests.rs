@@ -1,3 +1,7 @@
+//! Tests of the cmap service. Request ids are those of `corosync_client::request::cmap`, and
+//! `error` returns the number of a `CsError` (1 is `Ok`). Value types: 2 u8, 6 u32, 8 u64, 11
+//! string.
+
 use super::*;
 use crate::engine::Input;
 use crate::engine::tests::{Cluster, NOT_ROOT, error};
@@ -32,6 +36,7 @@ fn track(key: &str, kind: u32, instance: u64) -> Vec<u8> {
     request.into_bytes()
 }
 
+/// One node, with client 9 connected as root.
 fn one() -> Cluster {
     let mut cluster = Cluster::new(1, &[]);
     cluster.connect(1, 9, ServiceId::Cmap);
@@ -172,7 +177,7 @@ fn the_version_message_is_upstreams_and_stale_nodes_stop() {
     let mut cluster = Cluster::new(2, &[(VERSION_KEY, Value::U64(5))]);
     cluster.engine(2).map_mut().put(VERSION_KEY, Value::U64(6));
     cluster.form(&[&[1, 2]]);
-    // (A node alone has nothing to compare with.)
+    // Both nodes started alone, so this is their first comparison of versions.
     assert!(cluster.seen[0].contains(&Output::Shutdown));
     assert!(!cluster.seen[1].contains(&Output::Shutdown));
     assert!(cluster.lines(1).contains(

@@ -1,6 +1,6 @@
-//! The services that clients talk to, one module each: pure state machines over
-//! [`Ctx`](crate::engine::Ctx). The engine routes requests, cluster messages and synchronisation
-//! to them.
+//! The engine's services, one module each. They are state machines without I/O, and act only
+//! through [`Ctx`](crate::engine::Ctx). The engine routes requests, cluster messages and
+//! synchronisation steps to them.
 //!
 //! Source: `spec/corosync-services.md`.
 

@@ -4,8 +4,9 @@
 //! `max` is set, the value is measured every `poll_period` and written to `current`. Above the
 //! maximum, `state` becomes `failed`, which `wd` acts on.
 //!
-//! Source: `spec/corosync-services.md` §10, and the behaviour of Debian's corosync. It ignores a
-//! `max` added at run time until it changes again; here it applies immediately.
+//! Source: `spec/corosync-services.md` §10, and the behaviour of Debian's corosync. Debian's
+//! ignores a `max` that is added at run time until the value changes again; here it applies
+//! immediately.
 
 use base::Time;
 use base::log::Priority;
@@ -29,6 +30,7 @@ pub struct Sample {
 struct Resource {
     name: &'static str,
     state: State,
+    /// When the next sample is due.
     next: Option<Time>,
 }
 

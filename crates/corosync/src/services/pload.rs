@@ -18,13 +18,15 @@ const PHRASE: &str = "i_totally_understand_pload_will_crash_my_cluster_and_kill_
 /// The exit status at the end of the test.
 const STATUS: i32 = 99;
 
+/// The cluster message types.
 const START: u16 = 0;
 const MCAST: u16 = 1;
 
+/// The defaults of `pload.count` and `pload.size`.
 const COUNT: u32 = 1_500_000;
 const SIZE: u32 = 300;
 const SIZE_MAX: u32 = 1 << 20;
-/// Limits the data in flight: enough to saturate the ring without exhausting memory.
+/// Limits the bytes in flight: enough to saturate the ring without exhausting memory.
 const IN_FLIGHT_MAX: u32 = 1 << 20;
 
 #[derive(Debug, Default)]
@@ -55,7 +57,7 @@ fn settings(ctx: &mut Ctx<'_>) -> (u32, u32) {
 }
 
 impl Pload {
-    /// `pload.start` was written.
+    /// Starts the test on all nodes if `pload.start` was set to the confirmation phrase.
     pub fn handle_start(&self, ctx: &mut Ctx<'_>, change: &Change) {
         if change.new.as_ref().and_then(Value::as_text).as_deref() != Some(PHRASE) {
             return;

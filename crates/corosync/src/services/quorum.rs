@@ -1,6 +1,8 @@
 //! The quorum service: reports to clients whether this partition is quorate. A provider, usually
 //! votequorum, makes that decision.
 //!
+//! Numeric response ids, sizes and offsets are those of the C structs in the specification.
+//!
 //! Source: `spec/corosync-services.md` §8.
 
 use base::NodeId;
@@ -11,7 +13,7 @@ use crate::ring::RingId;
 use crate::wire::{CsError, Fields, Message};
 
 const SUBSYS: &str = "QUORUM";
-/// Characters of ids in one log line.
+/// Maximum length of the list of node ids in one log line.
 const LIST_WIDTH: usize = 63;
 
 const TRACK_CURRENT: u32 = 1;
@@ -21,6 +23,7 @@ const TRACK_CHANGES_ONLY: u32 = 4;
 #[derive(Debug)]
 struct Client {
     conn: ConnId,
+    /// libquorum's API model, 0 or 1. Model 1 also receives nodelist events.
     model: u32,
     is_tracking: bool,
 }
@@ -32,10 +35,12 @@ pub struct Quorum {
     is_quorate: bool,
     ring: RingId,
     members: Vec<NodeId>,
+    // The `sync_` fields describe the latest synchronisation, which may still be running.
     sync_ring: RingId,
     sync_members: Vec<NodeId>,
     sync_joined: Vec<NodeId>,
     sync_left: Vec<NodeId>,
+    /// The members at the last completed synchronisation.
     old_members: Vec<NodeId>,
 }
 
@@ -95,6 +100,7 @@ impl Quorum {
         }
     }
 
+    /// Determines the nodes that joined and left. `trans` is the transitional membership.
     pub fn sync_init(
         &mut self,
         ctx: &mut Ctx<'_>,
@@ -245,7 +251,8 @@ fn log_list(ctx: &mut Ctx<'_>, title: &str, nodes: &[NodeId]) {
     }
 }
 
-/// `Members[3]: 1 2 3`, in lines of at most 63 characters of ids, unfinished ones ending in `\`.
+/// Formats a node list for the log, such as `Members[3]: 1 2 3`. A long list is split after at most
+/// 63 characters of ids, and all lines but the last end in `\`.
 pub fn list_lines(title: &str, nodes: &[NodeId]) -> Vec<String> {
     let mut lines = vec![String::new()];
     for node in nodes {

@@ -1,9 +1,10 @@
 //! The `wd` service: controls the hardware watchdog and recovers from failed resources.
 //!
-//! The shell opens and feeds `resources.watchdog_device`; this service decides when to stop. A
-//! resource has `state` and `recovery` keys under `resources.process.<name>.` (from libsam) or
-//! `resources.system.<name>.` (from `mon`). A running resource is checked every `poll_period`. It
-//! has failed if its state says so or its `last_updated` is too old.
+//! The daemon opens and feeds `resources.watchdog_device`; this service decides when to stop. A
+//! resource here is not a cluster resource. It has `state` and `recovery` keys under
+//! `resources.process.<name>.` (from libsam) or `resources.system.<name>.` (from `mon`). A running
+//! resource is checked every `poll_period`. It has failed if its state says so or its
+//! `last_updated` is older than 1.5 periods.
 //!
 //! Source: `spec/corosync-services.md` §10.
 
@@ -23,8 +24,10 @@ const KINDS: &[&str] = &["resources.process.", "resources.system."];
 
 #[derive(Debug)]
 struct Resource {
+    /// The action on failure, such as `watchdog` or `reboot`.
     recovery: String,
     state: State,
+    /// When the next check is due.
     next: Option<Time>,
 }
 
@@ -32,6 +35,7 @@ struct Resource {
 pub struct Wd {
     /// Indexed by key prefix, such as `resources.process.77`.
     resources: BTreeMap<String, Resource>,
+    /// The watchdog's timeout in seconds.
     timeout: u32,
     is_running: bool,
 }
@@ -99,8 +103,8 @@ impl Wd {
         }
     }
 
-    /// Reverts an invalid timeout so that the map matches the device. Deleting the key has no
-    /// effect. (Both as observed with 3.1.7.)
+    /// Applies a new timeout, or reverts an invalid one so that the map matches the device.
+    /// Deleting the key has no effect. (Both as observed with Corosync 3.1.7.)
     fn timeout_changed(&mut self, ctx: &mut Ctx<'_>, change: &Change) {
         if change.new.is_none() {
             return;

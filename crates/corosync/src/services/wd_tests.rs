@@ -24,6 +24,7 @@ fn pass(cluster: &mut Cluster, ms: u64) {
     cluster.run();
 }
 
+/// One node that watches the stopped process 77, with this recovery action.
 fn process(recovery: &str) -> Cluster {
     let mut cluster = Cluster::new(1, &[]);
     cluster.now = Time::from_millis(100_000);

@@ -1,9 +1,11 @@
-//! The quorum provider `corosync_ykd`, which counts no votes. A partition becomes the primary
-//! component if it has at least half of the last primary component and of every one attempted
-//! since. The primary component can therefore shrink step by step.
+//! The quorum provider `corosync_ykd` (dynamic linear voting), which uses no configured votes. A
+//! partition becomes the primary component, and thus quorate, if it has at least half of the
+//! members of the last primary component and of every one attempted since. The primary component
+//! can therefore shrink step by step.
 //!
-//! It takes memberships and messages, and returns messages to multicast or its decision. Source:
-//! `spec/corosync-services.md` §8.3.
+//! It takes memberships and messages, and returns messages to multicast or its decision.
+//!
+//! Source: `spec/corosync-services.md` §8.3.
 
 use base::NodeId;
 
@@ -11,9 +13,11 @@ use crate::wire::Fields;
 
 /// The wire format's limit for members per session and sessions per list.
 const LIST_MAX: usize = 32;
+/// The sizes of a [`Session`] and a [`State`] on the wire, in bytes.
 const SESSION: usize = 136;
 const STATE: usize = 8852;
 
+/// The message types: a node's history, and its attempt to form a primary component.
 const SEND_STATE: u32 = 0;
 const ATTEMPT: u32 = 1;
 
@@ -28,7 +32,9 @@ struct Session {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct State {
     last_primary: Session,
+    /// Attempts whose outcome this node does not know.
     ambiguous: Vec<Session>,
+    /// The id of this node's latest attempt.
     session: i32,
 }
 
@@ -50,6 +56,7 @@ pub enum Output {
 #[derive(Debug)]
 pub struct Ykd {
     state: State,
+    /// The current members of the ring.
     view: Vec<NodeId>,
     mode: Mode,
     /// The nodes whose message has arrived in this phase, with their states.
@@ -168,7 +175,7 @@ impl State {
     fn write(&self, out: &mut Vec<u8>) {
         let start = out.len();
         self.last_primary.write(out);
-        // The sessions last formed: always sent, never used.
+        // The format's list of last formed sessions is never used, so it is sent as zeros.
         out.resize(start + 4492, 0);
         let tried = &self.ambiguous[..self.ambiguous.len().min(LIST_MAX)];
         for session in tried {

@@ -120,7 +120,8 @@ fn run_engine(me: usize, all: &[SocketAddr], rate: f64, length: Duration) -> io:
             if !has_token {
                 continue;
             }
-            // Wake the client first, as our engine does; this order is fastest.
+            // Deliver the client's own messages to it before sending them to the other nodes, as
+            // our engine does; this order is fastest.
             own.clear();
             while let Ok(count) = client_socket.recv(&mut buffer) {
                 own.push(buffer[..count].to_vec());

@@ -160,7 +160,7 @@ fn show(file: Option<PathBuf>, filter: &Filter, json: bool) -> Result<String, St
     Ok(text)
 }
 
-/// As `qb-blackbox` prints it.
+/// Formats a record as `qb-blackbox` does.
 fn as_line(entry: &Entry) -> String {
     let time = qb::log::time_text(entry.time);
     let (function, line, tag) = (&entry.function, entry.line, entry.tag);
@@ -234,7 +234,7 @@ fn dump() -> Result<PathBuf, String> {
         };
         cmap.set(key, &value).map_err(|error| format!("Failed to set key {key}. Error {error}"))?;
     }
-    // Our engine writes the file before the next request, but Debian's may take longer.
+    // Our engine writes the file before it serves the next request, but Debian's may take longer.
     let end = Instant::now() + Duration::from_secs(2);
     while std::fs::read_link(&link).ok() == before && Instant::now() < end {
         let fresh = link.metadata().and_then(|file| file.modified());

@@ -32,6 +32,7 @@ options:
 		--force will shut down corosync regardless of daemon vetos
 ";
 
+/// A placeholder letter for `--force`, which has no short form.
 const FORCE: char = '!';
 
 const fn opt(short: char, long: &'static str, has_arg: bool) -> Opt {
@@ -50,7 +51,7 @@ const OPTIONS: [Opt; 12] = [
     opt('H', "shutdown", false),
     opt(FORCE, "force", false),
     opt('h', "help", false),
-    // Re-enabled a ring in corosync 2; accepted, does nothing.
+    // In Corosync 2, `-r` re-enabled a faulty ring. It is accepted and does nothing.
     opt('r', "", false),
 ];
 
@@ -96,6 +97,7 @@ pub(super) fn run(args: &[String]) -> i32 {
     }
 }
 
+/// Parses the arguments. The error is an exit status.
 fn read_args(program: &str, args: &[String]) -> Result<Action, i32> {
     let parsed = getopt::parse(args, &OPTIONS);
     let status_wanted = parsed.options.iter().any(|(letter, _)| *letter == 's');
@@ -109,6 +111,7 @@ fn read_args(program: &str, args: &[String]) -> Result<Action, i32> {
             1
         })
     };
+    // Only the options before the first error take effect.
     let stop =
         if old_layout { usize::MAX } else { parsed.errors.first().map_or(usize::MAX, |e| e.0) };
     for (letter, value) in parsed.options.iter().take(stop) {
@@ -223,7 +226,7 @@ fn connect_cmap() -> Option<Cmap> {
         .ok()
 }
 
-/// The name of a link's protocol (knet only).
+/// The name of a link's protocol, such as `udp`; empty unless the transport is knet.
 fn link_word(cmap: &mut Cmap, transport: &str, link: usize) -> String {
     if transport != "knet" {
         return String::new();

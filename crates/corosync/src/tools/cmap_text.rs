@@ -20,10 +20,9 @@ pub enum Change<'a> {
 
 /// Reads a line of the file; `None` if it is empty or a comment.
 ///
-/// Words end at spaces, not at tabs, and what follows the third is ignored.
+/// Words end at spaces, not at tabs. Text after the third word is ignored.
 ///
-/// # Errors
-/// A key without type or value.
+/// The line has a key but lacks the type or the value.
 pub fn read_line(line: &str) -> Option<Result<Change<'_>, String>> {
     let line = line.split('\0').next()?.trim_start_matches([' ', '\t']);
     if line.starts_with('#') {
@@ -79,7 +78,8 @@ pub fn read_value(
     })
 }
 
-/// The decimal digits at the beginning, after blanks and a sign, as `sscanf` takes them.
+/// Scans a decimal integer as `sscanf` does: blanks, a sign, then digits. Returns whether it is
+/// negative, and the digits.
 fn scan(text: &str) -> Option<(bool, &str)> {
     let text = text.trim_start_matches(BLANKS);
     let (negative, digits) = match text.strip_prefix('-') {

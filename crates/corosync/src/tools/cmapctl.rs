@@ -32,7 +32,9 @@ enum Action {
 /// How values are shown.
 #[derive(Clone, Copy, Default)]
 struct Style {
+    /// Print the content of binary values (`-b`).
     binary: bool,
+    /// Omit the key and the type (`-q`).
     quiet: bool,
 }
 
@@ -189,7 +191,7 @@ fn line(key: &str, value: &Value, style: Style) -> String {
     let mut text = match (style.quiet, value) {
         (false, Value::Bin(_)) => format!("{key} ({kind})"),
         (false, _) => format!("{key} ({kind}) = "),
-        // Upstream prints this remnant in quiet mode.
+        // In quiet mode, upstream still prints this end of `KEY (bin)`.
         (true, Value::Bin(_)) => "bin)".to_owned(),
         (true, _) => String::new(),
     };
@@ -212,7 +214,7 @@ fn line(key: &str, value: &Value, style: Style) -> String {
     text
 }
 
-/// C's `%f`.
+/// Formats a number like C's `%f`.
 fn fixed(value: f64) -> String {
     if value.is_nan() { "nan".to_owned() } else { format!("{value:.6}") }
 }
@@ -240,7 +242,7 @@ fn escaped(bytes: &[u8]) -> String {
 
 fn set(cmap: &mut Cmap, key: &str, kind: &str, text: &str) -> Result<(), String> {
     let value = read_value(kind, text, read_binary)?;
-    // Upstream's library has no empty binary values, though the engine would take one.
+    // Upstream's library rejects an empty binary value, although the engine would accept it.
     let done = if value == Value::Bin(Vec::new()) {
         Err(CsError::INVALID_PARAM)
     } else {
@@ -300,6 +302,7 @@ fn load(cmap: &mut Cmap, path: &str) -> Result<i32, String> {
     Ok(0)
 }
 
+/// Prints changes until the user quits. `prefix` is `TRACK_PREFIX`, or 0 for exact keys.
 fn track(cmap: &mut Cmap, keys: &[String], prefix: u32, style: Style) -> Result<i32, String> {
     let events = TRACK_ADD_EVENTS | TRACK_DELETE_EVENTS | TRACK_MODIFY_EVENTS;
     let mut tracks = Vec::new();
@@ -346,7 +349,7 @@ fn track(cmap: &mut Cmap, keys: &[String], prefix: u32, style: Style) -> Result<
     Ok(0)
 }
 
-/// Waits for an event or a line of input.
+/// Waits for an event or a line of input. Returns whether each of them has arrived, in this order.
 fn wait(cmap: &Cmap, input: &std::io::StdinLock<'_>) -> (bool, bool) {
     use rustix::event::{PollFd, PollFlags, poll};
     use std::os::fd::AsFd;

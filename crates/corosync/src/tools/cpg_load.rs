@@ -1,8 +1,8 @@
 //! `quorate cpg-load`: generates load on a process group, checks the message order and measures
 //! latency.
 //!
-//! Run one on each node at about the same time. Works on our engine and on Debian's, and its
-//! one line of JSON is comparable between them.
+//! Run one instance on each node at about the same time. It works with our engine and with
+//! Debian's, and prints the same line of JSON for both.
 
 use super::{getopt, print_error, print_out};
 use corosync_client::CsError;
@@ -31,9 +31,12 @@ the same machine, because the processes compare monotonic clocks.
 ";
 
 const MAGIC: u32 = 0x6371_6c64;
+/// The size of a message's header. It has four u32 (magic, kind, node, whether the process sends
+/// data) and four u64 (sequence number, send time, checksum, pid).
 const HEAD: usize = 48;
 /// Sending and receiving alternate in batches of this size.
 const BATCH: usize = 512;
+/// The message kinds: ready to start, payload, and finished sending.
 const READY: u32 = 1;
 const DATA: u32 = 2;
 const DONE: u32 = 3;
@@ -117,22 +120,29 @@ struct Load {
     me: u32,
     pid: u64,
     body: Vec<u8>,
+    /// The current number of group members.
     present: usize,
     /// The members (node and pid) that are ready, and whether each will send.
     ready: BTreeMap<(u32, u32), bool>,
     /// A member has joined since our last READY message.
     has_joined: bool,
+    /// The number of senders that have finished.
     done: usize,
-    /// The next number of every sender (node and process).
+    /// The next expected sequence number of each sender (node and pid).
     next: BTreeMap<(u32, u32), u64>,
+    /// Delivered messages that were malformed, corrupt or out of order.
     faults: u64,
+    /// How often sending data failed with `TRY_AGAIN`.
     again: u64,
     sent: u64,
+    /// How many of this process's messages were delivered back to it.
     own: u64,
     messages: u64,
     bytes: u64,
+    /// When the first and the last data message were delivered, in nanoseconds.
     first: u64,
     last: u64,
+    /// A hash of the delivery order. It must be equal in all processes.
     order: u64,
     latency: Histogram,
     own_latency: Histogram,
@@ -142,7 +152,7 @@ fn failed(what: &'static str) -> impl Fn(CsError) -> String {
     move |error| format!("{what}: {error}")
 }
 
-/// The clock that all processes of the machine share.
+/// Reads the monotonic clock, which all processes of the host share.
 pub(super) fn nanos() -> u64 {
     now().as_nanos()
 }
@@ -158,13 +168,15 @@ pub(super) fn send_time(sender: u32, number: u64, rate: f64) -> Duration {
 /// A sender's time slot, for senders that take turns using the machine's shared clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct TimeSlot {
-    /// Counted from 0.
+    /// The index of this sender's slot, from 0.
     mine: u64,
+    /// The number of slots in a round.
     of: u64,
 }
 
 impl TimeSlot {
     const ALWAYS: TimeSlot = TimeSlot { mine: 0, of: 1 };
+    /// The length of a slot.
     const NANOS: u64 = 250_000_000;
     /// Latency is not recorded at the start of a slot, while the ring and any virtual CPUs wake up.
     const WARM_UP: u64 = 10_000_000;
@@ -185,7 +197,7 @@ impl TimeSlot {
             + within.saturating_sub(self.mine * TimeSlot::NANOS).min(TimeSlot::NANOS)
     }
 
-    /// Whether the latency of a message that was sent then counts.
+    /// Whether the send time `sent` is past the slot's warm-up, so that the latency is recorded.
     fn is_warm(self, sent: u64) -> bool {
         self.of == 1 || self.own_time(sent) % TimeSlot::NANOS >= TimeSlot::WARM_UP
     }
@@ -256,7 +268,7 @@ impl Load {
         Ok(if self.faults > 0 { 2 } else { 0 })
     }
 
-    /// Whether all are ready.
+    /// Whether all members are ready.
     fn is_running(&self) -> bool {
         self.ready.len() >= self.options.members
     }
@@ -457,13 +469,14 @@ impl Load {
 
 const FNV_START: u64 = 0xcbf2_9ce4_8422_2325;
 
+/// Continues an FNV-1a hash.
 fn hash(start: u64, bytes: &[u8]) -> u64 {
     bytes
         .iter()
         .fold(start, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3))
 }
 
-/// Latencies in buckets: 64 linear steps in every power of two of tenths of a microsecond.
+/// A histogram of latencies in units of 0.1 µs. Each power of two is divided into 64 buckets.
 #[derive(Default)]
 pub(super) struct Histogram {
     count: u64,
@@ -486,7 +499,7 @@ impl Histogram {
         self.count
     }
 
-    /// In microseconds.
+    /// The latency in microseconds that `share` (0 to 1) of the samples do not exceed.
     pub(super) fn percentile(&self, share: f64) -> f64 {
         let wanted = (share * self.count as f64) as u64;
         let mut seen = 0;

@@ -1,4 +1,4 @@
-//! `corosync-cpgtool`: the process groups and their members.
+//! `corosync-cpgtool`: lists the process groups (CPG) and their members.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §6.4.
 
@@ -28,6 +28,7 @@ pub(super) fn run(args: &[String]) -> i32 {
     ];
     let parsed = getopt::parse(args.get(1..).unwrap_or_default(), &known);
     let (mut delimiter, mut escape, mut names_only) = (None, true, false);
+    // As with `getopt`, the options before the first invalid one still take effect.
     let before_error = parsed.errors.first().map_or(usize::MAX, |(at, _)| *at);
     for (letter, value) in parsed.options.iter().take(before_error) {
         match letter {
@@ -69,6 +70,7 @@ pub(super) fn run(args: &[String]) -> i32 {
     }
 }
 
+/// A group name for printing. With `escape`, unprintable bytes become `\xNN`.
 fn shown(name: &[u8], escape: bool) -> String {
     if !escape {
         return String::from_utf8_lossy(name).into_owned();

@@ -18,7 +18,7 @@ pub(super) const fn short(short: char, has_arg: bool) -> Opt {
 pub(super) struct Parsed {
     /// The options in order, each with its argument.
     pub(super) options: Vec<(char, Option<String>)>,
-    /// Everything else, in order.
+    /// The arguments that are not options, in order.
     pub(super) words: Vec<String>,
     /// The C library's error messages without the program name, each with the number of options
     /// before it.
@@ -31,7 +31,8 @@ pub(super) struct Parsed {
 pub(super) fn parse(args: &[String], known: &[Opt]) -> Parsed {
     let mut parsed = Parsed::default();
     let mut rest = args.iter();
-    // Without long options, the second dash is reported as an invalid option.
+    // If the tool has no long options, `--name` is read as short options, so its second dash is
+    // reported as invalid.
     let has_long = known.iter().any(|opt| !opt.long.is_empty());
     while let Some(arg) = rest.next() {
         if arg == "--" {

@@ -2,11 +2,11 @@
 //! daemons.
 //!
 //! It simulates misbehaving clients: invalid handshakes, random fields and lengths, corrupt frames
-//! and documents, corrupt or truncated shared rings, and dropped connections. After each burst it
-//! checks that the server still accepts a handshake. Use it on test clusters only: a random request
-//! that happens to be valid is executed.
+//! and documents, corrupt or truncated libqb ring buffers, and dropped connections. After each such
+//! connection it checks that the server still accepts a handshake. Use it on test clusters only: a
+//! random request that happens to be valid is executed.
 //!
-//! Exit status: 0 all services survived, 1 one did not, 64 usage.
+//! Exit status: 0 if all services survived, 1 if one did not, 64 for a usage error.
 
 use super::{getopt, print_error, print_out};
 use qb::ipc::{Client, wire};
@@ -97,6 +97,7 @@ impl Random {
     fn word(&mut self) -> u32 {
         match self.below(8) {
             0 => 0,
+            // The magic number of a readable chunk in a libqb ring buffer.
             1 => 0xA1A1_A1A1,
             2 => u32::MAX,
             3 => i32::MAX as u32,
@@ -115,6 +116,7 @@ struct Storm {
 }
 
 impl Storm {
+    /// Opens one connection and misbehaves on it in a randomly chosen way.
     fn burst(&mut self, service: &str) {
         self.connections += 1;
         match self.random.below(8) {
@@ -127,6 +129,7 @@ impl Storm {
     fn bad_handshake(&mut self, service: &str) {
         use std::io::Write;
         use std::os::linux::net::SocketAddrExt;
+        // libqb pads the abstract socket name with NULs to the full size of `sun_path`.
         let mut name = [0u8; 107];
         let length = service.len().min(106);
         name[..length].copy_from_slice(&service.as_bytes()[..length]);
@@ -135,6 +138,7 @@ impl Storm {
         let length = self.random.below(64);
         let mut bytes = self.random.bytes(length);
         if self.random.below(2) == 0 {
+            // An AUTHENTICATE request (id -1) with a random `max_msg_size`, usually truncated.
             bytes = wire::request(-1, 24);
             wire::put_u32(&mut bytes, 16, self.random.word() & 0x3f_ffff);
             bytes.truncate(self.random.below(25) as usize);
@@ -182,7 +186,7 @@ impl Storm {
                 wire::put_u32(&mut request, at, word);
             }
         }
-        // Put a plausible name at the usual offset.
+        // Put a plausible group or key name after the header, where many requests have one.
         if self.random.below(2) == 0 && request.len() > 60 {
             let length = 3 + self.random.below(30) as u32;
             wire::put_u32(&mut request, 16, length);
@@ -218,6 +222,8 @@ impl Storm {
             }
         }
         body.push(0);
+        // The header: body length at offset 24, flags at 32 (0x200: the client waits for a
+        // response), version at 36.
         let mut request = wire::request(1, 40);
         wire::put_u32(&mut request, 24, body.len() as u32);
         wire::put_u32(&mut request, 32, 0x200);
@@ -247,6 +253,8 @@ impl Storm {
             let Ok(opened) = opened else { continue };
             for _ in 0..self.random.below(20) {
                 let at = if is_header {
+                    // The write and read positions, size, reference count, semaphore (two words)
+                    // and flow control word.
                     [0, 4, 8, 8204, 8208, 8212, 8240][self.random.below(7) as usize]
                 } else {
                     4 * self.random.below(64)

@@ -1,4 +1,4 @@
-//! `corosync-keygen`: a random key for the cluster.
+//! `corosync-keygen`: generates a random cluster key and writes it to a file.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §6.5.
 
@@ -38,6 +38,7 @@ pub(super) fn run(args: &[String]) -> i32 {
     let mut key_file = key::PATH.to_owned();
     let mut random_file = "/dev/urandom".to_owned();
     let mut size = key::SIZE;
+    // As with `getopt`, the options before the first invalid one still take effect.
     let before_error = parsed.errors.first().map_or(usize::MAX, |(at, _)| *at);
     for (letter, value) in parsed.options.iter().take(before_error) {
         let value = value.clone().unwrap_or_default();

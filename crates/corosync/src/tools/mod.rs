@@ -2,7 +2,8 @@
 //! statuses.
 //!
 //! Each is a module with a `run` function, and [`getopt`] parses the command lines. They work with
-//! our engine and with any Corosync 3.
+//! our engine and with any Corosync 3. `bare-ring`, `cpg-load` and `ipc-storm` are our own test
+//! tools and run only as `quorate NAME`.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §6.
 

@@ -1,4 +1,4 @@
-//! `corosync-quorumtool`: quorum, votes and members.
+//! `corosync-quorumtool`: shows quorum, votes and members, and sets votes and expected votes.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §6.3.
 
@@ -34,6 +34,7 @@ enum Action {
     UnregisterDevice,
 }
 
+/// The sort order of the member list (`-o`).
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Order {
     Delivered,
@@ -43,14 +44,18 @@ enum Order {
 
 #[derive(Clone, Copy)]
 struct Style {
+    /// Print node ids in hexadecimal (`-H`).
     hex: bool,
+    /// Print IP addresses instead of names (`-i`).
     numeric: bool,
     all_addresses: bool,
+    /// Print the Qdevice column even if no quorum device is registered (`-p`).
     device_column: bool,
     order: Order,
 }
 
-/// Parses the options. The error is an exit status.
+/// Parses the options. The node id is that of `-n`, or 0 for this node. The error is an exit
+/// status.
 fn read_args(args: &[String]) -> Result<(Action, Style, NodeId), i32> {
     let program = args.first().map_or("corosync-quorumtool", String::as_str);
     let flag = |letter| getopt::short(letter, false);
@@ -84,6 +89,7 @@ fn read_args(args: &[String]) -> Result<(Action, Style, NodeId), i32> {
         print_error(text);
         1
     };
+    // As with `getopt`, the options before the first invalid one still take effect.
     let before_error = parsed.errors.first().map_or(usize::MAX, |(at, _)| *at);
     for (letter, value) in parsed.options.iter().take(before_error) {
         let value = value.as_deref().unwrap_or_default();
@@ -187,6 +193,7 @@ pub(super) fn run(args: &[String]) -> i32 {
 /// The state reported by the quorum service.
 struct View {
     quorate: bool,
+    /// The ring sequence number.
     seq: u64,
     members: Vec<NodeId>,
 }
@@ -197,7 +204,8 @@ impl Services {
         self.votequorum.is_none() && self.provider.is_some()
     }
 
-    /// This node's id as votequorum has it.
+    /// This node's id: from votequorum, or from cfg if no provider is configured. With any other
+    /// provider it is 0.
     fn own_id(&mut self) -> Result<NodeId, String> {
         let id = match &self.votequorum {
             Some(_) => self.cmap.get_u32("runtime.votequorum.this_node_id").ok().flatten(),
@@ -323,6 +331,7 @@ impl Services {
         view.members.iter().filter_map(known).collect()
     }
 
+    /// The full status report: quorum, votequorum and membership information.
     fn block(&mut self, own: NodeId, view: &View, style: Style) -> Result<String, String> {
         let ring = self
             .ring()
@@ -360,6 +369,7 @@ impl Services {
         Ok(text)
     }
 
+    /// The "Membership information" section.
     fn membership(
         &mut self,
         own: NodeId,

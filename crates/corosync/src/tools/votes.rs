@@ -4,7 +4,8 @@
 
 use corosync_client::votequorum::{self, Info};
 
-/// The Qdevice column for a node.
+/// The Qdevice column for a node: `NR` (not registered), or alive (`A`), casts its vote (`V`) and
+/// master wins (`MW`), each negated by a leading `N`.
 pub(super) fn device_state(info: &Info) -> String {
     let flag = |bit| info.flags & bit != 0;
     if !flag(votequorum::FLAG_QDEVICE_REGISTERED) {
@@ -19,8 +20,8 @@ pub(super) fn device_state(info: &Info) -> String {
     )
 }
 
-/// The device's line below the members. It is shown if `own` has a device name, even if the device
-/// runs only on other nodes.
+/// The quorum device's line below the members. It is shown if this node's information (`own`) has a
+/// device name, even if the device runs only on other nodes.
 pub(super) fn device_line(own: &Info, hex: bool) -> Option<String> {
     if own.qdevice_name.is_empty() {
         return None;

@@ -5,10 +5,10 @@
 
 use knet::To;
 
-/// A frame's recipients; `None` if it is too short or has no destination.
+/// A frame's recipients; `None` if it is too short or its destination address is all zeros.
 pub fn destination(frame: &[u8]) -> Option<To> {
     let [first, rest @ .., high, low] = frame.first_chunk::<6>()?;
-    // Source and type follow.
+    // An Ethernet header has 14 bytes: destination, source and type.
     if frame.len() < 14 || (*first == 0 && *rest == [0; 3] && *high == 0 && *low == 0) {
         return None;
     }

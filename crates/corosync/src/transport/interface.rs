@@ -14,14 +14,16 @@ pub struct InterfaceAddr {
     pub up: bool,
 }
 
+/// This node's interface addresses. If several nodes share a machine (`QUORATE_ROOT`), these are
+/// only the addresses that the node's `/etc/hosts` lists for its name.
 pub fn interfaces() -> io::Result<Vec<InterfaceAddr>> {
     let all = sys::interfaces()?;
     let own = paths::addresses_of(&paths::host_name());
     Ok(if own.is_empty() { all } else { shared(&all, &own) })
 }
 
-/// Assigns the addresses `own` to interfaces when several nodes share a machine. Every address in a
-/// loopback network is local even if no interface has it.
+/// Assigns each address in `own` to the interface whose network contains it. The interface need not
+/// have the address: every address in a loopback network is local.
 fn shared(all: &[InterfaceAddr], own: &[IpAddr]) -> Vec<InterfaceAddr> {
     let on_interface = |addr: &IpAddr| {
         let found = find_interface(all, *addr)?;

@@ -2,8 +2,8 @@
 //! [`sctp`](super::sctp).
 //!
 //! Each Totem packet is one knet message. The token's destination is also written into the Totem
-//! header, where receivers check it. Outgoing packets, including pings and probes, are queued per
-//! socket so that one system call sends many.
+//! header, where receivers check it. Outgoing UDP packets, including pings, are queued per socket
+//! so that one system call sends many. MTU probes bypass the queue.
 //!
 //! Frames of the nozzle device bypass the ring on a separate channel, with the same redundancy and
 //! encryption.
@@ -32,10 +32,12 @@ use totem::Bytes;
 const TARGET: Range<usize> = 9..13;
 /// The socket buffer size that upstream requests.
 const SOCKET_BUFFER: usize = 8_388_608;
-/// Channels: totem's packets, and frames of the nozzle device.
+/// The knet channel of Totem's packets.
 const RING: i8 = 0;
+/// The knet channel of the nozzle device's frames.
 const FRAMES: i8 = 1;
-/// Maximum number of batches without a complete message (pings, fragments) per loop iteration.
+/// Maximum number of batches that one `recv_batch` call reads while they contain only pings or
+/// fragments, and no complete message.
 const FILLS_MAX: usize = 16;
 
 /// A local link and its peers.
@@ -47,6 +49,7 @@ pub struct KnetLink {
     pub carrier: Carrier,
     /// The DSCP value; `None` keeps the system default.
     pub dscp: Option<u8>,
+    /// By node id.
     pub peers: BTreeMap<u16, LinkConfig>,
 }
 
@@ -63,6 +66,7 @@ struct LinkSocket {
 struct Inbox {
     /// The bytes of all messages, concatenated.
     arena: Vec<u8>,
+    /// The range in `arena` and the sender of each Totem packet.
     messages: Vec<(Range<usize>, IpAddr)>,
     /// The ranges of nozzle frames in `arena`.
     frames: Vec<Range<usize>>,
@@ -70,15 +74,19 @@ struct Inbox {
 
 #[derive(Debug)]
 pub struct Knet {
+    /// The knet protocol, without I/O.
     core: Core,
     /// The links over UDP.
     links: Vec<LinkSocket>,
     /// The links over SCTP, when there are any.
     sctp: Option<Sctp>,
+    /// The slot of the most recently loaded crypto configuration.
     slot: Slot,
     batch: RecvBatch,
     inbox: Inbox,
+    /// Unhandled entries of the sockets' error queues, each with its link number.
     reports: Vec<(u8, Report)>,
+    /// A reused buffer in which a token gets its destination.
     scratch: Vec<u8>,
     /// The last read emptied all sockets.
     is_drained: bool,
@@ -127,6 +135,7 @@ impl Knet {
         &mut self.core
     }
 
+    /// Handles the core's pending outputs and sends all queued packets.
     pub fn apply_outputs(&mut self) {
         self.drain();
         self.flush();
@@ -283,6 +292,7 @@ impl Knet {
         self.inbox.frames.iter().filter_map(|range| self.inbox.arena.get(range.clone()))
     }
 
+    /// Handles the core's pending outputs: queues packets, sends MTU probes and logs events.
     fn drain(&mut self) {
         while let Some(output) = self.core.poll_output() {
             match output {
@@ -316,7 +326,8 @@ impl Knet {
         }
     }
 
-    /// Sends an MTU probe after the packets already queued.
+    /// Sends an MTU probe at once, bypassing the queue, and informs the core if the kernel rejects
+    /// it.
     fn probe(&mut self, host: u16, link: u8, to: SocketAddr, packet: &Packet) {
         if let Some(sctp) = &mut self.sctp
             && let Err(error) = sctp.send(now(), link, host, packet.as_ref())
@@ -549,6 +560,7 @@ pub fn is_for(message: &Message<'_>, me: u16) -> bool {
     header.target == 0 || header.target == u32::from(me)
 }
 
+/// Moves the entries of a socket's error queue to `reports`. Returns how many there were.
 fn collect(socket: &Socket, number: u8, reports: &mut Vec<(u8, Report)>) -> usize {
     let before = reports.len();
     // Bounded: a long error queue holds mostly duplicates.
@@ -573,7 +585,8 @@ fn open(local: SocketAddr, dscp: Option<u8>) -> io::Result<Socket> {
 #[path = "knet_tests.rs"]
 mod tests;
 
-/// Passes a link's change to the journal. The recorder replaces the peer's id with its name.
+/// Records in the journal of events that a link went up or down. The journal's recorder replaces
+/// the peer's id with its name.
 fn record_link(event: &knet::Event) {
     if let knet::Event::LinkUp { host, link } | knet::Event::LinkDown { host, link } = *event {
         let up = matches!(event, knet::Event::LinkUp { .. });

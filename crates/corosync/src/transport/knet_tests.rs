@@ -1,3 +1,5 @@
+//! Tests of the knet transport, with two nodes on loopback addresses.
+
 use super::*;
 use knet::{Cipher, Compression, Hash, Heartbeat, Policy};
 use socket2::SockAddr;
@@ -90,8 +92,9 @@ fn run(
     got
 }
 
-/// A totem message for a node (0 for all), with some bytes behind its header.
+/// A Totem message for node `target` (0 for all), with `len` bytes after its header.
 fn message(target: u32, len: usize) -> Bytes {
+    // The header: magic, version 3, type 1 (multicast), not encapsulated (2), sender, target.
     let mut bytes = 0xC070u16.to_ne_bytes().to_vec();
     bytes.extend_from_slice(&[3, 1, 2]);
     bytes.extend_from_slice(&1u32.to_ne_bytes());
@@ -200,7 +203,7 @@ mod sctp {
         (one, two)
     }
 
-    /// Opens a plain association to node 1 from this address.
+    /// Opens an SCTP association to node 1 from this address, without knet.
     fn connect_from(from: [u8; 4], port: u16) -> Socket {
         let socket = Socket::new(Domain::IPV4, Type::STREAM, Some(Protocol::SCTP)).unwrap();
         socket.bind(&SocketAddr::from((from, 0)).into()).unwrap();
@@ -221,7 +224,7 @@ mod sctp {
         one.send_token(NodeId(2), &message(0, 50));
         assert_eq!(one.flush(), 0);
         let mut got = run(&mut one, &mut two, |_, _, got| got.len() >= 2);
-        // They need not keep their order.
+        // SCTP delivery is unordered.
         got.sort_by_key(Vec::len);
         assert_eq!(got, [message(2, 50).to_vec(), message(0, 60_000).to_vec()]);
     }

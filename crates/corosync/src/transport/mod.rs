@@ -42,16 +42,17 @@ pub(crate) const BATCH: usize = 32;
 /// Maximum number of consecutive batches with only rejected datagrams. A flood on the port must not
 /// starve clients and timers.
 pub(crate) const REJECTED_BATCHES_MAX: usize = 64;
-/// Receive and send buffers asked for: upstream's 16 × 136192 bytes.
+/// The requested size of the receive and send buffers: upstream's 16 × 136192 bytes.
 pub(crate) const SOCKET_BUFFER: usize = 16 * 136_192;
 
+/// A nodelist entry.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Member {
     pub node: NodeId,
     pub addr: IpAddr,
 }
 
-/// Whether the local interface can be used.
+/// Whether the local interface can be used. This is not a knet link: see [`KnetLink`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Link {
     /// The address is configured on an interface that is up.
@@ -98,8 +99,8 @@ impl Transport {
         }
     }
 
-    /// Queues a packet to one node. Without an address for it nothing is sent; the ring's timers
-    /// notice.
+    /// Queues a packet to one node. If the node's address is unknown, the packet is dropped, and
+    /// the ring's timers detect the loss.
     pub fn send_token(&mut self, to: NodeId, packet: Bytes) {
         match self {
             Transport::Knet(knet) => knet.send_token(to, &packet),
@@ -142,7 +143,8 @@ impl Transport {
     pub fn is_drained(&self) -> bool {
         match self {
             Transport::Knet(knet) => knet.is_drained(),
-            // Its two sockets are read in a fixed order, so only another read shows this.
+            // `Udp` reads two sockets in a fixed order, so only another read shows that both are
+            // empty.
             Transport::Udp(_) => false,
             Transport::Udpu(udpu) => udpu.is_drained(),
         }
@@ -157,8 +159,8 @@ impl Transport {
         }
     }
 
-    /// The descriptors to poll for input. They change when [`check_interface`](Self::check_interface)
-    /// returns a change.
+    /// The descriptors to poll for input. They change when
+    /// [`check_interface`](Self::check_interface) returns `Some`.
     pub fn fds(&self) -> Vec<RawFd> {
         match self {
             Transport::Knet(knet) => knet.fds(),
@@ -167,9 +169,9 @@ impl Transport {
         }
     }
 
-    /// Reopens the sockets if the interface went up or down. Call it every `downcheck` milliseconds
-    /// while alone or down, and when the token is lost. On `Some`, poll the new [`fds`](Self::fds)
-    /// and call the ring's `interface_changed`.
+    /// Reopens the sockets if the interface went up or down. Call it when the token is lost, and
+    /// every `downcheck` milliseconds while the node is alone in its ring or the interface is down.
+    /// On `Some`, poll the new [`fds`](Self::fds) and call the ring's `interface_changed`.
     pub fn check_interface(&mut self) -> io::Result<Option<Link>> {
         match self {
             // knet has its own heartbeats and can bind to addresses that appear later.

@@ -1,4 +1,4 @@
-//! Node ids made from addresses. Source: `spec/corosync-conf-and-tools.md` §4.2.
+//! Derives node ids from addresses. Source: `spec/corosync-conf-and-tools.md` §4.2.
 
 use base::NodeId;
 use std::net::IpAddr;

@@ -1,9 +1,9 @@
 //! Queues outgoing datagrams and sends them with few system calls.
 //!
-//! The frames of one token visit mostly have the same size, and with udpu they go to every node.
-//! They are grouped by destination, and each run of equal sizes is sent with UDP segmentation
-//! offload (GSO). The order per destination is preserved. The destination of the last queued
-//! datagram, the token, is served last.
+//! The frames that a node sends while it holds the token mostly have the same size, and with udpu
+//! they go to every node. They are grouped by destination, and each run of equal sizes is sent with
+//! UDP segmentation offload (GSO). The order per destination is preserved. The destination of the
+//! last queued datagram, the token, is served last.
 
 use super::sys::{self, Run};
 use rustix::event::{PollFd, PollFlags, poll};
@@ -134,6 +134,7 @@ fn group_into_runs<P: AsRef<[u8]>>(queue: &[(SockAddr, P)], use_gso: bool) -> Ve
     }
     let mut runs: Vec<Run<'_>> = Vec::new();
     for destination in destinations.into_iter().rev() {
+        // The segment size and total bytes of the last run, while that run can still grow.
         let mut row: Option<(usize, usize)> = None;
         for (to, packet) in queue.iter().filter(|(to, _)| to == destination) {
             let packet = packet.as_ref();

@@ -1,15 +1,15 @@
 //! Links over SCTP (`knet_transport: sctp`), where the kernel does fragmentation and
 //! retransmission.
 //!
-//! For each link a node listens at its own address and port, and opens one association to each
-//! peer's. It sends on those it opened and receives on those it accepted: two for each pair of
-//! nodes. One packet is one message.
+//! For each link, a node listens at its own address and port, and opens one association to each
+//! peer. It sends on the associations that it opened and receives on those that it accepted, so
+//! each pair of nodes has two. Each knet packet is one SCTP message.
 //!
 //! The sockets are in a nested epoll instance, so the daemon's loop sees one stable descriptor.
 //! Nothing blocks: packets are dropped if there is no association or the buffer is full, and the
 //! ring retransmits them.
 //!
-//! Source: `spec/knet.md` §8.5; RFC 6458; Debian's engine traced and captured.
+//! Source: `spec/knet.md` §8.5; RFC 6458; traces and packet captures of Debian's engine.
 
 use super::MAX_DATAGRAM;
 use super::sys_sctp;
@@ -96,7 +96,9 @@ struct Incoming {
 
 enum ReadResult {
     Empty,
+    /// The read limit was reached; more messages may be pending.
     More,
+    /// The association has closed or failed.
     Ended,
 }
 
@@ -112,12 +114,12 @@ impl Sctp {
         })
     }
 
-    /// The descriptor that is readable when something is to be done.
+    /// The epoll descriptor. It is readable when any of the sockets is ready.
     pub(super) fn fd(&self) -> RawFd {
         self.watch.as_raw_fd()
     }
 
-    /// The links: number and own address.
+    /// The number and local address of each link.
     pub(super) fn links(&self) -> impl Iterator<Item = (u8, SocketAddr)> + '_ {
         self.links.iter().map(|link| (link.number, link.local))
     }
@@ -158,6 +160,7 @@ impl Sctp {
         self.handle_timeout(now);
     }
 
+    /// Registers a socket with epoll and returns its key.
     fn watch(&mut self, socket: &Socket, flags: EventFlags) -> io::Result<u64> {
         self.last_key += 1;
         epoll::add(&self.watch, socket, EventData::new_u64(self.last_key), flags)?;
@@ -206,7 +209,7 @@ impl Sctp {
         }
     }
 
-    /// Peers whose association ended.
+    /// Returns the peers whose outgoing association has closed since the last call.
     pub(super) fn take_lost(&mut self) -> Vec<SocketAddr> {
         std::mem::take(&mut self.lost)
     }
@@ -283,6 +286,7 @@ impl Sctp {
             } else {
                 (indices_of(&link.incoming, |ip| !is_peer(ip)), UNLISTED_MAX)
             };
+            // At the limit, the new association replaces the oldest.
             if same.len() >= most {
                 abort(&link.incoming.remove(same[0]).socket);
             }
@@ -398,7 +402,7 @@ impl Incoming {
                 Ok((len, is_whole)) => {
                     let bytes = &buffer[..len];
                     if self.part.len() + len > MAX_DATAGRAM {
-                        // No valid packet is this long, so the peer is not speaking knet.
+                        // No valid knet packet is this long.
                         abort(&self.socket);
                         return ReadResult::Ended;
                     }

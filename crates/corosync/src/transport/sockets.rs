@@ -6,7 +6,7 @@ use std::io;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr, SocketAddrV6};
 use std::os::fd::AsFd;
 
-/// Priority of the ring's packets in the queues of this host.
+/// The `SO_PRIORITY` of the ring's packets: the highest that needs no privileges.
 const PRIORITY: u32 = 6;
 
 fn is_link_local(addr: Ipv6Addr) -> bool {
@@ -29,9 +29,9 @@ pub(super) fn udp_socket(addr: &SockAddr, reuse: bool, dscp: Option<u8>) -> io::
     udp_socket_with(addr, reuse, SOCKET_BUFFER, prepare)
 }
 
-/// Marks all packets of a socket with a class of service.
+/// Sets the DSCP value of all packets that a socket sends. `None` changes nothing.
 pub(super) fn set_dscp(socket: &Socket, is_ipv6: bool, dscp: Option<u8>) -> io::Result<()> {
-    // The two lowest bits of the byte belong to congestion control.
+    // The two lowest bits of the TOS or traffic class byte are for congestion notification (ECN).
     match dscp.map(|dscp| u32::from(dscp) << 2) {
         None => Ok(()),
         Some(byte) if is_ipv6 => socket.set_tclass_v6(byte),

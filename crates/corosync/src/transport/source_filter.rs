@@ -4,7 +4,8 @@
 //! `knet`; with `udp`, an unlisted node blocks its ring permanently. On any transport, a node that
 //! uses another node's id keeps the ring from stabilising. Both cases are logged once per address.
 //!
-//! Source: `spec/totem.md` §10; two rings of Debian's corosync 3.1.7 in one group.
+//! Source: `spec/totem.md` §10; an experiment with two rings of Debian's corosync 3.1.7 in one
+//! multicast group.
 
 use super::Member;
 use base::NodeId;
@@ -28,19 +29,20 @@ enum Refusal {
     },
 }
 
-/// The prefix of `quorate doctor` packets, which legitimately probe the ring's port.
+/// The prefix of the packets with which `quorate doctor` probes the ring's port. They are dropped
+/// without being counted or logged.
 const DOCTOR: &[u8] = b"QDOC";
 
 #[derive(Debug, Default)]
 pub(super) struct SourceFilter {
     logged: BTreeSet<IpAddr>,
-    /// Addresses whose last identifying packet had a wrong id.
+    /// Addresses whose last join or merge-detect message had a wrong id.
     wrong: BTreeSet<IpAddr>,
     refused: u64,
 }
 
-/// Checks a packet, and returns whether it identifies its sender. If `members` is empty, every
-/// address is allowed.
+/// Checks a packet. Returns `Ok(true)` if it confirms that its sender uses the right id, and
+/// `Ok(false)` if it has no id to check. If `members` is empty, every address is allowed.
 fn check_source(
     me: Member,
     members: &[Member],
@@ -52,8 +54,8 @@ fn check_source(
     if listed.is_none() && block_unlisted && !members.is_empty() {
         return Err(Refusal::Unlisted);
     }
-    // Only these two types are checked. They identify their sender, are rare, and precede all other
-    // traffic.
+    // Only join and merge-detect messages are checked; byte 3 is the type. They identify their
+    // sender, are rare, and precede all other traffic.
     if !matches!(data.get(3), Some(kind) if [Kind::Join as u8, Kind::MergeDetect as u8].contains(kind))
     {
         return Ok(false);
@@ -149,7 +151,8 @@ mod tests {
         Member { node: NodeId(node), addr: IpAddr::from([10, 0, 0, node as u8]) }
     }
 
-    /// The start of a message, little endian.
+    /// A little-endian Totem header (magic, version, type, encapsulation, sender), padded with
+    /// zeros.
     fn message(kind: Kind, node: u32) -> Vec<u8> {
         let mut data = vec![0x70, 0xc0, 3, kind as u8, 0];
         data.extend_from_slice(&node.to_le_bytes());

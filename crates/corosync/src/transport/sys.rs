@@ -48,8 +48,8 @@ impl RecvBatch {
         }
     }
 
-    /// Fills the batch from a nonblocking socket; 0 when nothing is there (or the socket has an
-    /// error pending, which reading has now cleared).
+    /// Fills the batch from a nonblocking socket and returns the number of datagrams. That is 0 if
+    /// the socket is empty or had a pending error, which the read has now cleared.
     pub(super) fn fill(&mut self, fd: BorrowedFd<'_>) -> usize {
         // This runs for every token, so set up a full batch of headers only under load.
         let flags = libc::MSG_DONTWAIT;

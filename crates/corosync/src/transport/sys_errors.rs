@@ -36,7 +36,7 @@ pub(super) fn prepare(fd: BorrowedFd<'_>, is_ipv6: bool) -> io::Result<()> {
         };
         if failed == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
     };
-    // IPTOS_LOWDELAY is only a hint to the kernel and the network.
+    // 0x10 is IPTOS_LOWDELAY. It is only a hint, so a failure to set it is ignored.
     if is_ipv6 {
         set(libc::SOL_IP, libc::IP_FREEBIND, 1)?;
         set(libc::SOL_IPV6, libc::IPV6_MTU_DISCOVER, libc::IPV6_PMTUDISC_PROBE)?;
@@ -51,6 +51,7 @@ pub(super) fn prepare(fd: BorrowedFd<'_>, is_ipv6: bool) -> io::Result<()> {
     Ok(())
 }
 
+/// Removes and returns the oldest entry of the error queue, without blocking.
 pub(super) fn next_report(fd: BorrowedFd<'_>) -> Option<Report> {
     let mut control: Control = [0; 32];
     // SAFETY: all-zero bytes are valid for these plain C structs.

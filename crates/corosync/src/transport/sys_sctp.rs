@@ -11,7 +11,7 @@ use std::os::fd::{AsFd, AsRawFd};
 
 /// The socket buffer size that upstream requests.
 const BUFFER: usize = 8_388_608;
-/// Priority of the ring's packets in the queues of this host.
+/// The `SO_PRIORITY` of the ring's packets: the highest that needs no privileges.
 const PRIORITY: u32 = 6;
 
 // Options, from `linux/sctp.h`.
@@ -54,7 +54,8 @@ pub(super) fn socket(local: SocketAddr) -> io::Result<Socket> {
 /// the next token.
 pub(super) fn send_as_datagrams(socket: &Socket) -> io::Result<()> {
     let [low, high] = SCTP_UNORDERED.to_ne_bytes();
-    // struct sctp_sndinfo: stream and flags (16 bits each), payload's kind, context, association.
+    // struct sctp_sndinfo: stream and flags (16 bits each), payload protocol id, context,
+    // association.
     let info = [u32::from_ne_bytes([0, 0, low, high]), 0, 0, 0];
     set(socket, libc::IPPROTO_SCTP, SCTP_DEFAULT_SNDINFO, &info)
 }

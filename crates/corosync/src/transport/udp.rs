@@ -2,7 +2,7 @@
 //!
 //! As upstream, there are three sockets: one receives multicasts, one receives tokens, and one
 //! sends everything from the configured port minus one. The multicast socket is drained before a
-//! token is passed on, so that the token cannot overtake earlier messages.
+//! received token is handed to the ring, so that the token cannot overtake earlier messages.
 //!
 //! Without a nodelist, node addresses are learned from the packets that each node originates.
 //!
@@ -47,6 +47,7 @@ struct Sockets {
     send: Socket,
     token: Socket,
     group: SockAddr,
+    /// The interface index.
     index: u32,
 }
 
@@ -224,7 +225,7 @@ impl Udp {
 
     /// Selects the accepted packets of a batch and learns their senders' addresses.
     fn filter(&mut self, count: usize) {
-        // Taken out while packets are borrowed.
+        // Move these two out of `self`, because `received` borrows all of it.
         let mut accepted = std::mem::take(&mut self.accepted);
         let mut source_filter = std::mem::take(&mut self.source_filter);
         accepted.clear();

@@ -34,11 +34,12 @@ pub struct Udpu {
     config: UdpuConfig,
     link: Link,
     socket: Option<Socket>,
+    /// The interface index.
     index: u32,
     targets: BTreeMap<NodeId, SockAddr>,
     outbox: Outbox,
     batch: RecvBatch,
-    /// Positions in `batch` of what passed the source filter.
+    /// Indices in `batch` of the datagrams that passed the source filter.
     accepted: Vec<usize>,
     source_filter: SourceFilter,
 }
@@ -151,7 +152,7 @@ impl Udpu {
         self.accepted.len()
     }
 
-    /// Finds out which datagrams of the batch are from members.
+    /// Fills `accepted` by running the source filter on the first `count` datagrams of the batch.
     fn filter(&mut self, count: usize) {
         self.accepted.clear();
         let (config, link) = (&self.config, self.link);
@@ -191,7 +192,8 @@ impl Udpu {
 mod tests {
     use super::*;
 
-    /// Node 2 has our own address and port, so we receive what we send to it.
+    /// Node 2 has our own address and port, so we receive what we send to it. Without `listed`,
+    /// that source address is missing from the nodelist.
     fn to_ourselves(port: u16, listed: bool) -> Udpu {
         let localhost: IpAddr = "127.0.0.1".parse().unwrap();
         let member = Member { node: NodeId(2), addr: localhost };

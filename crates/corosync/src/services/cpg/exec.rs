@@ -36,7 +36,7 @@ impl Cpg {
                 ctx.log(Priority::Debug, SUBSYS, || format!("downlist left_list: {left} received"));
                 Some(())
             }
-            // The down list of versions before 3.0 has no effect.
+            // Type 4, the down list of Corosync before 3.0, has no effect.
             _ => Some(()),
         };
         if done.is_none() {
@@ -144,7 +144,7 @@ impl Cpg {
     ) {
         for client in &mut self.clients {
             let joins = joined.iter().any(|(node, pid, _)| *node == ctx.me && *pid == client.pid);
-            // A client that is already leaving again must not be turned back into a member.
+            // A client that has already started to leave must not be turned back into a member.
             if joins && client.group == group && client.state == State::JoinStarted {
                 client.state = State::JoinCompleted;
             }
@@ -175,7 +175,7 @@ impl Cpg {
     }
 }
 
-/// The group of a message without copying it.
+/// The group name in a cluster message, borrowed instead of copied.
 fn name_of<'a>(message: &Fields<'a>) -> Option<&'a [u8]> {
     let len = message.u32(16)? as usize;
     if len > wire::NAME_MAX { None } else { message.slice(24, len) }

@@ -2,6 +2,8 @@
 //! membership changes in the same order on all nodes. This file has the state and the client
 //! requests. [`exec`] handles cluster messages, and [`sync`] handles ring changes.
 //!
+//! Numeric response ids, sizes and offsets are those of the C structs in the specification.
+//!
 //! Source: `spec/corosync-services.md` §5.
 
 mod exec;
@@ -32,7 +34,7 @@ pub struct Process {
     pub group: Vec<u8>,
 }
 
-/// Kinds of iterations.
+/// Iteration types: the group names, the members of one group, or the members of all groups.
 const NAME_ONLY: u32 = 1;
 const ONE_GROUP: u32 = 2;
 const ALL: u32 = 3;
@@ -56,6 +58,7 @@ struct Client {
     flags: u32,
     /// A leave was sent for this client's own process. (A leave request may name another process.)
     has_left: bool,
+    /// The ring membership that `FLAG_INITIAL_TOTEM_CONF` asks for has been sent.
     initial_sent: bool,
     /// The number of membership changes sent to this client.
     transitions: u64,
@@ -85,11 +88,14 @@ pub struct Cpg {
     processes: Vec<Process>,
     iterations: BTreeMap<u64, Iteration>,
     next_iteration: u64,
+    /// The nodes of the newest ring.
     members: Vec<NodeId>,
+    /// The nodes of the last ring that was synchronised.
     old_members: Vec<NodeId>,
     last_ring: RingId,
+    /// Nodes that have left and whose processes are not removed yet.
     left_nodes: Vec<NodeId>,
-    /// Entries received during the current synchronisation, newest first.
+    /// The processes that the nodes have reported in the current synchronisation, newest first.
     joinlists: VecDeque<Process>,
 }
 

@@ -1,6 +1,8 @@
 //! Synchronises the groups after a ring change: removes the members on nodes that left, and adds
 //! those on nodes that joined.
 //!
+//! Each node multicasts a down list (the nodes that left) and a join list (its local processes).
+//!
 //! Source: `spec/corosync-services.md` §5.8.
 
 use std::collections::BTreeMap;
@@ -14,6 +16,8 @@ use crate::engine::{Ctx, ServiceId};
 use crate::ring::RingId;
 
 impl Cpg {
+    /// Determines the nodes that left. `trans` is the transitional membership.
+    ///
     /// A node that left during an interrupted synchronisation still counts as having left even if
     /// it is back, because it has missed messages. (Upstream drops that information, and the node's
     /// processes continue as if they had missed nothing.)

@@ -1,4 +1,5 @@
-//! The wire format of CPG messages.
+//! The wire format of CPG messages. Numeric response ids, sizes and offsets are those of the C
+//! structs in the specification.
 //!
 //! Source: `spec/corosync-services.md` §5.1–§5.3.
 
@@ -10,9 +11,9 @@ use crate::ring::RingId;
 use crate::wire::{CsError, Fields, Message, RESPONSE_HEADER};
 
 pub const NAME_MAX: usize = 128;
-/// Most nodes in a down list.
+/// Maximum number of nodes in a down list.
 const NODES_MAX: usize = 384;
-/// Most members of a membership answer.
+/// Maximum number of members in a membership response.
 const MEMBERS_MAX: usize = 384;
 const ADDRESS_SIZE: usize = 24;
 const JOINLIST_ENTRY: usize = 144;
@@ -38,7 +39,7 @@ pub enum Reason {
     Join = 1,
     Leave = 2,
     NodeDown = 3,
-    /// Its node came into the ring.
+    /// Its node joined the ring.
     NodeUp = 4,
     ProcDown = 5,
 }
@@ -64,7 +65,7 @@ fn put_address(message: &mut Message, offset: usize, node: NodeId, pid: u32, rea
     message.put_u32(offset + 16, reason);
 }
 
-/// PROCJOIN or PROCLEAVE.
+/// Builds a PROCJOIN or PROCLEAVE message.
 pub fn proc_change(function: u16, group: &[u8], pid: u32, reason: Reason) -> Vec<u8> {
     let mut message = Message::request(exec_id(ServiceId::Cpg, function), 168);
     put_group(&mut message, 16, group);

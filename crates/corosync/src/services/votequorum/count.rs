@@ -11,7 +11,9 @@ use crate::cmap::Value;
 use crate::engine::Ctx;
 
 impl Votequorum {
-    /// Returns the votes needed for quorum and the votes present.
+    /// Returns the votes needed for quorum and the votes present. Unless `max_expected` is 0, it
+    /// replaces the members' expected votes. Without `allow_decrease`, the current quorum is the
+    /// minimum, except with `two_node`.
     pub(super) fn needed(&self, allow_decrease: bool, max_expected: u32) -> (u32, u32) {
         let mut max_expected = max_expected;
         if self.allow_downscale && allow_decrease && max_expected > 0 {
@@ -41,6 +43,8 @@ impl Votequorum {
         (new, total)
     }
 
+    /// Recomputes the quorum and whether this partition has it. `allow_decrease` lets the quorum
+    /// fall. `by_current_nodes` sets the expected votes to the number of current members.
     pub(super) fn recalculate(
         &mut self,
         ctx: &mut Ctx<'_>,
@@ -75,7 +79,7 @@ impl Votequorum {
         self.decide(ctx, total);
     }
 
-    /// The barrier of `expected_votes_tracking` only grows.
+    /// With `expected_votes_tracking`, records the expected votes if they are the highest so far.
     pub(super) fn grow_tracking_barrier(&mut self, ctx: &mut Ctx<'_>) {
         if !self.ev_tracking {
             return;
@@ -85,6 +89,7 @@ impl Votequorum {
         ctx.map.put("runtime.votequorum.ev_tracking_barrier", barrier);
     }
 
+    /// Decides whether the partition is quorate with `total` votes.
     fn decide(&mut self, ctx: &mut Ctx<'_>, total: u32) {
         let expected = self.us_expected();
         if self.wait_for_all && self.wfa_status {
@@ -147,6 +152,7 @@ impl Votequorum {
         self.notify_quorum(ctx);
     }
 
+    /// Records the lowest and highest member ids for the tie breaker, and publishes them in cmap.
     fn publish_extremes(&mut self, ctx: &mut Ctx<'_>) {
         let ids =
             || self.nodes.iter().filter(|node| node.state == NodeState::Member).map(|node| node.id);

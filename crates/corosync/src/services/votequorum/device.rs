@@ -79,6 +79,7 @@ impl Votequorum {
         Some(CsError::Ok)
     }
 
+    /// Handles a request to rename the device.
     pub(super) fn device_update(
         &mut self,
         ctx: &mut Ctx<'_>,
@@ -168,6 +169,7 @@ impl Votequorum {
         self.send_nodeinfo_us(ctx);
     }
 
+    /// Handles a delivered QDEVICE_REG message, which registers or unregisters a device.
     pub(super) fn device_registered(
         &mut self,
         ctx: &mut Ctx<'_>,
@@ -210,7 +212,8 @@ impl Votequorum {
         Some(())
     }
 
-    /// A cluster has only one device. `what` is the operation that the second one attempted.
+    /// Logs the rejection of a device with another name; a cluster has only one. `what` is the
+    /// operation that it attempted.
     fn refuse_name(&self, ctx: &mut Ctx<'_>, name: &[u8], what: &str) {
         let (new, old) =
             (String::from_utf8_lossy(name), String::from_utf8_lossy(&self.device_name));

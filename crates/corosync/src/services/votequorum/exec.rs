@@ -1,5 +1,8 @@
 //! Cluster messages of votequorum, and its part in a synchronisation.
 //!
+//! In names, `us` is the local node, `wfa` is `wait_for_all`, `lms` is `last_man_standing`, and
+//! `ev` is expected votes.
+//!
 //! Source: `spec/corosync-services.md` §9.6, §9.7.
 
 use std::time::Duration;
@@ -52,6 +55,7 @@ impl Votequorum {
             expected: message.u32(24)?,
             flags: message.u32(28)?,
         };
+        // Id 0 is the quorum device.
         if info.id == 0 {
             return self.nodeinfo_of_device(ctx, from, info);
         }
@@ -131,6 +135,7 @@ impl Votequorum {
     }
 
     /// Inserts a node at the same position as upstream; the order is visible in notifications.
+    /// Returns whether the node is new.
     fn add_node(&mut self, id: u32) -> bool {
         if self.nodes.iter().any(|node| node.id == id) {
             return false;
@@ -222,11 +227,12 @@ impl Votequorum {
     }
 
     /// Lowers the expected votes when nodes that a reload removed from the nodelist leave the ring.
-    /// Until then their votes were still expected. (3.1.7 may expect them until the next reload.)
+    /// Until then their votes were still expected. (Corosync 3.1.7 may expect them until the next
+    /// reload.)
     ///
-    /// This is unsafe if a listed node is missing too, because it could form a larger partition
-    /// with them. It is also unsafe if unlisted nodes are not blocked and could join a listed node
-    /// later.
+    /// The caller must not do this if a listed node has left too, because that node could form a
+    /// larger partition with the removed ones. It is also skipped if `block_unlisted_ips` is off,
+    /// because the removed nodes could then join a listed node later.
     fn forget_unlisted(&mut self, ctx: &mut Ctx<'_>) {
         if ctx.map.get_u32("runtime.config.totem.block_unlisted_ips") == Some(0) {
             return;

@@ -5,6 +5,9 @@
 //! This file: state and requests; [`settings`]: configuration; [`count`]: arithmetic; [`exec`]:
 //! cluster messages and synchronisation; [`device`]: the quorum device's requests.
 //!
+//! In names, `us` is the local node, `wfa` is `wait_for_all`, `lms` is `last_man_standing`, and
+//! `ev` is expected votes.
+//!
 //! Source: `spec/corosync-services.md` §9.
 
 mod count;
@@ -30,7 +33,7 @@ const TRACK_CURRENT: u32 = 1;
 const TRACK_CHANGES: u32 = 2;
 const TRACK_CHANGES_ONLY: u32 = 4;
 
-/// Keys that have an effect at start only.
+/// Keys that take effect only at startup. They are read-only afterwards.
 const FIXED_KEYS: &[&str] = &[
     "quorum.allow_downscale",
     "quorum.wait_for_all",
@@ -85,6 +88,7 @@ pub struct QuorumUpdate {
 #[derive(Debug)]
 struct Tracker {
     conn: ConnId,
+    /// The client's own value, which is sent back in each event.
     context: u64,
 }
 
@@ -94,7 +98,9 @@ pub struct Votequorum {
     nodes: Vec<Node>,
     device: Node,
     device_name: Vec<u8>,
+    /// False if the configuration conflicts with a quorum device.
     device_can_operate: bool,
+    /// The partition is quorate if the device of any member has `master_wins` set and votes.
     device_master_wins: bool,
     device_timeout_ms: u32,
     device_sync_timeout_ms: u32,
@@ -103,34 +109,43 @@ pub struct Votequorum {
     wait_for_poll: bool,
     /// The client whose device registration is in progress.
     registering: Option<ConnId>,
+    /// The votes needed for quorum.
     quorum: u32,
     is_quorate: bool,
     two_node: bool,
     wait_for_all: bool,
+    /// `wait_for_all` is currently blocking quorum.
     wfa_status: bool,
+    /// `wait_for_all` is not configured, so it follows `two_node`.
     wfa_autoset: bool,
     tie_breaker: TieBreaker,
+    /// The tie breaker as configured at startup. `tie_breaker` is the one in effect.
     start_tie_breaker: TieBreaker,
     last_man_standing: bool,
     lms_window_ms: u32,
     lms_deadline: Option<Time>,
     allow_downscale: bool,
+    /// The expected votes as configured or set at run time. `allow_downscale` never goes lower.
     ev_barrier: u32,
     ev_tracking: bool,
+    /// With `expected_votes_tracking`, the highest expected votes so far. It is stored on disk.
     ev_tracking_barrier: u32,
+    /// The lowest and highest member ids of the last membership that had enough votes for quorum.
     lowest: u32,
     highest: u32,
     members: Vec<NodeId>,
     previous_members: Vec<NodeId>,
     ring: RingId,
     is_syncing: bool,
+    /// This node's state has been sent in the current synchronisation.
     nodeinfo_sent: bool,
     trackers: Vec<Tracker>,
     updates: VecDeque<QuorumUpdate>,
 }
 
 impl Votequorum {
-    /// Loads the service. `barrier` is the stored value of `expected_votes_tracking`.
+    /// Loads the service. `barrier` is the highest expected votes that `expected_votes_tracking`
+    /// has stored.
     pub fn load(ctx: &mut Ctx<'_>, barrier: u32) -> Result<Votequorum, String> {
         let node = |id: u32, state: NodeState, votes: u32, flags: u32| Node {
             id,
@@ -190,7 +205,7 @@ impl Votequorum {
         self.updates.pop_front()
     }
 
-    /// The value of `expected_votes_tracking` to store, if it is on.
+    /// The highest expected votes so far, to be stored. `None` if `expected_votes_tracking` is off.
     pub fn tracking_barrier(&self) -> Option<u32> {
         self.ev_tracking.then_some(self.ev_tracking_barrier)
     }
@@ -398,7 +413,7 @@ impl Votequorum {
         ctx.mcast(ServiceId::Votequorum, function::NODEINFO, message);
     }
 
-    /// Keys below `quorum.` or `nodelist.` changed, one by one or by a reload.
+    /// Applies changed keys below `quorum.` or `nodelist.`, from a client or from a reload.
     pub fn config_changed(&mut self, ctx: &mut Ctx<'_>, is_reload: bool) {
         if ctx.map.get_u8("quorum.cancel_wait_for_all").is_some_and(|value| value >= 1) {
             ctx.map.put("quorum.cancel_wait_for_all", Value::U8(0));

@@ -15,11 +15,14 @@ pub(super) enum Phase {
     Running,
 }
 
+/// The nodes and votes in the nodelist.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct NodelistTotals {
+    /// A nodelist exists and contains this node.
     present: bool,
     own_votes: u32,
     nodes: u32,
+    /// The sum of all nodes' votes.
     expected: u32,
 }
 
@@ -184,6 +187,8 @@ impl Votequorum {
         Ok(())
     }
 
+    /// Sets this node's votes and expected votes. `node_expected` is the total derived from the
+    /// nodelist, and `expected` is `quorum.expected_votes`.
     fn set_votes(
         &mut self,
         ctx: &Ctx<'_>,
@@ -259,6 +264,8 @@ impl Votequorum {
         ctx.map.put("runtime.votequorum.atb_type", Value::U32(kind));
     }
 
+    /// Handles a tie breaker with an odd total of votes and no `wait_for_all`: disables it, or
+    /// fails if `last_man_standing` is set too.
     fn refuse_odd_tie_breaker(&mut self, ctx: &mut Ctx<'_>) -> Result<(), String> {
         if self.last_man_standing {
             for text in [
@@ -283,6 +290,8 @@ impl Votequorum {
         Ok(())
     }
 
+    /// Handles a setting that conflicts with the quorum device: fails at startup, and disables the
+    /// device at run time.
     fn device_conflict(
         &mut self,
         ctx: &mut Ctx<'_>,

@@ -1,4 +1,5 @@
-//! The wire format of votequorum messages.
+//! The wire format of votequorum messages. Numeric response ids, sizes and offsets are those of the
+//! C structs in the specification.
 //!
 //! Source: `spec/corosync-services.md` §9.1, §9.2.
 
@@ -81,6 +82,7 @@ pub fn qdevice_reconfigure(old: &[u8], new: &[u8]) -> Vec<u8> {
     message.into_bytes()
 }
 
+/// Truncates a device name so that its NUL fits.
 fn cut(name: &[u8]) -> &[u8] {
     &name[..name.len().min(DEVICE_NAME - 1)]
 }
@@ -114,7 +116,7 @@ pub mod info_flag {
     pub const QDEVICE_MASTER_WINS: u32 = 512;
 }
 
-/// GETINFO's answer.
+/// Builds the GETINFO response.
 pub fn info(error: CsError, info: &Info) -> Message {
     let mut message = Message::response(1, 320, error);
     for (nth, value) in [

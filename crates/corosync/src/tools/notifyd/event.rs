@@ -19,16 +19,16 @@ pub(super) enum Event {
     Quorum { is_quorate: bool },
     /// A client connected to the engine or disconnected.
     Application {
-        /// Connection, process and name.
+        /// `<connection>.<pid>.<program>`.
         name: String,
         is_connected: bool,
     },
-    /// A link went up or down.
+    /// The link with number `link` to node `id` went up or down.
     Link { id: u32, link: u32, is_connected: bool },
 }
 
 impl Event {
-    /// The line for the log; `host` and `me` are this node.
+    /// The line for the log. `host` and `me` are the local node's name and id.
     pub(super) fn line(&self, host: &str, me: u32) -> String {
         match self {
             Event::Node { name, id, ip, state } => format!("{name}[{id}] ip:{ip} {state}"),
@@ -51,12 +51,12 @@ pub(super) fn quorum_word(is_quorate: bool) -> &'static str {
     if is_quorate { "quorate" } else { "not quorate" }
 }
 
-/// A link's state.
+/// A link's state as worded in the log, signals and traps.
 pub(super) fn link_word(is_connected: bool) -> &'static str {
     if is_connected { "operational" } else { "disconnected" }
 }
 
-/// The node in `runtime.members.<id>.status`.
+/// The node id in the key `runtime.members.<id>.status`.
 pub(super) fn node_of(key: &str) -> Option<u32> {
     key.strip_prefix("runtime.members.")?.strip_suffix(".status")?.parse().ok()
 }
@@ -67,14 +67,15 @@ pub(super) fn ip_of(text: &str) -> Option<&str> {
     last.split(')').next()
 }
 
-/// Node and link in `stats.knet.node<id>.link<n>.connected`.
+/// The node id and link number in the key `stats.knet.node<id>.link<n>.connected`.
 pub(super) fn link_of(key: &str) -> Option<(u32, u32)> {
     let rest = key.strip_prefix("stats.knet.node")?.strip_suffix(".connected")?;
     let (node, link) = rest.split_once(".link")?;
     Some((node.parse().ok()?, link.parse().ok()?))
 }
 
-/// `<connection>.<pid>.<program>` of `stats.ipcs.service<n>.<pid>.<connection>.procname`.
+/// Builds the client's name, `<connection>.<pid>.<program>`, from the key
+/// `stats.ipcs.service<n>.<pid>.<connection>.procname`.
 pub(super) fn application_of(key: &str, program: &str) -> Option<String> {
     let rest = key.strip_prefix("stats.ipcs.service")?.strip_suffix(".procname")?;
     let mut parts = rest.splitn(3, '.');

@@ -69,6 +69,7 @@ pub(super) fn run(args: &[String]) -> i32 {
     }
 }
 
+/// Parses the options. The error is an exit status.
 fn read(args: &[String]) -> Result<Options, i32> {
     let program = args.first().map_or("corosync-notifyd", String::as_str);
     let known = [('c', true), ('f', false), ('l', false), ('o', false), ('s', false)]
@@ -141,13 +142,16 @@ struct Notifier<'a> {
     map: Cmap,
     stats: Cmap,
     quorum: Quorum,
-    /// Trackers of single links.
+    /// The cmap tracker of each link's `connected` key, by node id and link number.
     links: BTreeMap<(u32, u32), TrackId>,
     host: String,
     me: u32,
     bus: Option<dbus::Bus>,
+    /// The socket for traps and the SNMP manager's address.
     traps: Option<(UdpSocket, SocketAddr)>,
+    /// The SNMP request id of the last trap.
     request: u32,
+    /// The quorum state that was last reported.
     is_quorate: Option<bool>,
 }
 

@@ -1,4 +1,4 @@
-//! Events as signals on the system's D-Bus.
+//! Sends the events of `corosync-notifyd` as signals on the D-Bus system bus.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §6.6.
 

@@ -5,6 +5,7 @@
 
 use super::event::{Event, link_word, quorum_word};
 
+// BER tags.
 const INTEGER: u8 = 0x02;
 const STRING: u8 = 0x04;
 const OBJECT: u8 = 0x06;
@@ -15,7 +16,7 @@ const TRAP_V2: u8 = 0xa7;
 
 const UPTIME: &[u32] = &[1, 3, 6, 1, 2, 1, 1, 3, 0];
 const TRAP_OID: &[u32] = &[1, 3, 6, 1, 6, 3, 1, 1, 4, 1, 0];
-/// The enterprise number of corosync's objects.
+/// The OID prefix of Corosync's objects; 35488 is its enterprise number.
 const COROSYNC: &[u32] = &[1, 3, 6, 1, 4, 1, 35488];
 
 // The last number of each object's OID: see `object`.
@@ -42,6 +43,7 @@ pub(super) fn trap(
 ) -> Option<Vec<u8>> {
     let text = |id, value: &str| bind(object(id), tlv(STRING, value.as_bytes()));
     let number = |id, value| bind(object(id), tlv(UNSIGNED, &unsigned(value)));
+    // `kind` is the last number of the trap's OID.
     let (kind, objects) = match event {
         Event::Node { name, id, ip, state } => (
             1,
@@ -93,6 +95,7 @@ fn object(id: u32) -> Vec<u32> {
     [COROSYNC, &[1, id]].concat()
 }
 
+/// Encodes a variable binding: an OID and its value.
 fn bind(name: Vec<u32>, value: Vec<u8>) -> Vec<u8> {
     tlv(SEQUENCE, &[tlv(OBJECT, &oid(&name)), value].concat())
 }
@@ -113,7 +116,7 @@ fn tlv(tag: u8, content: &[u8]) -> Vec<u8> {
     value
 }
 
-/// The shortest two's complement of a number that is not negative.
+/// The content of a BER integer: the shortest big-endian form whose sign bit is clear.
 fn unsigned(value: u32) -> Vec<u8> {
     let mut bytes: Vec<u8> =
         value.to_be_bytes().into_iter().skip_while(|byte| *byte == 0).collect();
@@ -123,6 +126,7 @@ fn unsigned(value: u32) -> Vec<u8> {
     bytes
 }
 
+/// The content of a BER OID: the first two numbers share a byte, and the others are in base 128.
 fn oid(numbers: &[u32]) -> Vec<u8> {
     let [first, second, rest @ ..] = numbers else { return Vec::new() };
     let mut bytes = vec![(first * 40 + second) as u8];

@@ -20,7 +20,8 @@ pub(super) enum Command {
     Device(bool, Vec<u32>),
     /// Whether nodes without quorum are shut down after a split.
     Autofence(bool),
-    /// Accepted for compatibility with scripts. Our commands always complete synchronously.
+    /// `sync`, `assert` or `timeout`: accepted for compatibility with scripts, and ignored. Our
+    /// commands always complete synchronously.
     Settled,
     Show,
     Exit,

@@ -203,6 +203,7 @@ impl Simulation {
         text
     }
 
+    /// An error line if the node is not up, and otherwise an empty string.
     fn missing(&self, id: u32) -> String {
         if self.world.is_up(id) { String::new() } else { format!("ERR: node {id} is not up\n") }
     }

@@ -1,5 +1,5 @@
-//! Runs engines without a network. Each partition is one ring, and each change is fully processed
-//! before the next.
+//! The simulated cluster of `corosync-vqsim`: one engine per node, without a network. Each
+//! partition is one ring, and each change is fully processed before the next.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
@@ -17,7 +17,8 @@ use crate::wire::Message;
 /// The quorum device's name and client connection.
 const DEVICE: &[u8] = b"vqsim";
 const DEVICE_CLIENT: ConnId = ConnId(1);
-/// Requests of votequorum's clients; source: `spec/corosync-services.md` §9.8.
+/// The quorum device's requests to votequorum, as id and size in bytes. Source:
+/// `spec/corosync-services.md` §9.8.
 const REGISTER: (i32, usize) = (5, 272);
 const UNREGISTER: (i32, usize) = (6, 272);
 const POLL: (i32, usize) = (8, 296);
@@ -55,7 +56,7 @@ struct Node {
 pub(super) struct World {
     map: Map,
     nodes: Vec<Node>,
-    /// Ring numbers, by partition.
+    /// The last ring sequence number of each partition.
     seqs: BTreeMap<u32, u64>,
     now: Time,
     /// Configuration errors that have already been printed.
@@ -144,6 +145,7 @@ impl World {
             self.nodes.iter().map(|node| (node.id, node.ring)).collect();
         for (partition, members) in &rings {
             let seq = self.seqs.entry(*partition).or_default();
+            // As in Totem, each new ring adds 4.
             *seq += 4;
             let ring = RingId { rep: members[0], seq: *seq };
             for node in self.nodes.iter_mut().filter(|node| node.partition == *partition) {
@@ -238,6 +240,7 @@ impl World {
 }
 
 impl Node {
+    /// Reports a new ring to this node's engine. `before` has each node's previous ring.
     fn enter(
         &mut self,
         now: Time,
@@ -256,11 +259,12 @@ impl Node {
         }
     }
 
-    /// A request of the quorum device's client.
+    /// Sends a request to the engine as the quorum device's client.
     fn ask(&mut self, now: Time, (id, size): (i32, usize)) {
         let mut request = Message::request(id, size);
         request.put(16, DEVICE);
         if (id, size) == POLL {
+            // Cast the vote (offset 272) for the current ring id (280 and 288).
             request.put_u32(272, 1);
             request.put_u32(280, self.ring.rep.0);
             request.put_u64(288, self.ring.seq);
