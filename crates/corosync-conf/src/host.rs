@@ -50,17 +50,20 @@ impl IpVersion {
     }
 }
 
+/// Access to the local host: its name, addresses, resolver, files and kernel features.
 pub trait Host {
     /// `uname -n`.
     fn nodename(&self) -> String;
     /// All addresses of all interfaces, in the kernel's order.
     fn addresses(&self) -> Vec<LocalAddress>;
     fn resolve(&self, name: &str) -> Vec<IpAddr>;
-    /// Reads at most `most` bytes of the key file, which may be a device without an end.
+    /// Reads at most `most` bytes of the key file. The limit is needed because the file may be an
+    /// endless device.
     fn read_file(&self, path: &std::path::Path, most: usize) -> std::io::Result<Vec<u8>>;
+    /// The host name from a reverse DNS lookup.
     fn reverse(&self, ip: IpAddr) -> Option<String>;
     fn has_sctp(&self) -> bool;
-    /// This node's id, if the engine is already running and reloads its configuration.
+    /// This node's id during a reload; `None` while the engine starts.
     fn own_id(&self) -> Option<NodeId> {
         None
     }

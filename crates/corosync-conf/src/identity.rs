@@ -1,8 +1,8 @@
 //! Finds this node's nodelist entry, id and address, and derives the multicast address from the
 //! cluster name.
 //!
-//! Source: `spec/corosync-conf-and-tools.md` §4; for files without a nodelist, corosync 1.x/2.x:
-//! the interface whose network is `bindnetaddr`.
+//! Source: `spec/corosync-conf-and-tools.md` §4. Files without a nodelist follow Corosync 1 and 2,
+//! which use the interface whose network is `bindnetaddr`.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -38,7 +38,8 @@ pub fn find_local(entries: &[Entry], host: &dyn Host) -> Option<u32> {
 
 /// Names and addresses of the nodes' entries, with the entries' positions.
 fn words(entries: &[Entry]) -> Vec<(u32, &str)> {
-    // The order of cmap's keys, which sort as text: node 10 before node 2, name before address.
+    // Use the order of cmap's keys, which sort as text: node 10 before node 2. Within an entry, the
+    // name comes before the address.
     let mut sorted: Vec<&Entry> = entries.iter().collect();
     sorted.sort_by_key(|entry| entry.pos.to_string());
     sorted
@@ -81,7 +82,8 @@ fn find_literal(entries: &[Entry], host: &dyn Host) -> Option<u32> {
     {
         return Some(*pos);
     }
-    // Numeric first: it is the common case, and it needs no name server.
+    // Compare IP addresses before resorting to DNS: this is the common case, and it needs no name
+    // server.
     host.addresses().iter().find_map(|address| exact(&words, &address.ip.to_string()))
 }
 
@@ -111,8 +113,8 @@ pub fn node_id_of(ip: IpAddr, clear_high_bit: bool) -> Option<NodeId> {
     NodeId::from_wire(v4.to_bits() & mask)
 }
 
-/// The address an id was generated from, for rings whose members are not listed. A cleared high
-/// bit is set again when that gives an address of the local network.
+/// The address that an id was generated from, for rings without a nodelist. `clear_node_high_bit`
+/// may have cleared the high bit, so it is set if that gives an address in the local network.
 pub fn address_of(id: NodeId, local: IpAddr, netmask: IpAddr) -> Option<IpAddr> {
     if !local.is_ipv4() {
         return None;
@@ -130,6 +132,8 @@ pub fn bind_address(wanted: IpAddr, local: &[LocalAddress]) -> Option<&LocalAddr
         .or_else(|| local.iter().find(|address| same_network(address.ip, wanted, address.netmask)))
 }
 
+/// The default `mcastaddr`, from upstream's hash of the cluster name. The `% 255` (not 256) is
+/// upstream's, too.
 pub fn multicast_address(cluster_name: &[u8], link: u16, ipv6: bool) -> IpAddr {
     let mut id: i32 = 0;
     for byte in cluster_name {

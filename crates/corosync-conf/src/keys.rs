@@ -39,6 +39,7 @@ impl Kind {
     }
 }
 
+/// The numeric keys, as type, section and keys.
 #[rustfmt::skip]
 const NUMBERS: &[(Kind, &str, &[&str])] = &[
     (
@@ -100,6 +101,7 @@ pub fn number_kind(section: &str, key: &str) -> Option<Kind> {
         .map(|(kind, _, _)| *kind)
 }
 
+/// The keys with a fixed set of values, as section, key, allowed values and error message.
 #[rustfmt::skip]
 const WORDS: &[(&str, &str, &[&str], &str)] = &[
     ("totem", "ip_version", &["ipv4", "ipv6", "ipv6-4", "ipv4-6"], "Invalid ip_version type"),
@@ -147,7 +149,7 @@ pub fn is_ignored_switch(section: &str, key: &str, value: &str) -> bool {
     SWITCHES.contains(&(section, key)) && !matches!(value, "yes" | "no")
 }
 
-/// The supported string keys. `*` matches any key.
+/// The supported string keys, by section. `*` matches any key, also in subsections.
 const TEXTS: &[(&str, &[&str])] = &[
     (
         "totem",
@@ -250,6 +252,7 @@ const LEGACY: &[(&str, &[&str])] = &[
     ("", &["compatibility"]),
 ];
 
+/// Whether `table` contains the key, by name or through `*`.
 fn lists(table: &[(&str, &[&str])], section: &str, key: &str) -> bool {
     table.iter().any(|(of, keys)| {
         let whole = keys.contains(&"*");

@@ -20,10 +20,11 @@ const PORT: u16 = 5405;
 pub struct Link {
     /// The same on all nodes.
     pub number: u8,
-    /// This node's address on it.
+    /// This node's address on this link.
     pub local: IpAddr,
     /// The same on all nodes.
     pub port: u16,
+    /// UDP or SCTP (`knet_transport`).
     pub carrier: Carrier,
     /// With the passive policy, the link with the highest priority is used.
     pub priority: u8,
@@ -35,7 +36,7 @@ pub struct Link {
     pub ping_precision: u32,
     /// The link comes up after `pong_count` + 1 pongs.
     pub pong_count: u32,
-    /// The other nodes' addresses on it.
+    /// The other nodes' addresses on this link.
     pub peers: Vec<(NodeId, IpAddr)>,
 }
 
@@ -43,6 +44,7 @@ pub struct Link {
 pub struct KnetConfig {
     /// The links, ascending by number.
     pub links: Vec<Link>,
+    /// How traffic is spread over the links (`link_mode`).
     pub policy: Policy,
     /// `None` disables encryption.
     pub crypto: Option<CryptoConfig>,
@@ -74,6 +76,8 @@ impl CryptoConfig {
     }
 }
 
+/// Reads the cipher, hash and key. Returns `None` if packets are neither encrypted nor signed.
+/// `secauth: on` only changes the defaults, to aes256 and sha256.
 pub fn read_crypto(map: &Map, host: &dyn Host) -> Result<Option<CryptoConfig>, String> {
     let secauth = map.get_text("totem.secauth").as_deref() == Some("on");
     let word = |key: &str, secure: &str| {
@@ -121,7 +125,8 @@ fn read_key(map: &Map, host: &dyn Host) -> Result<Vec<u8>, String> {
     Ok(key)
 }
 
-/// A node's address on each link: link number, configured text, resolved address.
+/// The link number and resolved address for each link of the node at `position` in the nodelist.
+/// `is_local` only selects the wording of the error.
 pub fn addresses(
     map: &Map,
     host: &dyn Host,
@@ -144,7 +149,7 @@ pub fn addresses(
     Ok(found)
 }
 
-/// Reads the settings that depend on the nodes and timers, and publishes the derived values.
+/// Reads the settings that depend on the nodes and timers, and writes the derived values to `map`.
 pub fn read(
     map: &mut Map,
     host: &dyn Host,
@@ -202,7 +207,8 @@ pub fn read(
     })
 }
 
-/// The discovery interval in seconds and the fixed MTU. Both can be changed through cmap.
+/// The path MTU discovery interval in seconds, and the fixed MTU (0 for none). Both can be changed
+/// through cmap.
 pub fn link_numbers(map: &Map) -> (u32, u32) {
     let number = |key: &str| map.get_u32(key).unwrap_or(0);
     let interval = number("totem.knet_pmtud_interval");
@@ -248,7 +254,8 @@ fn read_link(
     })
 }
 
-/// Checks that all nodes have the same links, and that they have names if there are several links.
+/// Checks that all nodes have the same links, with one address family per link. With `need_names`,
+/// nodes must also have names if there are several links.
 pub fn check_nodes(nodes: &[Node], need_names: bool) -> Result<(), String> {
     let Some(first) = nodes.first() else { return Ok(()) };
     let is_multi = nodes.iter().any(|node| node.addrs.len() > 1);

@@ -38,7 +38,7 @@ pub enum LineError {
     ExtraAfterOpen,
     #[error("Extra characters before or after closing bracket '}}'")]
     ExtraAtClose,
-    /// None of the three forms.
+    /// Not a section start, a section end or `key: value`.
     #[error("Line is not opening or closing section or key value")]
     Unknown,
 }
@@ -86,9 +86,10 @@ fn classify(text: &[u8]) -> Result<Line, LineError> {
     Err(LineError::Unknown)
 }
 
-/// Drops ` # …` and ` // …`.
+/// Drops ` # …` and ` // …`, and returns whether there was such a comment.
 fn without_trailing_comment(text: &[u8]) -> (&[u8], bool) {
     for at in 1..text.len() {
+        // 0xa0 is the last byte of a no-break space.
         if !matches!(text[at - 1], b' ' | b'\t' | 0xa0) {
             continue;
         }

@@ -21,7 +21,7 @@ pub enum Timestamp {
 pub enum Verbosity {
     /// No override.
     Normal,
-    /// Debug and up, everywhere.
+    /// Log debug and all more important priorities to every destination.
     Debug,
     Trace,
 }

@@ -49,7 +49,7 @@ pub fn read(map: &Map, me: NodeId) -> Result<Option<NozzleConfig>, String> {
     Ok(Some(NozzleConfig { name, mac, ip, prefix }))
 }
 
-/// The first four bytes as written, then the node's id.
+/// This node's MAC address: the first four bytes of `text`, then the node id.
 fn own_mac(text: &str, me: NodeId) -> Option<[u8; 6]> {
     let [high, low] = u16::try_from(me.0).ok()?.to_be_bytes();
     let mut bytes = Vec::with_capacity(6);
@@ -61,7 +61,8 @@ fn own_mac(text: &str, me: NodeId) -> Option<[u8; 6]> {
     Some([a, b, c, d, high, low])
 }
 
-/// The network as written, then the node's id.
+/// This node's IP address and prefix length: the network part of `text`, with the node id as the
+/// host part. Only an address that contains `::` counts as IPv6.
 fn own_ip(text: &str, prefix: &str, me: NodeId) -> Result<(IpAddr, u8), String> {
     let network = text.split_once("::").map(|(network, _)| network);
     let max = if network.is_some() { 64 } else { 30 };

@@ -1,8 +1,9 @@
 //! Parses `corosync.conf` and `uidgid.d/*` into cmap keys.
 //!
-//! Section names become key prefixes. Interfaces, nodes, logging subsystems and uidgid are
-//! renumbered or renamed. Parsing stops at the first error. Unknown and obsolete keys are kept and
-//! reported as warnings.
+//! Section names become key prefixes. Repeatable sections get a distinct prefix: an interface its
+//! link number, a node its position, and a logging subsystem its name. `uidgid` entries become
+//! `uidgid.config.uid.N` or `uidgid.config.gid.N`. Parsing stops at the first error. Unknown and
+//! obsolete keys are kept and reported as warnings.
 //!
 //! Source: `spec/corosync-conf-and-tools.md` §1, §1.1.
 
@@ -39,7 +40,7 @@ pub struct Parsed {
     pub warnings: Vec<String>,
 }
 
-/// The kind of the innermost open section.
+/// The kind of an open section. The keys of a `Plain` one are stored under its own path.
 #[derive(Debug, Clone, PartialEq)]
 enum Section {
     Plain,
@@ -106,10 +107,13 @@ struct Parser<'a> {
     into: &'a mut Parsed,
     only_uidgid: bool,
     line: usize,
+    /// The open sections with their names, outermost first.
     stack: Vec<(String, Section)>,
+    /// The number of closed `node` sections, which is also the position of the current one.
     nodes: usize,
     /// Interfaces of legacy redundant rings. Their meaning depends on the rest of the file.
     rings: Vec<Interface>,
+    /// The keys and other topics that already have a warning.
     warned: BTreeSet<String>,
 }
 
@@ -165,9 +169,9 @@ impl<'a> Parser<'a> {
         self.place_rings()
     }
 
-    /// With a nodelist (Corosync 3), `ringnumber` is ignored and the section applies to link 0.
-    /// In older files it describes a second ring, whose settings must not replace those of the
-    /// first.
+    /// Stores the interfaces that have a nonzero `ringnumber`. With a nodelist (Corosync 3),
+    /// `ringnumber` is ignored and the section applies to link 0. In older files it describes a
+    /// second ring, whose settings must not replace those of the first.
     fn place_rings(&mut self) -> Result<(), ParseError> {
         for mut interface in std::mem::take(&mut self.rings) {
             if let Some(ring) = interface.ring

@@ -1,3 +1,5 @@
+//! Tests of the `corosync.conf` parser: keys, errors, warnings and limits.
+
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 

@@ -1,4 +1,4 @@
-//! Temporary files.
+//! Temporary files that are deleted on drop, and cleanup of those that killed processes left.
 
 use std::fs::OpenOptions;
 use std::io::{self, Write};
@@ -56,7 +56,7 @@ pub fn remove_leftovers(dir: &Path, name: &str) {
 
 impl Drop for TempFile {
     fn drop(&mut self) {
-        // It may have been renamed, which is how it becomes permanent.
+        // The file no longer exists if the caller has renamed it to keep it.
         let _ = std::fs::remove_file(&self.path);
     }
 }

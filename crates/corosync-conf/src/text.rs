@@ -26,7 +26,7 @@ pub enum ConfError {
     NoPath(String),
 }
 
-/// `key: value` and where it is.
+/// A `key: value` line. `line` is its index, from 0.
 #[derive(Debug)]
 struct Pair {
     line: usize,
@@ -34,7 +34,7 @@ struct Pair {
     value: Vec<u8>,
 }
 
-/// A section with the line numbers of its braces.
+/// A section. `open` and `close` are the indices, from 0, of the lines with its braces.
 #[derive(Debug, Default)]
 struct Section {
     name: String,
@@ -129,6 +129,7 @@ impl Conf {
     }
 }
 
+/// Splits a path such as `totem.interface.ttl` into its section names and its key.
 fn split(path: &str) -> Result<(Vec<&str>, &str), ConfError> {
     let no_path = || ConfError::NoPath(path.to_owned());
     let (sections, key) = path.rsplit_once('.').ok_or_else(no_path)?;

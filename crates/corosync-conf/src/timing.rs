@@ -1,4 +1,4 @@
-//! The timers and counts of totem: defaults, derived values, limits.
+//! Totem's timeouts and other protocol parameters: their defaults, derived values and limits.
 //!
 //! Source: `spec/totem.md` §12.1, `spec/corosync-conf-and-tools.md` §3.1.
 

@@ -23,7 +23,7 @@ pub enum Transport {
     Knet,
     /// Multicast or broadcast.
     Udp,
-    /// A datagram to each node.
+    /// Unicast: one datagram to each node.
     Udpu,
 }
 
@@ -54,6 +54,7 @@ pub struct Node {
 pub struct TotemConfig {
     pub transport: Transport,
     pub node_id: NodeId,
+    /// This node's address on the first link.
     pub bind: IpAddr,
     pub netmask: IpAddr,
     /// The multicast group or 255.255.255.255 (transport udp).
@@ -63,7 +64,7 @@ pub struct TotemConfig {
     pub port: u16,
     /// Time to live of multicasts.
     pub ttl: u8,
-    /// The listed nodes; empty on an unlisted (1.x/2.x multicast) ring.
+    /// The configured nodes; empty for a multicast ring without a nodelist (Corosync 1 and 2).
     pub nodes: Vec<Node>,
     /// Timers and counts.
     pub timing: Timing,
@@ -71,7 +72,7 @@ pub struct TotemConfig {
     pub dscp: Option<u8>,
     /// Largest payload of a totem frame.
     pub net_mtu: u32,
-    /// Whether generated ids lack their highest bit.
+    /// Whether the highest bit is cleared in node ids that are derived from addresses.
     pub clear_high_bit: bool,
     /// The links (transport knet).
     pub knet: Option<KnetConfig>,
@@ -105,7 +106,8 @@ pub type Warnings = Vec<String>;
 const MTU_DEFAULT: u32 = 1500;
 /// knet fragments messages itself.
 const MTU_KNET: u32 = 65_536;
-/// Two MCAST headers: an encapsulated message carries a second one.
+/// The size of two Totem multicast headers. A message that is resent during recovery is
+/// encapsulated and so has both.
 const MTU_OVERHEAD: u32 = 90;
 
 pub(super) fn parse_error(text: impl std::fmt::Display) -> String {
@@ -241,9 +243,9 @@ fn transport(map: &mut Map, listed: &[u32]) -> Result<Transport, String> {
     }
 }
 
-/// Converts Corosync 2's redundant rings (`rrp_mode` over udp or udpu) to knet links. Corosync 3
-/// rejects such files. The conversion breaks no compatibility, because Corosync 2 nodes use a
-/// different wire format anyway.
+/// Converts Corosync 2's redundant rings (`rrp_mode` over udp or udpu) to knet links, and returns
+/// whether there were any. Corosync 3 rejects such files. The conversion breaks no compatibility,
+/// because Corosync 2 nodes use a different wire format anyway.
 fn convert_legacy_rings(
     map: &mut Map,
     host: &dyn Host,
@@ -354,10 +356,12 @@ fn warn_about_legacy_keys(
     }
 }
 
+/// The ring's nodes, and this node's id and address.
 struct Ring {
     nodes: Vec<Node>,
     node_id: NodeId,
     local: LocalAddress,
+    /// The highest number of links that any node has.
     links: usize,
 }
 
@@ -440,7 +444,7 @@ fn from_nodelist(
         nodes.push(node);
     }
     let (node_id, ip) = local.ok_or_else(|| parse_error("No valid name found for local host"))?;
-    // An address that no interface has yet: the transport waits for it.
+    // If no interface has the address yet, the transport waits for it.
     let local =
         host.addresses().into_iter().find(|address| address.ip == ip).unwrap_or_else(|| {
             LocalAddress {
@@ -511,6 +515,7 @@ fn count_links(map: &Map, pos: u32) -> Result<usize, String> {
     Ok(links)
 }
 
+/// Finds the nodes without a nodelist, from `bindnetaddr` and the `member {}` sections.
 fn unlisted(
     map: &mut Map,
     host: &dyn Host,
@@ -600,6 +605,7 @@ fn check_nodes(nodes: &[Node]) -> Result<(), String> {
     }
 }
 
+/// The multicast or broadcast address (transport udp only) and the port.
 struct Group {
     addr: Option<IpAddr>,
     is_broadcast: bool,

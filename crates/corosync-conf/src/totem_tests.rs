@@ -1,3 +1,5 @@
+//! Tests that build the ring's settings from the text of `corosync.conf`.
+
 use super::super::identity::tests::Machine;
 use super::super::parse::{self, Accounts, Parsed};
 use super::*;

@@ -59,10 +59,10 @@ const READ_ONLY_KEYS: &[&str] = &[
     "config.totemconfig_reload_in_progress",
 ];
 
-/// Whether only root may set this key to `value`, or delete it (`None`). The engine acts on
-/// these keys as root: it opens the log files, and reboots or powers off the host when something
-/// that it watches below `resources.` fails. `uidgid.` keys grant access to other users.
-/// Corosync 3.1.7 has no such restriction.
+/// Whether only root may set this key to `value`, or delete it (`None`). The engine acts on these
+/// keys as root: it opens the log files, and reboots or powers off the host when a resource that it
+/// monitors (`resources.`) fails. `uidgid.` keys grant access to other users. Corosync 3.1.7 has no
+/// such restriction.
 ///
 /// Unprivileged programs that use libsam must write below `resources.process.`. They set `recovery`
 /// to `quit` or `restart`, so only `reboot` and `shutdown` are reserved for root there. If a
@@ -148,7 +148,7 @@ impl Map {
             return Err(MapError::Name);
         }
         let len = match &value {
-            // Its NUL does not count.
+            // The terminating NUL does not count towards the limit.
             Value::Str(text) => text.len(),
             Value::Bin(bytes) => bytes.len(),
             _ => 0,

@@ -127,7 +127,7 @@ impl Value {
     }
 }
 
-/// Text as it is, numbers in decimal, other bytes in hexadecimal.
+/// Prints strings as text, numbers in decimal and binary values in hexadecimal.
 impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -24,7 +24,7 @@ pub enum EditError {
     /// A value that cannot be written on one line.
     #[error("`{0}` is not a valid value: corosync would parse it differently")]
     Value(String),
-    /// The node is there already.
+    /// A node with this address or name already exists, on this line.
     #[error("a node with `{0}` is on line {1} already")]
     Known(String, usize),
     #[error("no node has the address or name `{0}`; known nodes: {1}")]
@@ -32,7 +32,7 @@ pub enum EditError {
 }
 
 impl Section {
-    /// The strings that identify a node: its addresses, then its name.
+    /// The strings that identify a node, each with its line index: its addresses, then its name.
     fn names(&self) -> impl Iterator<Item = (usize, String)> + '_ {
         let is_address = |key: &str| key.starts_with("ring") && key.ends_with("_addr");
         let pairs = move |wanted: bool| {
@@ -98,7 +98,7 @@ impl Conf {
         lines.into_iter().rev().try_for_each(|at| self.splice(at..at + 1, Vec::new()))
     }
 
-    /// Appends a node with one link. It gets the next free id, which is returned.
+    /// Appends a node with one link. Returns its id, which is the highest existing id plus one.
     ///
     /// # Errors
     /// The nodelist is missing or already contains the node.
@@ -126,6 +126,7 @@ impl Conf {
         let ids = nodes.iter().filter_map(|node| node.value("nodeid")?.parse::<u32>().ok());
         let id = ids.max().unwrap_or(0).saturating_add(1);
         let outer = indent(&self.lines[list.open]);
+        // Copy the indentation of the last node: of its braces and of its keys.
         let (before, at, inner) = match list.sections.last() {
             Some(last) => {
                 let pair = last.pairs.first().map(|pair| indent(&self.lines[pair.line]));
@@ -194,6 +195,7 @@ impl Conf {
         Ok(())
     }
 
+    /// A new `key: value` line, indented like the last key of the section.
     fn sibling_indent(&self, section: &Section, key: &str, value: &str) -> Vec<u8> {
         let before = match section.pairs.last() {
             Some(pair) => indent(&self.lines[pair.line]),
@@ -202,6 +204,7 @@ impl Conf {
         [&before[..], format!("{key}: {value}\n").as_bytes()].concat()
     }
 
+    /// Replaces a range of lines and parses the result. On error, nothing changes.
     fn splice(&mut self, at: std::ops::Range<usize>, new: Vec<Vec<u8>>) -> Result<(), EditError> {
         let mut lines = self.lines.clone();
         lines.splice(at, new);

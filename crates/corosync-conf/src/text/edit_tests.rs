@@ -1,3 +1,5 @@
+//! Tests of editing `corosync.conf` while preserving its layout.
+
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
