@@ -1,6 +1,6 @@
-//! Control of the engine: status of links and nodes, reload, shutdown.
+//! Client of the cfg service: status of links and nodes, reload and shutdown of the engine.
 //!
-//! Source: `spec/corosync-services.md` §6.
+//! Source: `spec/corosync-services.md` §6, which has the message sizes and field offsets used here.
 
 use crate::CsError;
 use crate::call::{Connection, Fields, client_methods};
@@ -26,11 +26,11 @@ pub struct RingStatus {
 /// A link to a node.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LinkStatus {
-    /// It is configured.
+    /// The link is configured.
     pub enabled: bool,
     /// The link is up.
     pub connected: bool,
-    /// The other side's address was learned.
+    /// The peer has a dynamic address, which knet has learned from its packets.
     pub dynconnected: bool,
     /// The path MTU.
     pub mtu: u32,
@@ -69,13 +69,14 @@ pub enum Shutdown {
 /// A shutdown of this node's engine was requested or cancelled.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TestShutdown {
-    /// True: answer with [`Cfg::reply_to_shutdown`]. False: the vote timed out.
+    /// True if the engine asks for consent: answer with [`Cfg::reply_to_shutdown`]. False if the
+    /// shutdown request timed out waiting for the answers.
     pub asking: bool,
     /// The request's flags ([`Shutdown`]).
     pub flags: u32,
 }
 
-/// A connection to the control service.
+/// A connection to the cfg service.
 #[derive(Debug)]
 pub struct Cfg {
     connection: Connection,
@@ -89,6 +90,8 @@ impl Cfg {
 
     client_methods!();
 
+    /// Sends a request of `size` bytes. `argument` follows the 16-byte header, and is ignored if
+    /// the request is only a header.
     fn call_with_u32(&mut self, id: i32, size: usize, argument: u32) -> Result<(), CsError> {
         let mut request = wire::request(id, size);
         if size > 16 {
@@ -142,6 +145,7 @@ impl Cfg {
 
     /// A node's status as seen from this node.
     pub fn node_status(&mut self, node: NodeId) -> Result<NodeStatus, CsError> {
+        // The offset of the node status in the response, and the size of one link status.
         const AT: usize = 24;
         const LINK: usize = 520;
         let mut request = wire::request(request::NODE_STATUS_GET, 32);

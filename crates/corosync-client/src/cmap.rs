@@ -1,6 +1,7 @@
-//! The engine's map of typed values: configuration, run-time state, statistics.
+//! Client of the cmap service, the engine's key-value store for configuration, run-time state and
+//! statistics.
 //!
-//! Source: `spec/corosync-services.md` §7.
+//! Source: `spec/corosync-services.md` §7, which has the message sizes and field offsets used here.
 
 use crate::CsError;
 use crate::call::{Connection, Fields, client_methods};
@@ -179,7 +180,7 @@ impl Value {
     }
 }
 
-/// A tracker of this connection.
+/// Identifies a subscription to changes that [`Cmap::track`] created.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct TrackId {
     handle: u64,
@@ -189,19 +190,19 @@ pub struct TrackId {
 /// A change of a tracked key.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Notification {
-    /// The tracker's number: see [`Cmap::track`].
+    /// Identifies the tracker: see [`TrackId::instance`].
     pub instance: u64,
     /// The key.
     pub key: String,
     /// One of [`TRACK_DELETE_EVENTS`], [`TRACK_MODIFY_EVENTS`], [`TRACK_ADD_EVENTS`].
     pub event: u32,
-    /// The value now.
+    /// The new value; `None` if the key was deleted.
     pub new: Option<Value>,
-    /// The value before.
+    /// The previous value; `None` if the key is new or the engine omitted the value.
     pub old: Option<Value>,
 }
 
-/// A connection to the map service.
+/// A connection to the cmap service.
 #[derive(Debug)]
 pub struct Cmap {
     connection: Connection,
@@ -240,7 +241,8 @@ impl Cmap {
 
     /// The value of a key.
     pub fn get(&mut self, key: &str) -> Result<Value, CsError> {
-        // The value may grow between asking for its size and asking for it.
+        // The first request gets the size and the second the value. If the value grows in between,
+        // the second fails with `INVALID_PARAM`, so retry.
         let mut last = CsError::LIBRARY;
         for _ in 0..5 {
             let (length, _) = self.get_sized(key, 0)?;
@@ -256,7 +258,8 @@ impl Cmap {
         Err(last)
     }
 
-    /// Gets a value of known size. With `size` 0, returns only the size.
+    /// Gets a value of at most `size` bytes, and its actual size. With `size` 0, returns only the
+    /// size, unless the value is empty.
     fn get_sized(&mut self, key: &str, size: u64) -> Result<(u64, Option<Value>), CsError> {
         let mut request = wire::request(request::GET, 288);
         put_key(&mut request, 16, key)?;
@@ -321,6 +324,7 @@ impl Cmap {
         Ok(self.keys_sized(prefix)?.into_iter().map(|(key, kind, _)| (key, kind)).collect())
     }
 
+    /// Like `keys`, with the size of each value in bytes.
     fn keys_sized(&mut self, prefix: &str) -> Result<Vec<(String, ValueType, u64)>, CsError> {
         let mut request = wire::request(request::ITER_INIT, 280);
         put_key(&mut request, 16, prefix)?;
@@ -393,7 +397,7 @@ impl Cmap {
 }
 
 impl TrackId {
-    /// The number in its notifications.
+    /// The value of [`Notification::instance`] in this tracker's notifications.
     pub fn instance(self) -> u64 {
         self.instance
     }

@@ -1,7 +1,7 @@
-//! Closed process groups. All members of a group receive its messages and membership changes in the
-//! same order.
+//! Client of the CPG (closed process group) service. All members of a group receive its messages
+//! and membership changes in the same order.
 //!
-//! Source: `spec/corosync-services.md` §5.
+//! Source: `spec/corosync-services.md` §5, which has the message sizes and field offsets used here.
 
 use crate::call::{Connection, Fields, client_methods};
 use crate::request::cpg as request;
@@ -17,8 +17,11 @@ const EVENT_TOTEM_CONFCHG: i32 = 13;
 const EVENT_PARTIAL_DELIVER: i32 = 17;
 
 const NAME_MAX: usize = 128;
+/// The size of one member in a message (`mar_cpg_address_t`).
 const ADDRESS: usize = 24;
+/// The delivery guarantee `CPG_TYPE_AGREED`.
 const AGREED: u32 = 2;
+// The position of a fragment in its message.
 const PARTIAL_FIRST: u32 = 1;
 const PARTIAL_CONTINUED: u32 = 2;
 const PARTIAL_LAST: u32 = 3;
@@ -94,7 +97,7 @@ pub enum Event {
     TotemConfchg { ring: RingId, members: Vec<NodeId> },
 }
 
-/// What to list.
+/// What [`Cpg::iterate`] lists.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Iterate<'a> {
     /// Each group once.
@@ -105,7 +108,7 @@ pub enum Iterate<'a> {
     All,
 }
 
-/// A member, as listed.
+/// A group or member that [`Cpg::iterate`] returns.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Entry {
     /// The group.
@@ -116,12 +119,12 @@ pub struct Entry {
     pub pid: u32,
 }
 
-/// A connection to the group service. It can be in one group.
+/// A connection to the CPG service. It can be a member of only one group at a time.
 #[derive(Debug)]
 pub struct Cpg {
     connection: Connection,
     group: Vec<u8>,
-    /// Incomplete fragmented messages, by sender.
+    /// Incomplete fragmented messages, by the sender's node id and process id.
     partial: BTreeMap<(NodeId, u32), Vec<u8>>,
 }
 
@@ -163,7 +166,7 @@ impl Cpg {
 
     client_methods!();
 
-    /// Joins a group. Its [`Event::Confchg`] follows. `flags`: 0 or
+    /// Joins a group. An [`Event::Confchg`] confirms the join. `flags` is 0 or
     /// [`DELIVER_INITIAL_TOTEM_CONF`].
     pub fn join(&mut self, group: &[u8], flags: u32) -> Result<(), CsError> {
         let mut request = wire::request(request::JOIN, 168);
@@ -175,7 +178,7 @@ impl Cpg {
         Ok(())
     }
 
-    /// Leaves the group. The last event is a [`Event::Confchg`] without us.
+    /// Leaves the group. The last event is an [`Event::Confchg`] that lists this process as left.
     pub fn leave(&mut self) -> Result<(), CsError> {
         let mut request = wire::request(request::LEAVE, 160);
         put_name(&mut request, 16, &self.group)?;
@@ -193,6 +196,8 @@ impl Cpg {
     /// slower and blocks while the engine is busy.
     pub fn mcast(&mut self, parts: &[&[u8]]) -> Result<(), CsError> {
         let length: usize = parts.iter().map(|part| part.len()).sum();
+        // A new message is held back at the engine's flow control levels 1 and 2; all other
+        // requests, including later fragments, only at level 1.
         self.connection.client.set_flow_control_max(2);
         let sent = if length > self.max_atomic_msg_size() {
             self.mcast_fragments(parts, length)

@@ -2,11 +2,12 @@
 //!
 //! Each client is one connection with short synchronous calls and a stream of events. A daemon adds
 //! `client.fd()` to its event loop and, when it is readable, calls `client.dispatch()` until it
-//! returns `Ok(None)`. [`CsError::TRY_AGAIN`] means that a queue is full or a synchronisation is
-//! running; retry after a pause. [`CsError::LIBRARY`] from `dispatch` means that the connection is
-//! lost.
+//! returns `Ok(None)`. [`CsError::TRY_AGAIN`] means that a queue is full or that the services are
+//! synchronising after a membership change; retry after a pause. [`CsError::LIBRARY`] from
+//! `dispatch` means that the connection is lost.
 //!
-//! They talk to Debian's corosync as well as to ours: the layouts are upstream's.
+//! The message layouts are upstream's, so the clients work with Corosync as well as with Quorate's
+//! engine.
 //!
 //! Source: `spec/corosync-services.md` §2, §5.1–5.2, §6.1, §7.1, §8.1, §9.1.
 

@@ -1,6 +1,7 @@
 //! Client of the quorum service: this partition's quorum state and members.
 //!
-//! Source: `spec/corosync-services.md` §8.1.
+//! Source: `spec/corosync-services.md` §8.1, which has the message sizes and field offsets used
+//! here.
 
 use crate::call::{Connection, Fields, client_methods};
 use crate::request::quorum as request;
@@ -20,11 +21,11 @@ pub enum Event {
     Quorum {
         /// Whether this partition is quorate.
         quorate: bool,
-        /// The ring (model 0: its number only).
+        /// The ring id. After [`Quorum::connect`], only its sequence number is set.
         ring: RingId,
         members: Vec<NodeId>,
     },
-    /// The membership (model 1 only).
+    /// The membership and its changes. Sent only after [`Quorum::connect_v1`].
     NodeList { ring: RingId, members: Vec<NodeId>, joined: Vec<NodeId>, left: Vec<NodeId> },
 }
 
@@ -36,12 +37,12 @@ pub struct Quorum {
 }
 
 impl Quorum {
-    /// Connects with event model 0.
+    /// Connects with libquorum's `QUORUM_MODEL_V0`, which has only [`Event::Quorum`].
     pub fn connect() -> Result<Quorum, CsError> {
         Quorum::open(wire::request(request::GET_TYPE, 16))
     }
 
-    /// Connects with event model 1, which adds node lists and full ring ids.
+    /// Connects with libquorum's `QUORUM_MODEL_V1`, which adds node lists and full ring ids.
     pub fn connect_v1() -> Result<Quorum, CsError> {
         let mut request = wire::request(request::MODEL_GET_TYPE, 24);
         wire::put_u32(&mut request, 16, 1);

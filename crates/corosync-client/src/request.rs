@@ -2,7 +2,7 @@
 //!
 //! Source: `spec/corosync-services.md`.
 
-/// Configuration and shutdown.
+/// Requests of the cfg service: status, reload and shutdown.
 pub mod cfg {
     #![allow(missing_docs, reason = "named as in the specification")]
 
@@ -20,7 +20,7 @@ pub mod cfg {
     pub const TRACK_STOP: i32 = 11;
 }
 
-/// The map of keys.
+/// Requests of the cmap service.
 pub mod cmap {
     #![allow(missing_docs, reason = "named as in the specification")]
 
@@ -36,7 +36,7 @@ pub mod cmap {
     pub const SET_CURRENT_MAP: i32 = 9;
 }
 
-/// Closed process groups.
+/// Requests of the CPG service.
 pub mod cpg {
     #![allow(missing_docs, reason = "named as in the specification")]
 
@@ -52,7 +52,7 @@ pub mod cpg {
     pub const PARTIAL_MCAST: i32 = 12;
 }
 
-/// Quorum.
+/// Requests of the quorum service.
 pub mod quorum {
     #![allow(missing_docs, reason = "named as in the specification")]
 
@@ -63,7 +63,7 @@ pub mod quorum {
     pub const MODEL_GET_TYPE: i32 = 4;
 }
 
-/// Votes.
+/// Requests of the votequorum service.
 pub mod votequorum {
     #![allow(missing_docs, reason = "named as in the specification")]
 

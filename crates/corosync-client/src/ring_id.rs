@@ -1,4 +1,4 @@
-//! The identity of a membership.
+//! Totem's ring id, as the services report it to clients.
 
 use base::NodeId;
 use qb::ipc::wire::{get_u32, get_u64};

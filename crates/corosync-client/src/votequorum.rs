@@ -1,6 +1,7 @@
 //! Client of the votequorum service: votes, expected votes and the quorum device.
 //!
-//! Source: `spec/corosync-services.md` §9.1.
+//! Source: `spec/corosync-services.md` §9.1, which has the message sizes and field offsets used
+//! here.
 
 use crate::call::{Connection, Fields, client_methods};
 use crate::request::votequorum as request;
@@ -42,12 +43,12 @@ pub struct Info {
     /// 1 member, 2 dead, 3 leaving.
     pub state: u32,
     pub votes: u32,
-    /// The votes it expects in the cluster.
+    /// The expected votes according to `node`.
     pub expected_votes: u32,
     /// The highest expected votes of any node.
     pub highest_expected: u32,
     pub total_votes: u32,
-    /// The votes needed.
+    /// The number of votes needed for quorum.
     pub quorum: u32,
     /// `FLAG_*` of this module.
     pub flags: u32,
@@ -85,7 +86,7 @@ pub enum Event {
     },
 }
 
-/// A connection to the votes service.
+/// A connection to the votequorum service.
 #[derive(Debug)]
 pub struct Votequorum {
     connection: Connection,
