@@ -1,4 +1,4 @@
-//! `configure assist`: definitions that are tedious to type.
+//! `configure assist`: generates definitions that are tedious to type.
 //! Source: `spec/crmsh-more.md` §2.3.
 
 use crate::commands::AssistCmd as Cmd;
@@ -34,7 +34,7 @@ pub(crate) fn run(
     }
 }
 
-/// The lowest N for which no object has the id `NAME-N`, for any of `names`.
+/// The lowest N such that the id `NAME-N` is unused for every NAME in `names`.
 fn free_suffix(session: &Session, names: &[&str]) -> usize {
     let is_free =
         |n: &usize| names.iter().all(|name| session.object(&format!("{name}-{n}")).is_none());

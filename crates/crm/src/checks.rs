@@ -30,7 +30,7 @@ fn is_installed(agent: &str, agents: &InstalledAgents) -> bool {
     agents.name(agent).is_some_and(|name| agents.places().exists(&name))
 }
 
-/// Prints the warnings that are due as soon as a definition is entered.
+/// Prints the warnings about a definition that appear when it is entered, before any commit.
 pub(crate) fn warn_about(element: &Element, members: &[String], session: &Session) {
     if element.name() == "master" {
         let sets = element.children_named("meta_attributes");
@@ -236,7 +236,8 @@ pub(crate) fn template_of<'a>(primitive: &Element, cib: &'a Element) -> Option<&
     cib.at(&["configuration", "resources"])?.child_with_id("template", template)
 }
 
-/// A primitive's parameters, including those from its template and from referenced sets.
+/// A primitive's parameters as `(name, value)`, including those from its template and from
+/// referenced sets.
 pub(crate) fn parameters_of<'a>(
     primitive: &'a Element,
     cib: &'a Element,
@@ -260,9 +261,11 @@ pub(crate) fn parameters_of<'a>(
     found.into_iter().flat_map(|(name, all)| all.into_iter().map(move |v| (name, v))).collect()
 }
 
-/// The ids that constraints may refer to.
+/// The ids that constraints and fencing levels may refer to.
 struct Targets<'a> {
+    /// Resources, templates and tags.
     all: BTreeSet<&'a str>,
+    /// The resources that are members of a group.
     grouped: BTreeSet<&'a str>,
     /// The constraints before the edit.
     before: BTreeMap<&'a str, &'a Element>,
@@ -338,7 +341,8 @@ fn check_monitors(primitive: &Element) {
     }
 }
 
-/// Checks for missing and unknown parameters, and for timeouts below the advised ones.
+/// Checks for missing and unknown parameters, and for timeouts below those that the agent advises.
+/// Returns `false` if there are errors; short timeouts are only warnings.
 fn check_parameters(
     primitive: &Element,
     configuration: &Element,
@@ -383,8 +387,8 @@ fn check_parameters(
     valid
 }
 
-/// Required parameters that are not set under any of their names. A fence device's target is
-/// exempt, because the fencer supplies it.
+/// Required parameters that are not set under their current or deprecated name. A fence device's
+/// `port` (or `plug`) is exempt, because the fencer supplies it.
 fn missing<'a>(metadata: &'a Metadata, given: &[&str], is_fencing: bool) -> Vec<&'a str> {
     let is_missing = |parameter: &&Parameter| {
         let names = metadata.names_of(&parameter.name);

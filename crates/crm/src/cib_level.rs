@@ -90,6 +90,7 @@ pub(crate) fn run(location: &mut CibLocation, cmd: Cmd, name: &str, args: &[Stri
     }
 }
 
+/// On success, the message to print, if any.
 type CommandResult = Result<Option<String>, String>;
 
 fn new(location: &mut CibLocation, words: &[&str]) -> CommandResult {
@@ -169,6 +170,7 @@ fn import(location: &mut CibLocation, input: &str, name: Option<&str>) -> Comman
     Ok(Some(format!("{name} shadow CIB created from {}", path.display())))
 }
 
+/// Reads a CIB from a file, such as a scheduler input.
 pub(crate) fn read_input(path: &Path) -> Result<Element, String> {
     let named = |why: String| format!("{}: {why}", path.display());
     let text = source::read_file(&path.to_string_lossy()).map_err(|e| named(e.to_string()))?;

@@ -33,7 +33,7 @@ struct Snapshot {
     changes: Vec<String>,
 }
 
-/// Names accepted for an agent's exit status.
+/// Names accepted for an agent's exit status, with their OCF codes.
 const EXITS: &[(&str, i32)] = &[
     ("success", 0),
     ("ok", 0),
@@ -51,7 +51,7 @@ const EXITS: &[(&str, i32)] = &[
     ("failed_promoted", 9),
 ];
 
-/// Names accepted for an operation's execution status.
+/// Names accepted for an operation's execution status, with their `op-status` values.
 const STATES: &[(&str, i32)] = &[
     ("pending", -1),
     ("done", 0),
@@ -61,6 +61,7 @@ const STATES: &[(&str, i32)] = &[
     ("error", 4),
 ];
 
+/// Parses a number, or one of the names in `known`.
 fn number(word: &str, known: &[(&str, i32)]) -> Result<i32, String> {
     let found = known.iter().find(|(name, _)| *name == word).map(|(_, number)| *number);
     found.or_else(|| word.parse().ok()).ok_or_else(|| {
@@ -158,6 +159,7 @@ impl Snapshot {
     }
 }
 
+/// The interval of the resource's monitor in milliseconds. Fails unless it has exactly one.
 fn only_monitor(resource: &Element) -> Result<u32, String> {
     let ops = resource.children_named("operations").flat_map(Element::children);
     let monitors = ops.filter(|op| op.get("name") == Some("monitor"));
@@ -231,6 +233,7 @@ impl SimulatedStatus {
         }
     }
 
+    /// Returns whether the command succeeded, or `None` if its arguments are invalid.
     fn command(
         &mut self,
         location: &CibLocation,

@@ -79,7 +79,8 @@ pub(crate) fn run(location: &CibLocation, cmd: Cmd, name: &str, words: &[String]
     }
 }
 
-/// Parses a command's options and runs it. A usage error gives exit status 2, as in crmsh.
+/// Parses a command's options and runs it. The outer `Err` of `handler` is a usage error, which
+/// gives exit status 2, as in crmsh. The inner `Err` is any other failure.
 fn with_options(
     name: &str,
     table: &[Opt],

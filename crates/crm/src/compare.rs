@@ -9,8 +9,8 @@ use crate::nodes::{self, Nodes};
 use crate::programs;
 use corosync_conf::scratch::TempFile;
 
-/// `FILE [--checksum] [NODE...]`, on all nodes by default. As in crmsh, differences are not a
-/// failure.
+/// `FILE [--checksum] [NODE...]`, on all nodes by default. Returns `false` if the file cannot be
+/// read on a node. As in crmsh, differences are not a failure.
 pub(crate) fn run(location: &CibLocation, args: &[String]) -> Result<bool, String> {
     let is_option = |arg: &&String| *arg == "--checksum";
     let with_sums = args.iter().any(|arg| is_option(&arg));
@@ -25,8 +25,8 @@ pub(crate) fn run(location: &CibLocation, args: &[String]) -> Result<bool, Strin
     if with_sums {
         return sums(&cluster, path, &all);
     }
-    // The last node is the reference. Put the local node last if it is listed, or if only one other
-    // node is.
+    // Each node is compared with the last one. Put the local node last if it is listed, or if there
+    // is only one node to compare.
     let before = all.len();
     all.retain(|node| *node != cluster.here);
     if all.len() < before || all.len() == 1 {
@@ -65,7 +65,7 @@ fn sums(cluster: &Nodes, path: &str, nodes: &[String]) -> Result<bool, String> {
     Ok(ok)
 }
 
-/// The `diff` output for the files of two nodes; empty if they are equal.
+/// The `diff` output for two files, each given as `(node, contents)`; empty if they are equal.
 fn difference(a: &(&str, Vec<u8>), b: &(&str, Vec<u8>)) -> std::io::Result<String> {
     if a.1 == b.1 {
         return Ok(String::new());

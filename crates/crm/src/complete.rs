@@ -88,7 +88,7 @@ impl Key {
 #[derive(Debug, Default, Clone)]
 pub(crate) struct AgentInfo {
     pub parameters: Vec<Key>,
-    /// Each operation with its advised interval and timeout.
+    /// Each operation's name, with the advised `interval` and `timeout` as `(attribute, value)`.
     pub operations: Vec<(String, Vec<(&'static str, String)>)>,
 }
 
@@ -125,14 +125,15 @@ impl AgentInfo {
     }
 }
 
-/// The names completion draws from.
+/// The names that can be offered as completions.
 #[derive(Debug, Default)]
 pub(crate) struct Names {
     pub resources: Vec<String>,
     pub nodes: Vec<String>,
     pub objects: Vec<String>,
-    /// Agents: class, provider and type.
+    /// Installed agents, as `class:[provider:]type`.
     pub agents: Vec<String>,
+    /// The names of the configured node attributes.
     pub attributes: BTreeSet<String>,
     /// The names of each resource's configured attributes and parameters.
     pub pairs: BTreeMap<String, BTreeSet<String>>,
@@ -201,6 +202,7 @@ pub(crate) fn candidates(
     let mut words: Vec<&str> = line.split_whitespace().collect();
     let partial = if ends_blank { "" } else { words.pop().unwrap_or("") };
     let mut level = level;
+    // The command, and the number of complete arguments after it.
     let mut command: Option<(&Command, usize)> = None;
     for (n, word) in words.iter().enumerate() {
         match levels::find(level, word) {
@@ -295,7 +297,7 @@ fn in_definition(
         }
         _ => Vec::new(),
     };
-    // Offer the next list only once the current one has a pair.
+    // Offer the list keywords, except directly after one of them.
     if at.is_none() || list_len > 0 {
         found.extend(lists.iter().map(|word| Candidate::from(*word)));
     }
@@ -305,7 +307,7 @@ fn in_definition(
     found
 }
 
-/// `first` is the command's first argument.
+/// Completions for an argument of this kind. `first` is the command's first argument.
 fn words_of(kind: Completion, names: &Names, first: &str, partial: &str) -> Vec<Candidate> {
     let plain = |words: &mut dyn Iterator<Item = &str>| words.map(Candidate::from).collect();
     let settings = |table: &[Setting]| -> Vec<Candidate> {

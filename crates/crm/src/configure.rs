@@ -45,7 +45,8 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
         Cmd::Refresh => refresh(shell),
         Cmd::Rename => match args {
             [old, new] => with_session(shell, name, |session, _| {
-                // The cluster would stop the old id, and with it the service behind the new id.
+                // The cluster would stop the old id as an orphan. That would also stop the service
+                // that now runs under the new id.
                 let runs_itself = |one: &xml::Element| matches!(one.name(), "primitive" | "bundle");
                 if session.resource(old).is_some_and(runs_itself)
                     && running::state(location)
@@ -119,6 +120,8 @@ pub(crate) fn run(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> O
     }
 }
 
+/// Runs `change` on the edited configuration and prints its messages. An error gets the prefix
+/// `configure.NAME:`, unless `name` is empty.
 fn with_session(
     shell: &mut Shell,
     name: &str,
@@ -258,7 +261,7 @@ fn is_section(word: &str) -> bool {
     matches!(word, "property" | "rsc_defaults" | "op_defaults" | "fencing_topology")
 }
 
-/// The document without its status section, or the objects named.
+/// The XML of the `wanted` objects or, if there are none, of the CIB without its status section.
 pub(crate) fn xml_text(session: &Session, wanted: &[String]) -> String {
     let mut text = String::from("<?xml version=\"1.0\" ?>\n");
     if wanted.is_empty() {
@@ -284,7 +287,7 @@ pub(crate) fn xml_text(session: &Session, wanted: &[String]) -> String {
     text
 }
 
-/// Ids of the objects that differ from what was read.
+/// The ids of the objects that were added or modified since the CIB was read.
 fn changed(session: &Session) -> Vec<String> {
     const LEVELS: &str = "fencing_topology";
     let before = Session::new(session.original().clone());
@@ -391,7 +394,8 @@ fn erase(shell: &mut Shell, args: &[String]) -> Outcome {
     })
 }
 
-/// Whether `word` is a keyword for option sets, which can only be deleted by id.
+/// Whether `word` is `property`, `rsc_defaults` or `op_defaults`. Their sets can only be deleted by
+/// id.
 fn is_set_of_options(word: &str) -> bool {
     is_section(word) && !session::is_topology(word)
 }
@@ -520,6 +524,8 @@ fn load(shell: &mut Shell, args: &[String]) -> Outcome {
 
 fn modgroup(shell: &mut Shell, args: &[String]) -> Outcome {
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
+    // `member` is the resource to add. `anchor` is `(insert after it, existing member)`; for
+    // `remove`, it holds the member to remove.
     let (group, member, anchor) = match words[..] {
         [group, "add", member] => (group, Some(member), None),
         [group, "add", member, how @ ("after" | "before"), other] => {

@@ -5,7 +5,7 @@ use std::io::{IsTerminal, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 thread_local! {
-    /// Set during [`capture`].
+    /// The messages collected so far; `None` outside [`capture`].
     static CAPTURED: RefCell<Option<Messages>> = const { RefCell::new(None) };
 }
 
@@ -22,11 +22,13 @@ pub fn capture<T>(work: impl FnOnce() -> T) -> (T, Messages) {
     (result, CAPTURED.take().unwrap_or_default())
 }
 
+/// During [`capture`], appends `text` to the selected list and returns `true`.
 fn is_captured(text: &str, list: fn(&mut Messages) -> &mut Vec<String>) -> bool {
     CAPTURED
         .with_borrow_mut(|all| all.as_mut().map(|all| list(all).push(text.to_owned())).is_some())
 }
 
+/// Prints `KEYWORD: text` on standard error. `colour` is an ANSI colour code.
 fn line(keyword: &str, colour: &str, text: &str) {
     let mut stderr = std::io::stderr().lock();
     let text = base::text::escape_lines(text);

@@ -69,6 +69,7 @@ fn conf() -> Result<Conf, String> {
     in_file(Conf::parse(&conf_file::read()?))
 }
 
+/// Prefixes an error with the path of `corosync.conf`.
 fn in_file<T>(result: Result<T, impl std::fmt::Display>) -> Result<T, String> {
     result.map_err(|error| format!("{}: {error}", conf_file::PATH))
 }

@@ -36,6 +36,7 @@ pub(crate) fn change(
         console::error(&format!("object {missing} does not exist"));
         return Outcome::Failed;
     }
+    // XML always covers the whole configuration, even if ids are given.
     let before = if as_xml {
         xml_text(session, &[])
     } else {

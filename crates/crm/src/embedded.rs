@@ -1,4 +1,4 @@
-//! The configuration language for other programs, such as the web server.
+//! Shows, loads and checks `crm configure` text on behalf of other crates, such as the web server.
 //!
 //! Text is parsed as definitions only, so it cannot reach a command of the shell. The only programs
 //! that run are installed agents, for their metadata.
@@ -25,11 +25,11 @@ pub enum Format {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Missing {
     pub name: String,
-    /// The ids of the objects that are.
+    /// The ids of the objects that do exist.
     pub known: Vec<String>,
 }
 
-/// Whether an agent's name stays inside the folders of agents.
+/// Whether an agent's name is safe to use in a path: it cannot lead out of the agent directories.
 pub fn is_plain_agent(agent: &AgentName) -> bool {
     let is_nested = agent.kind.contains('/') && agent.class != Class::Stonith;
     !is_nested
@@ -41,7 +41,7 @@ fn is_file_name(name: &str) -> bool {
     !name.is_empty() && !name.starts_with(['.', '-']) && !name.contains(['/', '\0'])
 }
 
-/// Does not look up names that are paths.
+/// Resolves installed agents, but never searches for a name that is a path.
 struct PlainAgents(InstalledAgents);
 
 impl AgentResolver for PlainAgents {
@@ -54,7 +54,7 @@ impl AgentResolver for PlainAgents {
     }
 }
 
-/// Renders the named objects (default: all). It masks nothing.
+/// Renders the named objects (default: all). Passwords are not masked.
 pub fn show(mut cib: Element, objects: &[String], format: Format) -> Result<String, Missing> {
     cib.child_or_new("configuration");
     let session = Session::new(cib);
@@ -125,11 +125,13 @@ pub fn check(before: &Element, after: &Element) -> Result<Vec<String>, Vec<Strin
     Ok(messages.warnings)
 }
 
+/// The resources whose agent name could lead out of the agent directories, as `(id, agent)`.
 fn agents_with_paths(cib: &Element) -> Vec<(&str, String)> {
     let resources = cib.at(&["configuration", "resources"]).into_iter();
     let with_path = |element: &Element| {
         let name = checks::agent_of(element)?;
-        // The checks parse this text, in which a colon can move a part of the type to the provider.
+        // The semantic checks split this name at colons, even those inside `type`. So check each
+        // part of the name rather than each XML attribute.
         let is_plain = |part: &str| match element.get("class") {
             Some("stonith") => part.split('/').all(is_file_name),
             _ => is_file_name(part),

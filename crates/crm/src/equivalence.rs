@@ -42,8 +42,8 @@ pub(crate) fn is_equivalent(old: &Element, typed: &Element) -> bool {
     canonical(old) == canonical(&new)
 }
 
-/// Gives each child of `new` that has no id the id of its counterpart in `old`. Child ids are
-/// rarely shown and other tools generate different ones, so they cannot be regenerated.
+/// Copies ids from the children of `old` to the matching children of `new` that have none. `show`
+/// omits most child ids, and generating them again would change those that other tools chose.
 pub(crate) fn keep_ids(old: &Element, new: &mut Element) {
     let mut left: Vec<&Element> = old.children().collect();
     let mut counterparts: Vec<Option<&Element>> = vec![None; new.children().count()];
@@ -73,6 +73,7 @@ fn may_match(old: &Element, new: &Element) -> bool {
     old.name() == new.name() && !old.has("id-ref") && (!new.has("id") || new.id() == old.id())
 }
 
+/// Whether two elements are equal, apart from ids that `new` omits.
 fn is_equal(old: &Element, new: &Element) -> bool {
     let is_subset = |element: &Element, other: &Element| {
         element.attrs().filter(|(name, _)| *name != "id").all(|(n, v)| other.get(n) == Some(v))
@@ -84,6 +85,7 @@ fn is_equal(old: &Element, new: &Element) -> bool {
     }
 }
 
+/// Whether two elements agree in the attributes that identify them, such as an nvpair's name.
 fn has_same_key(old: &Element, new: &Element) -> bool {
     let by: &[&str] = match new.name() {
         "nvpair" => &["name"],

@@ -1,4 +1,4 @@
-//! An example for each command, as it is typed in a shell, for `help` and the manual page.
+//! An example for each command, as it is typed after `crm`, for `help` and the manual page.
 
 const EXAMPLES: &[&str] = &[
     // root

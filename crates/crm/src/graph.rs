@@ -93,6 +93,8 @@ impl<'a> Drawing<'a> {
         let _ = writeln!(self.text, "{}{line}", "\t".repeat(depth));
     }
 
+    /// Draws a resource and its members. `within` is the label prefix for primitives, such as
+    /// `clone:`.
     fn resource(&mut self, resource: &'a Element, depth: usize, within: &str) {
         let id = resource.id().unwrap_or("");
         let kind = resource.name();

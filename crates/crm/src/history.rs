@@ -48,7 +48,7 @@ enum Source {
 #[derive(Debug, Default)]
 pub struct History {
     source: Source,
-    /// The period set with `limit`.
+    /// The period set with `limit`, in seconds since 1970.
     from: Option<i64>,
     to: Option<i64>,
     /// Patterns of log lines to hide.
@@ -57,6 +57,7 @@ pub struct History {
     nodes: Vec<String>,
     /// Whether less important lines are shown, too.
     detail: bool,
+    /// The name under which these settings were last saved or loaded with `history session`.
     session: Option<String>,
     /// Cached until `refresh`, or until the source, period or nodes change.
     record: Option<HistoryData>,
@@ -73,7 +74,7 @@ struct HistoryData {
     span: Span,
     clock: Clock,
     transitions: Vec<Transition>,
-    /// Members that did not answer.
+    /// The online nodes whose history could not be fetched.
     unresponsive: Vec<String>,
 }
 
@@ -118,7 +119,7 @@ impl HistoryData {
         transitions::named(&self.transitions, word).map_err(|error| error.to_string())
     }
 
-    /// The scheduler's input of a transition.
+    /// The scheduler input from which a transition was planned.
     fn input(&self, transition: &Transition) -> Result<Element, String> {
         cib_level::read_input(self.file(transition)?)
     }
@@ -133,7 +134,7 @@ impl HistoryData {
 
 impl Evidence for HistoryData {
     fn last_change(&self, cib: &Element) -> Option<ConfigChange> {
-        // The local journal applies neither to a report nor to a CIB file.
+        // The local journal of configuration changes applies neither to a report nor to a CIB file.
         let store = Store::new(DIRECTORY.path(), None);
         let journal = store.journal().filter(|_| self.is_live && live::is_live(&self.location))?;
         let number = |version: CibVersion| (version.admin_epoch, version.epoch);
@@ -211,6 +212,7 @@ impl History {
         }
     }
 
+    /// Returns whether the command succeeded, or `None` if its arguments are invalid.
     fn command(
         &mut self,
         location: &CibLocation,
@@ -385,7 +387,7 @@ impl History {
 }
 
 /// The text to print when no transition shows a failure. It claims that nothing failed only if the
-/// CIB agrees and all nodes responded.
+/// CIB records no failure and all nodes responded.
 fn no_incident_text(record: &HistoryData) -> Vec<String> {
     let problems = record.document().map(incident::current_problems).unwrap_or_default();
     let unresponsive = record.unresponsive.join(", ");

@@ -18,7 +18,7 @@ pub fn is_reference(name: &str) -> bool {
     matches!(name, "resource_ref" | "obj_ref" | "role_ref" | "role")
 }
 
-/// Gives ids to everything in `object` that lacks one, avoiding `taken` and adding to it.
+/// Generates the missing ids inside `object`. They avoid the ids in `taken`, and are added to it.
 pub fn fill(object: &mut Element, taken: &mut BTreeSet<String>) {
     // New ids must not collide with those already in the object.
     taken.extend(self::taken(object));
@@ -117,6 +117,7 @@ pub(crate) fn unique(wanted: &str, taken: &BTreeSet<String>) -> String {
         .unwrap_or_else(|| wanted.to_owned())
 }
 
+/// The first free id `OWNER-N` with N at or above `position`. Advances `position` past N.
 fn numbered(owner: &str, position: &mut u32, taken: &BTreeSet<String>) -> String {
     loop {
         let id = format!("{owner}-{position}");

@@ -20,7 +20,7 @@ use crate::outcome::Outcome;
 use crate::ra::InstalledAgents;
 use crate::shell::Shell;
 
-/// At most this many lines are kept.
+/// The maximum number of lines in the command history.
 const HISTORY_MAX: usize = 100;
 
 /// Provides completions to rustyline. Names come from the edited configuration or, without one,
@@ -90,7 +90,7 @@ fn history_file() -> Option<PathBuf> {
     Some(dir.join("history"))
 }
 
-/// Reads and runs lines until the user leaves. `true` when the last command succeeded.
+/// Reads and runs lines until the user quits. Returns whether the last command succeeded.
 pub(crate) fn run(shell: &mut Shell) -> bool {
     let config = Config::builder()
         .completion_type(CompletionType::List)

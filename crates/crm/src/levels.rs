@@ -55,14 +55,17 @@ pub enum Completion {
     Object,
     /// An agent, `ocf:heartbeat:…`.
     Agent,
+    /// An agent class, such as `ocf`.
     Class,
     /// A cluster option.
     Property,
     ResourceDefault,
     OperationDefault,
+    /// The name of a node attribute.
     Attribute,
     /// The name of an attribute or parameter of the resource in the first argument.
     Pair,
+    /// One of these keywords.
     Words(&'static [&'static str]),
 }
 

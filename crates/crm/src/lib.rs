@@ -1,8 +1,9 @@
 //! The crm shell (`crm status`, `crm configure …`).
 //!
-//! [`words`] splits a line and [`levels`] finds the command. [`shell`] holds the current level, the
-//! CIB in use and the pending changes. [`grammar`] parses definitions into CIB elements,
-//! [`session`] edits the document, and [`show`] turns it back into text. The `admin` crate
+//! [`words`] splits a line and [`levels`] finds the command. A *level* is a group of commands, such
+//! as `configure`. [`shell`] holds the current level, the CIB in use (live, shadow or file) and the
+//! pending changes. [`grammar`] parses *definitions* (`primitive …`, `order …`) into CIB elements,
+//! [`session`] edits a copy of the CIB, and [`show`] turns it back into text. The `admin` crate
 //! communicates with the cluster.
 //!
 //! Source: `spec/crmsh.md`.
@@ -145,7 +146,7 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
     let is_dry_run = admin::plan::is_dry_run(location);
     console::set_quiet(is_dry_run);
     let mut location = location.clone();
-    // The first `-c` wins, and none may redirect `--plan` from its private copy.
+    // Only the first `-c` counts. `--plan` ignores `-c`, to stay on its temporary copy of the CIB.
     let mut is_cib_chosen = is_dry_run;
     admin::log::start(0);
     let wait = preferences::is_on("core.wait");
@@ -255,7 +256,8 @@ pub fn run(location: &CibLocation, args: &[String]) -> i32 {
     i32::from(!ok)
 }
 
-/// `--compgen POINT LINE`: prints candidates for bash completion, one per line.
+/// `--compgen POINT LINE`: prints candidates for bash completion, one per line. POINT is the
+/// cursor's offset in LINE.
 fn compgen(location: &CibLocation, args: &[String]) -> i32 {
     let Some(line) = args.get(1) else { return 1 };
     let point = args[0].parse().unwrap_or(line.len()).min(line.len());

@@ -48,8 +48,8 @@ pub fn verify(cib: &Element) -> bool {
     print_findings(&found, words)
 }
 
-/// Like [`verify`], but silent if the configuration is valid. Missing fencing is accepted as long
-/// as there are no resources.
+/// Like [`verify`], but silent if the configuration is valid. As long as there are no resources,
+/// warnings and missing fencing are accepted.
 pub fn verify_for_commit(cib: &Element) -> bool {
     if cannot_be_checked(cib) {
         return false;
@@ -123,7 +123,7 @@ fn print_findings(found: &Findings, words: Wording) -> bool {
     false
 }
 
-/// Reapplies the pending changes to another document. On conflict, the session is unchanged.
+/// Reapplies the pending changes on top of the CIB `now`. On conflict, the session is unchanged.
 pub fn rebase(session: &mut Session, now: Element) -> Result<(), String> {
     session.rebase(now).map_err(|conflicts| {
         conflicts.iter().for_each(|conflict| console::error(&conflict.to_string()));

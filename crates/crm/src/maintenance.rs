@@ -56,7 +56,8 @@ fn force_option(action: &str) -> Option<&'static str> {
     })
 }
 
-/// Runs an agent action for a resource in maintenance mode.
+/// Runs an agent action for a resource in maintenance mode. `everywhere` (the `ssh` argument) runs
+/// it on all nodes, except that `start`, `promote` and `demote` always run only on this node.
 fn run_action(
     location: &CibLocation,
     id: &str,

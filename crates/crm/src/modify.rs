@@ -133,9 +133,10 @@ pub(crate) fn set_schema(session: &mut Session, name: &str) -> Result<(), String
     Ok(())
 }
 
-/// `erase`: deletes everything except the nodes, or only the nodes.
+/// `erase`: deletes everything except the nodes. With `only_nodes`, deletes just the nodes.
 pub(crate) fn erase(session: &mut Session, only_nodes: bool) {
     if let Some(configuration) = session.cib_mut().child_mut("configuration") {
+        // The schema requires these sections, so they are emptied instead of removed.
         const KEPT: [&str; 4] = ["crm_config", "nodes", "resources", "constraints"];
         if !only_nodes {
             configuration.retain_children(|section| KEPT.contains(&section.name()));

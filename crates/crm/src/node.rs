@@ -242,6 +242,7 @@ fn describe(session: &Session, wanted: Option<&str>) -> Option<String> {
     (wanted.is_none() || !text.is_empty()).then_some(text)
 }
 
+/// Runs `NODE {set|show|delete} NAME [VALUE]` for `attribute`, `status-attr` and `utilization`.
 fn manage(
     location: &CibLocation,
     command: &str,
@@ -273,7 +274,8 @@ fn manage(
     with_attributes(location, node, lifetime, utilization, action)
 }
 
-/// Runs `action` on a node's attributes and reports any error.
+/// Runs `action` on a node's attributes and reports any error. `utilization` selects the
+/// utilization attributes instead of the ordinary ones.
 pub(crate) fn with_attributes(
     location: &CibLocation,
     node: &str,

@@ -10,8 +10,8 @@ use crate::live;
 use crate::programs::{self, Output};
 use corosync_conf::text::Conf;
 
-/// Never prompt, because several nodes are contacted in parallel. New host keys are accepted;
-/// changed ones are rejected.
+/// Options for `ssh` and `scp`. They disable prompts, because several nodes are contacted in
+/// parallel. New host keys are accepted; changed ones are rejected.
 pub(crate) const SSH_OPTIONS: [&str; 6] =
     ["-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=accept-new", "-o", "ConnectTimeout=10"];
 
@@ -178,8 +178,8 @@ pub(crate) fn validate_names(named: &[String]) -> Result<Vec<String>, String> {
     }
 }
 
-/// The cluster nodes in the CIB, followed by those in `corosync.conf` whose id and name are both
-/// new. Remote nodes are skipped, because they run no cluster services.
+/// The cluster nodes in the CIB, followed by those in `corosync.conf` that match none of them by id
+/// or name. Remote nodes are skipped, because they run no cluster services.
 fn merge_node_lists(cib: Option<&Element>, conf: Option<&Conf>) -> Vec<String> {
     let nodes = cib.and_then(|cib| cib.at(&["configuration", "nodes"]));
     let known: Vec<&Element> =

@@ -94,6 +94,7 @@ fn entries(text: &str) -> impl Iterator<Item = (&str, Option<(&str, &str)>, &str
     })
 }
 
+/// The value of the preference `SECTION.KEY` in the text of a `crm.conf`.
 fn read(text: &str, name: &str) -> Option<String> {
     let (section, key) = name.split_once('.')?;
     entries(text)

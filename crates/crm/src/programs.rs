@@ -32,10 +32,9 @@ struct Registry {
 static REGISTRY: OnceLock<Registry> = OnceLock::new();
 
 /// Registers the executable's other commands, so that the shell can run them without depending on
-/// their crates.
-/// `cib_command` looks up those that take a CIB.
+/// their crates. `cib_command` looks up those that take a CIB.
 pub fn register_commands(applets: &[Applet], cib_command: fn(&str) -> Option<CibCommand>) {
-    // A repeated call passes the same list.
+    // Only a repeated call fails, and it passes the same list.
     let _ = REGISTRY.set(Registry { applets: applets.to_vec(), cib_command });
 }
 

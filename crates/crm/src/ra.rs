@@ -39,7 +39,8 @@ impl InstalledAgents {
         }
     }
 
-    /// Searches `ocf:heartbeat` first, then other OCF providers, then other classes.
+    /// Finds an agent by its type. Searches `ocf:heartbeat` first, then other OCF providers, then,
+    /// with `any_class`, the other classes.
     fn find(&self, kind: &str, any_class: bool) -> Option<AgentName> {
         let providers = self.places.providers_of(kind);
         let provider = providers.iter().find(|p| *p == "heartbeat").or(providers.first());
@@ -54,6 +55,7 @@ impl InstalledAgents {
             .find(|name| self.places.exists(name))
     }
 
+    /// Whether the agent `[class:[provider:]]type` is installed.
     pub fn has(&self, agent: &str) -> bool {
         self.name(agent).is_some_and(|name| self.places.exists(&name))
     }
@@ -162,6 +164,7 @@ pub fn info(metadata: &Metadata, name: &AgentName) -> String {
     page(metadata, &name.to_string(), common)
 }
 
+/// The text of `ra info`. The settings in `common` are listed after the agent's own parameters.
 fn page(metadata: &Metadata, name: &str, common: &[Setting]) -> String {
     let mut text = String::new();
     if metadata.shortdesc.is_empty() {

@@ -14,7 +14,8 @@ use crate::programs;
 /// The default start of the report period.
 const DEFAULT_FROM: &str = "-12H";
 
-/// crmsh's letters. Options that are passed on have `crm_report`'s long name.
+/// The options of `crm report`, with crmsh's short names. An option that is passed on to
+/// `crm_report` has the long name that `crm_report` uses.
 const OPTIONS: &[Opt] = &[
     value("from", 'f', "TIME", "", ""),
     value("to", 't', "TIME", "", ""),
@@ -31,9 +32,10 @@ const OPTIONS: &[Opt] = &[
     flag("quick", 'Q', "", ""),
     flag("overwrite", 'Z', "", ""),
     flag("help", 'h', "", ""),
-    // The description can be edited in the finished report instead.
+    // Ignored: the report's description can be edited in the finished report instead.
     hidden_alias("editor", 'e', "ignored", Arg::Required("")),
-    // Secrets are always masked, there are no prompts, and there is only one cluster stack.
+    // Ignored: secrets are always masked, there are no prompts, and there is only one cluster
+    // stack.
     hidden_alias("sanitize", 's', "ignored", Arg::None),
     hidden_alias("no-description", 'D', "ignored", Arg::None),
     hidden_alias("openais", 'A', "ignored", Arg::None),
@@ -69,6 +71,7 @@ fn parse(words: &[String]) -> Result<Args, String> {
     for item in parsed.items {
         match (item.name, item.value) {
             ("ignored" | "overwrite" | "help", _) => {}
+            // `-f cts:N` selects a test of the Cluster Test Suite (CTS) instead of a start time.
             ("from", Some(time)) => match time.strip_prefix("cts:") {
                 Some(test) => args.options.push(format!("--cts={test}")),
                 None => args.from = Some(time),
@@ -101,6 +104,7 @@ pub(crate) fn run(words: &[String]) -> Outcome {
     }
 }
 
+/// Runs `crm_report` and returns whether it succeeded.
 fn create(args: Args) -> Result<bool, String> {
     let now = || Zoned::now().strftime("crm_report-%Y-%m-%d-%H%M%S").to_string();
     let dest = args.dest.unwrap_or_else(now);

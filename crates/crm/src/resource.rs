@@ -228,8 +228,8 @@ fn first_failure(a: Outcome, b: Outcome) -> Outcome {
     if a == Outcome::Done { b } else { a }
 }
 
-/// Commits `change` alone, so that edits pending in `configure` stay pending. If it depends on such
-/// edits, it becomes pending too.
+/// Commits only `change`, so that edits pending in `configure` stay pending. If `change` depends on
+/// such edits, it becomes pending too.
 fn commit_change<T>(
     shell: &mut Shell,
     change: impl Fn(&mut Session) -> Result<T, String>,
@@ -245,7 +245,7 @@ fn commit_change<T>(
     let value = change(&mut edited)?;
     if change(&mut current).is_ok() {
         live::commit(&location, &mut current)?;
-        // On conflict the edits are kept, and `commit` reports it.
+        // On conflict the pending edits are kept, and the user's next `commit` reports it.
         let _ = edited.rebase(current.cib().clone());
     } else {
         console::info("this change depends on uncommitted edits; it takes effect with `commit`");
@@ -298,7 +298,8 @@ fn trace(shell: &mut Shell, name: &str, id: &str, words: &[&str]) -> Outcome {
     }
 }
 
-/// Waits until the cluster is idle. On timeout, prints the pending actions.
+/// Waits until the cluster is idle, and returns `false` on failure. On timeout, prints the pending
+/// actions.
 pub(crate) fn wait(location: &CibLocation) -> bool {
     let Err(error) = wait_idle::wait(location, TOOL, wait_idle::DEFAULT_TIMEOUT) else {
         return true;

@@ -15,7 +15,8 @@ use crate::session::Session;
 const START_OPTIONS: [&str; 2] = ["--force-start", "--force-check"];
 const STOP_OPTION: &str = "--force-stop";
 
-/// Starts the resources in the given order and stops them in reverse.
+/// Starts the resources in the given order and stops them in reverse. `words` are resource ids and
+/// node names; without node names, all nodes are tested.
 pub(crate) fn run(
     location: &CibLocation,
     session: &Session,

@@ -115,7 +115,8 @@ pub(crate) fn unintended_stops(
     reasons
 }
 
-/// The error for an attempt to delete a running resource that the cluster does not manage.
+/// The error for an attempt to delete a running resource that the cluster does not manage. `what`
+/// states the consequence, such as "would be stopped if deleted".
 pub(crate) fn unmanaged_error(id: &str, what: &str) -> String {
     format!(
         "resource {id} is running and is in maintenance or not managed: it {what}; return it to \
@@ -144,7 +145,7 @@ impl<'a> Service<'a> {
         let same_agent = agent_of(self.agent) == agent_of(other.agent);
         let kind = self.agent.get("type").unwrap_or("");
         match self.agent.get("class").and_then(Class::parse) {
-            // Devices are registered under the id of their resource.
+            // The fencer registers a device under its resource id, so two ids are two devices.
             None | Some(Class::Stonith) => false,
             Some(Class::Ocf) if STATE_BY_ID.contains(&kind) => {
                 same_agent

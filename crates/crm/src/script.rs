@@ -122,6 +122,7 @@ impl ScriptRunner<'_> {
         }
     }
 
+    /// Loads a script and substitutes the `NAME=VALUE` words into it.
     fn filled(&self, script: &str, values: &[&str]) -> Result<FilledScript, String> {
         let mut pairs = Vec::new();
         for word in values {
@@ -151,7 +152,7 @@ impl ScriptRunner<'_> {
     }
 
     /// Lists scripts by category. The category "Script" holds helpers, which are listed only with
-    /// `all`.
+    /// `all`. Always returns `true`, the command's success.
     fn list(&self, all: bool) -> bool {
         let mut found: Vec<(String, String, String)> = Vec::new();
         for name in self.search_path.names() {
@@ -188,6 +189,8 @@ impl ScriptRunner<'_> {
         answers.into_iter().map(line).collect()
     }
 
+    /// Executes a JSON request, `[COMMAND, SCRIPT, {NAME: VALUE, …}]`, and returns the reply
+    /// objects.
     fn objects(&mut self, request: &str) -> Result<Vec<Json>, String> {
         // JSON is a subset of YAML.
         let read = |text: &str| YamlLoader::load_from_str(text).map_err(|error| error.to_string());
@@ -300,6 +303,8 @@ fn action_json(action: &PlannedAction) -> Json {
     ])
 }
 
+/// Prints a script's description and parameters, with `all` also the advanced ones. Always returns
+/// `true`, the command's success.
 fn print_script(script: &Script, all: bool) -> bool {
     let mut text = format!("{} ({})\n{}\n\n", script.name, script.category, script.short);
     if !script.long.is_empty() {
@@ -352,7 +357,7 @@ fn show_step(text: &mut String, number: &str, step: &Step, all: bool) {
     }
 }
 
-/// Prints the actions that a script would run.
+/// Prints the actions that a script would run. Always returns `true`, the command's success.
 fn print_actions(filled: &FilledScript) -> bool {
     for (n, action) in filled.actions.iter().enumerate() {
         let mut page = format!("{}. {}\n\n", n + 1, action.title);

@@ -72,6 +72,7 @@ pub(crate) fn restore(element: &mut Element, session: &Session) -> Result<(), Ed
     restore_below(element, &id, session)
 }
 
+/// `owner` is the id of the innermost object that contains the children of `element`.
 fn restore_below(element: &mut Element, owner: &str, session: &Session) -> Result<(), EditError> {
     for child in element.children_mut() {
         if child.name() == "nvpair" && child.get("value") == Some(MASK) {

@@ -11,7 +11,7 @@ use crate::outcome::Outcome;
 use crate::programs::Output;
 use corosync_conf::text::Conf;
 
-/// Printed by the scripts below if the services are already in the requested state.
+/// Printed by the shell commands below if the services are already in the requested state.
 const ALREADY: &str = "already";
 
 const START: &str = "\
@@ -127,7 +127,8 @@ fn stop(cluster: &Nodes, nodes: &[String]) -> bool {
     run_on_all(cluster, &rest, "stop", "stopped", STOP_COROSYNC)
 }
 
-/// Runs a shell command on the nodes and reports each result.
+/// Runs the shell command `line` on the nodes and reports each result. `name` ("start") and `done`
+/// ("started") are the words for the messages. Returns whether all nodes succeeded.
 fn run_on_all(cluster: &Nodes, nodes: &[String], name: &str, done: &str, line: &str) -> bool {
     let mut ok = true;
     for (node, output) in nodes::on_each(nodes, |node| cluster.run(node, line)) {
@@ -143,7 +144,8 @@ fn run_on_all(cluster: &Nodes, nodes: &[String], name: &str, done: &str, line: &
     ok
 }
 
-/// Checks only the last line, to skip any output of login scripts.
+/// Whether the command printed [`ALREADY`]. Checks only the last line, to skip any output of login
+/// scripts.
 fn had_nothing_to_do(output: &Output) -> bool {
     output.stdout.lines().next_back() == Some(ALREADY)
 }

@@ -1,5 +1,8 @@
 //! An editing session: holds the original and the edited CIB, and changes objects without leaving
 //! dangling references (`spec/crmsh.md` §5.1, §7).
+//!
+//! An *object* is an element with its own definition in the crm language, such as a node, resource
+//! or constraint. A *container* is a group, clone or bundle; its *members* are the resources in it.
 
 mod flat;
 mod index;
@@ -88,6 +91,7 @@ pub fn section_of(name: &str) -> Option<&'static str> {
     })
 }
 
+/// The crm keyword for an element name, such as `location` for `rsc_location`.
 pub fn keyword_of(name: &str) -> &str {
     match name {
         "template" => "rsc_template",
@@ -106,6 +110,7 @@ pub fn keyword_of(name: &str) -> &str {
 pub struct Session {
     original: Element,
     cib: Document,
+    /// The edited document as it was when a commit was last rejected.
     rejected: Option<Element>,
     notes: Vec<Note>,
 }
@@ -256,6 +261,8 @@ impl Session {
         has_forward_reference
     }
 
+    /// Applies one definition. Fails if the id of a new object is in use; a node or an option set
+    /// is merged with the existing one instead.
     pub fn define(&mut self, mut definition: Definition) -> Result<(), EditError> {
         self.unmask(&mut definition)?;
         self.resolve_shared(&mut definition);
@@ -625,7 +632,7 @@ impl Session {
             return Ok(());
         }
         let parent = self.parent_of(id).map(|p| p.id().unwrap_or("").to_owned());
-        // The members of a cloned group do not inherit the clone, so delete that first.
+        // Delete the clone of a cloned group first, so that the members do not end up in the clone.
         if let Some(clone) = parent.as_ref().filter(|_| object.name() == "group") {
             self.delete_one(clone)?;
             return self.delete_one(id);
@@ -737,6 +744,7 @@ impl Session {
                 } else if let (true, Some(rest)) =
                     (matches!(name, "id" | "id-ref"), value.strip_prefix(&own_prefix))
                 {
+                    // Ids that were derived from the object's id change with it.
                     let is_generated =
                         ["instance_attributes", "meta_attributes", "utilization", "rule"]
                             .iter()

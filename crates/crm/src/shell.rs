@@ -24,7 +24,7 @@ use crate::{node, resource, status};
 /// Global command-line options.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Options {
-    /// `-F`: no questions, semantic errors are only warnings.
+    /// `-F`: do not ask for confirmation, and treat semantic errors as warnings.
     pub force: bool,
     /// `-w`: after a change, wait until the cluster is idle.
     pub wait: bool,
@@ -46,7 +46,7 @@ pub struct Shell {
     pub is_batch: bool,
     /// Definitions with unresolved forward references.
     pub deferred: Vec<Definition>,
-    /// The form that `configure template` works on.
+    /// The name of the form (templates plus the user's values) that `configure template` works on.
     pub form: Option<String>,
     /// The state of the `history` level.
     pub history: History,
@@ -191,7 +191,8 @@ impl Shell {
                     if self.path.len() != depth || depth <= here {
                         return outcome;
                     }
-                    // A one-line change is committed without confirmation.
+                    // The line named its own level, as in `configure property …`. Leave that level
+                    // again, which commits without confirmation.
                     let left = self.up_to(here, false);
                     return if outcome == Outcome::Done { left } else { outcome };
                 }
@@ -394,6 +395,7 @@ impl Shell {
         }
     }
 
+    /// `cd PATH`: changes to a level such as `..` or `/configure`; without a path, to the root.
     fn cd(&mut self, args: &[String]) -> Outcome {
         let target = args.first().map_or("", String::as_str);
         let is_from_root = target.is_empty() || target.starts_with('/');
@@ -436,6 +438,7 @@ impl Shell {
                 pending.push(' ');
                 continue;
             }
+            // A command such as `commit` is a line of its own, even after a stray `\`.
             let mut whole = vec![std::mem::take(&mut pending)];
             match text::ends_a_script(&line) {
                 true => whole.push(line),

@@ -45,7 +45,7 @@ fn without_ids(element: &Element, referenced: &BTreeSet<&str>) -> Element {
     let mut copy = element.clone();
     for child in copy.children_mut() {
         child.for_each_mut(&mut |part| {
-            // The ids of bundle mappings are part of the syntax.
+            // The ids of a bundle's port and storage mappings are part of the crm syntax.
             let is_own = part.name().ends_with("-mapping");
             if ids::takes_id(part.name())
                 && !is_own
@@ -61,8 +61,9 @@ fn without_ids(element: &Element, referenced: &BTreeSet<&str>) -> Element {
     copy
 }
 
-/// Returns `text` only if parsing it gives an equivalent element. Otherwise the caller falls back
-/// to XML.
+/// Returns `text`, preceded by the element's comments, only if parsing it gives an equivalent
+/// element. Otherwise the caller falls back to XML. `typed` extracts the element to
+/// compare from the parsed definition.
 fn as_text(
     text: Option<String>,
     element: &Element,
@@ -188,7 +189,8 @@ fn options(set: &Element, keyword: &str) -> Option<String> {
     Some(text)
 }
 
-/// The whole topology on one line; the targets are dropped when all nodes have the same devices.
+/// Renders the whole fencing topology as one definition. The targets are omitted if all nodes have
+/// the same devices.
 fn levels(topology: &Element, node_names: &[&str]) -> String {
     let mut targets: Vec<(String, Vec<&str>)> = Vec::new();
     let mut levels: Vec<&Element> = topology.children_named("fencing-level").collect();
@@ -276,7 +278,8 @@ fn keyword_of(set: &str) -> Option<&'static str> {
     })
 }
 
-/// The id the `n`-th set of one kind would get (`…-instance_attributes`, `…-0`, `…-1`).
+/// The id that would be generated for a set that follows `earlier` sets with the same element name:
+/// `OWNER-NAME`, then `OWNER-NAME-0`, `OWNER-NAME-1` and so on.
 fn set_id(owner: &str, name: &str, earlier: usize) -> String {
     match earlier {
         0 => format!("{owner}-{name}"),
@@ -294,7 +297,7 @@ fn attr_lists(element: &Element, parts: &mut Vec<String>) -> Option<()> {
     Some(())
 }
 
-/// The list that is child number `at` of `element`.
+/// Renders the attribute set `set`, which is child number `at` of `element`.
 fn attr_list_at(element: &Element, at: usize, set: &Element) -> Option<String> {
     let earlier = element.children().take(at).filter(|child| child.name() == set.name()).count();
     let generated = set_id(element.id().unwrap_or(""), set.name(), earlier);
@@ -374,8 +377,8 @@ fn container(element: &Element, keyword: &str) -> Option<String> {
     Some(parts.join(BREAK))
 }
 
-/// Ids of a node's attribute sets are never shown: Pacemaker's tools name them one way
-/// (`nodes-ID`), crmsh another (`UNAME-instance_attributes`), and both mean "the node's set".
+/// Renders a node. The ids of its attribute sets are never shown: Pacemaker's tools generate
+/// `nodes-ID` and crmsh `UNAME-instance_attributes` for the same set.
 fn node(element: &Element) -> Option<String> {
     let (id, uname) = (element.id()?, element.get("uname")?);
     let mut head =

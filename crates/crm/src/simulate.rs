@@ -15,8 +15,9 @@ pub(crate) enum Depth {
     Execution,
 }
 
-/// Runs the scheduler on a document. `words` are the command's options: `scores`, `utilization` and
-/// `v…`. `nograph` and `actions` are accepted and ignored, since no graph is displayed.
+/// Runs the scheduler on a CIB and returns whether `crm_simulate` succeeded. `words` are the
+/// command's options: `scores`, `utilization`, and `v`, `vv`, … for verbosity. `nograph` and
+/// `actions` are accepted and ignored, since no graph is displayed.
 pub(crate) fn document(
     location: &CibLocation,
     cib: &Element,

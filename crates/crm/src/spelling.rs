@@ -48,9 +48,12 @@ pub(crate) fn new_warnings(before: Option<&Element>, now: &Element) -> Vec<Strin
 /// An unknown name or invalid value, and the object that has it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Finding {
+    /// The id of the resource or set, followed by `: op NAME` for a finding inside an operation.
     owner: String,
+    /// The name of the attribute or operation.
     word: String,
     what: Problem,
+    /// The known name to suggest instead.
     nearest: Option<&'static str>,
 }
 

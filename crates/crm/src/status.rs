@@ -33,6 +33,7 @@ enum Word {
     Verbose,
 }
 
+/// The arguments of `status`. An abbreviation selects the first one that it matches.
 const STATUS: &[(&str, Word)] = &[
     ("bynode", Word::Show(|show| show.by_node = true)),
     ("inactive", Word::Show(|show| show.inactive = true)),
@@ -99,7 +100,7 @@ pub(crate) fn run(location: &CibLocation, args: &[String]) -> Outcome {
         }
     }
     log::start(words.iter().filter(|word| matches!(word, Word::Verbose)).count());
-    // Scripts that parse the text get exactly crm_mon's.
+    // Add the problem list only on a terminal, so that scripts get exactly crm_mon's output.
     let is_for_people = words.is_empty() && std::io::stdout().is_terminal();
     let output_format = if is_for_people { Format::TextAndProblems } else { output_format };
     Outcome::of(print(location, output_format, &show))
@@ -158,6 +159,7 @@ fn print(location: &CibLocation, output_format: Format, show: &Show) -> bool {
     true
 }
 
+/// `crm verify`: runs `crm_verify` and then `crm_simulate` on the CIB in use.
 pub(crate) fn verify(location: &CibLocation, args: &[String]) -> Outcome {
     let verified = programs::run_tool(location, &["crm_verify", "-LVVV"]);
     let mut simulate = vec!["crm_simulate", "-L", "-S"];

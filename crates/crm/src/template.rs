@@ -1,6 +1,7 @@
-//! The `configure template` level. Templates are combined into a form, in which the user fills in
-//! values to generate a configuration. Source: `spec/crmsh-more.md` §4.6, and crmsh's observed
-//! behaviour.
+//! The `configure template` level. Templates are combined into a *form*: a text file in which the
+//! user fills in values to generate a configuration. `list configs` lists the forms.
+//!
+//! Source: `spec/crmsh-more.md` §4.6, and crmsh's observed behaviour.
 
 mod form;
 
@@ -137,7 +138,7 @@ fn list(only: Option<&str>) -> Result<(), String> {
     Ok(())
 }
 
-/// `NAME TEMPLATE… [params NAME=VALUE…]`
+/// Creates a form: `new NAME TEMPLATE… [params NAME=VALUE…]`.
 fn new(name: &str, words: &[&str]) -> Result<(), String> {
     let split = words.iter().position(|word| *word == "params").unwrap_or(words.len());
     let (templates, params) = (&words[..split], words.get(split + 1..).unwrap_or(&[]));
@@ -163,7 +164,7 @@ fn new(name: &str, words: &[&str]) -> Result<(), String> {
     std::fs::write(&file, text).map_err(named)
 }
 
-/// Appends a template to `parts`, after its dependencies.
+/// Appends a template's name and text to `parts`, after the templates that it depends on.
 fn pull(name: &str, parts: &mut Vec<(String, String)>) -> Result<(), String> {
     if parts.iter().any(|(known, _)| known == name) {
         return Ok(());

@@ -59,13 +59,13 @@ pub(crate) fn lines(text: &str) -> impl Iterator<Item = &str> {
     text.lines().flat_map(|line| line.split('\r'))
 }
 
-/// Whether the line is a command that ends a crm script. Some guides have a stray `\` before it,
-/// which would otherwise make it part of the last definition.
+/// Whether the line is a command that ends a crm script. Some published examples have a stray `\`
+/// before it, which would otherwise make it part of the last definition.
 pub(crate) fn ends_a_script(line: &str) -> bool {
     matches!(line.trim(), "commit" | "quit" | "exit" | "bye" | "end" | "up")
 }
 
-/// Parses one logical line. Raw XML is not split, which would remove its quotes.
+/// Parses one logical line. Raw XML is not split into words, because that would remove its quotes.
 fn line_of(line: &str, world: &dyn AgentResolver) -> Result<Definition, String> {
     let words = match line.split_once(char::is_whitespace) {
         Some((head, rest)) if head.eq_ignore_ascii_case("xml") => {
@@ -96,7 +96,7 @@ pub(crate) fn prepend(element: &mut Element, lines: &[String]) {
     element.nodes_mut().splice(0..0, comments);
 }
 
-/// An XML comment must not contain `--` or end with `-`.
+/// Adds spaces where needed, because an XML comment must not contain `--` or end with `-`.
 fn storable(line: &str) -> String {
     let mut text = line.to_owned();
     while text.contains("--") {

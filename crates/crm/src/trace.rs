@@ -10,7 +10,8 @@ use crate::session::Session;
 /// The operation parameters that enable tracing and set its directory.
 const TRACE_PARAMETERS: [&str; 2] = ["trace_ra", "trace_dir"];
 
-/// The optional arguments after the resource. Each is recognised by its first character.
+/// The optional arguments after the resource. A word that starts with `/` is the trace directory,
+/// one that starts with a digit is the interval, and any other is the operation.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Selection<'a> {
     operation: Option<&'a str>,
@@ -71,6 +72,7 @@ pub(crate) fn trace(
     let ops: Vec<&Element> =
         element.children_named("operations").flat_map(Element::children).collect();
     let is_present = |name: &str| ops.iter().any(|op| op.get("name") == Some(name));
+    // Tracing is a parameter of an `op` element, so operations that have no element get one.
     let missing: Vec<&str> = match operation {
         None if session.promotable(id).is_some() => vec!["start", "stop", "promote", "demote"],
         None => vec!["start", "stop"],

@@ -17,6 +17,7 @@ const DETECTION_MARGIN: Duration = Duration::from_secs(30);
 /// The cluster before the test.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Cluster {
+    /// The local node's name.
     here: String,
     /// The name of each node, and whether it is online.
     nodes: Vec<(String, bool)>,
@@ -24,12 +25,14 @@ struct Cluster {
     fencing_enabled: bool,
     /// Whether a fence device or a watchdog is configured.
     has_device: bool,
-    /// `reboot` or `off`.
+    /// The fencing action: `reboot` or `off`.
     action: String,
+    /// The `stonith-timeout` cluster option.
     timeout: Duration,
 }
 
 impl Cluster {
+    /// `None` if the cluster has no such node.
     fn is_online(&self, node: &str) -> Option<bool> {
         self.nodes.iter().find(|(name, _)| name == node).map(|(_, online)| *online)
     }
@@ -98,6 +101,7 @@ fn expected(fault: &Fault, kill_loop: bool) -> String {
 struct Observation {
     /// The daemon's PID.
     process: Option<u32>,
+    /// Whether the local node is online.
     is_online: bool,
     /// A node that was fenced since the fault.
     fenced: Option<String>,
@@ -113,15 +117,18 @@ enum Step {
     End(Result<String, String>),
 }
 
+/// The state of a running test.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct CrashTest {
     fault: Fault,
+    /// Whether to kill the daemon again after each restart (`-l`).
     kill_loop: bool,
-    /// The process that was killed last.
+    /// The PID that was killed last.
     killed: Option<u32>,
     kills: u32,
-    /// The PID of the restarted daemon, and when it was first seen.
+    /// The PID of the restarted daemon, and how long after the fault it was first seen.
     restarted: Option<(u32, Duration)>,
+    /// The time that the cluster has to recover.
     limit: Duration,
 }
 

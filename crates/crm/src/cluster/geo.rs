@@ -26,8 +26,8 @@ use crate::text;
 const AGENT: &str = "ocf:pacemaker:booth-site";
 /// The id of booth's resource group, as in crmsh.
 const GROUP: &str = "g-booth";
-/// Prints `booth.conf` and the key, each preceded by a NUL. This separates them from any output of
-/// login scripts; only the key can itself contain NULs.
+/// A shell script that prints `booth.conf` and the key, each preceded by a NUL. This separates them
+/// from any output of login scripts; only the key can itself contain NULs.
 const SEND: &str = "if ! [ -e /etc/booth/booth.conf ]; then \
                     echo 'it has no /etc/booth/booth.conf: crm cluster geo_init creates it' >&2; \
                     exit 1; fi; printf '\\0'; cat /etc/booth/booth.conf && printf '\\0' && \
@@ -149,6 +149,7 @@ fn host(args: &Args) -> Result<&str, String> {
 }
 
 /// Checks that booth is installed, and that the cluster is running and is one of `sites`.
+/// Returns a crm shell with the configuration loaded, and this cluster's site.
 fn check_prerequisites<'a>(
     location: &CibLocation,
     sites: &'a [Site],
@@ -200,7 +201,8 @@ fn confirm_overwrite(args: &Args, cib: Option<&Element>) -> Result<(), String> {
     Err(format!("{existing}: already present; nothing was changed. Use -y to overwrite"))
 }
 
-/// Fetches booth's configuration and key from `host`.
+/// Fetches booth's configuration and key from `host`. Also returns the members that the
+/// configuration lists.
 fn fetch(host: &str) -> Result<(Files, Members), String> {
     let asks =
         if std::io::stdin().is_terminal() { " - This may prompt for a password" } else { "" };
@@ -247,7 +249,8 @@ fn configure(shell: &mut Shell, sites: &[Site]) -> Result<(), String> {
     Ok(())
 }
 
-/// Rules select the address by cluster name, so all sites use the same definitions.
+/// Booth's resources in `crm configure` syntax. Rules select the address by cluster name, so all
+/// sites use the same definitions.
 fn definitions(sites: &[Site], ip: &str) -> String {
     let addresses: String = sites
         .iter()

@@ -101,6 +101,7 @@ pub(super) fn check_host(conf: &str, yes: bool) -> Result<(), String> {
     }
 }
 
+/// Builds the new cluster's `corosync.conf` in memory.
 fn draft(args: &Args) -> Result<Draft, String> {
     let mut wanted = create::CreateOptions {
         cluster: args.name.clone().unwrap_or_else(|| DEFAULT_NAME.to_owned()),
@@ -168,12 +169,14 @@ fn set_defaults(location: &CibLocation, args: &Args) -> Result<(), String> {
     let devices = args.sbd_devices.join(",");
     let device =
         format!("configure primitive stonith-sbd stonith:fence_sbd params devices={devices}");
-    // Fencing first: a configuration without any is refused.
+    // Configure fencing first. While it is enabled without a device, a configuration that has
+    // resources cannot be committed.
     let mut lines = Vec::new();
     if !devices.is_empty() {
         lines.extend([&device[..], "configure property stonith-enabled=true"]);
     } else if args.sbd_diskless {
         console::warning("Without a disk, sbd requires at least three nodes or a quorum device");
+        // -1 selects twice the value of SBD_WATCHDOG_TIMEOUT.
         let line = "configure property stonith-enabled=true stonith-watchdog-timeout=-1";
         lines.extend([line, "configure property stonith-timeout=60"]);
     } else {

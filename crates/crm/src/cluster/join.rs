@@ -61,6 +61,7 @@ fn ssh(host: &str, line: &str) -> Output {
 }
 
 fn join(host: &str, args: &Args) -> Result<(), String> {
+    // This configuration is used only for the pre-flight checks, so its name does not matter.
     let wanted = create::CreateOptions {
         cluster: "any".into(),
         links: args.interfaces.clone(),
@@ -76,7 +77,7 @@ fn join(host: &str, args: &Args) -> Result<(), String> {
             nodes::describe_failure(&output)
         ));
     }
-    // Skip any output of login scripts.
+    // The last line is `ADDRESS CODE`. Any lines before it come from login scripts.
     let last = output.stdout.lines().next_back().unwrap_or("");
     let (address, code) = last.split_once(' ').unwrap_or((last, ""));
     let code: JoinCode = code.parse().map_err(|error| format!("{host}: {error}"))?;

@@ -39,7 +39,8 @@ pub(super) enum Fault {
     Split,
 }
 
-/// The option group of crmsh options that are rejected. Their help text is the alternative.
+/// The `Opt::group` that marks crmsh options as unsupported. [`parse`] rejects them, and prints
+/// their help text as advice on what to do instead.
 const UNSUPPORTED: &str = "unsupported";
 
 const fn unsupported(long: &'static str, short: char, advice: &'static str) -> Opt {
@@ -57,6 +58,8 @@ const FILES: &str = "configure cluster file systems as resources (dlm, then the 
 
 const REMOVE_QDEVICE: &str = "remove the quorum.device section with `crm corosync edit`";
 
+// In these tables, a short name of ' ' means that the option has none. The two empty strings are
+// the help group and help text, which are not used: the help comes from `crate::levels`.
 const YES: Opt = flag("yes", 'y', "", "");
 const QUIET: Opt = flag("quiet", 'q', "", "");
 const HOST: Opt = value("cluster-node", 'c', "HOST", "", "");
@@ -144,6 +147,7 @@ pub(super) struct Args {
     pub(super) name: Option<String>,
     pub(super) nodes: Vec<String>,
     pub(super) interfaces: Vec<String>,
+    /// `-M`: do not limit the cluster to one link.
     pub(super) several_links: bool,
     pub(super) transport: Transport,
     pub(super) v6: bool,
@@ -151,8 +155,10 @@ pub(super) struct Args {
     pub(super) sbd_devices: Vec<String>,
     pub(super) sbd_diskless: bool,
     pub(super) watchdog: Option<String>,
+    /// `-c`: a node of the existing cluster.
     pub(super) host: Option<String>,
     pub(super) arbitrator: Option<String>,
+    /// `-s`: the sites of a geo cluster, as `NAME=IP NAME=IP…`.
     pub(super) clusters: Option<String>,
     pub(super) tickets: Option<String>,
     pub(super) fault: Option<Fault>,

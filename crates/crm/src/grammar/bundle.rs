@@ -43,6 +43,7 @@ pub(super) fn bundle(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError>
     Ok(Definition::Object { element, members })
 }
 
+/// Parses `name=value` words into the XML attributes of an element named `tag`.
 fn pairs(cursor: &mut Cursor<'_>, tag: &str) -> Element {
     let mut element = Element::new(tag);
     while let Some((name, value)) = cursor.peek().and_then(|word| word.split_once('=')) {
@@ -52,7 +53,8 @@ fn pairs(cursor: &mut Cursor<'_>, tag: &str) -> Element {
     element
 }
 
-/// Parses `network` or `storage` with its mappings. Both share `count` to generate ids.
+/// Parses `network` or `storage` with its mappings. `count` numbers the generated ids, and is
+/// shared by both kinds of mapping.
 fn with_mappings(
     cursor: &mut Cursor<'_>,
     bundle: &str,

@@ -64,6 +64,8 @@ pub(super) fn location(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxErro
     object(element)
 }
 
+/// Stores a member in a constraint. The last three arguments are the names of the attributes for
+/// its id, for a `:role` or `:action` suffix, and for a numeric suffix (a clone instance).
 fn set_member(
     element: &mut Element,
     member: &Member,

@@ -1,5 +1,7 @@
 //! Parses the configuration language into CIB elements (`spec/crmsh.md` §4 and §5).
 //!
+//! A *definition* is one statement of that language, such as `primitive …` or `order …`.
+//!
 //! Each parser returns one element that has only the ids given by the user; [`ids`](crate::ids)
 //! generates the others once the rest of the document is known. Members of groups and clones are
 //! returned by id, because the [`session`](crate::session) *moves* them into the container.
@@ -96,6 +98,7 @@ impl DefaultsKind {
         }
     }
 
+    /// The XML element name of the sets.
     pub fn set_name(self) -> &'static str {
         match self {
             DefaultsKind::Property => "cluster_property_set",
@@ -116,12 +119,14 @@ impl DefaultsKind {
 /// Lets the parsers look up installed agents.
 pub trait AgentResolver {
     /// Finds class and provider for an agent typed without them (`IPaddr2`, `ocf:IPaddr2`).
+    /// Returns `(class, provider, type)`.
     fn resolve_agent(&self, agent: &str) -> Option<(String, Option<String>, String)>;
 }
 
 /// The kinds of definitions, each with its own parser.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Keyword {
+    /// `acl_target` or `acl_group`.
     AclSubject,
     Alert,
     Bundle,

@@ -185,7 +185,8 @@ pub(super) fn acl_role(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxErro
     object(element)
 }
 
-/// One `xpath:…`, `ref:…`, `tag:…` or shortcut of `spec/crmsh.md` §4.2.
+/// Sets what a permission applies to. `word` is `xpath:…`, `ref:…`, `tag:…` or a shortcut such as
+/// `meta:RSC` (`spec/crmsh.md` §4.2).
 fn acl_spec(word: &str, permission: &mut Element) -> Result<(), String> {
     let (head, rest) = word.split_once(':').map_or((word, None), |(head, rest)| (head, Some(rest)));
     let owner_and_name =
@@ -232,8 +233,8 @@ fn acl_spec(word: &str, permission: &mut Element) -> Result<(), String> {
     Ok(())
 }
 
-/// Parses `xml <element …>`. The words are rejoined; quotes removed by splitting were not part of
-/// the XML.
+/// Parses `xml <element …>`. The words are joined again with spaces. Any quotes that were removed
+/// when the line was split only enclosed the XML, and are not restored.
 pub(super) fn raw_xml(cursor: &mut Cursor<'_>) -> Result<Definition, SyntaxError> {
     cursor.require_args(1)?;
     let mut text = String::new();

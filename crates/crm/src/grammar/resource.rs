@@ -79,7 +79,8 @@ pub(super) fn primitive(
     object(element)
 }
 
-/// `class:provider:type`, `class:type`, `type`. Only OCF has providers.
+/// Parses `class:provider:type`, `class:type` or `type` into `(class, provider, type)`. Only OCF
+/// has providers. An incomplete name that matches no installed agent defaults to `ocf:heartbeat`.
 fn split_agent(agent: &str, world: &dyn AgentResolver) -> Option<(String, Option<String>, String)> {
     let parts: Vec<&str> = agent.split(':').collect();
     if parts.iter().any(|part| part.is_empty()) {
@@ -174,8 +175,9 @@ fn is_list_keyword(word: &str) -> bool {
     ["params", "meta"].iter().any(|keyword| word.eq_ignore_ascii_case(keyword))
 }
 
-/// Parses the attribute lists of a group or clone. Known meta-attributes given without a keyword
-/// are stored as such. crmsh stores them as parameters, where the cluster ignores them.
+/// Parses the attribute lists of a group or clone. Known meta-attributes that are given without
+/// `meta` are still stored as meta-attributes. crmsh stores them as parameters, where the cluster
+/// ignores them.
 fn container_lists(cursor: &mut Cursor<'_>, element: &mut Element) -> Result<(), SyntaxError> {
     description(cursor, element);
     if starts_implicit_list(cursor) {

@@ -1,4 +1,4 @@
-//! Rules: `rule [$id=…] [$role=…] [score:] expression [and|or expression]…`.
+//! Parses rules: `rule [$id=…] [$role=…] [score:] expression [and|or expression]…`.
 
 use xml::Element;
 
@@ -7,6 +7,7 @@ use super::{Cursor, SyntaxError};
 
 const BINARY: &[&str] = &["lt", "gt", "lte", "gte", "eq", "ne"];
 const TYPES: &[&str] = &["string", "version", "number", "integer"];
+/// The attributes of `<duration>` and `<date_spec>`. The schema keeps the misspelled `yearsdays`.
 const DURATION: &[&str] = &[
     "hours",
     "monthdays",
@@ -109,6 +110,7 @@ fn expression(cursor: &mut Cursor<'_>) -> Result<Element, SyntaxError> {
         element.set("type", kind);
     }
     let value = cursor.expect("a value to compare with")?;
+    // `SOURCE{NAME}` sets `value-source`, as in `param{port}`.
     match value.strip_suffix('}').and_then(|head| head.split_once('{')) {
         Some((source, name)) if matches!(source, "literal" | "param" | "meta") => {
             element.set("value", name);
@@ -141,6 +143,7 @@ fn date(cursor: &mut Cursor<'_>) -> Result<Element, SyntaxError> {
             if span.attrs().len() > 0 {
                 element.push(span);
             }
+            // `operation` is always set, so this means that neither `start` nor `end` was given.
             if element.attrs().len() < 2 {
                 return Err(cursor.fail("Expected start=, end= or a duration after `date in`"));
             }
@@ -165,6 +168,7 @@ fn date(cursor: &mut Cursor<'_>) -> Result<Element, SyntaxError> {
     Ok(element)
 }
 
+/// Consumes `name=value` words while the name is a date field or is in `also`.
 fn date_pairs<'a>(cursor: &mut Cursor<'a>, also: &[&str]) -> Vec<(&'a str, &'a str)> {
     let mut pairs = Vec::new();
     while let Some((name, value)) = cursor.peek().and_then(|word| word.split_once('=')) {

@@ -1,11 +1,11 @@
-//! Scores as people type them (`spec/crmsh.md` §5.3) and as `show` prints them.
+//! Parses scores (`spec/crmsh.md` §5.3), and formats them for `show`.
 
 use super::{Cursor, SyntaxError};
 
 /// A score as entered by the user.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TypedScore {
-    /// `score="…"`.
+    /// A number, `INFINITY` or `-INFINITY`, for the `score` attribute.
     Score(String),
     /// Any other word names a node attribute whose value is the score.
     Attribute(String),

@@ -1,4 +1,5 @@
-//! Resource sets: `a b`, `( a b )` (unordered), `[ a b ]` (unordered, one is enough).
+//! Parses the resources of a constraint, including resource sets: `a b` is sequential, `( a b )`
+//! has `sequential=false`, and `[ a b ]` also has `require-all=false`.
 
 use xml::Element;
 
@@ -15,16 +16,18 @@ pub struct Member {
 #[derive(Debug)]
 pub enum Resources {
     One(Member),
-    /// `first then` or `dependent primary`.
+    /// An ordering's `first` and `then`, or a colocation's `rsc` and `with-rsc`.
     Pair(Member, Member),
-    /// Everything else.
+    /// `resource_set` elements.
     Sets(Vec<Element>),
 }
 
-/// A set's options: `sequential=false` and `require-all=false`.
+/// A set's options.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Kind {
+    /// `sequential=false`.
     unordered: bool,
+    /// `require-all=false`.
     one_is_enough: bool,
 }
 
@@ -65,6 +68,7 @@ pub fn resources(cursor: &mut Cursor<'_>, qualifier: &str) -> Result<Resources, 
                 is_simple = false;
             }
             ")" | "]" => return Err(cursor.fail("Unmatched closing bracket")),
+            // This marker makes a set of two members, which would otherwise be a `Pair`.
             "_rsc_set_" => {
                 is_simple = false;
                 cursor.take();

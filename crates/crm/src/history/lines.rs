@@ -9,7 +9,7 @@ use regex_lite::Regex;
 pub(super) enum Filter {
     /// All lines of these nodes, or of all nodes if the list is empty.
     All(Vec<String>),
-    /// Errors.
+    /// Errors; with `detail`, also warnings.
     Events,
     /// Actions on matching resources.
     Resources(Regex),
@@ -17,7 +17,8 @@ pub(super) enum Filter {
     Nodes(Regex),
 }
 
-/// Substrings that identify messages about a node's state.
+/// Substrings that identify messages about a node's state. `encing` matches both "Fencing" and
+/// "fencing".
 const NODE_PHRASES: &[&str] = &[
     "state is now",
     "encing",

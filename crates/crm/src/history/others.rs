@@ -52,7 +52,8 @@ pub(super) struct PeerHistory {
     pub(super) unresponsive: Vec<String>,
 }
 
-/// The other members' history for `span`. Warns about unresponsive nodes, even on a cache hit.
+/// The history of the other online nodes for `span`, limited to `wanted` unless that is empty.
+/// Warns about unresponsive nodes, even on a cache hit.
 pub(super) fn nodes(
     location: &CibLocation,
     here: &str,

@@ -25,6 +25,7 @@ use crate::simulate::{self, Depth};
 /// Selects the log lines to print with a transition.
 type LineFilter<'a> = &'a dyn Fn(&Line) -> bool;
 
+/// Runs a command. Returns whether it succeeded, or `None` if its arguments are invalid.
 pub(super) fn show(
     record: &HistoryData,
     cmd: Cmd,
@@ -156,7 +157,7 @@ fn info(record: &HistoryData, source: &str) -> String {
     text
 }
 
-/// `[N|FROM:TO…] [v]`
+/// `peinputs [N|FROM:TO…] [v]`: lists scheduler inputs by number; with `v`, as a table.
 fn inputs(record: &HistoryData, words: &[&str]) -> Result<String, String> {
     let is_long = words.last() == Some(&"v");
     let mut ranges = Vec::new();
@@ -204,7 +205,8 @@ fn inputs(record: &HistoryData, words: &[&str]) -> Result<String, String> {
     Ok(text)
 }
 
-/// `[PE] [nograph] [v…] [scores] [actions] [utilization]`
+/// `transition [PE] [nograph] [v…] [scores] [actions] [utilization]`: prints a transition's plan
+/// and log lines. PE names its scheduler input; the default, `0`, is the latest.
 fn show_transition(
     record: &HistoryData,
     words: &[&str],
@@ -242,7 +244,7 @@ fn show_transition(
     Ok(ok)
 }
 
-/// `total 4 actions: 1 Complete, 3 Skipped`
+/// Formats the counts, as in `total 4 actions: 1 Complete, 3 Skipped`.
 fn totals(counts: &Counts) -> String {
     let all = [
         (counts.complete, "Complete"),
@@ -291,6 +293,7 @@ fn state(document: Element) -> String {
     text::render(&view.blocks(&show))
 }
 
+/// The configuration (or the status) at two transitions, as text to compare.
 fn render_pair(
     record: &HistoryData,
     old: &str,

@@ -21,7 +21,7 @@ fn file(name: &str) -> Result<PathBuf, String> {
 }
 
 impl History {
-    /// Runs `history session`.
+    /// Runs `history session`. Returns `None` if the arguments are invalid.
     pub(super) fn run_session(&mut self, words: &[&str]) -> Result<Option<bool>, String> {
         let current = self.session.clone();
         match (words, current) {

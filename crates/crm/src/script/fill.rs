@@ -16,8 +16,9 @@ const COMMON: &[&str] =
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PlannedAction {
     pub title: String,
+    /// The long description.
     pub long: String,
-    /// The nodes to run on: a list of names, or `local`.
+    /// The nodes to run on: a list of names, `local` or `all`. `None` means all.
     pub nodes: Option<String>,
     pub kind: ActionKind,
 }
@@ -152,6 +153,7 @@ fn is_short_for(name: &str, path: &str) -> bool {
     is_last_same && name.split(':').all(|wanted| parts.any(|part| part == wanted))
 }
 
+/// Adds to `absent` the name prefix of each optional step for which no value was given.
 fn collect_omitted(step: &Step, given: &BTreeMap<String, String>, absent: &mut Vec<String>) {
     let start = format!("{}:", step.prefix);
     if !step.required
@@ -164,6 +166,7 @@ fn collect_omitted(step: &Step, given: &BTreeMap<String, String>, absent: &mut V
     }
 }
 
+/// Checks that a value has the parameter's type.
 fn check(parameter: &Parameter, value: &str) -> Result<(), String> {
     let (is_right, kind) = match parameter.kind.as_str() {
         _ if value.is_empty() => return Ok(()),
@@ -187,6 +190,8 @@ impl Values<'_> {
         self.absent.iter().any(|start| path.starts_with(start))
     }
 
+    /// A parameter's value: the given one, or else its expanded default. `depth` counts the
+    /// defaults that are being expanded.
     fn of(&self, parameter: &Parameter, depth: usize) -> Option<String> {
         if self.is_absent(&parameter.path) || depth == MAX_DEPTH {
             return None;
@@ -203,7 +208,7 @@ impl Values<'_> {
     }
 
     /// Looks up a name in `scope`, then in nested scopes, then in enclosing ones. The name of an
-    /// included agent expands to its primitive definition.
+    /// included agent expands to its primitive definition. A false boolean counts as unset.
     fn look_up(&self, scope: &str, name: &str, depth: usize) -> Option<String> {
         let mut scope = scope;
         loop {
@@ -277,7 +282,7 @@ impl Values<'_> {
     }
 }
 
-/// Always quotes the value, to match the established output of `script verify`.
+/// Quotes a value even if it needs no quotes, to match the established output of `script verify`.
 fn quoted(value: &str) -> String {
     if value.contains(['"', '\\']) { crate::words::quote(value) } else { format!("\"{value}\"") }
 }

@@ -1,4 +1,10 @@
 //! Loads a script's `main.yml` and everything that it includes.
+//!
+//! An include is another script or a resource agent. Its parameters get a *scope*: a name prefix,
+//! such as `virtual-ip` in `virtual-ip:ip`. The outermost script has the empty scope. An included
+//! agent with the script's own name is the *main agent*, which shares the script's scope.
+//!
+//! The fields `short` and `long` hold the YAML keys `shortdesc` and `longdesc`.
 
 use std::path::PathBuf;
 
@@ -48,10 +54,8 @@ pub enum ActionKind {
     /// Loads definitions into the configuration.
     Cib(String),
     /// Defines a primitive with the parameters in the action's scope.
-    Agent {
-        agent: String,
-        ops: String,
-    },
+    Agent { agent: String, ops: String },
+    /// Runs a crm command.
     Crm(String),
     /// Runs a shell command on the nodes.
     Call(String),
@@ -60,11 +64,7 @@ pub enum ActionKind {
     /// Controls services: pairs of unit and `systemctl` verb.
     Service(Vec<(String, String)>),
     /// Copies one of the script's files to the nodes, substituting values if `template` is set.
-    Copy {
-        from: String,
-        to: String,
-        template: bool,
-    },
+    Copy { from: String, to: String, template: bool },
     /// Runs a program that needs crmsh's Python library. Not supported.
     Program(String),
 }
@@ -74,6 +74,7 @@ pub struct Action {
     pub short: String,
     pub long: String,
     pub scope: String,
+    /// The condition under which the action runs.
     pub when: Option<String>,
     pub nodes: Option<String>,
     pub kind: ActionKind,
@@ -228,6 +229,7 @@ fn parameter(yaml: &Yaml, scope: &str) -> Parameter {
 
 /// A loaded include.
 struct Included {
+    /// The name by which an `include` action refers to it.
     key: String,
     step: Step,
     actions: Vec<Action>,
@@ -246,6 +248,7 @@ fn merge_steps(own: &mut Step, mut agents: Step) {
     own.title = agents.title;
 }
 
+/// Loads one entry of the `include` list. `depth` is the number of nesting levels left.
 fn included(
     yaml: &Yaml,
     script_name: &str,
@@ -298,8 +301,8 @@ fn included(
     Ok(Included { key, step, actions: inner.actions, agents: inner.agents, long: String::new() })
 }
 
-/// Applies the including script's settings to a parameter. Its value is resolved in that script's
-/// scope.
+/// Applies the including script's settings to the included parameter `name`. Names in the new
+/// default are resolved in `scope`, that of the including script.
 fn apply_override(step: &mut Step, name: &str, change: &Yaml, scope: &str) {
     for parameter in &mut step.parameters {
         if parameter.path.rsplit(':').next() != Some(name) {
@@ -318,8 +321,8 @@ fn apply_override(step: &mut Step, name: &str, change: &Yaml, scope: &str) {
     step.steps.iter_mut().for_each(|inner| apply_override(inner, name, change, scope));
 }
 
-/// Builds the step for an included agent. Optional parameters that the script does not list are
-/// marked as advanced.
+/// Builds the step for an included agent, and returns it with the agent's long description.
+/// Optional parameters that the script does not list are marked as advanced.
 fn of_agent(
     yaml: &Yaml,
     agent: &str,

@@ -13,7 +13,7 @@ use crate::nodes::{self, Nodes, quoted};
 /// Runs a crm command and returns whether it succeeded.
 pub type Crm<'a> = &'a mut dyn FnMut(&[String]) -> bool;
 
-/// Installs packages with the distribution's package manager.
+/// Installs the packages in the shell variable `p` with the distribution's package manager.
 const INSTALL: &str = "if command -v zypper >/dev/null; then zypper -n install $p; \
                        elif command -v dnf >/dev/null; then dnf -y install $p; \
                        else DEBIAN_FRONTEND=noninteractive apt-get install -y $p; fi";
@@ -115,7 +115,8 @@ fn run_action(
     }
 }
 
-/// Adds a backslash before each indented line, which continues a definition.
+/// Converts to crm syntax: an indented line continues a definition, so the line before it gets a
+/// trailing backslash. Drops empty lines.
 fn continued(text: &str) -> String {
     let mut whole = String::new();
     for line in text.lines().filter(|line| !line.trim().is_empty()) {

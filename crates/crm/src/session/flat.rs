@@ -8,9 +8,11 @@ use super::{EditError, keyword_of, outer_comments};
 use crate::equivalence::{placeholder, placeholder_id, with_placeholders};
 use crate::show::is_resource;
 
-/// All resources by id. Containers hold placeholders instead of their members.
+/// All resources and templates by id. In a container (a group, clone or bundle), each member is
+/// replaced by a placeholder, an element that has only the member's id.
 pub(super) struct FlatResources {
     pub(super) by_id: BTreeMap<String, Element>,
+    /// The `resources` section, with a placeholder for each top-level resource or template.
     section: Element,
     /// The positions of the top-level placeholders, valid until
     /// [`assign_parents`](Self::assign_parents).
@@ -52,13 +54,15 @@ impl FlatResources {
         self.positions.get(id).map_or(Vec::new(), |at| outer_comments(&self.section, *at))
     }
 
-    /// `(member, container)` of all containers.
+    /// The `(member id, container id)` pairs of all containers.
     fn parents(&self) -> BTreeSet<(String, String)> {
         let all = self.members_of(self.by_id.keys());
         all.into_iter().collect()
     }
 
-    /// Ensures that each resource is in exactly one container or at the top level.
+    /// Ensures that each resource is in exactly one container or at the top level. `defined` has
+    /// the ids of the resources being loaded, in text order, and `containers` those that have
+    /// members.
     pub(super) fn assign_parents(
         &mut self,
         defined: &[String],
@@ -117,7 +121,7 @@ impl FlatResources {
         Ok(())
     }
 
-    /// `(member, container)` of these containers.
+    /// The `(member id, container id)` pairs of the containers in `ids`.
     pub(super) fn members_of<'a>(
         &self,
         ids: impl Iterator<Item = &'a String>,
@@ -141,6 +145,7 @@ impl FlatResources {
         }
     }
 
+    /// Recursively replaces placeholders with their resources, which it removes from `by_id`.
     fn fill(&mut self, element: &mut Element) {
         for child in element.nodes_mut() {
             let Node::Element(slot) = child else { continue };

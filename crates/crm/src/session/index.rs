@@ -53,13 +53,14 @@ impl DerefMut for Document {
 /// The ids and objects of a document.
 #[derive(Debug, Clone)]
 pub struct Index {
+    /// All ids in use, including those of the elements inside objects.
     pub ids: BTreeSet<String>,
     objects: BTreeMap<String, Object>,
     /// Ids that constraints refer to. May include stale entries.
     constrained: BTreeSet<String>,
 }
 
-/// An indexed object. Nodes are not indexed.
+/// An indexed object. Cluster nodes are not indexed.
 #[derive(Debug, Clone)]
 pub struct Object {
     name: String,
@@ -132,6 +133,7 @@ impl Index {
         }
     }
 
+    /// Makes the ids in `old`, an element that is being replaced, available again.
     pub fn release_ids(&mut self, old: &Element) {
         for id in old.descendants().filter_map(Element::id) {
             self.ids.remove(id);

@@ -55,12 +55,15 @@ struct Resource {
     is_nested: bool,
 }
 
+/// The definitions to load, grouped by how they are applied.
 #[derive(Default)]
 struct ByKind {
     resources: Vec<Resource>,
+    /// Objects other than resources and templates, such as nodes and constraints.
     others: Vec<Element>,
     sets: Vec<(DefaultsKind, Element)>,
     topology: Option<Definition>,
+    /// The operations of `monitor` definitions, each with its resource id.
     operations: Vec<(String, Element)>,
 }
 
@@ -239,6 +242,8 @@ impl Session {
         Ok(())
     }
 
+    /// Loads cluster properties and resource and operation defaults. Deletes the sets in `scope`
+    /// that are not defined.
     fn load_sets(
         &mut self,
         scope: Scope<'_>,
@@ -321,6 +326,7 @@ fn sort(definitions: Vec<Definition>) -> ByKind {
     sorted
 }
 
+/// The error for an `element` whose id is already used by an element named `other`.
 fn exists(element: &Element, other: &str) -> EditError {
     EditError::Exists {
         kind: keyword_of(element.name()).to_owned(),
@@ -333,7 +339,8 @@ fn is_part(name: &str) -> bool {
     is_resource(name) || name == "template"
 }
 
-/// Nodes are never deleted by a load. Option sets and fencing levels are handled separately.
+/// Whether a load deletes an object with this element name if it is in scope but not defined. Nodes
+/// are never deleted. Option sets and fencing levels are handled separately.
 fn is_deletable(name: &str) -> bool {
     !matches!(name, "node" | "cluster_property_set" | "meta_attributes" | "fencing-level")
 }
@@ -358,7 +365,8 @@ pub(crate) fn outer_comments(section: &Element, at: usize) -> Vec<String> {
     text::lines_of(&before[from..])
 }
 
-/// Removes comments from a definition that are already stored before the object in its section.
+/// Removes from a definition the comments in `outer`, which the section already stores before the
+/// object.
 fn drop_comments(element: &mut Element, outer: &[String]) {
     for line in outer {
         let at = element.nodes().iter().position(|node| {

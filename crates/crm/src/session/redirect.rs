@@ -7,7 +7,8 @@ use xml::{Element, Node};
 use super::index::REFERENCES;
 use super::keyword_of;
 
-/// Makes the constraints on `from` refer to `to`. Returns one message per change.
+/// Makes the constraints on `from` refer to `to`, except those whose id is in `defined`. Returns
+/// one message per change.
 pub(super) fn redirect(
     constraints: &mut Element,
     from: &str,
@@ -39,8 +40,8 @@ pub(super) fn redirect(
 /// Replaces `from` in one constraint. Returns whether it occurred.
 fn follow(constraint: &mut Element, from: &str, to: &[String]) -> bool {
     let mut touched = false;
-    // An attribute holds only one id. Use the first member, which the others followed in their
-    // group.
+    // An attribute holds only one id. If `to` has the members of a deleted group, use the first:
+    // the others were colocated with it and ordered after it.
     if let Some(first) = to.first() {
         for name in REFERENCES {
             if constraint.get(name) == Some(from) {

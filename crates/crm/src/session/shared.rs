@@ -60,8 +60,8 @@ fn resolve(element: &mut Element, cib: &mut Element) {
     }
 }
 
-/// The id of the `kind` child of the object `reference`. Returns `None` if there is no such child,
-/// or if `reference` is already the id of a `kind` element.
+/// The id of the child named `kind` of the object with the id `reference`. Returns `None` if the
+/// child is missing, or if `reference` is already the id of an element named `kind`.
 fn part_of(cib: &mut Element, reference: &str, kind: &str) -> Option<String> {
     let configuration = cib.child("configuration")?;
     let has_id = |part: &Element| part.name() == kind && part.id() == Some(reference);

@@ -1,4 +1,5 @@
-//! Constraints and rules as text.
+//! Renders constraints and rules in the crm language. `None` means that an element cannot be
+//! expressed in it.
 
 use xml::Element;
 
@@ -112,6 +113,8 @@ fn expression(element: &Element) -> Option<String> {
     }
 }
 
+/// Renders one resource of a constraint as `ID`, or as `ID:SUFFIX` with its role, action or
+/// instance. The string arguments are the names of the attributes to read.
 fn member(element: &Element, resource: &str, qualifier: &str, instance: &str) -> Option<String> {
     let name = element.get(resource)?;
     Some(match element.get(qualifier).or(element.get(instance)) {
@@ -145,7 +148,7 @@ fn sets(element: &Element, qualifier: &str) -> String {
         }
     }
     let text = parts.join(" ");
-    // Two bare words would be read as the simple form.
+    // Without the marker, two bare ids would be parsed as a constraint without sets.
     if text.split(' ').count() == 2 && !text.contains(['(', '[']) {
         return format!("_rsc_set_ {text}");
     }

@@ -1,4 +1,5 @@
-//! Alerts, bundles and access roles as text.
+//! Renders alerts, bundles and ACL roles in the crm language. `None` means that an element cannot
+//! be expressed in it.
 
 use xml::Element;
 

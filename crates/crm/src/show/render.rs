@@ -1,4 +1,4 @@
-//! The whole configuration, or some of its objects, in the order of `show`.
+//! Renders the whole configuration, or some of its objects, in the order of `configure show`.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,10 @@
-//! The text format of forms. The user fills in the `%% NAME VALUE` lines, and the values are
-//! substituted into the text after `%generate`.
+//! The text format of forms, the files that `configure template` builds from templates. The user
+//! fills in the `%% NAME VALUE` lines, and the values are substituted into the text after
+//! `%generate`.
+//!
+//! `%pfx PREFIX` sets the prefix of one template's names. The text after `%generate` refers to a
+//! value as `%PREFIX:NAME`; in a template, `%_` is short for `%PREFIX`. A line that refers to an
+//! unset value is left out.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +15,8 @@ const HEAD: &str = "\
 # Values under %required must be set; those under %optional may be left empty.
 ";
 
-/// Builds a form from templates in dependency order. Fails if `values` has an unknown parameter.
+/// Builds a form from `parts`, the `(name, text)` of templates in dependency order. Fails if
+/// `values` has an unknown parameter.
 pub(super) fn new(
     name: &str,
     parts: &[(String, String)],
@@ -88,6 +94,7 @@ pub(super) fn filled(form: &str) -> Result<String, String> {
     Ok(generated(body, &prefixes, &values))
 }
 
+/// Expands `body`, the text after `%generate`, into crm definitions.
 fn generated(body: &str, prefixes: &[&str], values: &Values<'_>) -> String {
     let mut text = String::new();
     // For each open `%if`, whether the current branch is active.

@@ -54,7 +54,7 @@ fn guard(ring_ports: &[RingPort]) -> String {
     )
 }
 
-/// Active firewall rules. Dropping this value removes them.
+/// Active firewall rules, held by the script that inserted them. Dropping this value removes them.
 #[derive(Debug)]
 pub(super) struct Firewall(Child);
 
@@ -71,6 +71,7 @@ impl Firewall {
         Ok(guard(&ring_ports))
     }
 
+    /// Starts the script from [`Firewall::plan`] and waits until it has inserted the rules.
     pub(super) fn block(line: String) -> Result<Firewall, String> {
         let mut command = Command::new("/bin/sh");
         command.args(["-c", &line]).stdin(Stdio::piped()).stdout(Stdio::piped());
@@ -115,6 +116,7 @@ mod tests {
             let ring_ports: Vec<RingPort> = ports.iter().map(|port| ring_port(*port)).collect();
             format!("PATH={}; {}", dir.display(), guard(&ring_ports))
         };
+        // The fake iptables logs its arguments, and fails for port 1 (`$7` is the port).
         let text = format!("#!/bin/sh\necho \"$*\" >>{}\n[ \"$7\" != 1 ]\n", log.display());
         std::fs::write(&program, text).unwrap();
         std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).unwrap();

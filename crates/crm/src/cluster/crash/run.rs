@@ -113,6 +113,7 @@ impl TestLog {
         self.note("INFO", text);
     }
 
+    /// Adds a message to the report without printing it.
     fn note(&mut self, kind: &str, text: &str) {
         self.record.add(&time(), kind, text);
         if let Err(why) = self.save() {
@@ -205,13 +206,14 @@ fn poll(
     }
 }
 
-/// The first node that was fenced successfully at or after `since`.
+/// A node that was fenced successfully at or after the Unix time `since`.
 fn fenced_since(events: Vec<status::FenceEvent>, since: i64) -> Option<String> {
     let is_new =
         |event: &status::FenceEvent| event.state == FenceState::Success && event.completed >= since;
     events.into_iter().rev().find(is_new).map(|event| event.target)
 }
 
+/// Fences a node. The inner result is the test's final message.
 fn fence(
     node: &str,
     cluster: &Cluster,
