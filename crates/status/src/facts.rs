@@ -23,7 +23,9 @@ pub struct ResourceHistory {
     pub operations: Vec<Operation>,
 }
 
+/// One entry of a resource's history.
 pub struct Operation {
+    /// The call id; negative while the operation is pending.
     pub call: i64,
     pub task: String,
     pub interval_ms: i64,
@@ -43,6 +45,7 @@ pub struct Failure {
     pub interval_ms: i64,
     pub node: String,
     pub rc: i32,
+    /// The execution status (`op-status`): 0 if the agent ran to completion.
     pub status: i32,
     pub reason: String,
     pub call: String,
@@ -103,7 +106,7 @@ impl View {
         let mut operations: Vec<Operation> = entry.children().filter_map(operation).collect();
         // Pending operations have no call id yet; sort them last.
         operations.sort_by_key(|op| if op.call < 0 { i64::MAX } else { op.call });
-        // A failed operation is recorded twice: also as the last failure.
+        // A failed operation has two entries: its own, and a copy as the resource's last failure.
         operations.dedup_by(|a, b| {
             a.call == b.call && a.task == b.task && a.interval_ms == b.interval_ms
         });
@@ -175,8 +178,9 @@ impl View {
             }
             let attr = |name: &str| op.get(name).unwrap_or("").to_owned();
             let (task, interval_ms) = (attr("operation"), number(op, "interval").unwrap_or(0));
-            // A probe that finds software missing only rules out the node and is not listed. Remote
-            // connections are the exception: nothing else shows why they are down.
+            // A probe that returns 2 (invalid parameter) or 5 (not installed) only rules out the
+            // node and is not listed. Stopped remote connections are the exception: nothing else
+            // shows why they are down.
             if task == "monitor"
                 && interval_ms == 0
                 && matches!(failed.rc, 2 | 5)
@@ -207,8 +211,8 @@ impl View {
         failures
     }
 
-    /// A node's attributes, except internal ones: name, value, and the value that a ping resource
-    /// expects.
+    /// A node's attributes, except internal ones, as `(name, value, expected)`. `expected` is set
+    /// only for the attribute of a ping resource: it is the value when all hosts are reachable.
     pub fn attributes(&self, node: NodeIx) -> Vec<(String, String, Option<i64>)> {
         let hidden = |name: &str| {
             ["shutdown", "terminate", "standby"].contains(&name)
@@ -261,6 +265,7 @@ impl View {
         params.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect()
     }
 
+    /// One entry for each node to which a location constraint currently gives a negative score.
     pub fn bans(&self, show: &Show) -> Vec<Ban> {
         let mut bans = Vec::new();
         for constraint in
@@ -347,7 +352,7 @@ fn operation(entry: &Element) -> Option<Operation> {
     let interval_ms = number(entry, "interval").unwrap_or(0);
     let rc = i32::try_from(number(entry, "rc-code").unwrap_or(0)).unwrap_or(1);
     let probe = recorded == "monitor" && interval_ms == 0;
-    // Omit notifications, and probes that found the resource stopped.
+    // Omit notifications, and probes that found the resource stopped (7, `OCF_NOT_RUNNING`).
     if recorded == "notify" || probe && rc == 7 {
         return None;
     }

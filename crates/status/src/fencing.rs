@@ -7,11 +7,16 @@ use xml::Element;
 pub struct FenceEvent {
     pub action: String,
     pub target: String,
+    /// The node that ran the fence device.
     pub delegate: Option<String>,
+    /// The program that requested the operation.
     pub client: String,
+    /// The originator: the node that coordinates the operation.
     pub origin: String,
     pub state: FenceState,
+    /// The time of completion, in seconds since 1970.
     pub completed: i64,
+    /// The fraction of a second to add to `completed`.
     pub nanoseconds: i64,
     pub reason: Option<String>,
 }
@@ -28,6 +33,7 @@ impl FenceEvent {
     /// Parses a history entry from the fencer's reply.
     pub fn of(record: &Element) -> FenceEvent {
         let text = |name: &str| record.get(name).filter(|text| !text.is_empty()).map(str::to_owned);
+        // `st_state`: 0 querying, 1 executing, 2 done, 3 duplicate, 4 failed.
         let state = match record.get("st_state").and_then(|state| state.parse::<i32>().ok()) {
             Some(2) => FenceState::Success,
             Some(4) => FenceState::Failed,

@@ -80,6 +80,7 @@ pub fn page(view: &mut View, show: &Show, page: &Page) -> String {
     out
 }
 
+/// Writes indented lines as nested lists. A line with deeper lines below it becomes a heading.
 fn list(items: &[scheduler::status_text::Line], out: &mut String) {
     let mut depth = 1;
     for (at, line) in items.iter().enumerate() {

@@ -61,7 +61,9 @@ pub struct Show {
     pub fence_level: u8,
     /// Show only bans whose id has this prefix.
     pub ban_prefix: String,
+    /// The node filter: the names of the nodes to show. `None` selects all.
     pub only_nodes: Option<Vec<String>>,
+    /// The resource filter: the ids of the resources to show. `None` selects all.
     pub only_resources: Option<Vec<String>>,
 }
 
@@ -108,8 +110,8 @@ pub struct Live {
     pub fencing: Result<Vec<FenceEvent>, String>,
     /// Set while the DC is delaying retries of an action.
     pub repeated: Option<Notice>,
-    /// The exit reason of that action, if it is a clone's `notify` action. The CIB does not
-    /// record the exit reasons of those.
+    /// The exit reason of that action, if it is a clone's `notify` action. The CIB does not record
+    /// the exit reasons of notifications.
     pub repeated_reason: Option<String>,
 }
 
@@ -144,6 +146,7 @@ impl View {
 
 /// A cluster state, ready for display.
 pub struct View {
+    /// The CIB as unpacked by the scheduler.
     pub sched: ClusterState,
     pub cib: Arc<Element>,
     /// The time at which rules and timeouts are evaluated, in seconds since 1970.
@@ -315,7 +318,7 @@ impl View {
         self.sched.nodes.iter().filter(|node| node.online && !node.pending).count()
     }
 
-    /// The feature set a cluster node announced.
+    /// The feature set that an online cluster node announced, or `<3.15.1` if it announced none.
     pub fn feature_set(&self, node: NodeIx) -> Option<&str> {
         let n = &self.sched.nodes[node];
         if !n.online || n.kind != NodeKind::Cluster {
@@ -371,6 +374,7 @@ mod tests {
              </lrm_resources></lrm></node_state></status></cib>",
         )
         .unwrap();
+        // A notice is: end of the delay, delay, number of runs, whether it fails, node, key.
         for (notice, reason, end) in [
             ("108 8 5 1 n1 db_start_0", None, "; last exit reason: no pgdata"),
             ("108 8 5 1 n1 db:0_pre_notify_demote_0", None, "; last exit reason: no pgdata"),

@@ -1,7 +1,7 @@
-//! One list of what is wrong, worst first.
+//! Lists the cluster's current problems, worst first.
 //!
-//! The page, the API, the metrics, alerts, `crm status` and `quorate doctor` all read this list,
-//! so they cannot disagree.
+//! The web page, the HTTP API, the metrics, alerts, `crm status` and `quorate doctor` all read this
+//! list, so they cannot disagree.
 
 use std::cell::LazyCell;
 use std::collections::{HashMap, HashSet};
@@ -38,7 +38,7 @@ pub struct Problem {
     pub since: Option<i64>,
     /// The headline: "web-server cannot start on any node."
     pub text: String,
-    /// The exit reason of the resource agent or fence agent.
+    /// The reason, usually the exit reason of the resource agent or fence agent.
     pub says: Option<String>,
     /// What the cluster is doing about it.
     pub now: Option<String>,
@@ -69,6 +69,7 @@ pub fn problems_with_plan(view: &View, plan: &Plan, observed: &Observed) -> Vec<
     list(view, &|| plan, observed)
 }
 
+/// `plan` is a function so that the scheduler runs only if its result is needed.
 fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) -> Vec<Problem> {
     let services = services(view);
     let mut found = match cluster::blocker(view, observed, &services) {
@@ -130,10 +131,12 @@ pub fn text(problems: &[Problem]) -> String {
     out
 }
 
-/// Supplies [`Problem::since`] in a long-running process, where the cluster records no time.
+/// Lets a long-running process supply [`Problem::since`] for problems whose start the cluster does
+/// not record.
 #[derive(Debug, Default)]
 pub struct FirstSeen {
-    /// `None` until the first list. Its problems began at an unknown time.
+    /// The `since` of each problem in the previous list, by id. `None` before the first list, whose
+    /// problems began at an unknown time.
     known: Option<HashMap<String, Option<i64>>>,
 }
 

@@ -1,4 +1,6 @@
 //! Renders resources as text: full or filtered lists, counts per agent, and lists per node.
+//!
+//! `level` is the indentation level of a line.
 
 use std::collections::BTreeMap;
 
@@ -22,6 +24,7 @@ impl View {
         })
     }
 
+    /// The lines of the resources section.
     pub fn resource_items(&self, show: &Show, level: usize) -> Vec<Line> {
         let mut lines = Vec::new();
         if show.brief && !show.by_node {
@@ -154,6 +157,8 @@ impl View {
         lines
     }
 
+    /// Lists the resources of each replica: all with `whole`, otherwise those that the resource
+    /// filter names.
     fn bundle_lines(&self, rsc: RscIx, level: usize, show: &Show, whole: bool) -> Vec<Line> {
         let style = self.style(show);
         let mut lines = self.sched.lines_of(rsc, level, style);
@@ -181,7 +186,8 @@ impl View {
         lines
     }
 
-    /// Counts by agent and node: `1/1 TAB (agent): TAB Active NODE`.
+    /// One line per agent and node: `ACTIVE/TOTAL (AGENT): Active NODE`, separated by tabs. Without
+    /// `with_total`, the total and the agents without active resources are omitted.
     fn brief_items(&self, resources: &[RscIx], level: usize, with_total: bool) -> Vec<Line> {
         let mut total: BTreeMap<String, usize> = BTreeMap::new();
         let mut active: BTreeMap<String, BTreeMap<String, usize>> = BTreeMap::new();

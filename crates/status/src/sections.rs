@@ -80,7 +80,8 @@ impl Sections {
         if self.has(other) { self.without(other) } else { self.with(other) }
     }
 
-    /// Applies the argument of `--include` or `--exclude`. `bans:PREFIX` also sets the ban prefix.
+    /// Applies `words`, the comma-separated argument of `option` (`--include` or `--exclude`).
+    /// `bans:PREFIX` also sets `ban_prefix`, which limits the bans shown to ids with that prefix.
     ///
     /// # Errors
     /// For an unknown section or `list`, a message that lists the valid sections.

@@ -7,6 +7,7 @@ use super::facts::Failure;
 use super::{FenceEvent, FenceState, Sections, Show, View, Wording};
 use crate::clock::{ctime, iso_local};
 
+/// One section of the output.
 pub enum Block {
     /// A title and its items; the items start at level 1.
     List(String, Vec<Line>),
@@ -222,6 +223,7 @@ impl View {
         ]
     }
 
+    /// The compact node list, which groups nodes by state: `Online: [ a b ]`.
     fn nodes_in_lists(&self, show: &Show) -> Vec<Line> {
         if show.only_nodes.is_none() {
             return self.sched.node_lines(1);
@@ -233,6 +235,7 @@ impl View {
         self.sched.node_lines(1).into_iter().filter_map(|line| line.only(is_wanted)).collect()
     }
 
+    /// One line per node, followed by its resources when grouping by node.
     fn nodes_in_full(&self, show: &Show) -> Vec<Line> {
         let mut lines = Vec::new();
         for node in
@@ -461,6 +464,8 @@ fn fence_items(events: &[&FenceEvent], show: &Show) -> Vec<Line> {
     events.iter().map(|event| item(1, fence_text(event, show.fence_level >= 2))).collect()
 }
 
+/// Describes a fencing event. Without `full`, only the newest of equivalent events is listed, so
+/// the text reads "last failed" or "last successful".
 pub fn fence_text(event: &FenceEvent, full: bool) -> String {
     let action = match event.action.as_str() {
         "off" => "turning off",

@@ -15,7 +15,8 @@ pub enum Wording {
     Newest,
 }
 
-/// The attribute order of 2.1.5, for elements in which newer attributes would come in between.
+/// The attribute order of Pacemaker 2.1.5, by element name. Listed are the elements for which
+/// moving [`NEWER_ATTRIBUTES`] to the end is not enough.
 const ORDER: &[(&str, &[&str])] = &[(
     "cluster_options",
     &[
@@ -66,7 +67,7 @@ impl Wording {
         text.to_owned()
     }
 
-    /// The text for an execution status.
+    /// The text for an operation's execution status (`op-status` in the CIB).
     pub fn status(self, status: i32) -> &'static str {
         match (self, status) {
             (Wording::Pacemaker2, -1) => "pending",

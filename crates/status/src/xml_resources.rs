@@ -146,7 +146,8 @@ impl View {
         }
     }
 
-    /// When the primitive is listed under a node (`on`), its own node list is omitted.
+    /// The `<resource>` element of a primitive. When it is listed under a node (`on`), its own node
+    /// list is omitted.
     pub fn primitive_xml(&self, rsc: RscIx, on: Option<NodeIx>, show: &Show) -> Element {
         let r = &self.sched.rscs[rsc];
         let promotable = self.sched.rscs[self.sched.top_below_bundle(rsc)].promotable;

@@ -10,7 +10,7 @@ use super::{FenceEvent, FenceState, Sections, Show, View};
 use crate::clock::{ctime, iso_local};
 
 impl View {
-    /// The selected sections, in schema order.
+    /// The selected sections, in the order that the schema of `crm_mon`'s XML output requires.
     pub fn elements(&mut self, show: &Show) -> Vec<Element> {
         let mut list = Vec::new();
         let summary = self.summary_xml(show);

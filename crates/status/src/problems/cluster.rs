@@ -9,7 +9,7 @@ use super::table::Finding;
 use super::{Observed, Problem};
 use crate::View;
 
-/// Votequorum's answer is newer than the CIB's, which changes only after a DC is elected.
+/// Prefers votequorum's state to the CIB's, which changes only after a DC is elected.
 fn is_quorate(view: &View, observed: &Observed) -> bool {
     observed.votes.map_or(view.sched.quorate, |votes| votes.quorate)
 }
@@ -18,8 +18,8 @@ fn local_node<'a>(view: &'a View, observed: &'a Observed) -> Option<&'a str> {
     observed.node.as_deref().or_else(|| view.live.as_ref()?.node.as_deref())
 }
 
-/// The condition that keeps the cluster from starting any resource. It replaces the problems of
-/// the single nodes and resources, which only follow from it.
+/// The condition that keeps the cluster from starting any resource. It is listed instead of the
+/// lost nodes and unavailable resources, which only follow from it.
 pub(super) fn blocker(view: &View, observed: &Observed, services: &[Service]) -> Option<Problem> {
     let sched = &view.sched;
     let lacks_quorum = !is_quorate(view, observed) && sched.options.no_quorum != NoQuorum::Ignore;
@@ -39,6 +39,7 @@ pub(super) fn blocker(view: &View, observed: &Observed, services: &[Service]) ->
     Some(Problem { away: away.collect(), ..finding.problem() })
 }
 
+/// The problems that are listed whether or not there is a [`blocker`].
 pub(super) fn others(view: &View, observed: &Observed, services: &[Service]) -> Vec<Problem> {
     let sched = &view.sched;
     let mut found = Vec::new();

@@ -1,4 +1,5 @@
-//! The levels, kinds and subjects of problems. Their words are part of the API and the metrics.
+//! The levels, kinds and subjects of problems. Their text forms are part of the HTTP API and the
+//! metrics.
 
 use std::fmt;
 
@@ -9,7 +10,7 @@ pub enum Level {
     Act,
     /// The cluster is solving the problem.
     Wait,
-    /// Services run, but are at risk or set by an administrator.
+    /// No action is urgent: services are at risk, or an administrator set this state on purpose.
     Watch,
 }
 
@@ -64,7 +65,7 @@ kinds! {
     ResourceBlocked = "resource_blocked",
     /// A resource is active on more than one node.
     MultipleActive = "multiple_active",
-    /// A resource that should run runs nowhere.
+    /// A resource should be running, but is not running on any node.
     ResourceStopped = "resource_stopped",
     /// A promotable clone runs without a promoted instance.
     NotPromoted = "not_promoted",

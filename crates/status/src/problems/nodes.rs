@@ -10,7 +10,8 @@ use super::table::{Fencing, Finding};
 use super::{Observed, Problem};
 use crate::{FenceEvent, FenceState, View};
 
-/// One failure is often a device that was busy. After this many, waiting is unlikely to help.
+/// The number of failed fencing attempts at which the administrator must act. A single failure
+/// often means only that the device was busy.
 const FENCING_FAILURES_MAX: usize = 2;
 
 /// The unclean nodes, each with the resources that wait for its fencing.
@@ -63,6 +64,8 @@ fn failures_since_success<'a>(history: &'a [FenceEvent], node: &str) -> Vec<&'a 
     failures
 }
 
+/// The problems other than lost nodes: nodes that are offline, in standby or in maintenance mode,
+/// links that are down, and node failures that would leave a resource stopped.
 pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
     let sched = &view.sched;
     let mut found = Vec::new();
@@ -74,7 +77,7 @@ pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
             continue;
         }
         if !n.online {
-            // The connection resource reports the state of a remote node.
+            // An offline remote node is reported as a problem of its connection resource.
             if n.kind == NodeKind::Cluster {
                 found.push(Finding::NodeOffline { node });
             }
@@ -89,7 +92,7 @@ pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
     }
     for link in observed.links.iter().filter(|link| !link.up) {
         let left = observed.links.iter().filter(|other| other.peer == link.peer && other.up);
-        // A node without any link is reported as lost or offline.
+        // A node whose links are all down is reported as lost or offline instead.
         if let left @ 1.. = left.count() {
             found.push(Finding::LinkDown { link, left });
         }

@@ -1,8 +1,9 @@
-//! The facts that the CIB does not contain.
+//! The input for the problem list that the CIB does not contain, such as votes and link states.
 
 use crate::FenceEvent;
 
-/// What the daemons of one node report. The default means that nothing is known, as for a file.
+/// What the daemons of one node report. The default means that nothing is known, as for a CIB read
+/// from a file.
 #[derive(Clone, Debug, Default)]
 pub struct Observed {
     /// The name of the local node.
@@ -41,7 +42,8 @@ pub struct Link {
     pub up: bool,
 }
 
-/// A result of [`scheduler::survive`].
+/// A node failure from which the cluster would not fully recover, as simulated by
+/// [`scheduler::survive`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NotSurvived {
     pub node: String,

@@ -1,4 +1,5 @@
-//! Finds the problems of resources. The plan decides between `act` and `wait`.
+//! Finds the problems of resources. An unavailable resource has the level `wait` if the scheduler's
+//! plan recovers it, and `act` if not.
 
 use std::collections::HashMap;
 
@@ -13,7 +14,8 @@ use super::{Level, Problem};
 use crate::View;
 use crate::facts::Failure;
 
-/// The services that should run but do not, except those that wait for a node to be fenced.
+/// The problems of services that should run but do not, except those that are blocked or wait for a
+/// node to be fenced.
 pub(super) fn unavailable<'a>(
     view: &View,
     plan: &dyn Fn() -> &'a Plan,
@@ -21,8 +23,8 @@ pub(super) fn unavailable<'a>(
 ) -> Vec<Problem> {
     let sched = &view.sched;
     let mut found: Vec<Problem> = Vec::new();
-    // For each group, why its later members do not run: a position in `found`, or `None` if a
-    // member is stopped on purpose.
+    // For each ordered group, why its later members do not run: the position in `found` of an
+    // earlier member's problem, or `None` if an earlier member is stopped on purpose.
     let mut causes: HashMap<RscIx, Option<usize>> = HashMap::new();
     for service in services {
         let group = sched.rscs[service.first()].parent.filter(|parent| {
@@ -51,6 +53,8 @@ pub(super) fn unavailable<'a>(
     found
 }
 
+/// The problem of an unavailable service. `None` if it lacks a ticket, or if it is a fence device
+/// that is about to start.
 fn examine(view: &View, plan: &Plan, service: &Service) -> Option<Problem> {
     let sched = &view.sched;
     let (resource, runs) = (service.id.as_str(), service.runs(sched));
@@ -105,7 +109,8 @@ fn target<'a>(plan: &'a Plan, instances: &[RscIx], task: &str) -> Option<&'a str
         .map(|node| plan.cluster().nodes[node].name.as_str())
 }
 
-/// Whether the service is meant to run, or to be promoted, at another site.
+/// Whether a ticket that the resource needs is not granted to this site, or is in standby. The
+/// resource is then meant to run at another site or, if it `runs` here, to be promoted there.
 fn lacks_ticket(plan: &Plan, rsc: RscIx, runs: bool) -> bool {
     let planned = plan.cluster();
     lineage(planned, rsc).flat_map(|rsc| plan.tickets_of(rsc)).any(|needed| {
@@ -115,7 +120,8 @@ fn lacks_ticket(plan: &Plan, rsc: RscIx, runs: bool) -> bool {
     })
 }
 
-/// Adds the time and the reason of a failure. Without an exit reason, the status is used.
+/// Builds the problem, with the time and the reason of the failure. Without an exit reason, it uses
+/// the text for the agent's exit status or, if the agent did not complete, the execution status.
 fn with_failure(view: &View, finding: &Finding<'_>, failure: Option<&Failure>) -> Problem {
     let says = failure.map(|failure| match (failure.reason.as_str(), failure.status) {
         ("", 0) => base::exit::agent_status_text(failure.rc).to_owned(),
@@ -159,7 +165,8 @@ fn other(view: &View, service: &Service) -> Option<Problem> {
     Some(with_failure(view, &Finding::Failed { resource, failure }, Some(failure)))
 }
 
-/// The online nodes of an instance that is active on several, unless it is migrating.
+/// The node names for the first instance that is active on several online nodes and is not
+/// migrating.
 fn multiple_nodes(sched: &ClusterState, service: &Service) -> Option<Vec<String>> {
     service.instances.iter().map(|rsc| &sched.rscs[*rsc]).find_map(|r| {
         let is_migrating = r.partial_source.is_some()

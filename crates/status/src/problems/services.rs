@@ -1,5 +1,5 @@
-//! Combines the instances of each configured resource, because users ask whether `db` runs, not
-//! `db:2`.
+//! Combines the instances of each configured resource into one [`Service`], because users ask
+//! whether `db` runs, not `db:2`.
 
 use std::collections::HashMap;
 
@@ -79,7 +79,7 @@ impl Service {
             .filter(|rsc| sched.rscs[*rsc].active.iter().any(|node| is_serving(sched, *rsc, *node)))
     }
 
-    /// The instance that stands for the settings that all instances share.
+    /// The first instance, from which to read the settings that all instances share.
     pub(super) fn first(&self) -> RscIx {
         self.instances[0]
     }
@@ -104,7 +104,7 @@ impl Service {
         sched.options.stop_all || self.has_target(sched, Role::Stopped)
     }
 
-    /// Whether it is enabled and managed.
+    /// Whether it is enabled, and either managed or blocked.
     pub fn should_run(&self, sched: &ClusterState) -> bool {
         let is_managed = self.instances.iter().any(|rsc| sched.rscs[*rsc].managed);
         !self.is_disabled(sched) && (is_managed || self.is_blocked(sched))

@@ -1,4 +1,5 @@
-//! The table of all texts: one row per finding, with its level, headline and advice.
+//! Converts each finding to a [`Problem`], with its level, headline and advice. All those texts are
+//! here.
 
 use pacemaker_client::retry_delay::Notice;
 
@@ -8,6 +9,7 @@ use crate::facts::Failure;
 /// The state of the fencing of an unclean node.
 #[derive(Clone, Copy)]
 pub(super) enum Fencing {
+    /// Fencing is in progress. `has_failed` is set if an earlier attempt failed.
     Running {
         has_failed: bool,
     },
@@ -19,7 +21,8 @@ pub(super) enum Fencing {
     Disabled,
 }
 
-/// A problem as facts, before it has a text.
+/// The data of a problem, without its texts. `away` lists the resources that are unavailable, and
+/// `left` counts the links to the same peer that still work.
 pub(super) enum Finding<'a> {
     ClusterDown { node: Option<&'a str> },
     NoQuorum { node: Option<&'a str>, votes: Option<Votes> },
@@ -299,7 +302,8 @@ impl Row {
 }
 
 impl Problem {
-    /// Administrators paste the command into a root shell, so an unusual name is quoted.
+    /// Sets the suggested command to `words`, followed by `name`. Administrators paste it into a
+    /// root shell, so a name with special characters is quoted.
     fn command(self, words: &str, name: Option<&str>) -> Problem {
         let is_plain = |c: char| c.is_alphanumeric() || "-_.:".contains(c);
         let command = match name {
