@@ -21,6 +21,7 @@ pub fn tools() -> impl Iterator<Item = &'static str> {
     TOOLS.iter().map(|(tool, _)| *tool)
 }
 
+/// The schema for all tools, followed by one for each tool.
 pub fn files() -> Vec<File> {
     let every: Vec<&'static str> = TOOLS.iter().map(|(_, content)| *content).collect();
     let mut files = vec![file(ALL, &every)];
@@ -64,6 +65,7 @@ fn grammar(contents: &[&'static str]) -> Element {
 /// The name of the definition that matches any element.
 const ANY: &str = "any-element";
 
+/// Converts a row to an element pattern, and adds the rows it refers to to `needed`.
 fn element((key, attributes, content): &Row, needed: &mut Vec<&'static str>) -> Element {
     let name = key.split_once('.').map_or(*key, |(name, _)| name);
     let mut element = Element::new("element").with("name", name);
@@ -88,6 +90,7 @@ fn attribute_name(word: &str) -> &str {
     word.split([':', '=', '?']).next().unwrap_or(word)
 }
 
+/// Converts an attribute in the notation of [`table`], such as `count:n?`, to a pattern.
 fn attribute(word: &str) -> Element {
     let (word, is_optional) = match word.strip_suffix('?') {
         Some(word) => (word, true),
@@ -114,6 +117,7 @@ fn sequence(content: &'static str, needed: &mut Vec<&'static str>) -> Vec<Elemen
     content.split_whitespace().map(|word| repeated(word, needed)).collect()
 }
 
+/// Converts one word of a content expression, such as `(a|b)*`.
 fn repeated(word: &'static str, needed: &mut Vec<&'static str>) -> Element {
     let repeat: Option<fn(Element) -> Element> = match word.as_bytes().last() {
         Some(b'?') => Some(pattern::optional),
@@ -135,6 +139,7 @@ fn repeated(word: &'static str, needed: &mut Vec<&'static str>) -> Element {
     }
 }
 
+/// Converts a row name, `#text` or `#any`.
 fn single(key: &'static str, needed: &mut Vec<&'static str>) -> Element {
     let key = match key {
         "#text" => return Element::new("text"),

@@ -85,8 +85,8 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         "update" | "update-both" => parsed.value(command),
         _ => None,
     };
-    // The attribute manager defaults to its own node. Inside a container, the agent's environment
-    // has the correct name.
+    // Without a node name, the attribute manager uses its own node. That is wrong for an agent
+    // inside a container, so take the name from the agent's environment.
     let from_environment =
         std::env::var("OCF_RESKEY_CRM_meta_on_node").ok().filter(|name| !name.is_empty());
     let which = match (name, pattern) {
@@ -129,7 +129,8 @@ fn delete_stale(location: &CibLocation, which: &Which<'_>, node: Option<&str>) -
         let values = attrd.query(name, Some(node.unwrap_or("localhost"))).map_err(result_code)?;
         Ok(values.is_some_and(|values| values.iter().any(|(_, value)| value.is_some())))
     };
-    // Agents delete attributes often, so query the CIB only if this one could be stale.
+    // Agents delete attributes often, so skip the CIB if the attribute manager has a value for this
+    // one, or cannot be queried.
     if pattern.is_none() && open().and_then(is_known).unwrap_or(true) {
         return Ok(());
     }
@@ -139,7 +140,7 @@ fn delete_stale(location: &CibLocation, which: &Which<'_>, node: Option<&str>) -
         None => found == name,
     };
     match attributes::delete_stale(location, "attrd_updater", node, &is_selected) {
-        // Nothing needs deleting if the node or the CIB is unavailable.
+        // An unknown node or an unavailable CIB is not an error here.
         Ok(())
         | Err(
             AttributeError::NoNode(_) | AttributeError::NoCib(_) | AttributeError::NoLocalName(_),

@@ -1,5 +1,5 @@
-//! `quorate bench cib`: times CIB operations and commands against Debian's, and prints the Markdown
-//! table for `docs/performance.md`.
+//! `quorate bench cib`: times CIB operations and commands against Debian's build of Pacemaker, and
+//! prints the Markdown tables for `docs/performance.md`.
 //!
 //! Our commands run as `quorate NAME …` and Debian's from `/usr/sbin`, alternating on the same
 //! files. The best round is reported, to filter out other load on the machine. Debian's library
@@ -50,6 +50,7 @@ fn run(rounds: usize) -> io::Result<()> {
 
 // --- calls ------------------------------------------------------------------------------------
 
+/// The shortest time of `run`, which is repeated for 500 ms, but at least 3 and at most 200 times.
 fn best<T>(mut run: impl FnMut() -> T) -> Duration {
     let (mut best, begin) = (Duration::MAX, Instant::now());
     let mut rounds = 0;
@@ -65,6 +66,7 @@ fn best<T>(mut run: impl FnMut() -> T) -> Duration {
 /// A label and a benchmark function.
 type Call = (&'static str, fn(&Arc<Element>) -> Duration);
 
+/// Times library calls within this process, and prints their table.
 fn calls() -> io::Result<()> {
     let documents = SIZES.map(|(_, bytes)| Arc::new(sample::of_size(bytes)));
     println!("| call, ms | {} |", SIZES.map(|(name, _)| name).join(" | "));
@@ -100,6 +102,7 @@ fn calls() -> io::Result<()> {
     Ok(())
 }
 
+/// A copy of `cib` with one attribute changed.
 fn changed(cib: &Element) -> Element {
     let mut new = cib.clone();
     let resources = new.at_mut(&["configuration", "resources"]);
@@ -109,6 +112,7 @@ fn changed(cib: &Element) -> Element {
     new
 }
 
+/// Times a modify request that changes one attribute.
 fn change_one(cib: &Arc<Element>) -> Duration {
     let mut current = Arc::clone(cib);
     let mut number = 0;
@@ -138,6 +142,7 @@ fn milliseconds(time: Duration) -> String {
 
 // --- commands ---------------------------------------------------------------------------------
 
+/// Times whole commands, and prints their table.
 fn commands(folder: &Path, rounds: usize) -> io::Result<()> {
     println!("| command, ms | document | ours | Debian | Debian / ours |");
     println!("|---|---|---|---|---|");
@@ -187,6 +192,7 @@ struct Files {
     old: PathBuf,
     new: PathBuf,
     patch: PathBuf,
+    /// The commands' `CIB_file`; reset to a copy of `old` before each run.
     work: PathBuf,
 }
 

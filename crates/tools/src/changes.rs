@@ -15,7 +15,8 @@ use xml::Element;
 
 use crate::output::{self, Fail, Out};
 
-/// The journal is written up to three seconds after the change.
+/// How many times to read the change journal, [`PAUSE`] apart. The CIB manager writes it up to
+/// three seconds after a change.
 const TRIES: u32 = 25;
 const PAUSE: Duration = Duration::from_millis(200);
 
@@ -69,7 +70,7 @@ fn open(location: &CibLocation, mode: OpenMode) -> Result<Source, Fail> {
     Ok(source)
 }
 
-/// Waits for the journal to catch up with the CIB, and returns both.
+/// Waits for the change journal to catch up with the CIB, and returns both.
 fn journal(source: &mut Source) -> Result<(Journal, Element), Fail> {
     let store = Store::new(DIRECTORY.path(), None);
     for left in (0..TRIES).rev() {
@@ -106,6 +107,7 @@ fn journal(source: &mut Source) -> Result<(Journal, Element), Fail> {
     Err(Fail::new(CrmExit::Tempfail, message))
 }
 
+/// The journaled changes, newest first, each with the CIB before and after it.
 fn steps<'a>(journal: &'a Journal, now: &Element) -> Result<Walk<'a>, Fail> {
     let behind =
         |_| Fail::new(CrmExit::Tempfail, "The change journal is not up to date yet: try again");

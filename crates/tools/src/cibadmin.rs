@@ -230,7 +230,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         && element.name() == "cib"
     {
         element.child_or_new("status");
-        // Warn early that the replacement has no schema.
+        // With --verbose, warn before sending a CIB that names no schema.
         if element.get("validate-with").is_none() && parsed.has("verbose") {
             base::warning!("the given CIB names no schema");
         }
@@ -299,12 +299,13 @@ fn out_errors(command: &str) -> String {
     format!("--{command}")
 }
 
+/// Reports a failed call, with the reply's `<failed>` element if there is one.
 fn failed(out: &mut Out, rc: ResultCode, output: Option<&Element>) -> Fail {
     out.err(&format!("cibadmin: CIB API call failed: {rc}"));
     if let Some(element) = output
         && element.name() == "failed"
     {
-        // The reply uses the legacy attribute name.
+        // The reply uses the legacy name `object_type`; print it as `object-type`.
         let mut element = element.clone();
         element.for_each_mut(&mut |part| {
             if part.has("object_type") {

@@ -153,7 +153,9 @@ fn run(system: &mut dyn System, store: &Store, words: &[&str]) -> CommandResult 
 struct Job<'a> {
     system: &'a mut dyn System,
     store: &'a Store,
+    /// False with `--no-cib`.
     with_cib: bool,
+    /// The command's name, such as `stash`.
     name: &'a str,
 }
 
@@ -237,7 +239,8 @@ impl Job<'_> {
         if code == 0 { Ok(()) } else { Err(self.failed(code)) }
     }
 
-    /// The other reachable nodes. Fails if there are none.
+    /// Finds the other reachable nodes and announces the operation on `path`, as in "syncing PATH
+    /// to NODES". Fails if there are none.
     fn peers(
         &mut self,
         verb_and_preposition: (&str, &str),

@@ -36,6 +36,7 @@ pub fn main(args: &[String]) -> i32 {
     output::run(&TABLE, args, work)
 }
 
+/// Reads the XML given with the option named `file` or `string`, or else from stdin with `--stdin`.
 fn load(parsed: &Parsed, file: &str, string: &str) -> Result<Option<Element>, Fail> {
     let (text, name) = match (parsed.value(file), parsed.value(string)) {
         (Some(path), _) => {
@@ -109,7 +110,7 @@ fn feature_set_of(document: &Element) -> FeatureSet {
     FeatureSet::of(document).unwrap_or(FeatureSet::new(0, 0, 0))
 }
 
-/// A patch that ignores differences in the version and has no version information.
+/// A patch that ignores differences in the CIB version and has no `<version>` element.
 fn without_versions(old: &Element, new: &Element) -> Option<Element> {
     let mut new = new.clone();
     for name in ["admin_epoch", "epoch", "num_updates"] {

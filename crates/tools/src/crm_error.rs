@@ -27,10 +27,14 @@ pub(crate) const TABLE: Table = Table {
     notes: "",
 };
 
+/// How a number is interpreted.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
+    /// A legacy function return value: an errno or a `pcmk_err_*` code. This is the default.
     Legacy,
+    /// A standard return code: an errno or a `pcmk_rc_*` code (`--rc`).
     Rc,
+    /// An exit status, `CRM_EX_*` (`--exit`).
     Exit,
 }
 
@@ -38,10 +42,12 @@ pub fn main(args: &[String]) -> i32 {
     output::run(&TABLE, args, work)
 }
 
+/// A code's symbolic name and its description.
 fn describe(kind: Kind, code: i32) -> (String, String) {
     match kind {
         Kind::Exit => match CrmExit::from_code(code) {
             Some(exit) => (exit.symbol().to_owned(), exit.description().to_owned()),
+            // Shells report a fatal signal as 128 plus the signal's number.
             None if (129..192).contains(&code) => {
                 ("CRM_EX_UNKNOWN".to_owned(), "Interrupted by signal".to_owned())
             }
@@ -72,6 +78,7 @@ fn exit_of(kind: Kind, code: i32) -> CrmExit {
     }
 }
 
+/// The codes that `--list` shows.
 fn all(kind: Kind) -> Vec<i32> {
     match kind {
         Kind::Exit => CrmExit::ALL.iter().map(|exit| exit.code()).collect(),
@@ -79,7 +86,7 @@ fn all(kind: Kind) -> Vec<i32> {
             PCMK.iter().map(|row| row.0).chain([0]).chain(ERRNO.iter().map(|row| row.0)).collect()
         }
         Kind::Legacy => {
-            // The list of upstream's `crm_error` omits this code.
+            // Upstream's `crm_error --list` omits this code.
             let listed = LEGACY.iter().filter(|row| row.2 != ResultCode::SCHEMA_UNCHANGED);
             ERRNO.iter().map(|row| row.0).chain(listed.map(|row| row.0)).collect()
         }

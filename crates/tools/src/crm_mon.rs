@@ -76,6 +76,7 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     if args.first().is_some_and(|name| name.ends_with(".cgi")) {
         args.extend(["--output-as=html".to_owned(), "--html-cgi".to_owned()]);
     }
+    // For help, version and usage errors, `output::run` parses again and prints the text.
     let Outcome::Run(parsed) = TABLE.parse(&args) else {
         return output::run(&TABLE, &args, |_, _| Ok(CrmExit::Ok));
     };
@@ -223,7 +224,8 @@ fn one_shot(
     if out.format == Format::Xml
         && let Some(words) = view.retry_delay_text()
     {
-        // Put it among the errors, where every version of the schema allows free text.
+        // Put the note about delayed retries among the errors, where every version of the schema
+        // allows free text.
         out.err(&words);
     }
     match out.format {

@@ -101,6 +101,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         }
         "list" | "partition" => {
             let mut nodes = check_reply(open()?.list_nodes(TIMEOUT))?;
+            // Each entry is (id, name, state). Sort by name.
             nodes.sort_by(|a, b| a.1.cmp(&b.1));
             if command.name == "list" {
                 for (id, name, state) in &nodes {

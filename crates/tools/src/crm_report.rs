@@ -83,9 +83,12 @@ Please describe your issue in this file. Two questions help most:
 
 /// The time range and destination of a report.
 struct Plan {
+    /// Seconds since 1970, like `to`.
     from: i64,
     to: i64,
+    /// The directory in which the report is assembled.
     dest: PathBuf,
+    /// The name of the archive's top-level directory.
     top: String,
 }
 
@@ -139,6 +142,7 @@ fn fail(exit: CrmExit, message: &str) -> i32 {
     exit.code()
 }
 
+/// The exit status and the error message.
 type Failure = (CrmExit, String);
 
 /// The report's start and end, in seconds since 1970.
@@ -182,6 +186,7 @@ fn plan(parsed: &Parsed) -> Result<Plan, Failure> {
     let now = status::clock::now();
     let (from, to) = range(parsed, now)?;
     let stamp = status::clock::iso_local(now);
+    // Keep the date and time, without separators and UTC offset.
     let stamp: String = stamp.chars().take(19).filter(char::is_ascii_alphanumeric).collect();
     let named = parsed.value("dest").or(parsed.rest.first().map(String::as_str));
     let named = named.map_or_else(|| format!("pcmk-{stamp}"), str::to_owned);
@@ -197,7 +202,8 @@ fn io_failure(path: &Path, error: &std::io::Error) -> Failure {
     (CrmExit::Cantcreat, format!("cannot write {}: {error}", path.display()))
 }
 
-/// Rejects an existing directory, whose content would be mixed into the report and then deleted.
+/// Creates a directory that only its owner can read. An existing one is rejected, because its
+/// content would be mixed into the report and then deleted.
 fn new_directory(path: &Path) -> Result<(), Failure> {
     let mut builder = fs::DirBuilder::new();
     builder.mode(0o700).create(path).map_err(|error| match error.kind() {

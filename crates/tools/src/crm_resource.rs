@@ -209,7 +209,7 @@ impl<'a> Job<'a> {
         self.name().ok_or_else(|| Fail::usage("Must supply a resource id with -r"))
     }
 
-    /// The resource given with `-r`: by id, or by the id its instances share.
+    /// The resource given with `-r`, which may be its id or the id that clone instances share.
     fn resource(&self) -> Result<RscIx, Fail> {
         Ok(self.cluster.resource(self.required_name()?)?)
     }
@@ -250,7 +250,7 @@ impl<'a> Job<'a> {
         self.act(|cluster, on_progress| moves::clear(cluster, &which, on_progress))
     }
 
-    /// `-C` and `-R`: clears failures or the whole history.
+    /// Clears the failures (`-C`, with `failures_only`) or the whole history (`-R`).
     fn clean_up(&mut self, failures_only: bool) -> Result<CrmExit, Fail> {
         let interval = self.parsed.value("interval").unwrap_or("0");
         let what = Cleanup {

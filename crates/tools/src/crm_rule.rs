@@ -102,6 +102,8 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     Ok(worst)
 }
 
+/// Evaluates a rule at the time `at`. `now` and `zone` (seconds east of UTC) complete dates that
+/// are given only in part.
 fn check(document: &Element, id: &str, at: DateTime, now: i64, zone: i32) -> Verdict {
     let mut rules = document
         .descendants()
@@ -230,6 +232,8 @@ mod tests {
                 Verdict::Is(rc) | Verdict::Unknown(rc, _) => rc.standard(),
             }
         };
+        // -1023, -1024 and -1025 are before, within and after the range; -1021 is unsatisfied; 95
+        // is EOPNOTSUPP and 6 is ENXIO.
         for (id, date, rc) in [
             ("lt", "2018-06-01 00:00:00Z", -1024),
             ("lt", "2020-06-01 00:00:00Z", -1025),

@@ -231,7 +231,8 @@ fn reset(
     name: &str,
     file: &Path,
 ) -> Result<CrmExit, Fail> {
-    // --force is required only with `CIB_file`: a copy of a live cluster is easy to recreate.
+    // --force is required only if the copy is made from `CIB_file`: a copy of a live cluster is
+    // easy to recreate.
     let is_live = location.file.is_none();
     let refusal = refuse_without_force(
         location,
@@ -252,6 +253,7 @@ fn reset(
     Ok(CrmExit::Ok)
 }
 
+/// Fails unless `--force` was given. The message starts with `what` and ends with `why`.
 fn refuse_without_force(
     location: &CibLocation,
     parsed: &Parsed,

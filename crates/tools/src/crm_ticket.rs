@@ -74,6 +74,7 @@ const COMMANDS: &[&str] = &[
 ];
 
 fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+    // Each change is an attribute's name and its new value; `None` deletes the attribute.
     let mut changes: Vec<(String, Option<String>)> = Vec::new();
     let mut command = "";
     let mut attribute = String::new();
@@ -180,6 +181,7 @@ fn require_force(
     Ok(())
 }
 
+/// Applies `changes` to the ticket's `<ticket_state>` element `old`, and writes it to the CIB.
 fn change(
     id: &str,
     old: Option<&Element>,
@@ -264,6 +266,8 @@ fn ticket_xml(state: &Element) -> Element {
     element
 }
 
+/// Runs a read-only command. `attribute` is the argument of `--get-attr`, and `states` are the
+/// `<ticket_state>` elements that `--ticket` selects.
 fn query(
     parsed: &Parsed,
     out: &mut Out,

@@ -77,7 +77,8 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
             Fail::new(CrmExit::Cantcreat, format!("Could not write {path}: {error}"))
         })?;
     }
-    // XML output keeps the exact text of the newest Pacemaker.
+    // The feature set selects `stonith-enabled` or `fencing-enabled` in messages. XML output omits
+    // it, to keep the exact text of the newest Pacemaker.
     let set = cib::FeatureSet::of(&cib).filter(|_| !out.is_xml());
     let words = if parsed.has("live-check") { Wording::Pacemaker2 } else { Wording::of(&cib) };
     let found = verify(cib, words, set);
@@ -96,6 +97,7 @@ struct Report<'a> {
 }
 
 impl Report<'_> {
+    /// Prints the schema violations, with their positions if the CIB was read from `file`.
     fn schema(&mut self, file: Option<&str>) {
         for problem in &self.found.problems {
             let place = match (file, problem.line) {
@@ -115,6 +117,7 @@ impl Report<'_> {
         }
     }
 
+    /// Prints or logs the scheduler's errors and warnings.
     fn messages(&mut self) {
         for message in &self.found.messages {
             match (self.words, message.severity) {
@@ -136,6 +139,7 @@ impl Report<'_> {
         }
     }
 
+    /// Prints the summary line, if any, and returns the exit status.
     fn verdict(mut self) -> Result<CrmExit, Fail> {
         if self.found.is_clean() {
             return Ok(CrmExit::Ok);

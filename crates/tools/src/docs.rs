@@ -1,8 +1,8 @@
 //! `quorate docs DIR`: generates manual pages and bash, zsh and fish completions from the tools'
 //! option tables, so they always match the parsers.
 //!
-//! `DIR` corresponds to `/usr/share`. Pages go to `man/man8`, and completions to each shell's
-//! standard directory.
+//! `DIR` corresponds to `/usr/share`. Pages go to `man/man7` and `man/man8`, and completions to
+//! each shell's standard directory.
 
 mod completion;
 mod page;

@@ -82,11 +82,11 @@ struct Args {
     action: Option<String>,
     node: Option<String>,
     plugin: Option<String>,
-    /// All pairs read from stdin.
+    /// The pairs read from stdin, except for the action and the plug-in.
     params: Vec<(String, String)>,
 }
 
-/// Parses `NAME=VALUE` lines. The error is the number of the invalid line.
+/// Parses `NAME=VALUE` lines. The error is the line number of the first invalid line.
 fn read_lines(text: &str) -> Result<Args, usize> {
     let mut request = Args::default();
     for (index, line) in text.lines().enumerate() {
@@ -122,6 +122,7 @@ fn read_stdin() -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
+/// The entry point of `fence_watchdog`.
 pub fn watchdog(args: &[String]) -> i32 {
     let mut action = None;
     let mut words = args.iter().skip(1);
@@ -199,6 +200,7 @@ fn usage_error(what: &str) -> i32 {
     2
 }
 
+/// The entry point of `fence_legacy`.
 pub fn legacy(args: &[String]) -> i32 {
     let mut request = Args::default();
     let (mut stonith, mut quiet) = ("stonith".to_owned(), false);

@@ -30,11 +30,12 @@ const FILE: Opt = value(
 
 const JSON: Opt = flag("json", 'j', "", "Print JSON (the format is documented in explain.md)");
 
+/// The CIB to analyze.
 struct State {
     cib: Arc<Element>,
     /// The effective time, in seconds since 1970.
     now: i64,
-    /// The CIB comes from a cluster, so its values are not masked.
+    /// The CIB comes from a running cluster. In a file, secrets may have been masked.
     live: bool,
 }
 

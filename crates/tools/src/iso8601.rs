@@ -37,6 +37,7 @@ pub fn main(args: &[String]) -> i32 {
     output::run(&TABLE, args, work)
 }
 
+/// The output modifiers given on the command line.
 struct Style {
     seconds: bool,
     epoch: bool,

@@ -1,8 +1,8 @@
 //! Pacemaker's command line tools.
 //!
-//! Each tool is an applet. It parses its arguments with an option table ([`base::options`]), works
-//! on the cluster or a CIB file, and prints the result in the requested format ([`output`]).
-//! [`crm_error`] is a small example to start with.
+//! Each tool is an applet: a command built into the `quorate` executable. It parses its arguments
+//! with an option table ([`base::options`]), works on the cluster or a CIB file, and prints the
+//! result in the requested format ([`output`]). [`crm_error`] is a small example to start with.
 
 use admin::source::{CibCommand, CibLocation};
 use base::Applet;
@@ -41,7 +41,7 @@ pub mod wrappers;
 pub mod xml_input;
 
 /// The entry point of the named tool, if it works on a CIB. The crm shell and `--plan` use this to
-/// run a tool on another CIB than the one that the environment selects.
+/// run a tool on a CIB other than the one that the environment selects.
 pub fn cib_command(name: &str) -> Option<CibCommand> {
     Some(match name {
         "attrd_updater" => attrd_updater::main,

@@ -36,11 +36,15 @@ pub struct Out {
     pub format: Format,
     pub quiet: bool,
     tool: &'static str,
+    /// The command line, for the document's `request` attribute.
     request: String,
+    /// The `--output-to` file; `None` means stdout.
     file: Option<File>,
+    /// The errors for the document's status.
     messages: Vec<String>,
     elements: Vec<Element>,
     html: Option<String>,
+    /// The text to write instead of the `<pacemaker-result>` document.
     whole: Option<String>,
     /// Convert the document to JSON at the end. Tools see the format as XML.
     as_json: bool,
@@ -119,8 +123,8 @@ pub fn print_escaped(text: &str) {
     print_best_effort(&escape_lines(text));
 }
 
-/// Writes to stdout without escaping, and ignores a closed pipe. Use it only for trusted text or
-/// machine-readable output.
+/// Writes to stdout without escaping, and ignores write errors such as a closed pipe. Use it only
+/// for trusted text or machine-readable output.
 pub fn print_best_effort(text: &str) {
     let mut stdout = std::io::stdout().lock();
     let written = stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush());

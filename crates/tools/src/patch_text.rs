@@ -22,6 +22,7 @@ pub fn render(patch: &Element) -> String {
                 let Some(element) = change.children().next() else { continue };
                 let head = format!("++ {path}:  ");
                 let pretty = element.to_pretty();
+                // Align later lines with the first; each starts with the 3 characters `++ `.
                 let indent = head.chars().count() - 3;
                 for (at, line) in pretty.lines().enumerate() {
                     if at == 0 {

@@ -7,7 +7,7 @@ use base::CrmExit;
 
 use crate::insight::whatif;
 
-/// Must be the first option.
+/// The option that requests a dry run. It must be the command's first option.
 pub const OPTION: &str = "--plan";
 
 /// The commands that support `--plan`.
@@ -22,8 +22,8 @@ const COMMANDS: [&str; 8] = [
     "undo",
 ];
 
-/// The crm shell commands that change only the CIB, by level. An empty list means all commands of
-/// that level.
+/// The crm shell commands that change only the CIB, by level (command group). An empty list means
+/// all commands of that level.
 const SHELL: [(&str, &[&str]); 3] = [
     ("configure", &[]),
     (

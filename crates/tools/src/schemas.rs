@@ -23,7 +23,7 @@ const OPTIONS: &[Opt] = &[value("newest", ' ', "VERSION", "", "")];
 pub fn main(args: &[String]) -> i32 {
     let parsed = match options::parse(OPTIONS, args.get(1..).unwrap_or_default()) {
         Ok(parsed) => parsed,
-        // Help is not a row of `OPTIONS`, so that whatever follows it is ignored.
+        // `--help` is not in `OPTIONS`, so parsing stops there and later arguments are ignored.
         Err(UsageError::Unknown(option)) if option == "--help" || option == "-h" => {
             println!("{USAGE}");
             return CrmExit::Ok.code();

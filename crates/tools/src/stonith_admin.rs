@@ -241,6 +241,8 @@ fn validate(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
         return Err(usage_error("Please specify an agent to query using -a,--agent [value]"));
     };
     let params = register::parameters(parsed)?;
+    // `code` is a legacy return code: -95 is -EOPNOTSUPP, -19 is -ENODEV, and -201 is
+    // `pcmk_err_generic`.
     let (code, stderr) = match AgentDirs::system().fence_program(agent) {
         Some(FenceProgram::Plugin { .. }) => {
             out.err("Cannot validate Linux-HA fence agents: Operation not supported (95)");
@@ -279,6 +281,7 @@ fn validate(parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
     })
 }
 
+/// What a list contains: installed agents, registered devices, or the targets of a device.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     Installed,

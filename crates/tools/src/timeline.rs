@@ -42,6 +42,8 @@ fn filter(parsed: &Parsed, now: i64, zone: &TimeZone) -> Result<Filter, Fail> {
     if let Some(word) = parsed.rest.first() {
         return Err(Fail::usage(format!("unexpected argument `{word}`; see --help")));
     }
+    // `milliseconds` is added to a time given in whole seconds, so that --until includes all of its
+    // last second.
     let time = |name: &'static str, milliseconds: i64| {
         let Some(text) = parsed.value(name) else { return Ok(None) };
         let local = || times::parse_argument(text, now, zone)?.checked_mul(1000);
@@ -111,6 +113,7 @@ fn to_json(timeline: &Timeline) -> String {
     )
 }
 
+/// Formats the events: a heading per day, then a line per event with indented details.
 fn lines(events: &[Event], zone: &TimeZone) -> Vec<String> {
     let (mut lines, mut day) = (Vec::new(), None);
     for event in events {
@@ -124,6 +127,7 @@ fn lines(events: &[Event], zone: &TimeZone) -> Vec<String> {
         let mut more = Vec::from_iter(event.data.says().map(|says| format!("says: {says}")));
         match &event.data {
             EventData::Decision { steps, input, .. } => {
+                // List the steps only if the event's text cannot name them all.
                 let listed = steps.iter().filter(|_| steps.len() > events::NAMED_MAX);
                 more.extend(listed.map(ToString::to_string));
                 let cause = event.because.and_then(|id| {

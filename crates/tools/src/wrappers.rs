@@ -83,6 +83,7 @@ pub(crate) const MASTER: Table = Table {
     notes: "",
 };
 
+/// Parses the arguments. After printing help or a usage error, returns the exit status as `Err`.
 fn parse(table: &'static Table, args: &[String]) -> Result<Parsed, i32> {
     match table.parse(args) {
         Outcome::Run(parsed) => Ok(parsed),
@@ -97,6 +98,7 @@ fn parse(table: &'static Table, args: &[String]) -> Result<Parsed, i32> {
     }
 }
 
+/// Runs `crm_attribute` with these arguments.
 fn attribute(location: &CibLocation, words: &[&str]) -> i32 {
     let args: Vec<String> =
         std::iter::once("crm_attribute").chain(words.iter().copied()).map(str::to_owned).collect();
@@ -114,6 +116,7 @@ fn node_or_local(parsed: &Parsed) -> Result<String, i32> {
     })
 }
 
+/// Appends the options that are passed on to `crm_attribute` unchanged.
 fn common<'a>(parsed: &'a Parsed, words: &mut Vec<&'a str>) {
     for (option, short) in [("id", "-i"), ("set", "-s")] {
         if let Some(value) = parsed.value(option) {
@@ -152,6 +155,7 @@ pub fn standby(location: &CibLocation, args: &[String]) -> i32 {
         let mut both = words.clone();
         both.extend(["-D", "-l", "forever"]);
         let exit = attribute(location, &both);
+        // Files and shadow CIBs keep the transient attribute, except in a `--plan` dry run.
         if exit != 0
             || location.file.is_some()
             || location.shadow.is_some() && !admin::plan::is_dry_run(location)

@@ -33,7 +33,7 @@ fn explain(text: &str, error: &ParseError) -> [String; 3] {
     [format!("Entity: line {line}: parser error : {reason}"), shown, caret]
 }
 
-/// Translates our parser's error message to libxml2's.
+/// Translates our parser's error message `what` to libxml2's. `text` is the document.
 fn reason(text: &str, what: &str) -> String {
     let quoted = |from: &str| -> Vec<String> {
         from.split('`').skip(1).step_by(2).map(str::to_owned).collect()

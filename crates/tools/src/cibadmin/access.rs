@@ -21,6 +21,7 @@ enum Mode {
     Namespace,
 }
 
+/// The suffixes of the XML namespaces that [`Mode::Namespace`] declares.
 const NAMESPACES: [&str; 3] = ["writable", "readable", "denied"];
 
 fn mode(wanted: Option<&str>) -> Result<Mode, Fail> {
@@ -72,6 +73,7 @@ pub(super) fn show(
     Ok(())
 }
 
+/// The marked-up XML text being built.
 struct Page<'a> {
     map: &'a AccessMap,
     mode: Mode,
@@ -102,6 +104,7 @@ impl Page<'_> {
         let (mut before, mut after, mut prefix) = ("", "", String::new());
         match self.mode {
             Mode::Color => {
+                // Green, blue and red.
                 before = match access {
                     Access::Writable => "\x1b[32m",
                     Access::Readable => "\x1b[34m",

@@ -12,7 +12,7 @@ pub(super) enum RemoteShell {
     Ssh,
 }
 
-/// Accept unknown host keys, because a script cannot answer the prompt.
+/// The ssh option that accepts unknown host keys, because a script cannot answer the prompt.
 const OPTION: &str = "StrictHostKeyChecking=no";
 
 impl RemoteShell {
@@ -78,6 +78,7 @@ impl Peers {
         &self.listed
     }
 
+    /// The names in the form passed to `pdsh -w`.
     fn comma_list(&self) -> String {
         format!(",{},", self.names.join(","))
     }
@@ -95,7 +96,7 @@ impl Peers {
         }
     }
 
-    /// Copies files into `dir` on all peers.
+    /// Copies files into `dir` on all peers, and returns an exit status like [`run`](Self::run).
     pub(super) fn copy(&self, system: &mut dyn System, files: &[&str], dir: &str) -> i32 {
         let (option, commas) = (format!("-o {OPTION}"), self.comma_list());
         match self.remote {

@@ -38,9 +38,11 @@ pub(super) trait System {
     fn reachable(&mut self, hosts: &[String]) -> Vec<String>;
     /// Runs a program on the user's terminal and returns its exit status.
     fn command(&mut self, words: &[&str]) -> i32;
+    /// Prints a line to stdout.
     fn print(&mut self, text: &str);
     /// Prints a line unless `--quiet` was given.
     fn print_info(&mut self, text: &str);
+    /// Prints a line to stderr.
     fn print_error(&mut self, text: &str);
     fn set_quiet(&mut self);
     /// Enables printing of the commands run on other nodes.
@@ -48,6 +50,7 @@ pub(super) trait System {
 }
 
 impl dyn System + '_ {
+    /// Unlike [`System::print_error`], this prints to stdout.
     pub(super) fn error(&mut self, text: &str) {
         self.print(&format!("ERROR: {text}"));
     }
@@ -194,8 +197,8 @@ impl System for RealSystem {
     }
 }
 
-/// Runs a program and returns its exit status, or a shell-style status if it was killed or could
-/// not start.
+/// Runs a program and returns its exit status: 255 if a signal killed it, 127 if it could not
+/// start.
 fn run(command: &mut Command) -> i32 {
     // Our output must appear before the program's.
     drop(std::io::stdout().flush());

@@ -1,4 +1,4 @@
-//! `crm_attribute --list-options`.
+//! `crm_attribute --list-options`: lists the available cluster options.
 
 use base::CrmExit;
 

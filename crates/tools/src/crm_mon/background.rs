@@ -90,7 +90,7 @@ impl Drop for PidFile {
     }
 }
 
-/// An event to pass to the external agent.
+/// An event to pass to the external agent. Each field becomes a `CRM_notify_*` variable.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct AgentEvent {
     node: String,
@@ -102,7 +102,7 @@ struct AgentEvent {
     status: i64,
 }
 
-/// The resource operations recorded by a CIB patch.
+/// The resource operations recorded by a CIB patch. `name_of` maps a node id to its name.
 fn operations(patch: &Element, name_of: &dyn Fn(&str) -> String) -> Vec<AgentEvent> {
     let mut found = Vec::new();
     for change in patch.children_named("change") {
@@ -131,8 +131,9 @@ fn operation(op: &Element, node: Option<&str>) -> Option<AgentEvent> {
     let key = op.get("operation_key").or(op.id())?;
     let (rsc, task, _) = scheduler::text::parse_op_key(key)?;
     let rc = number("rc-code").unwrap_or(0);
-    // ACTION:TRANSITION:EXPECTED:UUID
+    // A transition key has the form ACTION:TRANSITION:EXPECTED_RC:UUID.
     let expected = op.get("transition-key").and_then(|key| key.split(':').nth(2)?.parse().ok());
+    // Execution status -1 is "pending"; 0 is "done", so the agent's exit code applies.
     let desc = match status {
         -1 => "pending".to_owned(),
         0 => i32::try_from(rc)
@@ -158,6 +159,7 @@ fn fencing(event: &Element) -> Option<AgentEvent> {
     let get = |name: &str| notify.get(name).unwrap_or("");
     let (action, target, origin) = (get("st_device_action"), get("st_target"), get("st_origin"));
     let (client, reference) = (get("st_clientname"), get("st_remote_op"));
+    // Fencing state 2 is "done". -201 is the legacy code `pcmk_err_generic`.
     let done = get("state") == "2";
     let rc = get("st_rc").parse().unwrap_or(if done { 0 } else { -201 });
     let delegate = notify.get("st_delegate").unwrap_or("the cluster");
@@ -334,6 +336,7 @@ pub(super) fn run(
     }
 }
 
+/// Subscribes to fencing results if `--watch-fencing` was given and the fencer is available.
 fn watch_fencing(parsed: &Parsed) -> Option<Fenced> {
     if !parsed.has("watch-fencing") {
         return None;

@@ -25,6 +25,7 @@ fn section(key: char) -> Option<Sections> {
     })
 }
 
+/// Handles a key press. `help` is whether the help page is open.
 pub(super) fn press(key: char, show: &mut Show, help: &mut bool) -> KeyAction {
     match key {
         'q' | '\x03' => return KeyAction::Quit,

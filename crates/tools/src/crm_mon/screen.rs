@@ -27,6 +27,7 @@ pub(super) const RECONNECT_DELAY: Duration = Duration::from_secs(2);
 
 /// Switches to the alternate screen with unbuffered input and no echo, until dropped.
 struct Terminal {
+    /// The settings to restore.
     before: Termios,
 }
 
@@ -39,6 +40,7 @@ impl Terminal {
         raw.local_modes.remove(termios::LocalModes::ICANON | termios::LocalModes::ECHO);
         termios::tcsetattr(stdin, OptionalActions::Now, &raw)
             .map_err(|error| ResultCode::from_standard(error.raw_os_error()))?;
+        // Enter the alternate screen and hide the cursor.
         print_best_effort("\x1b[?1049h\x1b[?25l");
         Ok(Terminal { before })
     }
@@ -51,6 +53,7 @@ impl Terminal {
             }
             _ => (80, 24),
         };
+        // `H` moves to the top left; `K` and `J` erase to the end of the line and of the screen.
         let mut out = String::from("\x1b[H");
         for (at, line) in wrap_lines(text, columns).take(rows).enumerate() {
             if at > 0 {
@@ -69,6 +72,7 @@ impl Terminal {
 
 impl Drop for Terminal {
     fn drop(&mut self) {
+        // Show the cursor and leave the alternate screen.
         print_best_effort("\x1b[?25h\x1b[?1049l");
         // If the terminal has been closed, nothing needs restoring.
         let _ = termios::tcsetattr(rustix::stdio::stdin(), OptionalActions::Now, &self.before);
@@ -117,6 +121,7 @@ pub(super) fn connect(location: &CibLocation) -> Connection {
     }
 }
 
+/// Waits for input or the timeout. Returns, for each descriptor, whether it is ready.
 pub(super) fn wait(fds: &[BorrowedFd<'_>], timeout: Duration) -> Vec<bool> {
     let mut polled: Vec<PollFd<'_>> = fds.iter().map(|fd| PollFd::new(fd, PollFlags::IN)).collect();
     let timeout = Timespec {
@@ -215,7 +220,8 @@ pub(super) fn run(
     }
 }
 
-/// Refreshes the state, or tries to reconnect if disconnected.
+/// Refreshes the state, or tries to reconnect if disconnected. `due` means that the refresh
+/// interval has elapsed; see [`Watch::refresh`].
 pub(super) fn refresh_or_reconnect(
     location: &CibLocation,
     connection: Connection,

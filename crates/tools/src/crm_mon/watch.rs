@@ -20,7 +20,7 @@ pub(super) struct Watch {
     fencer: Option<Fenced>,
     /// The CIB has changed since `view` was built.
     has_new_document: bool,
-    /// `view.live` may be out of date.
+    /// `view.live`, the state reported by daemons other than the CIB manager, may be out of date.
     has_stale_daemon_state: bool,
 }
 
@@ -72,7 +72,8 @@ impl Watch {
         Ok(())
     }
 
-    /// Rebuilds the view. The other daemons are queried only if `due` is set.
+    /// Rebuilds the view. Daemons other than the CIB manager are queried only if `due` is set,
+    /// which means that the refresh interval has elapsed.
     pub(super) fn refresh(&mut self, due: bool) -> Result<(), ResultCode> {
         let has_notifications = self.source.is_live();
         let document = if self.has_new_document || !has_notifications {
@@ -106,6 +107,7 @@ fn listen() -> Option<Fenced> {
     Some(fencer)
 }
 
+/// The current CIB. For the local cluster, it comes from the connection's copy if that is current.
 fn document(source: &mut Source) -> Result<Element, ResultCode> {
     if source.is_local()
         && let Some(connection) = source.connection()

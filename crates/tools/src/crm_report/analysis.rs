@@ -58,7 +58,8 @@ fn ordered(text: String) -> String {
     }
 }
 
-/// A simple diff: the lines between the common prefix and the common suffix.
+/// A simple diff: the lines between the common prefix and the common suffix. Each argument is a
+/// node's name and the content of its file.
 fn difference(a: (&str, &str), b: (&str, &str)) -> String {
     let (one, other): (Vec<&str>, Vec<&str>) = (a.1.lines().collect(), b.1.lines().collect());
     let head = one.iter().zip(&other).take_while(|(x, y)| x == y).count();

@@ -18,13 +18,13 @@ use super::mask::Masker;
 const TIMEOUT: Duration = Duration::from_secs(20);
 /// The timeout for `journalctl`, which may have a lot of output.
 const JOURNAL_TIMEOUT: Duration = Duration::from_secs(120);
-/// The directory of `cibsecret`.
+/// The directory in which `cibsecret` stores secrets, relative to [`Collector::root`].
 const SECRETS: &str = "var/lib/pacemaker/lrm/secrets";
 
 /// The directory of resource agent traces.
 const TRACES: &str = "var/lib/heartbeat/trace_ra";
 
-/// Cluster commands to run: program, arguments, output file.
+/// Commands that are built into this executable: name, arguments, output file.
 const PROGRAMS: &[(&str, &[&str], &str)] = &[
     ("crm_mon", &["-1", "-A", "-f", "-r", "-n", "-o", "-t"], "crm_mon.txt"),
     ("crm_verify", &["-L", "-V"], "crm_verify.txt"),
@@ -36,6 +36,7 @@ const PROGRAMS: &[(&str, &[&str], &str)] = &[
     ("pacemakerd", &["--features"], "sysinfo.txt"),
     ("corosync", &["-v"], "sysinfo.txt"),
 ];
+/// Like [`PROGRAMS`], but for system commands from `PATH`.
 const HOST_PROGRAMS: &[(&str, &[&str], &str)] = &[
     ("uname", &["-srm"], "sysinfo.txt"),
     ("cat", &["/etc/os-release"], "sysinfo.txt"),
@@ -59,14 +60,17 @@ pub(super) use base::paths::host_name;
 pub(super) struct Collector {
     /// The local node's name.
     pub(super) node: String,
-    /// `/`, except in tests.
+    /// The directory below which the system's files are read; normally `/`.
     pub(super) root: PathBuf,
+    /// The report's directory. This node's files go to a subdirectory named after it.
     pub(super) dest: PathBuf,
+    /// Seconds since 1970, like `to` and `now`.
     pub(super) from: i64,
     pub(super) to: i64,
     pub(super) now: i64,
     pub(super) zone: TimeZone,
     pub(super) masker: Masker,
+    /// Log lines that match one of these patterns are copied to `analysis.txt`.
     pub(super) problems: Vec<Regex>,
     pub(super) extra_logs: Vec<PathBuf>,
     /// Whether to include the default logs and the systemd journal.
@@ -152,8 +156,8 @@ impl Collector {
         file.write_all(self.masker.mask(text).as_bytes())
     }
 
-    /// Saves the CIB from the cluster, `CIB_file` or disk. Its secrets are then masked in all
-    /// files.
+    /// Saves the CIB from the cluster, `CIB_file` or disk, and returns its node names. Its secrets
+    /// are masked in all files written from now on.
     fn configuration(&mut self, dir: &Path) -> io::Result<Vec<String>> {
         let live = CibLocation::from_environment()
             .open_real("crm_report", OpenMode::ReadOnly)
@@ -166,6 +170,7 @@ impl Collector {
                 (self.read(&path).unwrap_or_default(), "STOPPED")
             }
         };
+        // An empty file named RUNNING or STOPPED records whether the CIB could be queried.
         self.write(&dir.join(state), "")?;
         if text.is_empty() {
             return Ok(Vec::new());
@@ -184,6 +189,7 @@ impl Collector {
         }
     }
 
+    /// Reads a file, or adds the error to `notes`.
     fn read(&mut self, path: &Path) -> Option<String> {
         match fs::read(path) {
             Ok(bytes) => Some(String::from_utf8_lossy(&bytes).into_owned()),
@@ -194,6 +200,7 @@ impl Collector {
         }
     }
 
+    /// Saves the output of [`PROGRAMS`] and [`HOST_PROGRAMS`].
     fn programs(&mut self, dir: &Path) -> io::Result<()> {
         let own = std::env::current_exe().ok();
         let of = |list: &'static [_], program: Option<&PathBuf>| {
@@ -341,7 +348,7 @@ impl Collector {
         self.write(&dir.join("analysis.txt"), &analysis)
     }
 
-    /// Records the ownership of the cluster's directories.
+    /// Records the owner and mode of the cluster's directories.
     fn permissions(&mut self, dir: &Path) -> io::Result<()> {
         use std::os::unix::fs::MetadataExt;
         let mut text = String::new();

@@ -12,7 +12,8 @@ use regex_lite::Regex;
 
 pub const MASK: &str = "******";
 
-/// Shorter values are not searched for in other texts, where they would match ordinary words.
+/// The minimum length of a remembered secret, in bytes. Shorter values are not searched for in
+/// other texts, where they would match ordinary words.
 const REMEMBERED_MIN: usize = 6;
 
 /// A pattern for the names of secret variables.
@@ -44,7 +45,7 @@ fn build(text: &str) -> Result<Regex, String> {
     Regex::new(text).map_err(|error| format!("pattern \"{text}\" is not usable: {error}"))
 }
 
-/// `word` is not empty, and in lower case.
+/// `word` must be in lower case and not empty.
 fn contains_ignoring_case(text: &[u8], word: &[u8]) -> bool {
     let starts = memchr::memchr2_iter(word[0], word[0].to_ascii_uppercase(), text);
     starts.into_iter().any(|at| {
@@ -54,10 +55,14 @@ fn contains_ignoring_case(text: &[u8], word: &[u8]) -> bool {
 
 pub struct Masker {
     names: Vec<Name>,
+    /// Matches `NAME=VALUE` or `NAME: VALUE`, and captures the name, separator and value.
     pairs: Regex,
+    /// Matches an XML start tag at the beginning of a text.
     tag: Regex,
-    /// Match command lines with a secret argument, and capture its name and value.
+    /// Match command lines like `crm_resource -p NAME -v VALUE` and `cibsecret set`, respectively.
+    /// Both capture the name and the value.
     commands: [Regex; 2],
+    /// Secret values to mask wherever they occur.
     known: BTreeSet<String>,
 }
 
@@ -147,7 +152,8 @@ impl Masker {
         text
     }
 
-    /// Masks name-value pairs, one XML tag (which may span lines) or one line at a time.
+    /// Masks name-value pairs, one segment at a time, and passes each masked value to `found`. A
+    /// segment is an XML start tag (which may span lines), or text up to the next `<` or line end.
     fn pass(&self, text: &str, found: &mut dyn FnMut(&str)) -> String {
         let mut out = String::with_capacity(text.len());
         let mut rest = text;
@@ -173,6 +179,7 @@ impl Masker {
         out
     }
 
+    /// Masks the values of secret keys. If `name` or `id` names a secret, also masks `value`.
     fn segment(&self, segment: &str, found: &mut dyn FnMut(&str)) -> String {
         let named = self
             .pairs

@@ -26,7 +26,7 @@ fn quoted(word: &str) -> String {
     }
 }
 
-/// The command line for the remote shell.
+/// The `crm_report` command line with the arguments `words`, quoted for the remote shell.
 fn line(words: &[String]) -> String {
     let words: Vec<String> = words.iter().map(|word| quoted(word)).collect();
     // A non-login shell may not have the sbin directories in its PATH.
@@ -74,7 +74,8 @@ fn unpack(mut child: std::process::Child, node: &str, dest: &Path) -> Result<(),
     match (unpacked, status.success()) {
         (Ok(_), true) => Ok(()),
         (Ok(0), false) => Err(format!("the command ended with {status}")),
-        // Keep a complete archive. The remote command has already printed its error.
+        // The command failed, but its archive is valid, so keep it. The command has already printed
+        // its error.
         (Ok(_), false) => Ok(()),
         (Err(error), _) => Err(format!("no valid report was received ({error}); {status}")),
     }

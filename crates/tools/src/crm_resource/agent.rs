@@ -16,6 +16,7 @@ use xml::Element;
 use super::{Job, failure_with_reason, operation_failure};
 use crate::output::{Fail, Out, text_element};
 
+/// Prints one name per line or, in XML, a `tag` element with an `item` element for each name.
 fn list(out: &mut Out, tag: &str, item: &str, names: &[String]) -> CrmExit {
     for name in names {
         out.line(name);
@@ -108,6 +109,7 @@ pub(super) fn agents(out: &mut Out, spec: &str) -> Result<CrmExit, Fail> {
     Ok(CrmExit::Ok)
 }
 
+/// Parses `CLASS[:PROVIDER]:TYPE`. The provider of an OCF agent defaults to `heartbeat`.
 fn parse_spec(spec: &str) -> Option<AgentName> {
     let mut words = spec.splitn(3, ':');
     let class = Class::parse(words.next()?)?;
@@ -155,14 +157,19 @@ pub(super) fn metadata(out: &mut Out, spec: &str) -> Result<CrmExit, Fail> {
     }
 }
 
+/// A request to run an agent directly.
 struct Run<'a> {
-    /// `validate`, `force-start`, ….
+    /// The command's option name, such as `validate` or `force-start`.
     action: &'a str,
+    /// The value for `OCF_CHECK_LEVEL`.
     level: Option<&'a str>,
+    /// `None` if the agent was named on the command line.
     resource: Option<String>,
     agent: AgentName,
     params: BTreeMap<String, String>,
+    /// The `--option` pairs, for the XML output. `params` already includes them.
     overrides: Vec<(String, String)>,
+    /// The Pacemaker version whose result texts are printed.
     words: Wording,
 }
 
@@ -300,6 +307,7 @@ fn run_agent(parsed: &Parsed, out: &mut Out, run: &Run<'_>) -> Result<CrmExit, F
     };
     let status = outcome.status.code();
     let reason = outcome.reason.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
+    // Execution status 0 means that the agent ran to completion.
     if status == 0 {
         out.line(&format!("{head} returned {code} ({}{reason})", run.words.exit(code)));
     } else {

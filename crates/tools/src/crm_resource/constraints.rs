@@ -8,9 +8,12 @@ use xml::Element;
 use super::Job;
 use crate::output::Fail;
 
+/// The output collected while following constraints from resource to resource.
 struct Walk {
+    /// The indentation level and text of each line.
     lines: Vec<(usize, String)>,
     xml: Element,
+    /// The resources on the current colocation chain, for detecting loops.
     seen: Vec<String>,
     recursive: bool,
 }
@@ -58,6 +61,7 @@ pub(super) fn show(job: &mut Job<'_>, recursive: bool) -> Result<CrmExit, Fail> 
     Ok(CrmExit::Ok)
 }
 
+/// The outermost group or clone that contains `rsc`. With `--force`, or if there is none, `rsc`.
 fn top_group(job: &Job<'_>, rsc: RscIx) -> RscIx {
     if job.parsed.has("force") { rsc } else { job.cluster.view.sched.top_of(rsc, false) }
 }
@@ -84,7 +88,8 @@ fn locations(job: &Job<'_>, walk: &mut Walk, id: &str, level: usize) {
     }
 }
 
-/// Lists the resources colocated with `id` (`dependents`), or those that `id` is colocated with.
+/// If `dependents` is set, lists the resources colocated with `id`; otherwise, those that `id` is
+/// colocated with.
 fn colocated(job: &Job<'_>, walk: &mut Walk, id: &str, level: usize, dependents: bool) {
     let (this, other) = if dependents { ("with-rsc", "rsc") } else { ("rsc", "with-rsc") };
     walk.seen.push(id.to_owned());

@@ -33,7 +33,7 @@ pub(super) fn all(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
     Ok(CrmExit::Ok)
 }
 
-/// The resource list without locations, which `-W` shows.
+/// The resource list without the nodes on which primitives run; `-W` shows those.
 fn without_nodes(job: &Job<'_>, show: &Show) -> Vec<Line> {
     let (view, style) = (&job.cluster.view, job.cluster.view.style(show));
     let plain = |rsc, level| {
@@ -89,8 +89,8 @@ pub(super) fn raw(job: &mut Job<'_>) -> Result<CrmExit, Fail> {
     Ok(CrmExit::Ok)
 }
 
-/// `-O` and `-o`: lists recorded operations. `active` omits those superseded by a later start or
-/// stop.
+/// `-O` and `-o`: lists recorded operations. `active` (`-O`) omits those superseded by a later
+/// start or stop.
 pub(super) fn operations(job: &mut Job<'_>, active: bool) -> Result<CrmExit, Fail> {
     let wanted_node = job.node()?.map(|node| job.cluster.view.sched.nodes[node].name.to_string());
     let wanted = job.name().map(str::to_owned);
@@ -141,7 +141,9 @@ fn still_active(ops: Vec<&Element>) -> Vec<&Element> {
         let rc = op.get("rc-code").unwrap_or("");
         match op.get("operation") {
             Some("start" | "migrate_from") => start = Some(index),
+            // Execution status 0 is "done".
             Some("stop") if op.get("op-status") == Some("0") => stop = Some(index),
+            // Exit code 0 is "running", and 8 is "running promoted".
             Some("monitor") if matches!(rc, "0" | "8") && found <= stop => found = Some(index),
             Some("promote" | "demote") => changed = Some(index),
             _ => {}

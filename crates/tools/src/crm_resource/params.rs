@@ -66,6 +66,7 @@ pub(super) fn set<'a>(job: &mut Job<'a>, name: &'a str) -> Result<CrmExit, Fail>
     Ok(CrmExit::Ok)
 }
 
+/// The XML output for a changed setting: the resource with its attribute set and nvpair.
 fn element(setting: &Setting) -> Element {
     let nvpair = Element::new("nvpair")
         .with("id", setting.pair.as_str())

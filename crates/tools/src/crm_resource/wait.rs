@@ -22,7 +22,7 @@ fn timeout(parsed: &Parsed) -> Result<Option<Duration>, Fail> {
     }
 }
 
-/// Prints the pending actions after a timeout.
+/// Converts the result of waiting. After a timeout, also prints the pending actions.
 fn print_pending(out: &mut Out, result: Result<(), AdminError>) -> Result<CrmExit, Fail> {
     if let Err(AdminError::NotIdle(pending)) = &result
         && !pending.is_empty()

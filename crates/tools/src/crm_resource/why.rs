@@ -14,7 +14,9 @@ struct Reasons {
     remain_stopped: bool,
     unpromotable: bool,
     unmanaged: bool,
+    /// The node to which a shutdown lock ties the resource.
     locked: Option<String>,
+    /// The `node-health-strategy`, if it excludes the given node.
     unhealthy: Option<String>,
 }
 
@@ -43,6 +45,7 @@ fn reasons(job: &Job<'_>, rsc: RscIx, node: Option<NodeIx>) -> Reasons {
     found
 }
 
+/// Prints the reasons as text, and returns them as a `<check>` element.
 fn print_reasons(job: &mut Job<'_>, rsc: RscIx, node: Option<NodeIx>) -> Element {
     let found = reasons(job, rsc, node);
     // A member of a group or clone is reported under its top-level parent.

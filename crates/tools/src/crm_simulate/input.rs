@@ -75,7 +75,8 @@ pub(super) fn read(location: &CibLocation, parsed: &Parsed) -> Result<Simulation
     let mut to_save = cib.clone();
     let cib = in_scheduler_schema(cib, &text)?;
     // Pacemaker 2.1.5 must be able to read the saved CIB, so it does not get the scheduler's
-    // schema. Only a schema older than 3.0 is upgraded, at most to the newest of Pacemaker 2.1.5.
+    // schema. Only a schema older than 3.0 (encoded as 300) is upgraded, at most to the newest one
+    // that Pacemaker 2.1.5 supports.
     if schema::version_of(to_save.get("validate-with").unwrap_or("")).is_some_and(|v| v < 300)
         && let Ok(upgraded) = cib::upgrade::upgrade(&to_save, None)
     {
@@ -184,7 +185,8 @@ fn read_text(parsed: &Parsed) -> Result<(Element, Text), Fail> {
     Ok((cib, Text { name: name.to_owned(), text }))
 }
 
-/// The time to simulate and, unless it is the current time, a line that announces it.
+/// The time to simulate, in seconds since 1970, and a line that announces it unless it is the
+/// current time. `wanted` is the value of `--set-datetime`.
 pub(super) fn effective_time(
     cib: &Element,
     wanted: Option<&str>,
@@ -205,7 +207,7 @@ pub(super) fn effective_time(
     Ok((now, None))
 }
 
-/// `-` is stdout.
+/// Writes to a file, or to stdout if `path` is `-`.
 pub(super) fn write_file(path: &str, text: &str) -> Result<(), Fail> {
     let written = if path == "-" {
         std::io::stdout().lock().write_all(text.as_bytes())

@@ -23,6 +23,7 @@ pub(super) struct Run {
     cib: Arc<Element>,
     /// The CIB in the schema used for saving. Updated along with `cib` if it will be saved.
     to_save: Option<Arc<Element>>,
+    /// Whether the CIB was read with `--live-check`.
     live: bool,
     quiet: bool,
     /// Print only scores, without headings.
@@ -30,8 +31,9 @@ pub(super) struct Run {
     destinations: Vec<Destination>,
     show: Show,
     injections: Injections,
+    /// The operations that fail during the simulated transition (`--op-fail`).
     op_fail: Vec<OpSpec>,
-    /// The result of [`effective_time`].
+    /// The simulated time in seconds since 1970, and the line that announces it, if any.
     time: (i64, Option<String>),
     /// Whether the next block needs a blank line before it.
     printed: bool,
@@ -110,6 +112,7 @@ impl Run {
         }
     }
 
+    /// Prints text, separated from earlier output by a blank line.
     fn block(&mut self, out: &mut Out, text: &str) {
         if self.printed {
             self.print(out, "\n");
@@ -118,7 +121,7 @@ impl Run {
     }
 
     fn print_time(&mut self, out: &mut Out) {
-        // No blank line follows this line.
+        // Restore `printed`, so that this line alone causes no blank line before the next block.
         let printed = self.printed;
         if let Some(line) = self.time.1.clone() {
             self.print(out, &format!("{line}\n"));
@@ -137,7 +140,7 @@ impl Run {
         let mut view = self.view();
         let banner = header(&view.sched);
         if !banner.is_empty() {
-            // A blank line follows the maintenance mode banner.
+            // This sets `printed`, so a blank line follows the banner.
             self.print(out, &banner);
         }
         self.status(out, &mut view, "Current cluster status", true);
@@ -173,8 +176,8 @@ impl Run {
         if self.invalid { Err(Fail::silent(CrmExit::Error)) } else { Ok(()) }
     }
 
-    /// Calculates, prints and optionally simulates the transition. Messages about the state have
-    /// already been logged.
+    /// Calculates, prints and optionally simulates the transition. The scheduler's messages in
+    /// `state` have already been logged, so only new ones are logged here.
     fn plan(
         &mut self,
         parsed: &Parsed,
@@ -235,7 +238,8 @@ impl Run {
         }
     }
 
-    /// Prints the cluster status. Pending operations are shown only `before` the transition.
+    /// Prints the cluster status. `before` is set for the status before the transition; only that
+    /// one shows pending operations.
     fn status(&mut self, out: &mut Out, view: &mut View, title: &str, before: bool) {
         let style = Style { v3: true, pending: before, description: true, ..Style::default() };
         let text = view.sched.status_block(title, style);

@@ -135,6 +135,7 @@ fn score_element(line: &ScoreLine) -> Option<Element> {
     })
 }
 
+/// Adds a `<NAME>VALUE</NAME>` child for each utilization value.
 fn with_values(mut element: Element, values: &[(impl AsRef<str>, i64)]) -> Element {
     for (name, value) in values {
         // A utilization attribute's name may not be a valid XML name.

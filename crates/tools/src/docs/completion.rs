@@ -8,6 +8,7 @@ use base::options::{Arg, Opt, Table};
 
 /// How to complete an option's argument.
 enum Values {
+    /// With one of these words.
     Words(Vec<&'static str>),
     /// With the output of a shell command.
     Command(&'static str),
@@ -102,6 +103,8 @@ pub(super) fn zsh(table: &Table) -> String {
             Values::File => "_files".to_owned(),
             Values::Any => " ".to_owned(),
         };
+        // `join` and `inline` are zsh's suffixes for how a short and a long option take an
+        // argument.
         let (arg, join, inline) = match option.arg {
             Arg::None => (String::new(), "", ""),
             Arg::Required(arg) => (format!(":{arg}:{action}"), "+", "="),

@@ -28,6 +28,7 @@ fn escaped(text: &str) -> String {
     out
 }
 
+/// Writes the title line and the NAME section. `what` is the one-line summary.
 fn head(out: &mut String, name: &str, section: u8, what: &str) {
     let _ = writeln!(out, ".TH {} {section} \"\" Quorate \"Pacemaker\"", name.to_uppercase());
     let _ = writeln!(out, ".SH NAME\n{} \\- {}", escaped(name), escaped(what));

@@ -224,6 +224,7 @@ fn verdict_lines(baseline: &Baseline, verdict: &Verdict, detail: bool, lines: &m
     } else {
         lines.push(format!("LOST  {failed}{facts}: {} lost", verdict.lost.len()));
     }
+    // Group the losses: (only demoted rather than stopped, reason, resources).
     let mut causes: Vec<(bool, &str, Vec<String>)> = Vec::new();
     for loss in &verdict.lost {
         let was = list(&words(&loss.was));

@@ -138,7 +138,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     Ok(if all_well { CrmExit::Ok } else { CrmExit::Error })
 }
 
-/// "alpha", "alpha (Promoted)"
+/// Lists the nodes on which a resource runs, such as "n1 (Promoted)", or returns "nowhere".
 fn places(places: &[(EcoString, Role)]) -> String {
     let words: Vec<String> = places
         .iter()
@@ -150,6 +150,7 @@ fn places(places: &[(EcoString, Role)]) -> String {
     if words.is_empty() { "nowhere".into() } else { list(&words) }
 }
 
+/// Formats the report. `all` adds the final placement of every resource.
 fn text(report: &Report, all: bool) -> String {
     let mut lines: Vec<String> = Vec::new();
     if !report.events.is_empty() {

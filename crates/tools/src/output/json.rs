@@ -1,4 +1,5 @@
-//! Converts the XML result document for `--output-as=json`. `docs/reference.md` describes the format.
+//! Converts the XML result document for `--output-as=json`. `docs/reference.md` describes the
+//! format.
 
 use base::{CrmExit, Json};
 use xml::{Element, Node};

@@ -1,4 +1,4 @@
-//! `--fence`, `--reboot`, `--unfence`, `--confirm`.
+//! `--fence`, `--reboot`, `--unfence` and `--confirm`: send a fencing request to the fencer.
 
 use base::CrmExit;
 use pacemaker_client::fenced::{Fence, Fenced, options};

@@ -13,6 +13,7 @@ use xml::Element;
 use super::client_failure;
 use crate::output::{Fail, Out};
 
+/// The fencing history of `target` (`*` or empty for all nodes): pending events, then newest first.
 fn events(fencer: &mut Fenced, target: &str, timeout: u32) -> Result<Vec<FenceEvent>, Fail> {
     let target = (target != "*" && !target.is_empty()).then_some(target);
     let records = fencer.history(target, timeout).map_err(|error| client_failure(&error))?;
@@ -26,7 +27,8 @@ fn events(fencer: &mut Fenced, target: &str, timeout: u32) -> Result<Vec<FenceEv
     Ok(events)
 }
 
-/// Describes a fencing event in the format of `stonith_admin`.
+/// Describes a fencing event in the format of `stonith_admin`. `last` labels its time as
+/// `last-successful` or `last-failed` instead of `completed`.
 fn describe(event: &FenceEvent, last: bool) -> String {
     let action = match event.action.as_str() {
         "off" => "turning off",

@@ -59,7 +59,7 @@ pub(super) fn parameters(parsed: &Parsed) -> Result<BTreeMap<String, String>, Fa
     Ok(params)
 }
 
-/// `--register-level`, `--deregister-level`.
+/// Adds or removes a fencing level. `name` is `register-level` or `deregister-level`.
 pub(super) fn level(
     parsed: &Parsed,
     out: &mut Out,
