@@ -1,8 +1,12 @@
 //! Authenticates requests and decides their role.
 //!
-//! Handlers use three extractors: [`Caller`], [`Auth`] and [`Peer`]. The server rejects a request
-//! without a valid session or token unless its route is in [`PUBLIC`]. It also applies the rule
-//! against cross-site requests, and ends an event stream when its session or token ends.
+//! Handlers use three axum extractors: [`Caller`], [`Auth`] and [`Peer`]. The server rejects a
+//! request without a valid session or token unless its route is in [`PUBLIC`]. It also rejects
+//! cross-site requests other than GET and HEAD, and ends an event stream when its session or token
+//! ends.
+//!
+//! A "token" is an API token here. A "wall screen" is an unattended, read-only browser display that
+//! logs in with a token instead of a password.
 
 mod caller;
 mod error;
@@ -35,7 +39,7 @@ use sessions::{LoginLimit, SessionId, Sessions};
 use token::Claims;
 pub use token::{LIFETIME_MAX, TokenKey, parse_lifetime};
 
-/// The routes that need no session or token. A final `*` matches any rest. GET includes HEAD.
+/// The routes that need no session or token. A final `*` matches any suffix. GET includes HEAD.
 pub const PUBLIC: &[(Method, &str)] = &[
     (Method::GET, "/login"),
     (Method::POST, "/login"),
@@ -51,6 +55,7 @@ pub const PUBLIC: &[(Method, &str)] = &[
 const COOKIE: &str = "__Host-quorate";
 /// How long a user's groups are cached.
 const GROUPS_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long the CIB that [`Auth::observe`] receives may lag behind a change of the token list.
 const SNAPSHOT_DELAY_MAX: Duration = Duration::from_secs(10);
 
 /// An extractor: the client's address.
@@ -76,7 +81,7 @@ impl IntoResponseParts for SetCookie {
     }
 }
 
-/// What a request presents.
+/// The session cookie or token that a request carries. It is not verified yet.
 #[derive(Clone)]
 pub enum Credential {
     Session(SessionId),
@@ -140,7 +145,8 @@ impl Auth {
         self.state().key = Some(key);
     }
 
-    /// Takes ACLs and the list of tokens from a complete CIB. Cheap if only the status changed.
+    /// Updates the ACLs and the token list from an unfiltered CIB. Cheap if only the status
+    /// changed.
     pub fn observe(&self, cib: &Element) {
         let mut state = self.state();
         let is_known = state.cib.as_ref().is_some_and(|known| {
@@ -187,6 +193,7 @@ impl Auth {
         match verdict {
             Verdict::Accepted(user) => {
                 notice!("Accepted the login of {user} from {address}");
+                // The `s` ensures that a session cookie never starts with `token::PREFIX`.
                 let cookie = format!("s{}", token::random::<32>()?);
                 let mut state = self.state();
                 state.limit.record_success(started, address);
@@ -262,7 +269,8 @@ impl Auth {
         self.change_tokens(move || registry::remove(&name, caller.acting_user())).await
     }
 
-    /// Runs a change of the list, and applies it to this process before the caller gets a response.
+    /// Changes the token list in the CIB. Then reads the CIB again, so that this process applies
+    /// the change before the caller gets a response.
     async fn change_tokens<T: Send + 'static>(
         &self,
         change: impl FnOnce() -> Result<T, AuthError> + Send + 'static,
@@ -287,7 +295,7 @@ impl Auth {
         }
     }
 
-    /// Determines who a credential stands for now.
+    /// Verifies a credential, and returns its user or token with the current role.
     ///
     /// # Errors
     /// `SessionEnded` or `InvalidToken`.
@@ -313,6 +321,7 @@ impl Auth {
         Ok(caller)
     }
 
+    /// The content of a token that is correctly signed, has not expired and was not removed.
     fn claims(&self, token: &str) -> Result<Claims, AuthError> {
         let state = self.state();
         let is_accepted = |claims: &Claims| {

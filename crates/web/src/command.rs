@@ -121,6 +121,7 @@ pub fn main(args: &[String]) -> i32 {
 
 fn web(parsed: &Parsed) -> Result<(), Failure> {
     let words: Vec<&str> = parsed.rest.iter().map(String::as_str).collect();
+    // The second value is true if no option was given.
     match (&words[..], parsed.items.is_empty()) {
         ([], _) => {
             let tls = addresses(parsed, "listen", TLS_PORT)?;

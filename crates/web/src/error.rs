@@ -14,6 +14,8 @@ pub const CONTENT_TYPE: &str = "application/problem+json";
 
 pub type Result<T> = std::result::Result<T, Error>;
 
+/// Defines `ErrorKind`. Each row has the HTTP status, the name in the error's `type`, the title and
+/// the default advice.
 macro_rules! kinds {
     ($($kind:ident = ($status:literal, $word:literal, $title:literal, $help:literal),)*) => {
         /// The types of errors that `/api/errors` lists.
@@ -61,7 +63,7 @@ impl ErrorKind {
         StatusCode::from_u16(self.row().0).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
     }
 
-    /// The fragment of the error's `type`.
+    /// The kind's name in the API. The error's `type` is `/api/errors#WORD`.
     pub fn word(self) -> &'static str {
         self.row().1
     }
@@ -142,12 +144,14 @@ impl Error {
         Error { help: help.into(), ..self }
     }
 
-    /// The JSON field or the parameter `at` is invalid.
+    /// The JSON field or the parameter `at` is invalid. `""` means the whole body, and `"?"` the
+    /// whole query.
     pub fn invalid(at: impl Into<String>, detail: impl Into<String>) -> Error {
         Error::new(ErrorKind::Invalid, detail).at(at)
     }
 
-    /// There is no `what` ("node", "resource") with this name.
+    /// A 404 error: no `what` ("node", "resource") has this name. It suggests similar `known`
+    /// names.
     pub fn unknown<'a>(what: &str, name: &str, known: impl IntoIterator<Item = &'a str>) -> Error {
         let shown: String = name.chars().take(NAME_SHOWN_MAX).collect();
         let mut error = Error::new(ErrorKind::Unknown, format!("There is no {what} `{shown}`."));
@@ -167,6 +171,7 @@ impl Error {
         self
     }
 
+    /// A 429 error: the client must wait before it retries.
     pub fn slower(detail: impl Into<String>, retry_after_s: u64) -> Error {
         let mut error = Error::new(ErrorKind::Slower, detail);
         error.more.retry_after_s = Some(retry_after_s);

@@ -56,11 +56,13 @@ fn reply(result: Result<&'static str, &'static str>) -> Reply {
     }
 }
 
+/// The error is the body of the 503 response.
 fn check_node(snapshot: &Snapshot) -> Result<(), &'static str> {
     if !snapshot.readings.is_running() {
         return Err("down\n");
     }
-    // With `no-quorum-policy=ignore` the problem's level is `watch`, and the node keeps its traffic.
+    // With `no-quorum-policy=ignore` the problem's level is `watch`, and the node keeps its
+    // traffic.
     if snapshot.problems.iter().any(|it| it.kind == Kind::NoQuorum && it.level == Level::Act) {
         return Err("no-quorum\n");
     }

@@ -1,4 +1,4 @@
-//! The page, the HTTP API and the metrics.
+//! `quorate web`: the web interface (called "the page"), the HTTP API and the metrics.
 //!
 //! [`command`] starts the [`server`], which authenticates each request with [`auth`] and passes it
 //! to the routers that `routes` mounts.

@@ -68,7 +68,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Counts what happens between scrapes.
+/// Updates the counters from each new snapshot, so that they include events between scrapes.
 async fn count(metrics: Arc<Metrics>) {
     let mut snapshots = metrics.snapshots.clone();
     loop {

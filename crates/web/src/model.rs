@@ -1,4 +1,6 @@
 //! The cluster as the API and the page show it. No value of these types contains a secret.
+//!
+//! The doc comments of types that derive `ToSchema` are published in the OpenAPI description.
 
 mod agent;
 pub(crate) mod build;

@@ -1,9 +1,11 @@
-//! The page: HTML that works without JavaScript, and an event stream that keeps it current.
+//! The web interface, called "the page": HTML that works without JavaScript, and a stream of
+//! server-sent events that keeps it current.
 //!
-//! A request is parsed into an `address`. `views` returns its rendering, which `load` makes from
-//! the services and one of the view modules (`now`, `resource`, `node`, `timeline`, `changes`,
-//! `find`). The view modules do no I/O. `live` sends the fragments of a view that changed. `forms`
-//! handles edit, plan and commit.
+//! A view is one screen, such as the overview or a resource. `address` parses a request into the
+//! view that it names, and `views` caches the rendered views. `load` fetches a view's data from
+//! `crate::services` and passes it to a view module (`now`, `resource`, `node`, `timeline`,
+//! `changes`, `find`). The view modules do no I/O. `live` sends the fragments of a view that
+//! changed. `forms` handles edit, plan and commit.
 
 mod action;
 mod address;
@@ -50,7 +52,7 @@ use views::Views;
 /// Without JavaScript, the elapsed times of a page are at most this old.
 const MAX_AGE: Duration = Duration::from_secs(1);
 
-/// The routes of the page. They need the server's guard.
+/// The routes of the page. They rely on `server::guard` to authenticate requests.
 pub fn router(state: AppState) -> Router {
     let views =
         address::PATHS.into_iter().fold(Router::new(), |all, path| all.route(path, get(show)));

@@ -1,4 +1,6 @@
-//! The only way to change the cluster: make a plan, read it, commit it.
+//! The page and the API change the cluster only through plans. A client submits operations, reviews
+//! the plan that predicts their effect, and commits it. The cluster is "at rest" once it has no
+//! action left to execute.
 
 mod access;
 mod commands;
@@ -23,7 +25,8 @@ pub const OPS_MAX: usize = 100;
 /// The longest time that a commit's response can be delayed.
 pub const WAIT_MAX: Duration = Duration::from_secs(600);
 
-/// Works out what the operations would do. Errors point to `/do/INDEX/MEMBER`.
+/// Makes a plan for the operations. Errors locate their cause in the API's request body, with the
+/// JSON pointer `/do/INDEX/FIELD`.
 pub async fn plan(state: &AppState, caller: &Caller, ops: Vec<Op>) -> Result<Plan> {
     access::require_roles(caller, &ops)?;
     if !(1..=OPS_MAX).contains(&ops.len()) {

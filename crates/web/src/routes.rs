@@ -5,8 +5,8 @@ use crate::server::Routes;
 use crate::state::AppState;
 use crate::{api, metrics, page, watcher};
 
-/// Runs inside the server's runtime. The server puts `tls` behind its guard; `metrics` needs no
-/// login.
+/// Must be called inside the Tokio runtime. The server authenticates the requests for `tls`;
+/// `metrics` needs no login.
 pub fn start(auth: &Auth) -> Result<Routes, String> {
     let state = watcher::start().map_err(|error| format!("cannot start a thread: {error}"))?;
     observe(auth, &state);
@@ -15,7 +15,7 @@ pub fn start(auth: &Auth) -> Result<Routes, String> {
     Ok(Routes { tls, metrics })
 }
 
-/// Keeps the ACLs and tokens that `auth` applies current.
+/// Passes each new CIB to `auth`, so that it applies the current ACLs and token list.
 fn observe(auth: &Auth, state: &AppState) {
     let (auth, mut snapshots) = (auth.clone(), state.subscribe());
     snapshots.mark_changed();

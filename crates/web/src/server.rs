@@ -64,7 +64,7 @@ async fn serve(
 ) -> Result<(), String> {
     let mut terminate = signal(SignalKind::terminate()).map_err(cannot_start)?;
     let mut interrupt = signal(SignalKind::interrupt()).map_err(cannot_start)?;
-    // Metrics need no key, so a cluster without one can serve them alone.
+    // Only the TLS port needs keys, so metrics work even if the cluster has no cluster key.
     let keys = if listeners.tls.is_empty() { None } else { Some(fetch_keys().await?) };
     let auth = Auth::default();
     let routes = routes(&auth)?;
@@ -96,7 +96,8 @@ async fn serve(
     Ok(())
 }
 
-/// Puts all routes, and the response to unknown ones, behind the guard. Needs the extension `Peer`.
+/// Applies the checks of `guard` to all routes, including unknown ones. Requests must have the
+/// extension `Peer`.
 pub fn protect(routes: Router, auth: Auth) -> Router {
     // The guard limits bodies by role.
     let routes = routes.layer(DefaultBodyLimit::disable());
@@ -129,6 +130,7 @@ async fn fetch_keys() -> Result<Keys, String> {
     })?
 }
 
+/// Polls the privileged service, and applies new certificates and a new key for API tokens.
 async fn follow_keys(first: Keys, certificates: Arc<Certificates>, auth: Auth) {
     let mut previous = Ok(first);
     loop {

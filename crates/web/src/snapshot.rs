@@ -31,6 +31,7 @@ pub struct Snapshot {
     pub secrets: Arc<Secrets>,
     /// The model of the whole cluster. Use [`Snapshot::visible`] for a caller.
     pub model: Arc<Model>,
+    /// Caches the result of [`Snapshot::visible`] for each user restricted by ACLs.
     by_account: Mutex<HashMap<Account, Visible>>,
 }
 
@@ -55,7 +56,8 @@ impl Snapshot {
         Snapshot::stamped(readings, &mut FirstSeen::default())
     }
 
-    /// Like [`new`](Self::new), and gives new problems the current time.
+    /// Like [`new`](Self::new), but `first_seen` keeps the start times of problems between
+    /// snapshots. New problems get the current time.
     pub fn stamped(readings: Readings, first_seen: &mut FirstSeen) -> Snapshot {
         static SERIAL: AtomicU64 = AtomicU64::new(1);
         let cib = readings.cib.as_deref();
@@ -116,6 +118,7 @@ impl Snapshot {
         }
     }
 
+    /// Builds the model from the part of the CIB that ACLs let a caller read.
     fn partial(&self, readable: Option<Element>) -> Visible {
         let mut cib = readable.unwrap_or_else(|| Element::new("cib"));
         // Without these attributes, the scheduler would report a cluster without quorum and DC.
@@ -158,6 +161,7 @@ fn view_of(cib: &Element, readings: &Readings) -> View {
     View::new(cib.clone(), readings.as_of.s(), Some(live))
 }
 
+/// Runs the scheduler, and derives the model and the problems. `stamp` sets their start times.
 fn evaluate(
     cib: Option<&Element>,
     readings: &Readings,

@@ -19,7 +19,7 @@ mod plans;
 pub(crate) use catalog::Catalog;
 pub(crate) use plans::{Effect, Entry, PlanStore, Progress, Proposal};
 
-/// How long a request waits for a free processor.
+/// How long a request waits for a free worker in [`AppState::compute`].
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(30);
 /// A stream that is this many events behind is closed.
 const BACKLOG_MAX: usize = 1024;
@@ -30,6 +30,7 @@ pub struct Backend {
     pub cib: CibLocation,
     /// The folder of `cib.xml` and of the change journal.
     pub store: PathBuf,
+    /// The journal of events.
     pub journal: Journal,
 }
 
@@ -105,7 +106,7 @@ impl AppState {
         self.0.snapshots.borrow().clone()
     }
 
-    /// Wakes for each new snapshot.
+    /// A receiver that is notified of each new snapshot.
     pub fn subscribe(&self) -> watch::Receiver<Arc<Snapshot>> {
         self.0.snapshots.subscribe()
     }
@@ -128,7 +129,7 @@ impl AppState {
         &self.0.live_events
     }
 
-    /// The longest time without the token since the last call, from one sample per second.
+    /// The longest time without the ring's token since the last call, from one sample per second.
     pub fn take_token_silence(&self) -> Duration {
         Duration::from_millis(self.0.token_silence_ms.swap(0, Ordering::Relaxed))
     }

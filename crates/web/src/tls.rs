@@ -24,7 +24,9 @@ fn provider() -> CryptoProvider {
 
 #[derive(Debug)]
 enum Current {
+    /// Issued by the cluster's certificate authority.
     Issued(Arc<CertifiedKey>),
+    /// The administrator's own.
     Custom(Arc<CertifiedKey>),
 }
 
@@ -33,8 +35,8 @@ enum Current {
 pub struct Certificates(RwLock<Option<Current>>);
 
 impl Certificates {
-    /// Prefers the administrator's own certificate. While its files are invalid, as between the
-    /// renewal of the first and the second, the previous certificate stays in use.
+    /// Prefers the administrator's own certificate. While its files are invalid, for example when a
+    /// renewal has replaced only one of the two, the previous certificate stays in use.
     ///
     /// # Errors
     /// The cluster's certificate is invalid.

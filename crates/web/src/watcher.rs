@@ -1,4 +1,5 @@
-//! The threads that keep the snapshot current. The number of clients does not affect the daemons.
+//! The threads that keep the snapshot current. HTTP clients read the snapshot, so their number does
+//! not affect the load on the daemons.
 
 mod corosync;
 mod daemons;
@@ -27,10 +28,12 @@ use survival::Simulator;
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 /// How often links are read and connections retried.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// Rules and failure timeouts depend on the time.
+/// The longest time between two snapshots, because rules and failure timeouts depend on the time.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(60);
+/// How often the idle snapshot thread returns free memory to the kernel.
 const TRIM_INTERVAL: Duration = Duration::from_secs(5);
-/// After a daemon has blocked the thread for this long, the snapshot is no longer live.
+/// After a daemon has blocked the snapshot thread for this long, the cluster is shown as down on
+/// this node, with its last known state.
 const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What the threads share.
@@ -142,12 +145,14 @@ fn watch(state: &AppState, shared: &Mutex<Shared>, simulator: &Simulator) {
             simulator.consider(&snapshot);
             drop(snapshot);
             published = Some(Instant::now());
-            // A busy, large cluster gets fewer snapshots, which take at most half a processor.
+            // Pause at least as long as the snapshot took, so that a busy, large cluster needs at
+            // most half a processor.
             let took = began.elapsed();
             daemons.pause(PAUSE_MIN.saturating_sub(took).max(took));
         } else {
             if trimmed.elapsed() >= TRIM_INTERVAL {
-                // A resource that starts slowly is recorded as a problem, without a new snapshot.
+                // A slow start becomes a problem event just by lasting, so check for that even
+                // without a new snapshot.
                 problem_events.report(&state.snapshot());
                 heap::trim();
                 trimmed = Instant::now();

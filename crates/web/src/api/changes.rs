@@ -23,7 +23,7 @@ use crate::services::changes::{self as recorded, Selection};
 use crate::services::configuration::{Format, show};
 use crate::state::AppState;
 
-/// The limit on a request, not counting the configurations in it.
+/// The maximum size of a request in bytes, not counting the configurations in it.
 const REQUEST_MAX: usize = 1 << 20;
 const CONFIGURATION_MAX: usize = 16 << 20;
 
@@ -122,7 +122,8 @@ pub(super) async fn commit(
     Ok((if commit.at_rest { StatusCode::OK } else { StatusCode::ACCEPTED }, Json(commit)))
 }
 
-/// RFC 7240 requires ignoring preferences that are unknown or invalid.
+/// The time in `Prefer: wait=SECONDS`, or zero. RFC 7240 requires ignoring preferences that are
+/// unknown or invalid.
 fn preferred_wait(headers: &HeaderMap) -> Duration {
     let values = headers.get_all("prefer").into_iter().filter_map(|value| value.to_str().ok());
     let seconds = values.flat_map(|value| value.split([',', ';'])).find_map(|preference| {
@@ -148,6 +149,7 @@ pub(super) async fn changes(
         objects: query.list("object"),
         before: query.one("after")?,
         number: None,
+        // The extra item shows whether a next page exists.
         limit: Some(paging.limit + 1),
     };
     let all = recorded::list(&state, &caller, selection).await?;

@@ -24,7 +24,7 @@ pub(super) const STREAM: &str = "text/event-stream";
 /// In order of preference.
 const FORMATS: [&str; 4] = [JSON, TEXT, XML, STREAM];
 
-/// An extension of the request: the format to respond in.
+/// The media type to respond with. [`apply`] passes it to handlers as a request extension.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Accepted(pub &'static str);
 
@@ -76,6 +76,8 @@ impl Conventions {
     }
 }
 
+/// The middleware that applies the rules. While the cluster is down on this node or has no quorum,
+/// it adds the header `Quorate-As-Of` with the time at which the state was read.
 pub(super) async fn apply(
     State(conventions): State<Arc<Conventions>>,
     mut request: Request,
@@ -110,7 +112,7 @@ pub(super) fn has_type(headers: &HeaderMap, wanted: &str) -> bool {
         .is_some_and(|it| it.trim().eq_ignore_ascii_case(wanted))
 }
 
-/// Replaces the plain errors of axum's router and extractors.
+/// Replaces the plain-text errors of axum's router and extractors with RFC 9457 problem documents.
 fn as_problem(response: Response) -> Response {
     let error = match response.status() {
         _ if has_type(response.headers(), error::CONTENT_TYPE) => return response,
@@ -130,6 +132,7 @@ fn as_problem(response: Response) -> Response {
     problem
 }
 
+/// Adds an ETag. The response becomes 304 if the request's `If-None-Match` lists it.
 async fn with_etag(response: Response, known: Option<HeaderValue>) -> Response {
     let (mut parts, body) = response.into_parts();
     let Ok(bytes) = to_bytes(body, usize::MAX).await else {
@@ -167,6 +170,8 @@ fn negotiate(headers: &HeaderMap, offered: &[&'static str]) -> Option<&'static s
     if ranges.is_empty() || rating("text/html").and(rating("*/*")).is_some() {
         return offered.first().copied();
     }
+    // Each item is a format, its q-value, and whether `Accept` names it exactly. `max_by` returns
+    // the last of equal items, so the reversed order favours the first offered format.
     let rated = offered.iter().rev().filter_map(|format| {
         let family = format!("{}/*", format.split('/').next()?);
         let exact = rating(format);

@@ -1,4 +1,4 @@
-//! Completes the OpenAPI description with what holds for every route.
+//! Adds the parts that all routes share to the OpenAPI description: authentication and errors.
 
 use serde_json::{Value, json};
 use utoipa::OpenApi;

@@ -1,4 +1,4 @@
-//! `explain`, `whatif` and `survive`, with the JSON of the commands.
+//! The routes for `quorate explain`, `whatif` and `survive`. They return the commands' JSON output.
 
 use axum::extract::{Path, State};
 use axum::http::header::CONTENT_TYPE;
@@ -67,6 +67,8 @@ pub(super) async fn whatif(
         ticket_revoke: query.list("ticket_revoke"),
         configuration: None,
     };
+    // An unknown node or resource comes from the query, not the path, so the status is 400, not
+    // 404.
     let in_query =
         |error: Error| if error.kind == ErrorKind::Unknown { error.at("?") } else { error };
     Ok(respond(&insight::whatif(&state, &caller, events).await.map_err(in_query)?.json))

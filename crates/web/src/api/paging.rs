@@ -40,7 +40,8 @@ impl Paging {
         Ok(Paging { limit, after: query.one("after")? })
     }
 
-    /// Responds with the first of `items`. `cursor` returns the `after` that follows an item.
+    /// Responds with the first `limit` of `items`. `cursor` receives the page's last item, and
+    /// returns the value of `after` for the next page.
     pub fn first<T: Serialize>(
         &self,
         query: &Query,
@@ -59,7 +60,8 @@ impl Paging {
     }
 }
 
-/// Responds with a page of a list whose items have unique keys.
+/// Responds with a page of a list whose items have unique keys. The cursor `after` is
+/// `POSITION:KEY` of the previous page's last item, in Base64.
 pub(super) fn page<T: Serialize>(
     query: &Query,
     items: impl IntoIterator<Item = T>,
@@ -77,7 +79,7 @@ pub(super) fn page<T: Serialize>(
             else {
                 return Err(Error::invalid("after", "`after` is not a value from `next`."));
             };
-            // If the last item is gone, its successor has its position.
+            // If that item was removed meanwhile, the next item has moved up to its position.
             items.iter().position(|it| key(it) == last).map_or(position, |found| found + 1)
         }
     };

@@ -1,4 +1,4 @@
-//! Parses query parameters and JSON bodies. Errors name the parameter or member.
+//! Parses query parameters and JSON bodies. Errors name the parameter or JSON field.
 
 use std::fmt::Display;
 use std::str::FromStr;
@@ -14,7 +14,8 @@ use crate::error::{Error, ErrorKind, Result};
 /// The most values that the parameters of one request may have.
 const VALUES_MAX: usize = 256;
 
-/// An extractor. It has only parameters that the route describes.
+/// An axum extractor for the query. It contains only parameters that the route's OpenAPI
+/// description lists, because the middleware in `conventions` rejects others.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Query {
     /// The path below the API's base.
@@ -75,7 +76,8 @@ impl Query {
         self.values(name).flat_map(|value| value.split(',')).map(str::to_owned).collect()
     }
 
-    /// Like [`list`](Self::list), for a parameter whose values are the words of `all`.
+    /// Like [`list`](Self::list), for a parameter whose values name variants of an enum. `all`
+    /// lists the variants, and `word` returns the name of one.
     pub fn words<T: Copy>(
         &self,
         name: &str,
@@ -98,7 +100,7 @@ pub(super) fn passes<T: PartialEq>(filter: &[T], value: &T) -> bool {
     filter.is_empty() || filter.contains(value)
 }
 
-/// Converts the JSON object at the pointer `at`.
+/// Deserializes a JSON object. `at` is its JSON pointer in the body, for errors.
 pub(super) fn object<T: DeserializeOwned>(value: Value, at: &str) -> Result<T> {
     // serde would also accept an array with the members' values.
     if !value.is_object() {

@@ -1,4 +1,4 @@
-//! The pages `/api/` and `/api/errors`.
+//! The API's reference pages: `/api/` lists the routes, and `/api/errors` the error types.
 
 use axum::response::Html;
 use maud::{DOCTYPE, Markup, html};
@@ -54,6 +54,7 @@ pub(super) fn routes(description: &Value) -> Html<String> {
     page("HTTP API", &content)
 }
 
+/// An example `curl` command for an operation.
 fn curl(description: &Value, path: &str, method: &str, operation: &Value) -> String {
     let mut path = path.to_owned();
     for parameter in operation["parameters"].as_array().into_iter().flatten() {
@@ -76,6 +77,7 @@ fn curl(description: &Value, path: &str, method: &str, operation: &Value) -> Str
 
 pub(super) fn errors() -> Html<String> {
     let kinds = ErrorKind::ALL;
+    // Some kinds share a word, and therefore a section.
     let is_first =
         |kind: &&ErrorKind| kinds.iter().find(|it| it.word() == kind.word()) == Some(kind);
     let content = html! {

@@ -1,4 +1,4 @@
-//! The caller, and the tokens.
+//! The routes that show the caller's identity and manage API tokens.
 
 use std::time::Duration;
 

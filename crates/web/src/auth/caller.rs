@@ -78,8 +78,8 @@ impl Caller {
         self.account.as_ref().filter(|account| acl::applies(cib, &account.name))
     }
 
-    /// The part of the complete CIB that the caller may read; `None` if that is nothing. It still
-    /// contains secrets.
+    /// The part of the unfiltered `cib` that the caller may read; `None` if that is nothing.
+    /// Secrets are not masked.
     pub fn readable(&self, cib: &Element) -> Option<Element> {
         match self.restricted(cib) {
             Some(account) => acl::readable(cib, &account.name, &account.groups),

@@ -13,7 +13,8 @@ pub enum AuthError {
     SessionEnded,
     #[error("The token is invalid, has expired, or was removed.")]
     InvalidToken,
-    /// Does not say which, so that a client cannot find out which accounts exist.
+    /// Covers a wrong name, a wrong password and a user outside `haclient` alike, so that a client
+    /// cannot find out which accounts exist.
     #[error("The user name or the password is wrong, or the user is not in the group haclient.")]
     WrongPassword,
     #[error("Too many failed logins from this address.")]

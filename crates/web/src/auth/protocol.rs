@@ -34,10 +34,11 @@ pub struct Login {
 
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Verdict {
-    /// Has the name as the user database spells it, which ACLs refer to.
+    /// The user's name as the user database spells it. ACLs refer to that spelling.
     Accepted(String),
-    /// Has the reason, for the log.
+    /// The reason, for the log.
     Rejected(String),
+    /// Why the password could not be checked.
     Unavailable(String),
 }
 
@@ -45,6 +46,7 @@ pub enum Verdict {
 /// authority can be computed from them.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Keys {
+    /// Signs and verifies API tokens.
     pub token_key: [u8; 32],
     /// Issued by the cluster's certificate authority.
     pub issued: Identity,

@@ -1,7 +1,8 @@
-//! The list of tokens, a property set in the configuration. It holds no secret.
+//! The list of API tokens, stored as a cluster property set in the CIB. It holds no secret.
 //!
-//! A token is valid only while it is listed, so a list that is lost or replaced cannot bring back a
-//! removed token. A node whose configuration is older than the token accepts it by its signature.
+//! A token is valid only while it is listed, so losing or replacing the list cannot make a removed
+//! token valid again. The exception is a node whose configuration is older than the token: it
+//! cannot list the token yet, so it checks only the signature and the expiry.
 
 use std::time::Duration;
 

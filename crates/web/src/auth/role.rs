@@ -125,6 +125,7 @@ mod tests {
     fn roles_and_fencing_follow_the_acls() {
         let target_role = ("write", "//nvpair[@name='target-role']");
         let n2 = "//node[@uname='n2']";
+        // The ACL permissions, the resulting role, and whether n1, N2 and remote may be fenced.
         let cases: [(&[(&str, &str)], Role, [bool; 3]); 8] = [
             (&[], Role::Read, [false; 3]),
             (&[("read", "/cib")], Role::Read, [false; 3]),

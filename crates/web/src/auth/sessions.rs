@@ -1,4 +1,5 @@
-//! Core: the sessions of users who have logged in, and the limit on failed logins.
+//! The sessions of users who have logged in, and the limit on failed logins. This module does no
+//! I/O: the caller passes in the time.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
@@ -14,7 +15,8 @@ const FAILURE_WINDOW: Duration = Duration::from_secs(60);
 /// Bounds the memory. Further addresses are rejected until entries expire.
 const ADDRESSES_MAX: usize = 10_000;
 
-/// The digest of a session cookie. The table holds no cookie, and lookup times reveal none.
+/// The SHA-256 digest of a session cookie. Only digests are stored, so neither the table nor the
+/// timing of a lookup reveals a cookie.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct SessionId([u8; 32]);
 
@@ -77,7 +79,8 @@ pub fn network_of(address: IpAddr) -> IpAddr {
     }
 }
 
-/// An attempt counts as failed from its start, so that parallel attempts cannot exceed the limit.
+/// The start times of recent failed logins, by [`network_of`] the client. An attempt counts as
+/// failed from its start, so that parallel attempts cannot exceed the limit.
 #[derive(Default)]
 pub struct LoginLimit(HashMap<IpAddr, Vec<Instant>>);
 
@@ -103,8 +106,8 @@ impl LoginLimit {
         Ok(())
     }
 
-    /// Stops counting the attempt that began at `started`. Earlier failures still count: otherwise a
-    /// user could guess other users' passwords between logins of their own.
+    /// Stops counting the attempt that began at `started`. Earlier failures still count: otherwise
+    /// a user could guess other users' passwords between logins of their own.
     pub fn record_success(&mut self, started: Instant, address: IpAddr) {
         let Some(times) = self.0.get_mut(&network_of(address)) else { return };
         if let Some(position) = times.iter().position(|time| *time == started) {

@@ -1,4 +1,4 @@
-//! The format of tokens: `quorate_CLAIMS.SIGNATURE`, both parts in URL-safe Base64.
+//! The format of API tokens: `quorate_CLAIMS.SIGNATURE`, both parts in URL-safe Base64.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ const NAME_MAX: usize = 64;
 /// A configuration's `admin_epoch` and `epoch`.
 pub type ConfigurationVersion = (u64, u64);
 
-/// What a token says about itself.
+/// The signed content of a token.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Claims {
     pub name: String,
@@ -30,7 +30,7 @@ pub struct Claims {
     pub expires: i64,
     /// The user whose ACLs apply.
     pub user: Option<String>,
-    /// A configuration that lists the token.
+    /// The configuration's version just after the token was added. Older ones cannot list it.
     pub listed_in: ConfigurationVersion,
 }
 

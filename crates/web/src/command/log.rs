@@ -12,7 +12,7 @@ impl Sink for Stderr {
     }
 
     fn write(&self, record: &Record<'_>) {
-        // Text from a client must not start a line of its own.
+        // Control characters are replaced, so that text from a client cannot forge a log line.
         let message = record.message.to_string().replace(char::is_control, "\u{fffd}");
         let line = format!("{}: {message}\n", record.priority.as_str());
         let _ = std::io::stderr().write_all(line.as_bytes());

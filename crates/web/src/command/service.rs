@@ -24,7 +24,8 @@ use crate::tls::names;
 
 /// The subcommand that runs [`check_login`].
 pub const CHECK_LOGIN: &str = "check-login";
-/// Not 0, so that a PAM module that calls `exit` cannot accept a login.
+/// The exit status of [`check_login`] for a correct password. It is not 0, so that a PAM module
+/// that calls `exit(0)` cannot accept a login.
 const EXIT_ACCEPTED: i32 = 10;
 const EXIT_REJECTED: i32 = 11;
 const EXIT_UNAVAILABLE: i32 = 12;
@@ -34,7 +35,8 @@ const FILE_MAX: u64 = 128 << 10;
 const IO_TIMEOUT: Duration = Duration::from_secs(5);
 const CONNECTIONS_MAX: usize = 64;
 const LOGINS_MAX: usize = 16;
-/// About as long as PAM delays a wrong password, so that the response time does not reveal who is in haclient.
+/// Delays the rejection of a user outside haclient about as long as PAM delays a wrong password, so
+/// that the response time does not reveal who is in the group.
 const REJECTION_DELAY: Duration = Duration::from_secs(3);
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(30 * 86_400);
 
@@ -47,6 +49,7 @@ struct Issued {
 }
 
 struct Service {
+    /// The uid of `hacluster`.
     cluster_uid: u32,
     logins: Semaphore,
     issued: Mutex<Option<Issued>>,
@@ -94,7 +97,7 @@ fn listen(cluster_uid: u32) -> io::Result<UnixListener> {
     if let Some(folder) = path.parent() {
         fs::DirBuilder::new().recursive(true).mode(0o755).create(folder)?;
     }
-    // If a stale socket remains, binding reports it.
+    // If a stale socket cannot be removed, `bind` reports the error.
     let _ = fs::remove_file(path);
     let previous = umask(Mode::from_raw_mode(0o177));
     let listener = UnixListener::bind(path);
@@ -130,7 +133,8 @@ impl Service {
         let Ok(_permit) = self.logins.try_acquire() else {
             return Verdict::Unavailable("too many logins at once".into());
         };
-        // Checked first, so that this service cannot be used to guess other passwords.
+        // Membership is checked before PAM, so that this service cannot be used to guess the
+        // passwords of other accounts, such as root.
         let is_member = |user: &String| {
             account::groups_of_user(user).iter().any(|group| group == account::DAEMON_GROUP)
         };
@@ -169,6 +173,7 @@ impl Service {
     }
 }
 
+/// The administrator's own certificate and key; `None` if neither file exists.
 fn custom_identity() -> Option<Result<Identity, String>> {
     let read = |path: &paths::HostPath| {
         let mut bytes = Vec::new();
@@ -185,7 +190,8 @@ fn custom_identity() -> Option<Result<Identity, String>> {
     exists.then(|| Ok(Identity { chain: read(chain)?, key: read(key)? }))
 }
 
-/// Runs PAM in a child process, since its modules may block, crash or leak. Returns the exit status.
+/// Runs PAM in a child process, since its modules may block, crash or leak. Returns the exit
+/// status, or `None` if a signal ended the child.
 fn run_check(login: &Login) -> io::Result<Option<i32>> {
     let input = serde_json::to_vec(login)?;
     let mut command = Command::new("/proc/self/exe");
@@ -196,9 +202,10 @@ fn run_check(login: &Login) -> io::Result<Option<i32>> {
     Ok(child.wait()?.code())
 }
 
-/// The child's entry point.
+/// The entry point of the child process that `run_check` starts. Reads a [`Login`] from standard
+/// input, and returns one of the `EXIT_` statuses.
 pub fn check_login() -> i32 {
-    // A thread, because PAM modules use SIGALRM themselves.
+    // The timeout uses a thread instead of `alarm`, because PAM modules use SIGALRM themselves.
     std::thread::spawn(|| {
         std::thread::sleep(LOGIN_TIMEOUT);
         let _ = nix::sys::signal::raise(nix::sys::signal::SIGKILL);

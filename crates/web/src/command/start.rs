@@ -21,11 +21,11 @@ use crate::server::{self, Listeners};
 
 /// The subcommand of the privileged service.
 pub const SERVICE: &str = "auth-service";
-/// Its argument to exit when standard input ends.
+/// An argument of that subcommand: exit when standard input closes, that is, with the parent.
 pub const AS_CHILD: &str = "child";
 const SERVICE_TIMEOUT: Duration = Duration::from_secs(60);
 const BACKLOG: i32 = 512;
-/// More than the connections of both ports.
+/// The limit on open files. It exceeds the connection limits of the TLS and metrics ports together.
 const FILES_WANTED: u64 = 4096;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,6 +35,7 @@ pub enum Address {
     One(SocketAddr),
 }
 
+/// The uid and gid of `hacluster`.
 fn cluster_ids() -> Result<(Uid, Gid), String> {
     let ids = account::daemon_ids().map(|(uid, gid)| (Uid::from_raw(uid), Gid::from_raw(gid)));
     ids.ok_or_else(|| "this host has no user hacluster. Run `quorate install`".into())
@@ -58,6 +59,7 @@ pub fn server(tls: &[Address], metrics: &[Address]) -> Result<(), String> {
     }
     let bind_all = |addresses: &[Address]| addresses.iter().map(bind).collect::<Result<_, _>>();
     let listeners = Listeners { tls: bind_all(tls)?, metrics: bind_all(metrics)? };
+    // With `QUORATE_ROOT`, the service's files are relocated, so it can start without root.
     let may_start_service = is_root || base::paths::is_relocated();
     let needs_service = !tls.is_empty() && !service::is_running();
     let _child = (may_start_service && needs_service).then(start_service).transpose()?;

@@ -1,4 +1,5 @@
-//! The counters. They start at 0 with the process, and follow the snapshots.
+//! The counters of downtime, recoveries and fencing. They start at 0 with the process, and are
+//! updated from each snapshot.
 //!
 //! Each series exists before its first increase, because Prometheus cannot see an increase from a
 //! missing series.
@@ -20,17 +21,18 @@ type Place = (String, String);
 
 #[derive(Default)]
 pub struct Counters {
+    /// The total downtime of each resource.
     away: BTreeMap<String, Duration>,
-    /// The resources that are unavailable now, and until when that is counted in `away`.
+    /// The resources that are unavailable now, and the time up to which their downtime is counted.
     unavailable: Option<(HashSet<String>, Instant)>,
     recoveries: BTreeMap<Place, u32>,
-    /// `None` if the last snapshot was not live.
+    /// The fail counts of the last snapshot; `None` if the cluster was down or had no quorum.
     fail_counts: Option<BTreeMap<Place, i32>>,
     /// By target and result.
     fencings: BTreeMap<(String, &'static str), u32>,
     /// The completed fencings in the last history: target, seconds and nanoseconds.
     history: HashSet<(String, i64, i64)>,
-    /// Fencings that ended before the first snapshot are not counted.
+    /// The time of the first snapshot, in seconds since 1970. Earlier fencings are not counted.
     begun_s: Option<i64>,
 }
 
@@ -135,7 +137,8 @@ impl Counters {
     }
 }
 
-/// Reads the attributes `fail-count-RESOURCE#OPERATION`. Unpacking each snapshot would cost more.
+/// Sums the attributes `fail-count-RESOURCE#OPERATION`. Reading them from the XML costs less than
+/// having the scheduler unpack each snapshot.
 fn fail_counts(cib: &Element) -> BTreeMap<Place, i32> {
     let mut counts = BTreeMap::<Place, i32>::new();
     for state in cib.child("status").into_iter().flat_map(Element::children) {

@@ -19,12 +19,14 @@ pub struct Collector {
 #[derive(Default)]
 pub struct Exposition(String);
 
-/// The series of one name. It writes nothing until it has a series.
+/// A metric family: all series with the same name. `HELP` and `TYPE` are written with the first
+/// one.
 pub struct Family<'a> {
     out: &'a mut String,
     name: &'a str,
     kind: &'static str,
     help: &'a str,
+    /// The label sets written so far.
     written: HashSet<String>,
 }
 

@@ -5,7 +5,7 @@ use status::problems::Observed;
 use super::exposition::Exposition;
 use crate::snapshot::{Engine, Snapshot};
 
-/// These series exist also while the cluster is down.
+/// Writes Quorate's own series. They are written even while the cluster is down.
 pub fn write_own(out: &mut Exposition, snapshot: &Snapshot) {
     out.gauge("quorate_build_info", "The version of Quorate; always 1.")
         .add(&[("version", env!("CARGO_PKG_VERSION"))], 1);
@@ -39,6 +39,7 @@ pub fn write_corosync(out: &mut Exposition, engine: &Engine, observed: &Observed
         family.add(&[("type", "total_votes")], votes.total);
         family.add(&[("type", "quorum")], votes.needed);
         let mut family = out.gauge("ha_cluster_corosync_member_votes", "The votes of a member.");
+        // The votes that no member accounts for belong to the quorum device.
         let mut of_device = votes.total;
         for member in &engine.members {
             let local = if member.id == engine.node_id { "true" } else { "false" };
@@ -58,7 +59,7 @@ pub fn write_corosync(out: &mut Exposition, engine: &Engine, observed: &Observed
 }
 
 fn links(out: &mut Exposition, engine: &Engine, observed: &Observed) {
-    // A node that is off is not a fault of the links to it.
+    // A link is not faulty if it only fails to reach nodes outside the membership.
     let is_member = |name: &String| engine.members.iter().any(|member| member.name == *name);
     let works = |number: u8| {
         observed.links.iter().all(|link| link.number != number || link.up || !is_member(&link.peer))

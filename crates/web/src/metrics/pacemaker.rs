@@ -11,6 +11,7 @@ use xml::Element;
 
 use super::exposition::Exposition;
 
+/// The timeout of an action for which none is configured.
 const DEFAULT_TIMEOUT_MS: u32 = 20_000;
 
 pub fn write(out: &mut Exposition, mut view: View) {
@@ -73,7 +74,7 @@ fn nodes(out: &mut Exposition, view: &View) {
     let mut family = out.gauge("ha_cluster_pacemaker_node_attributes", help);
     for node in sched.node_order.iter().copied().filter(|node| sched.nodes[*node].online) {
         for (name, value, _) in view.attributes(node) {
-            // This port has no login.
+            // Secrets are masked, because the metrics port needs no login.
             let value = if cib::journal::is_secret(&name) { cib::journal::HIDDEN } else { &value };
             family.add(&[("name", &name), ("node", &sched.nodes[node].name), ("value", value)], 1);
         }
@@ -174,7 +175,8 @@ fn actions(out: &mut Exposition, view: &View, histories: &[(NodeIx, ResourceHist
         let id = &history.id;
         let rsc = sched.find_resource(id).or_else(|| sched.find_resource(&format!("{id}:0")));
         let Some(rsc) = rsc else { continue };
-        // The newest come first, so they remain where a task was recorded twice.
+        // Newest first: if a task was recorded twice, `Family::add` keeps only the first series. A
+        // negative call id marks a pending action.
         for op in history.operations.iter().rev().filter(|op| op.task != "probe" && op.call >= 0) {
             let Some(took) = op.exec_ms.as_deref().and_then(|ms| ms.parse::<u32>().ok()) else {
                 continue;
@@ -196,7 +198,8 @@ fn actions(out: &mut Exposition, view: &View, histories: &[(NodeIx, ResourceHist
     }
 }
 
-/// The history does not record the timeout. Source: `spec/scheduler-actions.md` §2.
+/// Computes an action's timeout from the configuration, because the history does not record it.
+/// Source: `spec/scheduler-actions.md` §2.
 fn timeout_ms(view: &View, rsc: RscIx, node: NodeIx, op: &Operation) -> u32 {
     let sched = &view.sched;
     let ms = |text: &str| base::interval::parse_ms(text).ok();

@@ -1,7 +1,7 @@
-//! The exporter's series for SBD and DRBD, on hosts that have them.
+//! The series of `ha_cluster_exporter` for SBD and DRBD, on hosts that have them.
 //!
-//! Their tools can hang on a failed disk. Threads therefore run them in the background, and a scrape
-//! takes the last result.
+//! Their tools can hang on a failed disk. Threads therefore run them in the background, and a
+//! scrape takes the last result.
 
 use std::fs::File;
 use std::path::Path;
@@ -28,6 +28,7 @@ struct Reading {
     text: Option<String>,
 }
 
+/// The name of each collector, with the latest result of its thread.
 #[derive(Default)]
 pub struct Poller(Vec<(&'static str, Arc<Mutex<Option<Reading>>>)>);
 
@@ -130,7 +131,7 @@ fn write_sbd(out: &mut Exposition, dumps: &[(String, Option<String>)]) {
     }
 }
 
-/// The suffix of a series, its member in the output of `drbdsetup`, and its help text.
+/// The suffix of a series' name, its JSON field in the output of `drbdsetup`, and its help text.
 type Column = (&'static str, &'static str, &'static str);
 
 const VOLUME_COLUMNS: [Column; 7] = [
@@ -192,7 +193,8 @@ fn write_drbd(out: &mut Exposition, status: &str, split_brains: &[String]) -> Op
 
 type Label = (&'static str, String);
 
-/// Each row has the labels that identify it, those of its state, and its figures.
+/// Writes one state series and one series per column for each row. A row has the labels that
+/// identify it, the labels of its state, and the JSON object with its statistics.
 fn write_table(
     out: &mut Exposition,
     (suffix, help): (&str, &str),

@@ -11,7 +11,8 @@ use super::lock;
 
 const KEY: &str = "stats.srp.time_since_token_last_received";
 const INTERVAL: Duration = Duration::from_millis(250);
-/// A fixed window gives the same value to any number of Prometheus servers.
+/// The maximum covers this period, not the time since the last scrape, so that several Prometheus
+/// servers get the same value.
 const WINDOW: Duration = Duration::from_secs(60);
 /// Sampling stops if no scrape arrives for this long.
 const IDLE_AFTER: Duration = Duration::from_secs(600);
@@ -19,7 +20,7 @@ const IDLE_AFTER: Duration = Duration::from_secs(600);
 #[derive(Default)]
 struct Samples {
     last_scrape: Option<Instant>,
-    /// In milliseconds, oldest first.
+    /// When each sample was taken, and the milliseconds since the token was received. Oldest first.
     silences: VecDeque<(Instant, u32)>,
 }
 

@@ -22,9 +22,10 @@ use super::time::Time;
 /// Everything that the model needs besides the CIB.
 pub struct Context<'a> {
     pub node: &'a str,
+    /// Whether the cluster runs on this node and has quorum.
     pub live: bool,
     pub as_of: Time,
-    /// False for a CIB from disk, which does not say what runs.
+    /// False for a CIB from disk, which has no status section.
     pub has_status: bool,
     pub observed: &'a Observed,
     /// The address of each link, by peer and link number.
@@ -97,6 +98,7 @@ pub fn model(cluster: Option<(&View, &Plan)>, context: &Context<'_>) -> Model {
     Model { status, problems, nodes, resources }
 }
 
+/// Whether the cluster is idle: only pseudo-actions are planned, and no action is pending.
 fn is_at_rest(plan: &Plan) -> bool {
     use scheduler::action::flag;
     let is_real = |it: &scheduler::action::Action| it.is(flag::ADDED) && it.not(flag::PSEUDO);
@@ -104,6 +106,7 @@ fn is_at_rest(plan: &Plan) -> bool {
         && plan.cluster().rscs.iter().all(|rsc| rsc.pending_action.is_none())
 }
 
+/// Counts how often each of `words` occurs in `found`, including those that do not occur.
 fn counted<'a>(
     words: impl Iterator<Item = &'a str>,
     found: impl Iterator<Item = &'a str> + Clone,
@@ -144,7 +147,8 @@ fn node(view: &View, ix: NodeIx, resources: &[Resource], context: &Context<'_>) 
         (true, _) => NodeState::Online,
         (false, false) => NodeState::Offline,
     };
-    // Newer controllers record when the node joined.
+    // Newer controllers store the time of the join in `crmd`, instead of `online`. 0 and 1 are not
+    // times.
     let joined = n.state.as_ref().and_then(|state| scan_int(state.get("crmd")?));
     let subject = Subject::Node(name.clone());
     let absent = context.problems.iter().find(|it| it.subject == subject).and_then(|it| it.since);
@@ -183,12 +187,14 @@ fn node(view: &View, ix: NodeIx, resources: &[Resource], context: &Context<'_>) 
     }
 }
 
+/// Whether the device's host list or host map names the node, or the device has neither.
 fn can_fence(device: &Resource, node: &str) -> bool {
     let lists = ["pcmk_host_list", "pcmk_host_map"].map(|name| device.parameters.get(name));
     let entries = lists.iter().flatten().flat_map(|list| list.split([' ', ',', ';', '\t']));
     lists == [None, None] || { entries }.any(|entry| entry.split([':', '=']).next() == Some(node))
 }
 
+/// The node's pending fencing operation, or else its latest one.
 fn fencing(node: &str, devices: &[String], context: &Context<'_>) -> Option<NodeFencing> {
     let mut history: Vec<&FenceEvent> =
         context.observed.fencing.iter().filter(|event| event.target == node).collect();

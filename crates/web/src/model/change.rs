@@ -11,7 +11,7 @@ use utoipa::{PartialSchema, ToSchema};
 
 use super::time::Time;
 
-/// The number that `quorate changes` shows.
+/// The number that `quorate changes` shows: the CIB version as `[ADMIN_EPOCH.]EPOCH[+NUM_UPDATES]`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ChangeNumber(pub CibVersion);
 

@@ -11,7 +11,7 @@ use super::cluster::Location;
 use super::plan::{NotRunning, Outcome};
 use super::resources::{history, role_of};
 
-/// What the cluster would do. The members mean the same as in a [`Plan`](super::Plan).
+/// What the cluster would do. The fields mean the same as in a [`Plan`](super::Plan).
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Forecast {
     pub steps: Vec<String>,

@@ -1,4 +1,7 @@
 //! The operations that a plan can contain, and what a plan predicts.
+//!
+//! An operation is an administrator's request here, not an agent's action. The cluster is "at rest"
+//! when it has no action to execute.
 
 use std::collections::BTreeMap;
 

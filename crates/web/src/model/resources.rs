@@ -54,15 +54,18 @@ struct Builder<'a> {
     view: &'a View,
     plan: &'a Plan,
     secrets: &'a Secrets,
-    /// By configured id, like `failures`.
+    /// Where the next transition puts each resource. The key is the configured id, as in
+    /// `failures`.
     next: HashMap<&'a str, Vec<Location>>,
     failures: HashMap<String, Vec<Failure>>,
-    /// By node name and configured id.
+    /// When a resource last changed its role on a node, in seconds since 1970. The key is the
+    /// node's name and the configured id.
     since: HashMap<(&'a str, &'a str), i64>,
 }
 
 impl Builder<'_> {
-    /// Adds the resource of which `copies` are the instances.
+    /// Adds one configured resource, followed by its members. `copies` are its instances in the
+    /// scheduler: several inside a clone or bundle, otherwise one.
     fn add(&self, copies: &[RscIx], parent: Option<&Resource>, all: &mut Vec<Resource>) {
         let sched = &self.view.sched;
         let Some(first) = copies.first().copied() else { return };
@@ -111,6 +114,7 @@ impl Builder<'_> {
             resource.parameters = self.view.parameters(first).into_iter().map(shown).collect();
             self.describe(&mut resource, copies);
         } else if members.is_empty() {
+            // A bundle without a primitive has the state of its containers.
             let containers: Vec<RscIx> = r.bundle.replicas.iter().map(|it| it.container).collect();
             self.describe(&mut resource, &containers);
         } else {
@@ -242,6 +246,7 @@ fn combined(states: impl Iterator<Item = ResourceState> + Clone) -> ResourceStat
     }
 }
 
+/// Fills in the state of a group, clone or bundle from its direct members.
 fn summarize(resource: &mut Resource, members: &[&Resource]) {
     resource.members = members.iter().map(|member| member.id.clone()).collect();
     resource.state = combined(members.iter().map(|member| member.state));
@@ -315,6 +320,8 @@ fn task_name(task: &str, interval_ms: i64) -> String {
     if task == "monitor" && interval_ms == 0 { "probe" } else { task }.to_owned()
 }
 
+/// The text for the agent's exit code `rc` if the execution `status` is 0 (done). Otherwise the
+/// text for that status, such as a timeout.
 fn result_name(view: &View, status: i32, rc: i32) -> String {
     match status {
         0 => base::exit::agent_status_text(rc),
@@ -335,6 +342,7 @@ pub fn history(cib: &Element) -> impl Iterator<Item = (&str, &str, &Element)> {
     })
 }
 
+/// The time of the last start, promotion, demotion or migration, by node name and configured id.
 fn role_changes(view: &View) -> HashMap<(&str, &str), i64> {
     let mut since = HashMap::new();
     for (node, id, entry) in history(&view.cib) {
@@ -347,13 +355,16 @@ fn role_changes(view: &View) -> HashMap<(&str, &str), i64> {
     since
 }
 
-/// The recorded operations of these primitives, newest first.
+/// The recorded operations of these primitives, newest first. Probes that found the resource
+/// stopped are omitted.
 pub fn operations(view: &View, ids: &[&str], secrets: &Secrets) -> Vec<Operation> {
     const NOT_RUNNING: i32 = 7;
     let is_failure = |node: &str, entry: &Element| {
         let is_same = |other: &Element| other.get("call-id") == entry.get("call-id");
         view.sched.failed_ops.iter().any(|failed| failed.node == node && is_same(&failed.xml))
     };
+    // Each operation with its call id, for sorting. A pending one has none and counts as the
+    // highest.
     let mut all: Vec<(i64, Operation)> = Vec::new();
     for (node, id, entry) in history(&view.cib).filter(|(_, id, _)| ids.contains(id)) {
         let number = |name: &str| entry.get(name).and_then(scan_int);

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use cib::journal::HIDDEN;
 use xml::Element;
 
-/// Shorter values occur in ordinary text too often to be searched for.
+/// The minimum length of a secret that is masked in free text. Shorter values occur there by chance
+/// too often.
 const SEARCHED_MIN: usize = 4;
 
 /// The secret names and values of a configuration.
@@ -102,7 +103,8 @@ impl Secrets {
 
     /// Describes a change of the configuration, one line per object.
     pub fn describe(&self, before: &Element, after: &Element) -> Vec<String> {
-        // Makes the masks of two different secrets differ. XML cannot contain this character.
+        // Appended to the mask of a changed secret, so that the comparison detects the change. XML
+        // cannot contain this character.
         const CHANGED: &str = "\u{1}";
         fn secret_values<'a>(all: &Secrets, cib: &'a Element) -> BTreeMap<&'a str, &'a str> {
             let secret = cib.descendants().filter(|it| all.masked_value(it).is_some());

@@ -1,4 +1,5 @@
-//! Enums whose variants are words of the API.
+//! The macro `words!` defines an enum in which each variant has a name in the API, its "word". The
+//! word must be the variant in snake case, because serde derives it separately.
 
 macro_rules! words {
     ($(#[$doc:meta])* $name:ident { $($(#[$about:meta])* $variant:ident = $word:literal,)* }) => {

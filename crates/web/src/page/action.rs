@@ -1,4 +1,5 @@
-//! The buttons that lead to a plan, as form fields and as operations.
+//! The actions that buttons request, such as stopping a resource. An action is submitted as form
+//! fields, and converted to the operations of a plan.
 
 use crate::auth::Role;
 use crate::error::{Error, Result};
@@ -99,7 +100,8 @@ impl Action {
         if self.verb == Verb::Undo { Role::Administer } else { Role::Operate }
     }
 
-    /// The risk of an action that cannot be undone. The user must type the node's name to commit it.
+    /// The warning for an action that can destroy data. To commit such an action, the user must
+    /// type the node's name.
     pub fn danger(&self) -> Option<String> {
         let node = &self.subject;
         match self.verb {
@@ -156,7 +158,8 @@ impl Action {
             Verb::Online => Op::Online { node },
             Verb::Maintenance => Op::Maintenance { node, reason: None },
             Verb::Ready => Op::Ready { node },
-            // The page asks for the name at the commit, after the user has read the plan.
+            // `sure` is filled in here, because the page asks the user to type the node's name
+            // later, at the commit.
             Verb::Fence => Op::Fence { sure: node.clone(), node, action: None },
             Verb::ConfirmOff => Op::ConfirmOff { sure: node.clone(), node },
             Verb::Undo => {

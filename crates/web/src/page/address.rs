@@ -10,11 +10,13 @@ use crate::model::ChangeNumber;
 pub const PATHS: [&str; 9] =
     ["/", "/resource", "/node", "/find", "/changes", "/change", "/result", "/timeline", "/events"];
 
-/// The event stream of a page whose content does not change, such as a form.
+/// The URL of the event stream for a page whose content does not change, such as a form. It updates
+/// only the top bar.
 pub const FRAME_STREAM: &str = "/live?view=frame";
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Address {
+    /// The overview.
     Now,
     Resource(String),
     Node(String),

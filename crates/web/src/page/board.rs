@@ -43,8 +43,10 @@ impl Mark {
         Some(Mark { icon, word })
     }
 
-    /// Narrow boards have no column headings, so a mark can name its node.
+    /// With `node`, the mark includes the node's name, for narrow boards without column headings.
     pub fn render(self, node: Option<&str>) -> Markup {
+        // `unseen` text is only for screen readers. The stylesheet hides `word` where space is
+        // short.
         let class = match self.icon {
             Icon::May => Some("unseen"),
             Icon::Failed => None,
@@ -60,6 +62,7 @@ impl Mark {
     }
 }
 
+/// The icon and text for an active instance.
 fn active(resource: &Resource, instance: &Instance, is_past: bool) -> (Icon, &'static str) {
     let tense = |present, past| if is_past { past } else { present };
     match (instance.state, instance.role) {
@@ -294,6 +297,7 @@ fn row(context: Context<'_>, row: &Row<'_>) -> Markup {
                 nodes.iter().map(|it| Mark::of(context, resource, &it.name)).collect();
             let icons = marks.iter().flatten().map(|mark| mark.icon).filter(|it| *it != Icon::May);
             let active = icons.clone().count();
+            // A narrow board then shows "on N nodes" instead of each node.
             let is_brief = active > 2 && icons.clone().all(|icon| icon == Icon::Run);
             html! {
                 tr.member[*is_member].in-brief[is_brief] role="row" {

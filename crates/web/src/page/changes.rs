@@ -11,6 +11,7 @@ use crate::auth::Role;
 use crate::model::{Change, ChangeNumber, Commit, Plan};
 
 pub const PAGE_SIZE: usize = 25;
+/// The number of lines that the list shows for each change.
 const LINES_SHOWN: usize = 4;
 
 pub fn list(context: Context<'_>, changes: &[Change]) -> View {

@@ -33,6 +33,8 @@ pub struct Rejected<'a> {
     pub error: &'a Error,
 }
 
+/// A hash of the text that the form showed. It reveals a concurrent change by another
+/// administrator.
 fn digest(text: &str) -> String {
     let mut hasher = DefaultHasher::new();
     text.hash(&mut hasher);
@@ -44,7 +46,7 @@ pub fn is_text(fields: &Fields) -> bool {
     fields.get("digest").is_some()
 }
 
-/// The operation for the text form. `current` is the text of the same objects now.
+/// The operation for the text form. `current` is the cluster's current text of the edited objects.
 pub fn text_operation(fields: &Fields, current: &str) -> Result<Op> {
     if fields.get("digest") != Some(&digest(current)) {
         let detail = "Another administrator changed these objects while you edited them.";
@@ -135,8 +137,8 @@ pub fn view(context: Context<'_>, subject: &Subject<'_>, rejected: Option<&Rejec
     })
 }
 
-/// The parameters that are set or required come first. The others are folded. `typed` is the input
-/// of a rejected form, which is shown in place of the current values.
+/// The parameters that are set or required come first. The others are in a collapsed section.
+/// `typed` is the input of a rejected form, which is shown in place of the current values.
 fn parameters(primitive: &Resource, agent: Option<&Agent>, typed: Option<&Fields>) -> Markup {
     let known = agent.map_or(&[][..], |agent| &agent.parameters);
     let is_set = |it: &AgentParameter| primitive.parameters.contains_key(&it.name);

@@ -19,7 +19,8 @@ pub struct Search {
     pub skip: usize,
 }
 
-/// A pattern with `*` must match the whole text. Any other pattern may match a part.
+/// A pattern with `*` must match the whole text. Any other pattern may match a part. `pattern` must
+/// be in lower case.
 fn matches(pattern: &str, text: &str) -> bool {
     let text = text.to_lowercase();
     let Some((first, rest)) = pattern.split_once('*') else { return text.contains(pattern) };

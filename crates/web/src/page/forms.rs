@@ -1,4 +1,4 @@
-//! The requests of a change: edit, plan, commit.
+//! The handlers for the three steps of a change: edit, plan, commit.
 
 use std::time::Duration;
 
@@ -20,7 +20,8 @@ use crate::plans;
 use crate::services::configuration::{self, Format};
 use crate::state::AppState;
 
-/// Without JavaScript, the result page does not update. Most commits are complete in this time.
+/// How long a commit waits for the cluster before it redirects to the result page, which does not
+/// update without JavaScript. Most commits are complete in this time.
 const COMMIT_WAIT: Duration = Duration::from_secs(2);
 
 struct Request {

@@ -1,4 +1,5 @@
-//! The worst problem, with what the cluster does about it and what the administrator can do.
+//! Shows the cluster's problems. The worst one is the headline, with what the cluster does about it
+//! and what the administrator can do.
 
 use maud::{Markup, html};
 use status::problems::{Kind, Subject};
@@ -13,8 +14,9 @@ use crate::model::{Change, Level, NodeState, Problem, Resource, Time};
 const RECENT_MS: i64 = 600_000;
 const OTHERS_MAX: usize = 12;
 
-/// The last change before a resource's first failure, if it is recent and touched the resource.
-/// `changes` are newest first.
+/// The change that may have caused a resource's failures, and the time of the first failure. It is
+/// the last manual change of the resource, if that was made shortly before. `changes` are newest
+/// first.
 pub fn suspect<'a>(resource: &Resource, changes: &'a [Change]) -> Option<(&'a Change, Time)> {
     let failed = resource.failures.iter().filter_map(|failure| failure.at).min()?;
     let is_related = |id: &String| {
@@ -25,7 +27,7 @@ pub fn suspect<'a>(resource: &Resource, changes: &'a [Change]) -> Option<(&'a Ch
     // Failures are recorded in whole seconds.
     let is_before = |at: Time| at.s() <= failed.s() && failed.ms() - at.ms() <= RECENT_MS;
     let is_suspect = |it: &&Change| it.manual && it.objects.iter().any(is_related);
-    // After a later change of the resource, an undo would conflict.
+    // Only the newest change is considered, because undoing an older one would conflict with it.
     let change = changes.iter().find(is_suspect).filter(|it| it.at.is_some_and(is_before))?;
     Some((change, failed))
 }

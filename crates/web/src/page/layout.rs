@@ -7,7 +7,7 @@ use super::widgets::{Context, Icon, Weight, link_button};
 use super::{assets, url};
 use crate::model::{Level, NodeKind, Problem};
 
-/// An element with an id. The event stream sends it again when it changes.
+/// An HTML element with an id. The event stream sends it again when it changes.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Fragment {
     pub id: &'static str,
@@ -25,7 +25,7 @@ impl Fragments {
     }
 
     fn add_element(&mut self, id: &'static str, element: Markup) -> Markup {
-        // A browser reads a carriage return as a line feed; an event cannot contain one.
+        // A carriage return is escaped, because it would end a line of a server-sent event.
         self.0.push(Fragment { id, html: element.0.replace('\r', "&#13;") });
         element
     }
@@ -44,9 +44,12 @@ pub struct View {
     tab: Tab,
     title: String,
     cluster: String,
+    /// The node that serves the page.
     seen_from: String,
     other_nodes: Vec<String>,
+    /// The "live" or "not live" mark in the top bar.
     indicator: Markup,
+    /// A hidden element that passes the title and the headline to the script.
     summary: Markup,
     main: Markup,
 }
@@ -152,7 +155,7 @@ impl View {
     }
 }
 
-/// Whether a problem gets the solid red block.
+/// Whether a problem is shown as an outage, in red, rather than as a warning.
 pub fn is_outage(problem: &Problem) -> bool {
     match problem.level {
         Level::Act => true,
@@ -161,7 +164,7 @@ pub fn is_outage(problem: &Problem) -> bool {
     }
 }
 
-/// A few other cluster nodes, whose pages can replace this one.
+/// Up to four other cluster nodes, online ones first. The user can open their pages instead.
 pub fn other_nodes<'a>(context: Context<'a>) -> impl Iterator<Item = &'a str> {
     let model = context.model;
     let mut nodes: Vec<_> = model.nodes.iter().filter(|it| it.kind == NodeKind::Member).collect();
@@ -194,6 +197,7 @@ pub fn head(title: &str) -> Markup {
     }
 }
 
+/// The dialog that lists the keyboard shortcuts.
 fn keys() -> Markup {
     let keys: [(&[&str], &str); 8] = [
         (&["/"], "find"),

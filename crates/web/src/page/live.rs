@@ -28,6 +28,7 @@ const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
 /// An idle view is rendered this often, because after midnight its times must show their date.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(600);
 
+/// The state of one browser's event stream.
 struct Follower {
     views: Views,
     caller: Caller,
@@ -35,7 +36,7 @@ struct Follower {
     port: u16,
     snapshots: watch::Receiver<Arc<Snapshot>>,
     live_events: broadcast::Receiver<LiveEvent>,
-    /// What the browser has.
+    /// The view that was last sent to the browser.
     sent: Option<Arc<Loaded>>,
     /// `None` before the first update.
     pace: Option<Pace>,
@@ -43,8 +44,9 @@ struct Follower {
 
 #[derive(Clone, Copy)]
 struct Pace {
-    /// The shortest and the longest time until the next update.
+    /// The shortest time until the next update.
     pause: Duration,
+    /// The longest wait for a snapshot or event after that pause.
     limit: Duration,
 }
 
@@ -65,7 +67,8 @@ impl Follower {
         self.live_events = self.live_events.resubscribe();
         let rendering =
             self.views.get(&self.caller, &self.address, self.port, REFRESH_INTERVAL).await;
-        // Pause for twice the rendering time, to limit the load. The timeline asks other nodes.
+        // Pause for twice the rendering time, to limit the load. The overview has no pause. Views
+        // of events pause for at least 1 s, because they query the other nodes.
         let pause = match self.address {
             Address::Now => Duration::ZERO,
             Address::Timeline { .. } | Address::Events(_) => {

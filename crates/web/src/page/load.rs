@@ -25,11 +25,13 @@ const LATEST_EVENTS: usize = 6;
 
 type Changes = Result<Arc<Vec<Change>>>;
 
-/// The latest changes, read once per configuration and ACL account. The journal is written seconds
-/// after a change, and the headline must not wait for it.
+/// Caches the latest changes by configuration version and ACL account. They are read in the
+/// background, because the change journal is written seconds after a change, and the headline must
+/// not wait for it.
 #[derive(Default)]
 pub struct RecentChanges(Mutex<Vec<Reading>>);
 
+/// One read of the change journal. `result` holds `None` until it has finished.
 struct Reading {
     version: Option<String>,
     account: Option<Account>,
@@ -112,7 +114,8 @@ impl Loader<'_> {
         let has_failure = self.visible.model.resources.iter().any(|it| !it.failures.is_empty());
         let (changes, is_provisional) = self.hints(has_failure).await;
         let journal = self.state.backend().journal.clone();
-        // The overview is needed most when something is broken, so it does not depend on the journal.
+        // The overview is needed most when something is broken, so errors of the journal of events
+        // are ignored. More events are read than shown, because some are filtered out.
         let tail =
             blocking(move || Ok(journal.tail(10 * LATEST_EVENTS).unwrap_or_default())).await?;
         let events = self.shown(tail.into_iter().rev().map(|record| record.event));
@@ -148,6 +151,8 @@ impl Loader<'_> {
         let model = &self.visible.model;
         let unknown = || Error::unknown("node", name, model.node_names());
         let found = model.node(name).ok_or_else(unknown)?;
+        // The nodes whose failure is simulated. A lost node has failed already, so its list is
+        // empty. `None` skips the simulation.
         let node_fail = match found.state {
             _ if !model.status.live => None,
             NodeState::Online => Some(vec![name.to_owned()]),
@@ -194,7 +199,8 @@ impl Loader<'_> {
             .filter_map(|event| services::timeline::shown(event, self.visible))
     }
 
-    /// The latest changes if they are needed and available now, and whether they are still pending.
+    /// The latest changes, or an empty list if they are not needed or not read within
+    /// [`HINT_TIMEOUT`]. The flag is true after that timeout.
     async fn hints(&self, are_needed: bool) -> (Arc<Vec<Change>>, bool) {
         if !are_needed {
             return (Arc::default(), false);

@@ -1,4 +1,5 @@
-//! The login page, the logout, and the link for wall screens.
+//! The login page, the logout, and the login by token link for wall screens (unattended, read-only
+//! displays).
 
 use axum::Form;
 use axum::extract::{Query, State};

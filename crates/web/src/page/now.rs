@@ -1,4 +1,5 @@
-//! The overview: the headline, the board, safety and the latest events.
+//! The overview, in the tab "Now": the headline, the table of resources by node (the board), the
+//! section "Safety" (quorum, fencing, links, failures) and the latest events.
 
 use events::Event;
 use maud::{Markup, html};
@@ -44,6 +45,7 @@ pub fn view(context: Context<'_>, extras: &Extras<'_>) -> View {
     })
 }
 
+/// The headline of a cluster without problems.
 fn calm(context: Context<'_>, extras: &Extras<'_>) -> Markup {
     let model = context.model;
     let nodes = model.nodes.iter().filter(|node| node.state == NodeState::Online);

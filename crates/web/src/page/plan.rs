@@ -1,4 +1,4 @@
-//! A plan: what changes, what the cluster then does, and how it ends.
+//! The view of a plan: the configuration changes, the cluster's actions, and the expected result.
 
 use maud::{Markup, html};
 

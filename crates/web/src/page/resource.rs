@@ -18,6 +18,7 @@ use crate::model::secrets::HIDDEN;
 use crate::model::{Change, Operation, Resource, ResourceKind, ResourceRole, ResourceState};
 
 const OPERATIONS_MAX: usize = 30;
+/// The number of clone instances whose placement is explained.
 const REPORTS_MAX: usize = 20;
 
 /// What the view shows in addition to the model.
@@ -151,6 +152,7 @@ fn buttons(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> Ma
             }
         }
     };
+    // The constraints that a move or ban creates have ids that start with `cli-`.
     let is_manual = |it: &Element| {
         it.get("rsc") == Some(id) && it.id().is_some_and(|id| id.starts_with("cli-"))
     };
@@ -200,6 +202,7 @@ fn explanation(report: &ResourceReport) -> Markup {
         let terms: Vec<_> = view.terms.iter().map(|it| (it.change, it.text.clone())).collect();
         (view.score, view.text.clone(), terms)
     };
+    // Nodes with the same score and reasons share one entry.
     let mut alike: Vec<(&NodeView, Vec<&str>)> = Vec::new();
     for view in &report.nodes {
         match alike.iter_mut().find(|(first, _)| key(first) == key(view)) {
@@ -238,6 +241,7 @@ fn promotion(report: &ResourceReport) -> Markup {
     }
 }
 
+/// Lists the contributions to a score.
 fn terms(terms: &[Term]) -> Markup {
     let amount = |term: &Term| match (term.change, term.score) {
         (Some(change @ 0..), _) => format!("+{}", score::text(change)),
@@ -252,9 +256,10 @@ fn terms(terms: &[Term]) -> Markup {
     }
 }
 
-/// How a constraint relates other resources to the resource `id`.
+/// A phrase for how a constraint relates the resource `id` to others, and the ids of those others.
 fn relation<'a>(constraint: &'a Element, id: &str) -> Option<(&'static str, Vec<&'a str>)> {
     let is_apart = constraint.get("score").is_some_and(|score| score.starts_with('-'));
+    // The phrases apply if `id` is in the first attribute, in the second, or in a resource set.
     let (names, phrases) = match constraint.name() {
         "rsc_order" => (["then", "first"], ["ordered after", "ordered before", "ordered with"]),
         "rsc_colocation" if is_apart => (["rsc", "with-rsc"], ["apart from"; 3]),
@@ -276,6 +281,7 @@ fn relation<'a>(constraint: &'a Element, id: &str) -> Option<(&'static str, Vec<
 }
 
 fn related(context: Context<'_>, resource: &Resource, constraints: Option<&Element>) -> Markup {
+    // The phrase, the other resources, and the id of the group or constraint that relates them.
     let mut rows: Vec<(&str, Vec<&str>, &str)> = Vec::new();
     if let Some(group) = resource.group.as_ref().and_then(|id| context.model.resource(id)) {
         let members = group.members.iter().map(String::as_str);

@@ -25,7 +25,7 @@ pub fn precise(ms: i64) -> String {
     }
 }
 
-/// The time from `since` until now. The script counts it up.
+/// The time from `since` until now. The page's script keeps it current.
 pub fn elapsed(since: Time, now: Time) -> Markup {
     html! { span data-since=(since.ms()) { (duration(now.ms().saturating_sub(since.ms()) / 1000)) } }
 }

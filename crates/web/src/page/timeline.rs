@@ -1,4 +1,4 @@
-//! An incident, and the list of all events.
+//! The views of the tab "Timeline": one incident, and the list of all events.
 
 use events::{ActionResult, Event, EventData, FencingResult};
 use maud::{Markup, html};
@@ -14,7 +14,7 @@ use crate::services::timeline::Timeline;
 const EVENTS_MAX: usize = 300;
 const INCIDENTS_MAX: usize = 15;
 const LANES_MAX: usize = 12;
-/// A longer time without events gets a line of its own.
+/// A gap of at least this length between two events is marked with a line.
 const GAP_MS: i64 = 10_000;
 
 fn at(event: &Event) -> Time {
@@ -95,7 +95,8 @@ fn ms(seconds: f64) -> i64 {
     (seconds * 1000.0) as i64
 }
 
-/// One bar for each affected resource: its downtime, and the node on which it started again.
+/// A chart with one row (lane) for each affected resource. Its bars show the downtime, and the node
+/// on which the resource started again.
 fn lanes(incident: &Incident, events: &[Event]) -> Markup {
     /// The part of the width, in percent, that the incident takes. The rest is for the time after.
     const WIDTH: f64 = 62.0;
@@ -126,7 +127,8 @@ fn lanes(incident: &Incident, events: &[Event]) -> Markup {
     }
 }
 
-/// The content policy forbids inline styles, so lengths are SVG attributes.
+/// `from` and `to` are percentages of the lane's width. They are SVG attributes, because the
+/// Content Security Policy forbids inline styles.
 fn bar(class: &str, from: f64, to: f64, text: &str) -> Markup {
     let width = (to - from - 0.3).max(0.5);
     // On a phone, one character takes about 3 % of the lane, and the margin 4 %.
@@ -220,6 +222,7 @@ pub fn events(context: Context<'_>, events: &[Event], start: Option<Time>) -> Ma
     }
 }
 
+/// Whether an event is important enough to be shown in bold.
 fn is_key(event: &Event) -> bool {
     match &event.data {
         EventData::Node { .. } | EventData::Quorum { .. } | EventData::Decision { .. } => true,

@@ -1,7 +1,7 @@
 //! The addresses of the pages.
 //!
-//! Names are query parameters. As a path segment, a name such as `..` would change the address
-//! even when it is escaped.
+//! The names of resources and nodes are passed as query parameters. As a path segment, a name such
+//! as `..` would change the address even when it is escaped.
 
 use std::fmt::Write;
 

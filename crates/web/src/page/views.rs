@@ -12,7 +12,8 @@ use crate::error::Result;
 use crate::state::{AppState, LiveEvent};
 
 const SLOTS_MAX: usize = 64;
-/// How long a provisional view is used.
+/// How long a provisional view is cached: one that failed, or may change without a new snapshot or
+/// event.
 pub const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The state of the page's router.
@@ -23,7 +24,7 @@ pub struct Views {
 }
 
 struct Shared {
-    /// The most recently used one is last.
+    /// The cache of rendered views. The most recently used one is last.
     slots: Mutex<Vec<(Key, Arc<Slot>)>>,
     /// The number of events so far, and the channel that they are counted from.
     live_events: Mutex<(u64, broadcast::Receiver<LiveEvent>)>,
@@ -42,7 +43,8 @@ struct Key {
     author: Option<Caller>,
 }
 
-/// The lock is held while the view is rendered, so that other callers wait for the same result.
+/// An entry of the cache. The lock is held while the view is rendered, so that other callers wait
+/// for the same result.
 type Slot = tokio::sync::Mutex<Option<Rendering>>;
 
 #[derive(Clone)]
@@ -95,7 +97,8 @@ impl Views {
                     Rendering { version, finished: Instant::now(), took: started.elapsed(), result }
                 }
             };
-            // If ACLs were switched on or off meanwhile, the slot is that of other callers.
+            // If ACLs were enabled or disabled during rendering, the caller now has another key.
+            // The result must not be stored for other callers under the old one, so try again.
             if self.key(caller, address, port).account == account {
                 return stored.insert(rendering).clone();
             }

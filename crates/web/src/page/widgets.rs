@@ -9,7 +9,8 @@ use crate::auth::Role;
 use crate::error::Error;
 use crate::model::{Model, Time};
 
-/// What every view needs. It does not name the user, so that equal users can share a rendering.
+/// What every view needs. It does not name the user, so that users with the same permissions can
+/// share a rendering.
 #[derive(Clone, Copy)]
 pub struct Context<'a> {
     pub model: &'a Model,
@@ -101,17 +102,21 @@ pub fn working() -> Markup {
     html! { small.working hidden { "Working…" } }
 }
 
-/// The symbols of `assets/icons.svg`. Their shapes differ, so they need no colour.
+/// The symbols of `assets/icons.svg`. Their shapes differ, so they can be distinguished without
+/// colour.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Icon {
     Run,
     Promoted,
     Unpromoted,
+    /// The resource may run on this node.
     May,
     Off,
+    /// A start, promotion, join or leave is planned or in progress.
     Next,
     Failed,
     Unknown,
+    /// An intentional restriction: standby, maintenance mode or an unmanaged resource.
     Hold,
     Warn,
     Fine,
@@ -163,7 +168,7 @@ pub fn quote(text: &str) -> Markup {
     html! { span.quote { (text) } }
 }
 
-/// A sentence in which names do not break at their hyphens, and `commands` are set as code.
+/// Formats a sentence: words with hyphens are kept on one line, and text in backticks becomes code.
 pub fn sentence(text: &str) -> Markup {
     let has_pairs = text.matches('`').count().is_multiple_of(2);
     let parts = text.split(|c| c == '`' && has_pairs).enumerate();

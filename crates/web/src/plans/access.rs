@@ -1,4 +1,6 @@
 //! Decides who may change what, and reads the CIB that a change is based on.
+//!
+//! The "complete" CIB, `real`, is the one that no ACLs have filtered.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -13,7 +15,7 @@ use crate::model::Op;
 use crate::services::changes::{TOOL, client_name};
 use crate::state::AppState;
 
-/// After this time, fetching the CIB is faster than waiting for the snapshot.
+/// How long [`current`] waits for the snapshot to catch up before it fetches the CIB itself.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_millis(500);
 const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -81,8 +83,8 @@ pub(super) fn version(source: &mut Source) -> Result<CibVersion> {
     reply.output.as_ref().map(CibVersion::of).ok_or_else(|| unreachable(reply.rc))
 }
 
-/// The complete CIB, with every change made before this call. It is the snapshot's if possible,
-/// because a second copy of a large status section needs megabytes.
+/// The complete CIB, with every change made before this call. The snapshot's copy is used if
+/// possible, because a second copy of a large status section needs megabytes.
 pub(super) fn current(state: &AppState) -> Result<Arc<Element>> {
     let mut source = open_complete(state)?;
     let (wanted, deadline) = (version(&mut source)?, Instant::now() + SNAPSHOT_TIMEOUT);

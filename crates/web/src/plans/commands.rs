@@ -1,4 +1,4 @@
-//! The shell command for each operation.
+//! The equivalent shell command for each operation. Plans only display it; it is never run.
 
 use crate::model::secrets::Secrets;
 use crate::model::{FenceAction, Op, ResourceRole, Section, Time};

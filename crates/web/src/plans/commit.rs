@@ -1,4 +1,4 @@
-//! Commits a plan, and follows the cluster until it is at rest.
+//! Commits a plan, and waits until the cluster is at rest (has no action left to execute).
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -17,7 +17,8 @@ use crate::services::changes::{TOOL, author};
 use crate::snapshot::Snapshot;
 use crate::state::{AppState, Cancelled, Effect, Entry, Progress, Proposal, blocking};
 
-/// No client can ask for the result after this time, because the plan has expired.
+/// How long to wait for the cluster to be at rest. After this time the plan has expired, so no
+/// client can request the result.
 const REST_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Reports each stage through `entry.progress`.
@@ -89,7 +90,8 @@ pub(super) async fn run(
     entry.progress.send_replace(Progress::Committed(commit));
 }
 
-/// The CIB's current version. A file has no subscription, so this also publishes its new content.
+/// The CIB's current version. A CIB in a file sends no notifications, so in that case this also
+/// publishes a new snapshot.
 fn reached_version(state: &AppState) -> Result<CibVersion> {
     let mut source = access::open_complete(state)?;
     if !source.is_live() {
@@ -153,7 +155,7 @@ fn is_outdated(
     caller: &Caller,
     secrets: &Secrets,
 ) -> bool {
-    // A caller who locks themselves out has no view in which the result could differ.
+    // If the change removes all of the caller's read access, no visible result is left to compare.
     let Ok(after) = access::readable(caller, merged) else { return false };
     let plan = &proposal.plan;
     let (now, placement) =
@@ -188,12 +190,13 @@ impl CibStore for Store {
 
     fn patch(&mut self, patch: &Element) -> std::result::Result<(), PatchError> {
         self.writer.patch(patch)?;
-        // A patch applies only to the version that was read.
+        // A patch applies only to the version that was read, so the result has the next epoch.
         self.written = Some(CibVersion { epoch: self.read.epoch + 1, num_updates: 0, ..self.read });
         Ok(())
     }
 }
 
+/// The resources that the plan affects, and that should run but do not, with the reasons.
 fn not_running(plan: &Plan, model: &Model) -> Vec<NotRunning> {
     let is_affected = |id: &String| {
         plan.objects.contains(id)

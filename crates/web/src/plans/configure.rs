@@ -22,13 +22,14 @@ use crate::model::{ChangeNumber, Op};
 use crate::services::changes;
 use crate::state::AppState;
 
-/// The options that the controller sets.
+/// The cluster options that the controller maintains.
 const MAINTAINED: [&str; 5] =
     ["dc-version", "cluster-infrastructure", "cluster-name", "have-watchdog", "last-lrm-refresh"];
+/// The path of the cluster options in the CIB.
 const OPTIONS: [&str; 2] = ["configuration", "crm_config"];
 const ERRORS_MAX: usize = 100;
 
-/// An error that lists the invalid places of a configuration.
+/// An error that lists what is wrong with a configuration. `at` is a JSON pointer into the request.
 pub(super) fn refused(at: &str, mut errors: Vec<String>) -> Error {
     errors.truncate(ERRORS_MAX);
     let first = errors.first().map_or("The configuration is invalid.", String::as_str);
@@ -38,7 +39,7 @@ pub(super) fn refused(at: &str, mut errors: Vec<String>) -> Error {
     error
 }
 
-/// Returns the new CIB and warnings.
+/// Loads `content` into a copy of `cib`. Returns the new CIB and warnings, or the errors.
 pub(super) fn load(
     cib: &Element,
     content: &str,
@@ -84,6 +85,7 @@ fn restore_addresses(
     Ok(())
 }
 
+/// Copies the [`MAINTAINED`] options that `new` lacks from `old`.
 fn keep_maintained_options(old: &Element, new: &mut Element) {
     let has = |cib: &Element, name: &str| {
         cib.at(&OPTIONS).is_some_and(|all| all.descendants().any(|it| it.get("name") == Some(name)))
@@ -108,8 +110,8 @@ fn keep_maintained_options(old: &Element, new: &mut Element) {
     }
 }
 
-/// Only `/tokens` changes the list of tokens. Otherwise an old text or an undo could end the
-/// caller's own token, or bring back a removed one.
+/// Restores the list of API tokens from `old`, because plans must not change it. Otherwise loading
+/// an old configuration or an undo could revoke the caller's own token, or restore a removed one.
 pub(super) fn keep_tokens(old: &Element, new: &mut Element) {
     let tokens = |cib: &Element| {
         let nodes = cib.at(&OPTIONS)?.nodes();
@@ -169,7 +171,8 @@ pub(super) fn conflict(kind: ErrorKind, conflicts: &[Conflict], secrets: &Secret
         };
         match &mut masked {
             Conflict::Value { place, name, read, ours, theirs } => {
-                // A recipient's address, or a value whose name is part of `place`.
+                // An attribute named `value` may be secret too: it is an alert recipient's address,
+                // or belongs to an nvpair whose name is only in `place`.
                 let is_secret = secrets.is_secret(name) || name == "value";
                 for value in [&mut *read, ours, theirs].into_iter().flatten().filter(|_| is_secret)
                 {

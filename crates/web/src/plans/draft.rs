@@ -41,11 +41,12 @@ fn refused(why: impl ToString) -> Error {
 }
 
 impl Draft<'_> {
-    /// `at` is the operation's place in the request, for errors.
+    /// `at` is the operation's JSON pointer in the request, for errors.
     pub fn apply(&mut self, op: &Op, at: &str) -> Result<()> {
         self.check_members(op, at)?;
         self.perform(op).map_err(|error| match error.kind {
             ErrorKind::Invalid | ErrorKind::Refused if error.more.errors.is_empty() => error.at(at),
+            // Resources and nodes were checked above, so the unknown name is an undo's change.
             ErrorKind::Unknown => error.at(format!("{at}/change")),
             _ => {
                 let mut error = error;
@@ -199,12 +200,13 @@ impl Draft<'_> {
         self.warnings.extend(warnings);
     }
 
-    /// The draft for an in-memory CIB manager. It is not validated there, because a CIB with hidden
-    /// parts is invalid. The complete result is validated later.
+    /// A copy of the draft with schema validation disabled, for editing in memory. A CIB from which
+    /// ACLs have removed parts would not validate. The complete result is validated later.
     fn unvalidated(&self) -> Element {
         self.cib.clone().with("validate-with", "none")
     }
 
+    /// Replaces the draft's configuration section with the edited one from `source`.
     fn keep_configuration(&mut self, source: &mut Source) -> Result<()> {
         let mut changed = source.document().map_err(refused)?;
         std::mem::swap(
@@ -250,8 +252,9 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// The controller does not apply the caller's ACLs. A cleanup needs control of the resource,
-    /// or write access to the status.
+    /// Checks the permission here, because the controller does not apply the caller's ACLs. A
+    /// cleanup needs the role `administer`, permission to stop and start the resource, or write
+    /// access to the status.
     fn cleanup(&mut self, resource: Option<String>, node: Option<String>) -> Result<()> {
         let may_write_status = || {
             let mut probe = self.real.clone();
@@ -278,8 +281,8 @@ impl Draft<'_> {
     fn leave(&mut self, node: &str, mode: NodeMode) -> Result<()> {
         let name = mode.attribute();
         if simulate::has_transient(&self.cib, node, name) {
-            // The attribute manager does not apply the caller's ACLs. Fencing needs the same
-            // permission: write access to the node.
+            // The attribute manager does not apply the caller's ACLs, so write access to the node
+            // is checked here. `require_fencing` checks exactly that.
             self.caller.require_fencing(self.real, node).map_err(|_| access::denied())?;
             self.effects.push(Effect::DeleteTransient { node: node.to_owned(), name });
         }
@@ -338,14 +341,16 @@ impl Draft<'_> {
         }
     }
 
-    /// The model shows the parameters of a clone's primitive as the clone's.
+    /// The id of the primitive directly inside a clone or bundle, or else `id`. The API and the
+    /// page show that primitive's parameters as those of the clone or bundle.
     fn primitive_of(&self, id: &str) -> String {
         let element = self.cib.at(&["configuration", "resources"]).and_then(|all| all.find_id(id));
         let inner = element.filter(|it| it.name() != "group").and_then(|it| it.child("primitive"));
         inner.and_then(Element::id).unwrap_or(id).to_owned()
     }
 
-    /// The permanent attributes of a node, or the cluster options.
+    /// The arguments for `nvpairs` that select `name` among the permanent attributes of `node`, or
+    /// without a node among the cluster options.
     fn pairs(&self, node: Option<&str>, name: &str) -> (Source, nvpairs::Section, Selector) {
         let node = node.and_then(|name| nodes::find(&nodes::all(&self.cib), name).cloned());
         let section = node.map_or(nvpairs::Section::CrmConfig, |node| nvpairs::Section::Nodes {

@@ -28,11 +28,13 @@ fn new_id() -> Result<String> {
 
 /// The secrets of two versions of the configuration.
 pub(super) fn secrets_of(state: &AppState, old: &Element, new: &Element) -> Secrets {
+    // The catalog remembers the agents of `old`, so the next call includes their parameters.
     state.catalog().private_parameters(old);
     Secrets::new(old, state.catalog().private_parameters(new)).and_those_of(new)
 }
 
-/// Merges the caller's change into the complete CIB, and checks the caller's ACLs.
+/// Merges the caller's change, from `read` to `wanted`, into the unfiltered CIB `real`. Checks the
+/// caller's ACLs.
 pub(super) fn merge_into(
     real: &Element,
     (read, wanted): (&Element, &Element),
@@ -89,7 +91,8 @@ pub(super) fn propose(
     } else {
         let merged = merge_into(&real, (&read, &wanted), caller, &secrets)?;
         let added = configure::verify(&real, &merged, &ops, &secrets)?;
-        // The checks cover the whole configuration, so their warnings may name hidden objects.
+        // The checks cover the whole configuration, so their warnings may name objects that ACLs
+        // hide. Only a caller who can read everything gets them.
         if read.child("configuration") == real.child("configuration") {
             warnings.extend(added);
         }

@@ -53,6 +53,7 @@ pub(super) fn forecast(
     let input = build::input(before, Time::now().s());
     let was = scheduler::status(&Arc::new(secrets.mask_for_scheduler(before)), input);
     let mut cib = secrets.mask_for_scheduler(after);
+    // The steps for the effects, which precede the scheduler's steps.
     let (mut first, mut events) = (Vec::new(), Events::default());
     let mut named: BTreeSet<String> = objects.iter().cloned().collect();
     for effect in effects {

@@ -28,7 +28,7 @@ use crate::auth::sessions::network_of;
 /// slow handshakes, slow headers, idle connections and clients that do not read.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 pub const HEADERS_MAX: u32 = 32 << 10;
-/// Each tab of a browser holds one stream.
+/// The limit on HTTP/2 streams per connection. Each browser tab keeps one open for its events.
 const STREAMS_MAX: u32 = 128;
 /// The first byte that a TLS client sends.
 const TLS_HANDSHAKE: u8 = 0x16;
@@ -50,6 +50,7 @@ pub struct Slots {
     open: Arc<Mutex<HashMap<IpAddr, usize>>>,
 }
 
+/// Counts one connection from this network until it is dropped.
 struct Slot(Slots, IpAddr);
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -125,7 +126,8 @@ impl Drop for Running {
 async fn connection(socket: TcpStream, peer: Peer, port: Arc<Port>, _slot: Slot) {
     let mut first = [0];
     let Ok(Ok(1)) = timeout(STALL_TIMEOUT, socket.peek(&mut first)).await else { return };
-    // Events must not wait for the next packet. A failure only adds delay.
+    // Disable Nagle's algorithm, so that events are sent at once. If this fails, they are only
+    // delayed.
     let _ = socket.set_nodelay(true);
     let progress = Arc::new(Mutex::new(Progress { last: Instant::now(), running_handlers: 0 }));
     let socket = Watched { socket, progress: progress.clone() };
@@ -145,6 +147,7 @@ async fn connection(socket: TcpStream, peer: Peer, port: Arc<Port>, _slot: Slot)
     }
 }
 
+/// Returns once the connection has made no progress for [`STALL_TIMEOUT`].
 async fn stalled(progress: &Mutex<Progress>) {
     loop {
         let now = Instant::now();

@@ -69,6 +69,7 @@ pub async fn guard(State(auth): State<Auth>, request: Request, next: Next) -> Re
     response
 }
 
+/// Whether the request's method may change something.
 fn is_change(parts: &Parts) -> bool {
     !matches!(parts.method, Method::GET | Method::HEAD)
 }
@@ -79,7 +80,7 @@ fn rejection(
     credential: Option<&Credential>,
     caller: &Result<Caller, AuthError>,
 ) -> Option<Response> {
-    // For HTTP/1, the library's limit is only approximate.
+    // For HTTP/1, hyper enforces the limit on headers only approximately.
     let lengths = parts.headers.iter().map(|(name, value)| name.as_str().len() + value.len());
     if lengths.sum::<usize>() > HEADERS_MAX as usize {
         return Some(
@@ -115,19 +116,20 @@ fn is_public(method: &Method, path: &str) -> bool {
     })
 }
 
-/// The rule against cross-site requests. Browsers never add a bearer token by themselves.
+/// Protects against cross-site request forgery. A request with a bearer token passes, because
+/// browsers never add one by themselves.
 fn is_same_origin(parts: &Parts, credential: Option<&Credential>) -> bool {
     match (credential, parts.headers.get("sec-fetch-site"), parts.headers.get(header::ORIGIN)) {
         (Some(Credential::Bearer(_)), ..) => true,
         (_, Some(site), _) => site == "same-origin",
         (_, None, Some(origin)) => authority(&parts.uri, &parts.headers)
             .is_some_and(|own| *origin == format!("https://{own}")),
-        // A program that logs in.
+        // Without either header, the client is not a browser. It may log in, but not use a cookie.
         (credential, None, None) => credential.is_none(),
     }
 }
 
-/// Sends browsers to the login form.
+/// Redirects browsers to the login form. API clients and event streams get the error instead.
 fn unauthenticated(parts: &Parts, error: &AuthError) -> Response {
     let path = parts.uri.path();
     let is_for_programs = path.starts_with("/api/v1/")

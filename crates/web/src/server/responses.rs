@@ -33,7 +33,8 @@ pub async fn add_security_headers(mut response: Response) -> Response {
     response
 }
 
-/// The panic's message is in the log. It may quote the configuration, so the client does not get it.
+/// The panic's message is only logged, not sent to the client, because it may quote the
+/// configuration.
 pub fn after_panic(_: Box<dyn Any + Send>) -> Response {
     let help = "Report this with the output of `journalctl -u quorate-web`.";
     Error::new(ErrorKind::Internal, "The server failed.").with_help(help).into_response()
@@ -45,7 +46,7 @@ pub fn authority(uri: &Uri, headers: &HeaderMap) -> Option<Authority> {
 }
 
 /// Responds to plain HTTP on the TLS port. A program that sent a token or data is not redirected,
-/// so that its author notices.
+/// so that its author notices the unencrypted request.
 pub async fn use_tls(method: Method, uri: Uri, headers: HeaderMap) -> Response {
     let host = authority(&uri, &headers).map_or("HOST:PORT".into(), |host| host.to_string());
     let target = uri.path_and_query().map_or("/", |target| target.as_str());

@@ -30,8 +30,8 @@ pub fn author(caller: &Caller) -> String {
     }
 }
 
-/// The client name for a caller's changes. The CIB manager applies ACLs to the user that it
-/// records, so a token's name goes here: `web/token:NAME`.
+/// The client name for a caller's changes. A token's name is recorded here, as `web/token:NAME`. It
+/// cannot be passed as the user, because the CIB manager selects ACLs by that name.
 pub(crate) fn client_name(caller: &Caller) -> String {
     match caller.kind {
         CallerKind::User => TOOL.to_owned(),
@@ -80,7 +80,8 @@ pub async fn get(state: &AppState, caller: &Caller, number: ChangeNumber) -> Res
     found.ok_or_else(|| Error::unknown("change", &number.to_string(), []))
 }
 
-/// Waits until the journal has reached the CIB that `current` returns. `None` without a journal.
+/// Waits until the change journal has caught up with the CIB that `current` returns, and returns
+/// both. `None` if either does not exist.
 pub(crate) fn journal(
     state: &AppState,
     mut current: impl FnMut() -> Result<Option<Arc<Element>>>,
@@ -90,7 +91,7 @@ pub(crate) fn journal(
     loop {
         let (Some(journal), Some(now)) = (store.journal(), current()?) else { return Ok(None) };
         let is_late = Instant::now() >= deadline;
-        // Not every update is journaled, so in the end a matching epoch is enough.
+        // Not every update is journaled, so after the timeout a matching epoch is enough.
         if journal.ends_with_change_of(&now) || is_late && journal.covers_epoch_of(&now) {
             return Ok(Some((journal, now)));
         }
@@ -105,11 +106,12 @@ pub(crate) fn journal(
 /// `None` if the caller may see no part of the change.
 fn describe(state: &AppState, caller: &Caller, now: &Element, step: Step<'_>) -> Option<Change> {
     let Step { change, mut before, mut after } = step;
+    // The catalog remembers the agents of `before`, so the next call includes their parameters.
     state.catalog().private_parameters(&before);
     let secrets = Secrets::new(&after, state.catalog().private_parameters(&after));
     let restricted = caller.restricted(now);
     if let Some(account) = restricted {
-        // Today's ACLs decide, not those at the time of the change.
+        // The current ACLs apply, not those at the time of the change.
         let acls = now.at(&["configuration", "acls"])?;
         for cib in [&mut before, &mut after] {
             cib.child_or_new("configuration").child_or_new("acls").clone_from(acls);
@@ -139,7 +141,8 @@ fn describe(state: &AppState, caller: &Caller, now: &Element, step: Step<'_>) ->
     })
 }
 
-/// The ids of the objects that differ. A container is not changed by a change inside a member.
+/// The ids of the objects that differ; for nodes, their names. A group, clone or bundle does not
+/// count as changed if only the content of a member differs.
 pub(crate) fn changed_objects(before: &Element, after: &Element) -> Vec<String> {
     fn objects(cib: &Element) -> BTreeMap<&str, &Element> {
         let sections = cib.child("configuration").into_iter().flat_map(Element::children);

@@ -1,4 +1,4 @@
-//! Groups events into incidents.
+//! Groups events into incidents. An incident is a failure and the events that follow it closely.
 
 use std::collections::BTreeMap;
 
@@ -47,13 +47,14 @@ fn is_fencing(event: &Event) -> bool {
     matches!(&event.data, EventData::Fencing { action, .. } if action != "on")
 }
 
-/// The incidents in events that are in causal order, oldest first.
+/// Returns the incidents, oldest first. `events` must be in causal order.
 pub fn of_events(events: &[Event]) -> Vec<Incident> {
     let mut groups: Vec<Vec<&Event>> = Vec::new();
     for event in events {
         let continues = |group: &&mut Vec<&Event>| {
             let is_near = |last: &&Event| event.at.0.saturating_sub(last.at.0) <= GAP_MS;
-            // The headline of a resource's failure must not hide the loss of a node.
+            // The loss of a node starts a new incident unless this one already has a loss or
+            // fencing. Otherwise the headline would name only an earlier resource failure.
             let is_new = is_loss(event) && !group.iter().any(|it| is_loss(it) || is_fencing(it));
             group.last().is_some_and(is_near) && !is_new
         };
@@ -87,7 +88,8 @@ fn summarize(group: &[&Event]) -> Option<Incident> {
     })
 }
 
-/// The time from a resource's failure, its stop or the loss of its node until its next start.
+/// The seconds from each resource's failure, its stop or the loss of its node until its next start.
+/// `None` if it did not start again.
 fn downtimes(group: &[&Event]) -> BTreeMap<String, Option<f64>> {
     let mut lost: BTreeMap<&str, At> = BTreeMap::new();
     let mut down_since: BTreeMap<&str, At> = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! `explain`, `whatif` and `survive`.
+//! Runs the scheduler to answer the queries of `quorate explain`, `whatif` and `survive`.
 
 use std::sync::Arc;
 
@@ -44,6 +44,7 @@ impl Explanation {
     }
 }
 
+/// The CIB that the caller may see, and the scheduler's settings for it.
 fn analyzed(visible: &Visible) -> Result<(Arc<Element>, Input)> {
     let mut cib = visible.secrets.mask_for_scheduler(&*cib_of(visible)?);
     cib.child_or_new("status");

@@ -17,7 +17,7 @@ fn unreadable(why: impl std::fmt::Display) -> Error {
     Error::new(ErrorKind::Busy, format!("Cannot read the journal of events: {why}."))
 }
 
-/// The matching events of all nodes, oldest first. Waits up to 5 s for a node that does not respond.
+/// The matching events of all nodes, oldest first. Waits up to 5 s for an unresponsive node.
 pub async fn list(state: &AppState, caller: &Caller, filter: Filter) -> Result<Timeline> {
     let visible = state.visible(caller).await?;
     let work = move |state: &AppState, _: &_| {
@@ -80,13 +80,13 @@ pub enum Item {
     Reset,
 }
 
-/// A caller's position in the live events. It costs the daemons nothing.
+/// One caller's stream of live events. It adds no load on the daemons.
 pub struct Subscription {
     state: AppState,
     caller: Caller,
     filter: Filter,
     backlog: VecDeque<LiveEvent>,
-    /// The backlog's events, which may also arrive through `live_events`.
+    /// The ids of the initial backlog. These events are skipped if `live_events` delivers them too.
     sent: HashSet<EventId>,
     live_events: Receiver<LiveEvent>,
 }
@@ -120,7 +120,8 @@ pub async fn subscribe(state: &AppState, caller: &Caller, filter: Filter) -> Res
     let backlog = VecDeque::from(missed.await?);
     let id = |it: &LiveEvent| if let LiveEvent::Event(event) = it { Some(event.id) } else { None };
     let sent = backlog.iter().filter_map(id).collect();
-    // Concurrent events of other nodes may arrive later with a smaller id.
+    // `after` must not filter live events: concurrent events of other nodes may arrive later with a
+    // smaller id.
     let filter = Filter { after: None, ..filter };
     Ok(Subscription {
         state: state.clone(),

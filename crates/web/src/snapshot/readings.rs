@@ -15,9 +15,9 @@ use crate::model::Time;
 pub enum Source {
     /// The running CIB manager.
     Cluster,
-    /// The CIB manager, before it stopped.
+    /// The last copy received before the CIB manager stopped or a daemon hung.
     LastKnown,
-    /// The file, which has no status section. The cluster has not run since this process started.
+    /// `cib.xml`, which has no status section. The cluster has not run since this process started.
     #[default]
     Disk,
 }

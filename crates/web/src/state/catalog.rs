@@ -28,8 +28,8 @@ impl Catalog {
         Some(metadata)
     }
 
-    /// The parameters that an agent in `cib`, or one seen earlier, marks as private. Blocks for
-    /// agents that are new.
+    /// The parameters that an agent in `cib`, or one seen earlier, marks as private. Blocks while
+    /// it reads the metadata of agents that are not cached yet.
     pub fn private_parameters(&self, cib: &Element) -> BTreeSet<String> {
         let known = || self.private.lock().unwrap_or_else(PoisonError::into_inner);
         let resources = cib.at(&["configuration", "resources"]).into_iter();

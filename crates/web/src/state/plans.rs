@@ -18,7 +18,7 @@ const ELEMENTS_MAX: usize = 200_000;
 /// The number of committed plans whose results are kept.
 const COMMITS_MAX: usize = 1000;
 
-/// A request to a daemon, which follows the change of the configuration.
+/// A request to a daemon that a commit sends after it has written the configuration.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
     Cleanup { resource: Option<String>, node: Option<String> },
@@ -40,10 +40,10 @@ pub struct Proposal {
     pub placement: Placement,
 }
 
-/// How far a plan has come.
+/// The state of a plan's commit.
 #[derive(Clone)]
 pub enum Progress {
-    /// Holds the error of the last attempt to commit, if that changed nothing.
+    /// Not committed. Holds the error of the last attempt, if one failed without changing anything.
     Open(Arc<Proposal>, Option<Error>),
     Committing,
     /// The configuration is written. The result changes until `at_rest` is set.
@@ -54,6 +54,7 @@ pub struct Entry {
     pub owner: Caller,
     pub plan: Plan,
     pub progress: watch::Sender<Progress>,
+    /// The size of the plan's configuration, in XML elements.
     elements: usize,
 }
 
@@ -88,6 +89,7 @@ impl PlanStore {
             progress: watch::Sender::new(Progress::Open(Arc::new(proposal), None)),
         });
         let mut older = self.entries();
+        // The counts start with the new plan. "Open" plans are those not yet committed.
         let (mut own, mut open, mut committed, mut elements) = (1, 1, 0, entry.elements);
         let mut kept = VecDeque::from([entry]);
         for entry in older.drain(..).rev() {

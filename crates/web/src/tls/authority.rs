@@ -1,5 +1,5 @@
-//! Derives the certificate authority and the key of tokens from the cluster key. All nodes compute
-//! the same, so they exchange and store nothing.
+//! Derives the certificate authority and the signing key for API tokens from the cluster key. All
+//! nodes compute the same values, so they exchange and store nothing.
 
 use std::fs::File;
 use std::io::Read;
@@ -18,7 +18,7 @@ use ring::signature::{ECDSA_P256_SHA256_ASN1_SIGNING as P256, EcdsaKeyPair, KeyP
 
 use crate::auth::protocol::Identity;
 
-/// The engine's limits.
+/// The smallest and the largest size of a cluster key in bytes, as in the engine.
 const KEY_MIN: usize = 128;
 const KEY_MAX: u64 = 4096;
 const DAY: Duration = Duration::from_secs(86_400);
@@ -134,8 +134,8 @@ fn read_key(path: &std::path::Path) -> Result<Vec<u8>, String> {
     })
 }
 
-/// Makes the crate `ring` use derived bytes where it would use random ones. Browsers accept no Ed25519
-/// certificates, and ring has no other way to derive an ECDSA key.
+/// Makes the crate `ring` use derived bytes where it would use random ones. Browsers accept no
+/// Ed25519 certificates, and ring has no other way to derive an ECDSA key.
 #[allow(deprecated, reason = "ring 0.17 keeps it; a test detects a change of the result")]
 fn fixed(bytes: &[u8; 32]) -> impl SecureRandom {
     ring::test::rand::FixedSliceRandom { bytes }
@@ -167,6 +167,7 @@ impl SigningKey for Signer {
 
 fn pem(label: &str, der: &[u8]) -> String {
     let encode = |line| base64::engine::general_purpose::STANDARD.encode(line) + "\n";
+    // 48 bytes give PEM's line length of 64 characters.
     let lines: String = der.chunks(48).map(encode).collect();
     format!("-----BEGIN {label}-----\n{lines}-----END {label}-----\n")
 }
@@ -175,7 +176,7 @@ fn pem(label: &str, der: &[u8]) -> String {
 mod tests {
     use super::*;
 
-    /// Nodes of different releases must derive the same.
+    /// Nodes of different releases must derive the same key and certificate.
     #[test]
     fn derived_values_never_change() {
         let encode = |bytes| base64::engine::general_purpose::STANDARD.encode(bytes);

@@ -18,6 +18,8 @@ pub fn of_this_host() -> Vec<String> {
     collect(&paths::host_name(), &addresses, &nodes.unwrap_or_default(), &hosts, &listed)
 }
 
+/// `host` is the host name, and `nodes` the node list of `corosync.conf`. `hosts` is the content of
+/// `/etc/hosts`, and `listed` that of the administrator's file of additional names.
 fn collect(
     host: &str,
     addresses: &[IpAddr],

@@ -24,6 +24,7 @@ pub(super) struct Corosync {
     ring_id: Option<String>,
     /// The configured nodes and their names. Read again after each notification.
     nodes: Option<BTreeMap<u32, Option<String>>>,
+    /// The node id and the votes of each member.
     members: Vec<(u32, u32)>,
 }
 
@@ -33,6 +34,7 @@ pub(super) struct Report {
     pub engine: Engine,
     /// The name of this node, if the node list or the CIB has it.
     pub node: Option<String>,
+    /// The time since this node last received the ring's token.
     pub token_silence_ms: Option<u64>,
 }
 
@@ -72,6 +74,7 @@ impl Corosync {
         &mut self,
         name_in_cib: impl Fn(u32) -> Option<String>,
     ) -> Result<Report, CsError> {
+        // Node id 0 means this node.
         let own = self.quorum.info(NodeId(0))?;
         let nodes = match self.nodes.take() {
             Some(nodes) => nodes,

@@ -19,15 +19,16 @@ use crate::snapshot::{Readings, Source};
 use crate::state::AppState;
 
 const CLIENT: &str = "quorate-web";
-/// The daemons from which nothing is read, with their services. An open connection shows that they
-/// run.
+/// The daemons from which nothing is read: their process names and IPC service names. An open
+/// connection shows that they run.
 const OTHERS: [(&str, &str); 4] = [
     ("pacemakerd", "pacemakerd"),
     ("pacemaker-execd", "lrmd"),
     ("pacemaker-schedulerd", "pengine"),
     ("pacemaker-controld", "crmd"),
 ];
-/// The notice of delayed retries is a private attribute, which sends no notification.
+/// How often to poll the attribute in which the DC announces a retry delay. It is a private
+/// attribute, so its changes cause no notification.
 const NOTICE_INTERVAL: Duration = Duration::from_secs(3);
 /// A constant stream of changes must not keep the thread from publishing.
 const EVENTS_PER_READ_MAX: usize = 10_000;
@@ -40,12 +41,13 @@ pub(super) struct Daemons {
     attrd: Option<Attrd>,
     others: [Option<Client>; OTHERS.len()],
     notice_read: Option<Instant>,
+    /// Whether the fencing history must be read again.
     has_new_history: bool,
 }
 
 impl Daemons {
     /// Updates `readings`, and returns whether they changed. With `is_due`, also reconnects and
-    /// reads what sends no notifications.
+    /// polls the values for which the daemons send no notifications.
     pub fn read(&mut self, readings: &mut Readings, is_due: bool, state: &AppState) -> bool {
         if is_due {
             self.connect();
@@ -199,7 +201,8 @@ impl Daemons {
         wait_for(own.into_iter().flatten().chain(others), timeout);
     }
 
-    /// Waits for the whole time. The CIB manager disconnects a client that does not read.
+    /// Waits for all of `time`, even if notifications arrive. Keeps reading CIB updates meanwhile,
+    /// because the CIB manager disconnects a client that does not read them.
     pub fn pause(&mut self, time: Duration) {
         let end = Instant::now() + time;
         while let Some(left) = end.checked_duration_since(Instant::now()) {

@@ -9,7 +9,8 @@ use status::problems::Kind;
 use crate::model::{Level, Problem, Time};
 use crate::snapshot::Snapshot;
 
-/// A start or promotion without a failure becomes an event if it takes longer than this.
+/// The seconds that a start or promotion without a failure may take before it is recorded as a
+/// problem event.
 const ROUTINE_S: i64 = 10;
 
 #[derive(Default)]
@@ -35,7 +36,8 @@ impl ProblemEvents {
         let current = snapshot.model.problems.iter().filter(is_certain);
         let current: BTreeMap<String, Problem> =
             current.map(|it| (it.id.clone(), it.clone())).collect();
-        // The problems of the first snapshot began at an unknown time.
+        // The problems of the first snapshot get no start event, because they began at an unknown
+        // time.
         let open = self.open.get_or_insert_with(|| current.clone());
         let mut drafts = Vec::new();
         if snapshot.live {

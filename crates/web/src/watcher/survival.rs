@@ -1,4 +1,5 @@
-//! Simulates the failure of each node after each change, at the lowest priority.
+//! After each change, simulates the failure of each node to find the resources that would not
+//! recover. The thread runs at the lowest CPU priority.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
@@ -11,11 +12,12 @@ use xml::Element;
 use crate::model::{Time, build};
 use crate::snapshot::{Snapshot, Survival};
 
+/// A nice value.
 const LOWEST_PRIORITY: i32 = 19;
 
 #[derive(Default)]
 struct Work {
-    /// Identifies the state that was requested last.
+    /// A hash of the cluster state for which a simulation was last requested.
     key: u64,
     request: Option<(Arc<Element>, Quorum)>,
     result: Option<Arc<Survival>>,
@@ -54,7 +56,9 @@ impl Simulator {
             (node.state, node.standby, &node.ran, node.attributes.len()).hash(&mut hasher);
         }
         model.resources.iter().for_each(|it| (it.failures.len(), &it.may_run).hash(&mut hasher));
-        // The scheduler counts nodes. It does not know a quorum device, or votes other than one.
+        // The simulation derives quorum from the number of nodes, ignoring a quorum device and
+        // nodes with other than one vote. So check with the real votes whether quorum survives the
+        // loss of any one member.
         let members = snapshot.readings.engine.iter().flat_map(|engine| &engine.members);
         let most = members.map(|member| member.votes).max();
         let keeps_quorum = snapshot
