@@ -153,8 +153,8 @@ pub fn uuid() -> String {
 }
 
 impl Service {
-    pub fn bind(door: IpcService) -> io::Result<Service> {
-        Service::listen(door.service())
+    pub fn bind(endpoint: IpcService) -> io::Result<Service> {
+        Service::listen(endpoint.service())
     }
 
     fn listen(name: &str) -> io::Result<Service> {

@@ -29,15 +29,15 @@ pub const PROTOCOL: u32 = 7;
 /// Each manager announces its protocol version in this private attribute.
 const PROTOCOL_ATTRIBUTE: &str = "#attrd-protocol";
 /// The first protocol with several updates in one message.
-const HAS_LISTS: u32 = 4;
+const FIRST_PROTOCOL_WITH_LISTS: u32 = 4;
 /// The first protocol in which peers confirm updates.
-const HAS_CONFIRMATIONS: u32 = 5;
+const FIRST_PROTOCOL_WITH_CONFIRMATIONS: u32 = 5;
 /// The controller sets this attribute to the cluster's feature set.
 const FEATURE_SET_ATTRIBUTE: &str = "#feature-set";
 const ELECTION_PERIOD: Duration = Duration::from_secs(120);
 pub(super) const WRITE_RETRY: Duration = Duration::from_secs(2);
 /// Exit status of an accepted update (`CrmExit::Indeterminate`): it may not be in the CIB yet.
-const DONE: i32 = 112;
+const ACCEPTED: i32 = 112;
 /// Exit status of an update that not all nodes confirmed in time.
 const TIMED_OUT: i32 = 124;
 
@@ -267,7 +267,7 @@ impl Attrd {
 
     fn on_request(&mut self, now: Now, caller: Caller, request: &Element) {
         let mut needs_ack = caller.flags & CLIENT_RESPONSE != 0;
-        let mut status = DONE;
+        let mut status = ACCEPTED;
         let pending = match request.get("task").unwrap_or("") {
             "update" | "update-both" | "update-delay" => {
                 needs_ack = true;
@@ -314,8 +314,8 @@ impl Attrd {
         }
     }
 
-    fn has_lists(&self) -> bool {
-        self.minimum_protocol.is_some_and(|minimum| minimum >= HAS_LISTS)
+    fn peers_support_lists(&self) -> bool {
+        self.minimum_protocol.is_some_and(|minimum| minimum >= FIRST_PROTOCOL_WITH_LISTS)
     }
 
     /// Converts a client's update into peer messages. A list is split if some peer does not support
@@ -324,7 +324,7 @@ impl Attrd {
         if !request.is_leaf() {
             let host = request.get("attr_host").map(str::to_owned);
             let mut ops: Vec<Element> = request.children().cloned().collect();
-            if !self.has_lists() {
+            if !self.peers_support_lists() {
                 for op in &mut ops {
                     inherit(op, &request);
                 }
@@ -385,7 +385,7 @@ impl Attrd {
         if let (Some(point), [message]) = (point, messages.as_mut_slice()) {
             let can_confirm = |name: &String| {
                 let protocol = self.protocols.get(&name.to_ascii_lowercase());
-                protocol.is_some_and(|protocol| *protocol >= HAS_CONFIRMATIONS)
+                protocol.is_some_and(|protocol| *protocol >= FIRST_PROTOCOL_WITH_CONFIRMATIONS)
             };
             let peers = self.peers.iter().filter(|peer| peer.is_active());
             let peers = peers.filter_map(|peer| peer.name.clone()).filter(can_confirm);
@@ -501,7 +501,7 @@ fn inherit(op: &mut Element, list: &Element) {
 }
 
 /// Builds one value of a `sync-response`. `host` is the node name in lower case.
-fn add_value(attribute: &Attribute, host: &str) -> Element {
+fn sync_value_xml(attribute: &Attribute, host: &str) -> Element {
     let mut child = Element::new("attrd_add_value_xml").with("attr_name", attribute.name.as_str());
     let mut set = |name: &str, value: Option<&str>| {
         if let Some(value) = value {

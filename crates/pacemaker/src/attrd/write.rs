@@ -31,7 +31,7 @@ impl Attrd {
     }
 
     /// Writes the attributes that waited for a node's id.
-    pub(super) fn write_unknown(&mut self) {
+    pub(super) fn write_awaiting_node_id(&mut self) {
         let names: Vec<String> = self
             .attributes
             .values()

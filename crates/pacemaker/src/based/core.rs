@@ -278,7 +278,7 @@ impl Based {
             self.push(Output::Limit { client, limit });
         }
         match request.get("cib_op") {
-            Some("register") if is_remote => self.name_sibling(client, &request),
+            Some("register") if is_remote => self.name_async_connection(client, &request),
             Some("register") => self.register(client, id, flags),
             Some("cib_notify") => {
                 let status = self.subscribe(client, &request);
@@ -293,7 +293,7 @@ impl Based {
 
     /// Upstream's library opens two TCP connections and registers its name only on the synchronous
     /// one. This copies the name to the other one, which `cib_async_id` identifies.
-    fn name_sibling(&mut self, client: u64, request: &Element) {
+    fn name_async_connection(&mut self, client: u64, request: &Element) {
         let Some(state) = self.clients.get(&client) else { return };
         let (name, user) = (state.name.clone(), state.user.clone());
         let token = request.get("cib_async_id").unwrap_or("");

@@ -203,8 +203,8 @@ fn run(args: &Args) -> io::Result<i32> {
         })?;
         shell.lp.add(wire.fd(), CLUSTER, Interest::READ)?;
     }
-    for (at, door) in SERVICES.into_iter().enumerate() {
-        let service = Service::bind(door)?;
+    for (at, endpoint) in SERVICES.into_iter().enumerate() {
+        let service = Service::bind(endpoint)?;
         shell.lp.add(service.fd(), Token(at as u64), Interest::READ)?;
         shell.services.push(service);
     }
@@ -266,7 +266,7 @@ impl Shell {
         let now = qb::mainloop::now();
         self.listeners.configure(&self.lp, now, self.core.document());
         self.listeners.handle_timeout(&self.lp, now);
-        let mut turns = REMOTE_BATCH;
+        let mut requests_left = REMOTE_BATCH;
         loop {
             let changes = self.listeners.changes();
             let nothing_new = changes.is_empty();
@@ -282,7 +282,7 @@ impl Shell {
                     }
                 }
             }
-            let request = if turns > 0 { self.listeners.next_request() } else { None };
+            let request = if requests_left > 0 { self.listeners.next_request() } else { None };
             let Some((conn, xml)) = request else {
                 self.listeners.flush(&self.lp, now);
                 if nothing_new {
@@ -290,7 +290,7 @@ impl Shell {
                 }
                 continue;
             };
-            turns -= 1;
+            requests_left -= 1;
             self.handle_input(Input::Request {
                 client: number(conn),
                 id: 0,

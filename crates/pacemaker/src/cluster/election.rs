@@ -414,7 +414,7 @@ mod tests {
     }
 
     #[test]
-    fn all_may_call_at_once() {
+    fn simultaneous_votes_elect_one_winner() {
         let mut cluster = Cluster::new(&[3, 7, 5]);
         for at in 0..3 {
             cluster.call(at, ms(0));
@@ -425,7 +425,7 @@ mod tests {
 
     /// Two processes have nearly the same age, and each vote that one reads raises its age.
     #[test]
-    fn votes_that_cost_time_end_too() {
+    fn an_election_ends_although_votes_raise_the_age() {
         let mut cluster = Cluster::new(&[0, 0]);
         cluster.reading_costs = true;
         cluster.call(0, ms(0));
@@ -462,7 +462,7 @@ mod tests {
     /// The peer compared its feature set with the one in our vote. Both nodes must find the same
     /// winner, even if our feature set has changed since.
     #[test]
-    fn a_vote_counts_as_it_was_sent() {
+    fn a_round_uses_the_feature_set_of_our_vote() {
         let mut cluster = Cluster::new(&[0, 100]);
         cluster.nodes[0].1.set_feature_set(FeatureSet::MIN);
         cluster.nodes[1].1.set_feature_set(FeatureSet::MAX);

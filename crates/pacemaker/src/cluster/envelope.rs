@@ -113,11 +113,11 @@ mod tests {
         let mut asked = request("f", &what, "ping-x-1-0", Some(Element::new("d")));
         assert_eq!(data(&asked).unwrap().name(), "d");
         asked.set("src", "n1");
-        let claimed = reply("g", &asked, None);
-        assert_eq!(claimed.get("crm_host_to"), Some("n1"));
-        assert_eq!(claimed.get("crm_sys_to"), Some("x"));
-        assert_eq!(claimed.get("crm_sys_from"), Some("crmd"));
-        assert_eq!(claimed.get("reference"), Some("ping-x-1-0"));
-        assert_eq!(claimed.get("version"), Some("3.20.5"));
+        let answer = reply("g", &asked, None);
+        assert_eq!(answer.get("crm_host_to"), Some("n1"));
+        assert_eq!(answer.get("crm_sys_to"), Some("x"));
+        assert_eq!(answer.get("crm_sys_from"), Some("crmd"));
+        assert_eq!(answer.get("reference"), Some("ping-x-1-0"));
+        assert_eq!(answer.get("version"), Some("3.20.5"));
     }
 }

@@ -30,8 +30,8 @@ pub const HEADER_SIZE: usize = 592;
 const COMPRESS_FROM: usize = 128 * 1024;
 /// The error code of a valid message.
 const HEADER_OK: i32 = 1;
-const HOST_OFF: usize = 32;
-const SENDER_OFF: usize = 308;
+const RECIPIENT_OFFSET: usize = 32;
+const SENDER_OFFSET: usize = 308;
 const NAME_SIZE: usize = 256;
 
 /// The subsystem type of a sender or recipient, with the numbers of Pacemaker 2.1.5. Receivers only
@@ -132,13 +132,13 @@ pub fn encode(seq: u32, pid: u32, own_name: &str, kind: Kind, to: &To, xml: &Ele
     put(&mut out, 24, seq);
     put(&mut out, 28, u32::from(packed.is_some()));
     if let To::Node { id, name } = to {
-        put(&mut out, HOST_OFF, id.0);
-        put_name(&mut out, HOST_OFF, name);
+        put(&mut out, RECIPIENT_OFFSET, id.0);
+        put_name(&mut out, RECIPIENT_OFFSET, name);
     }
-    put(&mut out, HOST_OFF + 12, kind as u32);
-    put(&mut out, SENDER_OFF + 4, pid);
-    put(&mut out, SENDER_OFF + 12, kind as u32);
-    put_name(&mut out, SENDER_OFF, own_name);
+    put(&mut out, RECIPIENT_OFFSET + 12, kind as u32);
+    put(&mut out, SENDER_OFFSET + 4, pid);
+    put(&mut out, SENDER_OFFSET + 12, kind as u32);
+    put_name(&mut out, SENDER_OFFSET, own_name);
     put(&mut out, 584, text.len() as u32);
     put(&mut out, 588, packed.as_ref().map_or(0, Vec::len) as u32);
     out.extend_from_slice(payload);
@@ -155,16 +155,16 @@ pub fn decode(
     if bytes.len() <= HEADER_SIZE {
         return Err(DropReason::Malformed("shorter than its header"));
     }
-    let claimed = get(bytes, SENDER_OFF);
+    let claimed = get(bytes, SENDER_OFFSET);
     if claimed != 0 && claimed != from.0 {
         return Err(DropReason::Forged { claimed, actual: from });
     }
-    let host_id = get(bytes, HOST_OFF);
+    let host_id = get(bytes, RECIPIENT_OFFSET);
     if host_id != 0 && host_id != own_id.0 {
         return Err(DropReason::NotForUs);
     }
-    if get(bytes, HOST_OFF + 16) != 0
-        && !get_name(bytes, HOST_OFF).eq_ignore_ascii_case(own_name.as_bytes())
+    if get(bytes, RECIPIENT_OFFSET + 16) != 0
+        && !get_name(bytes, RECIPIENT_OFFSET).eq_ignore_ascii_case(own_name.as_bytes())
     {
         return Err(DropReason::NotForUs);
     }
@@ -194,7 +194,7 @@ pub fn decode(
     }
     let text = String::from_utf8_lossy(text);
     let xml = xml::parse(&text).map_err(|error| DropReason::Xml(error.to_string()))?;
-    let sender_name = String::from_utf8_lossy(get_name(bytes, SENDER_OFF)).into_owned();
+    let sender_name = String::from_utf8_lossy(get_name(bytes, SENDER_OFFSET)).into_owned();
     Ok(Decoded { sender_name, xml })
 }
 
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn the_header_is_upstreams() {
+    fn the_header_has_upstreams_layout() {
         let to = To::Node { id: US, name: "node2".into() };
         let bytes = encode(7, 99, "node1", Kind::Crmd, &to, &sample());
         let text = sample().to_text();
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_for_others_are_not_ours() {
+    fn messages_for_other_nodes_are_dropped() {
         let to = To::Node { id: US, name: "node2".into() };
         let bytes = encode(1, 9, "node1", Kind::Cib, &to, &sample());
         let got = decode(&bytes, PEER, US, "NODE2").unwrap();
@@ -288,7 +288,7 @@ mod tests {
 
     /// At startup a daemon may know a peer's name but not its id.
     #[test]
-    fn a_name_alone_finds_its_node() {
+    fn a_recipient_without_id_is_matched_by_name() {
         let to = To::Node { id: NodeId(0), name: "node2".into() };
         let bytes = encode(1, 9, "node1", Kind::Cib, &to, &sample());
         assert_eq!(decode(&bytes, PEER, US, "node2").unwrap().xml, sample());
@@ -307,7 +307,7 @@ mod tests {
     #[test]
     fn a_forged_origin_is_refused() {
         let mut bytes = encode(1, 9, "node1", Kind::Cib, &To::All, &sample());
-        put(&mut bytes, SENDER_OFF, 5);
+        put(&mut bytes, SENDER_OFFSET, 5);
         assert_eq!(
             decode(&bytes, PEER, US, "node2"),
             Err(DropReason::Forged { claimed: 5, actual: PEER })

@@ -328,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_with_a_new_id_replaces_its_old_self() {
+    fn a_node_with_a_new_id_replaces_its_old_entry() {
         let mut cache = PeerCache::new(false);
         cache.ensure(A, Some("a"));
         cache.ensure(B, Some("A"));

@@ -122,13 +122,13 @@ impl RetryBackoff {
         let failures = failures.map(|(occurrence, times)| (false, *times, occurrence));
         let worst = (counted.into_iter().map(|(times, occurrence)| (true, times, occurrence)))
             .chain(failures)
-            .filter_map(|(is_new, times, occurrence)| match occurrence {
+            .filter_map(|(is_current, times, occurrence)| match occurrence {
                 Occurrence::Action { key, node, failed } => {
-                    Some((*failed, is_new, times, key, node))
+                    Some((*failed, is_current, times, key, node))
                 }
                 Occurrence::Event { .. } => None,
             })
-            .max_by_key(|(failed, is_new, times, ..)| (*failed, *is_new, *times));
+            .max_by_key(|(failed, is_current, times, ..)| (*failed, *is_current, *times));
         if let Some((fails, _, n, key, node)) = worst.filter(|_| FREE_REPEATS < times) {
             let (wait, until) = self
                 .repeated

@@ -216,7 +216,7 @@ impl EngineHandler<'_> {
     }
 
     /// Whether the controller is in a state in which it executes no transitions.
-    fn is_off(&self) -> bool {
+    fn is_inactive(&self) -> bool {
         matches!(
             self.cx.fsm.state(),
             State::Starting
@@ -231,7 +231,7 @@ impl EngineHandler<'_> {
     /// Returns the actions to [`initiate`](Self::initiate) before [`end_pass`](Self::end_pass), or
     /// `None` if no graph is being executed.
     pub fn begin_pass(&mut self) -> Option<Vec<i32>> {
-        if self.is_off() || self.engine.graph.complete {
+        if self.is_inactive() || self.engine.graph.complete {
             return None;
         }
         let Engine { graph, throttle, .. } = &mut *self.engine;
@@ -303,7 +303,7 @@ impl EngineHandler<'_> {
     /// Aborts the current transition and invalidates any pending scheduler request. Actions below
     /// `priority` no longer start. `completion` is what follows the transition.
     pub fn abort_with(&mut self, priority: i32, completion: Completion, reason: &str) {
-        if self.is_off() {
+        if self.is_inactive() {
             return;
         }
         self.engine.planning.invalidate();

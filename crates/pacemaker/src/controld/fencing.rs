@@ -77,7 +77,7 @@ impl FencerReply {
             rc: outcome.rc,
             reason: outcome.reason.unwrap_or_default(),
             outlived: outlived(reply),
-            pending_targets: reply.descendants().filter_map(pending_targets).collect(),
+            pending_targets: reply.descendants().filter_map(pending_target).collect(),
         }
     }
 
@@ -94,7 +94,7 @@ impl FencerReply {
 }
 
 /// The target of a history entry whose fencing is still in progress.
-fn pending_targets(entry: &Element) -> Option<String> {
+fn pending_target(entry: &Element) -> Option<String> {
     // State 0 is "querying devices", 1 is "executing".
     let is_pending = matches!(entry.get("st_state"), Some("0" | "1"));
     let fences = entry.name() == "st_execute" && entry.get("st_device_action") != Some("on");

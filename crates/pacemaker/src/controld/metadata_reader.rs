@@ -19,15 +19,15 @@ pub(super) struct MetadataReader {
 impl MetadataReader {
     /// Starts the thread.
     pub(super) fn start() -> std::io::Result<MetadataReader> {
-        let (wake, ring) = rustix::pipe::pipe_with(
+        let (wake, wake_writer) = rustix::pipe::pipe_with(
             rustix::pipe::PipeFlags::CLOEXEC | rustix::pipe::PipeFlags::NONBLOCK,
         )?;
         let (jobs, todo) = channel::<Job>();
         let (finished, done) = channel();
         std::thread::Builder::new().name("metadata".to_owned()).spawn(move || {
-            let places = AgentDirs::system();
+            let agent_dirs = AgentDirs::system();
             while let Ok(job) = todo.recv() {
-                let text = agents::run::metadata_text(&job.agent, &places)
+                let text = agents::run::metadata_text(&job.agent, &agent_dirs)
                     .inspect_err(|error| base::debug!("Meta-data of {}: {error}", job.key))
                     .ok()
                     .map(|text| agents::meta::without_doctype(&text));
@@ -35,7 +35,7 @@ impl MetadataReader {
                     return;
                 }
                 // A full pipe has woken the loop already.
-                let _ = rustix::io::write(&ring, &[1]);
+                let _ = rustix::io::write(&wake_writer, &[1]);
             }
         })?;
         Ok(MetadataReader { jobs, done, wake })

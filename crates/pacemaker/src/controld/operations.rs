@@ -352,13 +352,13 @@ impl OperationsHandler<'_> {
     }
 
     fn perform_for_connection(&mut self, node: &str, output: connection::Output) {
-        let order = |order| Output::Remote(node.to_owned(), order);
+        let on_link = |action| Output::Remote(node.to_owned(), action);
         match output {
             connection::Output::Log(priority, text) => self.cx.log(priority, text),
             connection::Output::Open(attempt) => {
-                self.cx.out.push(order(RemoteAction::Open(attempt)))
+                self.cx.out.push(on_link(RemoteAction::Open(attempt)))
             }
-            connection::Output::Close => self.cx.out.push(order(RemoteAction::Close)),
+            connection::Output::Close => self.cx.out.push(on_link(RemoteAction::Close)),
             connection::Output::Poke => {
                 let poke = Element::new("lrmd_command")
                     .with("__name__", "lrmd_command")
@@ -371,7 +371,7 @@ impl OperationsHandler<'_> {
                         Element::new("lrmd_rsc").with("lrmd_origin", "lrmd_api_poke_connection"),
                     ));
                 // Tag 0: no reply is passed back.
-                self.cx.out.push(order(RemoteAction::Command(0, poke)));
+                self.cx.out.push(on_link(RemoteAction::Command(0, poke)));
             }
             connection::Output::Result(mut op) => {
                 if op.call_id == 0 {

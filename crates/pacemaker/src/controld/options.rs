@@ -59,7 +59,7 @@ pub fn watchdog_nodes(found: &Element) -> Option<Vec<String>> {
 
 impl Options {
     pub fn read(values: &Values<'_>) -> Options {
-        let small = |number: i64| u32::try_from(number.max(0)).unwrap_or(u32::MAX);
+        let to_u32 = |number: i64| u32::try_from(number.max(0)).unwrap_or(u32::MAX);
         let watchdog = values.get(&settings::FENCING_WATCHDOG_TIMEOUT) != Timeout(0);
         let watchdog_timeout = values.text(&settings::FENCING_WATCHDOG_TIMEOUT);
         Options {
@@ -70,13 +70,15 @@ impl Options {
             finalization_timeout: values.get(&settings::JOIN_FINALIZATION_TIMEOUT),
             transition_delay: values.get(&settings::TRANSITION_DELAY),
             recheck_interval: values.get(&settings::CLUSTER_RECHECK_INTERVAL),
-            node_action_limit: small(values.get(&settings::NODE_ACTION_LIMIT).0),
+            node_action_limit: to_u32(values.get(&settings::NODE_ACTION_LIMIT).0),
             load_threshold: u32::try_from(values.get(&settings::LOAD_THRESHOLD).0)
                 .unwrap_or(u32::MAX),
             suicide_without_quorum: values.get(&settings::NO_QUORUM_POLICY) == NoQuorum::Fence,
             panic_when_fenced: values.get(&settings::FENCING_REACTION) == FencingReaction::Panic,
-            stonith_max_attempts: small(values.get(&settings::FENCING_MAX_ATTEMPTS).value().into())
-                .max(1),
+            stonith_max_attempts: to_u32(
+                values.get(&settings::FENCING_MAX_ATTEMPTS).value().into(),
+            )
+            .max(1),
             watchdog_timeout: watchdog_timeout.filter(|_| watchdog).map(str::to_owned),
             shutdown_lock: values.get(&settings::SHUTDOWN_LOCK),
         }
@@ -104,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn the_controller_reads_the_options_that_the_table_says() {
+    fn the_options_read_match_the_settings_table() {
         let differences = settings::Reader::Controller.check(|values| {
             Options::read(values);
         });

@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn an_attribute_without_a_node_is_the_remote_nodes() {
+    fn an_attribute_update_defaults_to_the_remote_node() {
         for (text, host) in [
             ("<a t='attrd' task='update' attr_name='x'/>", Some("rem1")),
             ("<a t='attrd' task='update' attr_name='x' attr_host='n1'/>", Some("n1")),

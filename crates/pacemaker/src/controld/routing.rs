@@ -127,7 +127,7 @@ impl Controller {
                 self.fsm.queue_actions(actions, Some(message));
             }
             "throttle" => self.engine.on_peer_load(&from, message),
-            "join_offer" => self.join_check_offer(message),
+            "join_offer" => self.on_join_offer(message),
             "join_ack_nack" => {
                 self.fsm.queue_message_input(FsmInput::JoinResult, message, "handle_request")
             }
@@ -171,7 +171,7 @@ impl Controller {
     }
 
     /// Accepts a join offer, or exits if the DC's feature set is unsupported.
-    fn join_check_offer(&mut self, message: &Element) {
+    fn on_join_offer(&mut self, message: &Element) {
         if FeatureSet::of(message).is_none_or(FeatureSetNegotiation::can_follow) {
             self.fsm.queue_message_input(FsmInput::JoinOffer, message, "handle_request");
             return;

@@ -70,7 +70,7 @@ struct Shell {
     cib_calls: BTreeMap<u32, u64>,
     executor: Option<Client>,
     /// The client id that the executor assigned at registration.
-    executor_token: String,
+    executor_client_id: String,
     fencer: Option<Fenced>,
     /// Like `cib_calls`, for the fencer.
     fencer_calls: BTreeMap<u32, u64>,
@@ -148,7 +148,7 @@ fn run() -> io::Result<i32> {
         cib: None,
         cib_calls: BTreeMap::new(),
         executor: None,
-        executor_token: String::new(),
+        executor_client_id: String::new(),
         fencer: None,
         fencer_calls: BTreeMap::new(),
         scheduler: None,
@@ -278,7 +278,7 @@ impl Shell {
                 self.send_attributes();
             }
             Output::Executor(tag, command) => self.send_to_executor(tag, command),
-            Output::Remote(node, order) => self.perform_remote(node, order),
+            Output::Remote(node, action) => self.perform_remote(node, action),
             Output::Alert(call) => self.run_alert(&call),
             Output::Scheduler(request) => self.send_to_scheduler(&request),
             Output::Fencer(tag, command) => self.send_to_fencer(tag, &command),

@@ -113,7 +113,7 @@ impl Cmd {
         }
     }
 
-    pub fn same_recurring(&self, action: &str, interval_ms: u32) -> bool {
+    pub fn has_action_and_interval(&self, action: &str, interval_ms: u32) -> bool {
         self.interval_ms == interval_ms && self.action.eq_ignore_ascii_case(action)
     }
 

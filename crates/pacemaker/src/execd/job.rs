@@ -37,8 +37,8 @@ pub struct Job {
 
 impl Job {
     /// Plans a call. Nothing runs before the first [`advance`](Self::advance).
-    pub fn new(call: &Call, places: &AgentDirs) -> Job {
-        Job::of_plan(call.plan(places), call.timeout)
+    pub fn new(call: &Call, agent_dirs: &AgentDirs) -> Job {
+        Job::of_plan(call.plan(agent_dirs), call.timeout)
     }
 
     pub fn of_plan(plan: Plan, timeout: Duration) -> Job {
@@ -88,9 +88,9 @@ impl Job {
     /// Makes as much progress as possible without blocking. Returns the result once, at the end.
     pub fn advance(&mut self) -> Option<JobResult> {
         loop {
-            if let Some((process, main_result)) = &mut self.process {
+            if let Some((process, is_main)) = &mut self.process {
                 let finished = process.advance()?;
-                if *main_result || self.killed {
+                if *is_main || self.killed {
                     self.main_result = Some(finished);
                 }
                 self.process = None;

@@ -133,14 +133,15 @@ impl Core {
     /// Cancels a queued action, or a recurring one in any state. Returns whether it was found.
     pub(super) fn cancel(&mut self, now: Now, id: &str, action: &str, interval_ms: u32) -> bool {
         let Some(rsc) = self.resources.get_mut(id) else { return false };
-        let waiting = rsc.pending.iter().position(|cmd| cmd.same_recurring(action, interval_ms));
+        let waiting =
+            rsc.pending.iter().position(|cmd| cmd.has_action_and_interval(action, interval_ms));
         if let Some(mut cmd) = waiting.and_then(|at| rsc.pending.remove(at)) {
             self.report_cancelled(now, &mut cmd, false);
             self.run_next(now, id);
             return true;
         }
         if let Some(at) =
-            rsc.recurring.iter().position(|cmd| cmd.same_recurring(action, interval_ms))
+            rsc.recurring.iter().position(|cmd| cmd.has_action_and_interval(action, interval_ms))
         {
             let mut cmd = rsc.recurring.remove(at);
             self.report_cancelled(now, &mut cmd, false);
@@ -148,7 +149,7 @@ impl Core {
         }
         let running = rsc
             .active
-            .take_if(|cmd| cmd.interval_ms > 0 && cmd.same_recurring(action, interval_ms));
+            .take_if(|cmd| cmd.interval_ms > 0 && cmd.has_action_and_interval(action, interval_ms));
         let Some(mut cmd) = running else { return false };
         self.kill_cancelled(&mut cmd);
         if let Some(rsc) = self.resources.get_mut(id) {
@@ -205,8 +206,9 @@ fn merge_recurring(rsc: &mut Resource, cmd: &Cmd) -> bool {
         return false;
     }
     let all = rsc.pending.iter_mut().chain(&mut rsc.recurring).chain(&mut rsc.active);
-    let mut same =
-        all.filter(|known| !known.cancelled && known.same_recurring(&cmd.action, cmd.interval_ms));
+    let mut same = all.filter(|known| {
+        !known.cancelled && known.has_action_and_interval(&cmd.action, cmd.interval_ms)
+    });
     let Some(known) = same.next() else { return false };
     known.call_id = cmd.call_id;
     known.client = cmd.client;

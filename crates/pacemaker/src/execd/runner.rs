@@ -67,7 +67,7 @@ struct Operation {
 pub struct Runner {
     lp: Loop,
     core: Core,
-    places: AgentDirs,
+    agent_dirs: AgentDirs,
     jobs: BTreeMap<u64, Job>,
     /// Labels for the log: `RESOURCE ACTION`, or `alert ID`.
     labels: BTreeMap<u64, String>,
@@ -102,7 +102,7 @@ impl Runner {
         Ok(Runner {
             lp: Loop::new()?,
             core,
-            places: AgentDirs::system(),
+            agent_dirs: AgentDirs::system(),
             jobs: BTreeMap::new(),
             labels: BTreeMap::new(),
             operations: BTreeMap::new(),
@@ -202,7 +202,7 @@ impl Runner {
             }
         }
         self.labels.insert(job.0, label);
-        self.jobs.insert(job.0, Job::new(&call, &self.places));
+        self.jobs.insert(job.0, Job::new(&call, &self.agent_dirs));
         let secrets = secret_names.iter().filter_map(|name| call.params.remove(name)).collect();
         let operation = Operation { resource: call.resource, action: call.action, secrets };
         self.operations.insert(job.0, operation);

@@ -76,26 +76,26 @@ pub fn number(element: &Element, name: &str) -> u32 {
 pub fn params_of(element: Option<&Element>) -> BTreeMap<String, String> {
     let Some(element) = element else { return BTreeMap::new() };
     let plain = element.attrs().map(|(name, value)| (name.to_owned(), value.to_owned()));
-    let odd = element.children_named("param").filter_map(|param| {
+    let param_elements = element.children_named("param").filter_map(|param| {
         Some((param.get("name")?.to_owned(), param.get("value").unwrap_or_default().to_owned()))
     });
-    plain.chain(odd).collect()
+    plain.chain(param_elements).collect()
 }
 
 /// Writes parameters. Those whose names are not valid in XML become `<param>` children.
 pub fn params_to(params: &BTreeMap<String, String>) -> Element {
     let mut element = Element::new("attributes");
-    let mut odd = Vec::new();
+    let mut param_elements = Vec::new();
     for (name, value) in params {
         if name.starts_with(|c: char| c.is_ascii_digit()) {
-            odd.push(
+            param_elements.push(
                 Element::new("param").with("name", name.as_str()).with("value", value.as_str()),
             );
         } else {
             element.set(name, value.as_str());
         }
     }
-    for child in odd {
+    for child in param_elements {
         element.push(child);
     }
     element

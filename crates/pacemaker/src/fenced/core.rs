@@ -423,7 +423,7 @@ impl Core {
         fresh_id: String,
     ) {
         let op = request.get("st_op").unwrap_or_default();
-        let refused = match op {
+        let description = match op {
             "st_device_register" => "register device",
             "st_device_remove" => "delete device",
             "st_level_add" => "add level",
@@ -431,7 +431,7 @@ impl Core {
             _ => "",
         };
         if !qb::access::IpcService::Fencer.allows(privileged, op) {
-            let reason = format!("Unprivileged users must {refused} via CIB");
+            let reason = format!("Unprivileged users must {description} via CIB");
             return self.answer(to, request, &wire::invalid(4, reason), None);
         }
         match op {

@@ -212,7 +212,7 @@ fn failures_are_retried_on_all_peers_and_reported() {
 }
 
 #[test]
-fn a_topology_takes_all_devices_of_a_level() {
+fn a_topology_runs_all_devices_of_a_level() {
     let mut net = Net::new(3);
     for id in ["p1", "p2"] {
         net.register("n3", id, "pcmk_host_list='n2'");
@@ -238,7 +238,7 @@ fn self_fencing_must_be_allowed() {
 }
 
 #[test]
-fn a_human_may_confirm() {
+fn manual_confirmation_succeeds_without_a_device() {
     let mut net = Net::new(2);
     net.fence(at(2), "n1", "n2", "off", 0x1008);
     assert_eq!(net.last(), ("n1", "ticket 9", Some("0"), Some("0")));

@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn devices_know_their_targets() {
+    fn host_checks_select_the_targets() {
         let all = Capabilities {
             list: true,
             status: true,

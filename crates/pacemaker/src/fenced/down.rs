@@ -12,7 +12,7 @@ struct Fencing {
     /// The operation's id.
     id: String,
     /// The local controller has been notified.
-    is_known: bool,
+    is_reported: bool,
 }
 
 /// The last fencing of each target that is down for certain.
@@ -20,9 +20,9 @@ struct Fencing {
 pub(super) struct FencedNodes(BTreeMap<String, Fencing>);
 
 impl FencedNodes {
-    /// Records a fencing; `is_known` is true if the local controller was notified.
-    pub(super) fn fenced(&mut self, target: &str, id: &str, is_known: bool) {
-        self.0.insert(target.to_owned(), Fencing { id: id.to_owned(), is_known });
+    /// Records a fencing; `is_reported` is true if the local controller was notified.
+    pub(super) fn fenced(&mut self, target: &str, id: &str, is_reported: bool) {
+        self.0.insert(target.to_owned(), Fencing { id: id.to_owned(), is_reported });
     }
 
     /// Drops the record of a target that may be running again.
@@ -38,14 +38,14 @@ impl FencedNodes {
 
     /// Marks all fencings as unreported, since the next controller has no record of them.
     pub(super) fn controller_ended(&mut self) {
-        self.0.values_mut().for_each(|fencing| fencing.is_known = false);
+        self.0.values_mut().for_each(|fencing| fencing.is_reported = false);
     }
 
     /// Returns the id of a fencing that the controller was not notified of, and marks it as
     /// notified.
     pub(super) fn take_unreported(&mut self, target: &str) -> Option<&str> {
         let fencing = self.0.get_mut(target)?;
-        let was_known = std::mem::replace(&mut fencing.is_known, true);
-        (!was_known).then_some(fencing.id.as_str())
+        let was_reported = std::mem::replace(&mut fencing.is_reported, true);
+        (!was_reported).then_some(fencing.id.as_str())
     }
 }

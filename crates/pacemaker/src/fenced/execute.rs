@@ -28,8 +28,8 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// What a job is for.
 #[derive(Clone, Debug)]
 pub(super) enum Purpose {
-    /// A requested action; `then` lists the remaining devices to try.
-    Action { to: ReplyTo, request: Element, then: VecDeque<String> },
+    /// A requested action; `next_devices` lists the remaining devices to try.
+    Action { to: ReplyTo, request: Element, next_devices: VecDeque<String> },
     /// A `list` or `status` that checks whether the device can fence the target of a [`Search`].
     Check { search: u64 },
 }
@@ -94,8 +94,11 @@ impl Core {
         let target = data.and_then(|data| data.get("st_target")).map(str::to_owned);
         let (id, action) = (id.to_owned(), action.to_owned());
         let seconds = request.get("st_timeout").and_then(|text| text.parse().ok()).unwrap_or(0);
-        let purpose =
-            Purpose::Action { to: to.clone(), request: request.clone(), then: VecDeque::new() };
+        let purpose = Purpose::Action {
+            to: to.clone(),
+            request: request.clone(),
+            next_devices: VecDeque::new(),
+        };
         self.enqueue(now, &id, &action, target, purpose, seconds, -1);
     }
 
@@ -113,8 +116,8 @@ impl Core {
                 self.finish_action(&to, request, &outcome, "", None);
             }
             None => {
-                let then = SearchPurpose::Do(to, request.clone());
-                self.search(now, Some(target), &action, then);
+                let purpose = SearchPurpose::Do(to, request.clone());
+                self.search(now, Some(target), &action, purpose);
             }
         }
     }
@@ -135,7 +138,7 @@ impl Core {
         };
         let seconds = wire::number(request, "st_timeout");
         let delay = wire::attr(request, "st_delay").and_then(|text| text.parse().ok()).unwrap_or(0);
-        let purpose = Purpose::Action { to, request: request.clone(), then: devices };
+        let purpose = Purpose::Action { to, request: request.clone(), next_devices: devices };
         self.enqueue(now, &first, action, Some(target.to_owned()), purpose, seconds, delay);
     }
 
@@ -325,7 +328,7 @@ impl Core {
                 };
                 self.search_answered(now, search, &job.device, can);
             }
-            Purpose::Action { to, request, mut then } => {
+            Purpose::Action { to, request, mut next_devices } => {
                 // Unfencing needs every required device to succeed. For other actions, the next
                 // device is only a fallback.
                 let is_required = |id: &String| {
@@ -333,16 +336,16 @@ impl Core {
                 };
                 let next = match (job.action == "on", good) {
                     (true, true) => {
-                        then.retain(is_required);
-                        then.pop_front()
+                        next_devices.retain(is_required);
+                        next_devices.pop_front()
                     }
                     (true, false) if is_required(&job.device) => None,
                     (_, true) => None,
-                    (_, false) => then.pop_front(),
+                    (_, false) => next_devices.pop_front(),
                 };
                 if let Some(next) = next {
                     let target = job.target.clone();
-                    let purpose = Purpose::Action { to, request, then };
+                    let purpose = Purpose::Action { to, request, next_devices };
                     let seconds = u32::try_from(job.timeout.as_secs()).unwrap_or(u32::MAX);
                     return self.enqueue(now, &next, &job.action, target, purpose, seconds, -1);
                 }
@@ -413,7 +416,7 @@ impl Core {
             let target = wire::attr(request, "st_target").unwrap_or_default();
             let is_gone = originator.eq_ignore_ascii_case(target)
                 || !self.peers.contains_key(originator.as_str());
-            if is_gone && is_good(outcome) && self.is_whole(request, target) {
+            if is_gone && is_good(outcome) && self.is_whole_operation(request, target) {
                 // The originator is the target or was lost, so broadcast the result.
                 reply.set("subt", "broadcast");
                 reply.set("st_op", "st_notify");
@@ -424,7 +427,7 @@ impl Core {
     }
 
     /// Whether the request covers the whole operation, not just one of several devices.
-    fn is_whole(&self, request: &Element, target: &str) -> bool {
+    fn is_whole_operation(&self, request: &Element, target: &str) -> bool {
         let Some(device) = wire::attr(request, "st_device_id") else { return true };
         self.levels_of(target).values().any(|devices| devices.len() == 1 && devices[0] == device)
     }

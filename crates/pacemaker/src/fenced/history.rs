@@ -90,14 +90,14 @@ impl Core {
         let list = message.descendants().find(|element| element.name() == "st_history");
         let Some(list) = list.filter(|_| from != self.own) else { return };
         let is_difference = list.get("st_differential").is_some_and(|value| value == "true");
-        let mut known_there = Vec::new();
+        let mut peer_ids = Vec::new();
         // The operations for which the sender's record is missing or outdated.
-        let mut better_here = Vec::new();
+        let mut ids_to_send = Vec::new();
         let mut changed_targets = BTreeSet::new();
         let mut ended = Vec::new();
         for entry in list.children() {
             let Some(theirs) = read_entry(entry) else { continue };
-            known_there.push(theirs.id.clone());
+            peer_ids.push(theirs.id.clone());
             match self.operations.get_mut(&theirs.id) {
                 None => {
                     changed_targets.insert(theirs.target.clone());
@@ -111,7 +111,7 @@ impl Core {
                             110,
                             "Initiated by earlier fencer process and presumed failed",
                         );
-                        better_here.push(theirs.id.clone());
+                        ids_to_send.push(theirs.id.clone());
                     }
                     self.operations.insert(theirs.id.clone(), theirs);
                 }
@@ -127,13 +127,13 @@ impl Core {
                     ours.delegate = theirs.delegate;
                 }
                 Some(ours) if ours.state == State::Done && theirs.state == State::Failed => {
-                    better_here.push(theirs.id);
+                    ids_to_send.push(theirs.id);
                 }
                 Some(ours) if !ours.state.is_final() && theirs.state.is_final() => {
                     ended.push(theirs);
                 }
                 Some(ours) if ours.state.is_final() && !theirs.state.is_final() => {
-                    better_here.push(ours.id.clone());
+                    ids_to_send.push(ours.id.clone());
                 }
                 Some(_) => {}
             }
@@ -148,10 +148,10 @@ impl Core {
             changed_targets.insert(theirs.target);
         }
         if !is_difference {
-            let missing = self.operations.values().filter(|op| !known_there.contains(&op.id));
-            better_here.extend(missing.map(|op| op.id.clone()));
-            if !better_here.is_empty() {
-                self.share_history(Some(&better_here));
+            let missing = self.operations.values().filter(|op| !peer_ids.contains(&op.id));
+            ids_to_send.extend(missing.map(|op| op.id.clone()));
+            if !ids_to_send.is_empty() {
+                self.share_history(Some(&ids_to_send));
             }
         }
         if !changed_targets.is_empty() {

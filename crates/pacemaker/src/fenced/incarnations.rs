@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_peer_is_known_by_its_last_hello() {
+    fn the_last_hello_sets_the_incarnation_of_a_peer() {
         let mut incarnations = PeerIncarnations::new("a".into());
         assert_eq!(incarnations.hello().get("st_life"), Some("a"));
         incarnations.record("n2", &PeerIncarnations::new("b".into()).hello());

@@ -184,7 +184,7 @@ impl Core {
 
     /// Finds another client's pending operation that satisfies `new`.
     fn find_original(&mut self, now: Now, new: &Operation) -> Option<String> {
-        let mut forgotten = false;
+        let mut has_failed_orphan = false;
         let mut found = None;
         for other in self.operations.values_mut() {
             let is_same = matches!(other.state, State::Query | State::Exec)
@@ -199,12 +199,12 @@ impl Core {
             if is_orphan || !self.peers.contains_key(&other.originator) {
                 // Its originator is lost and will never report a result.
                 other.end(wire::lost_originator(), now.epoch);
-                forgotten = true;
+                has_failed_orphan = true;
             } else {
                 found = Some(other.id.clone());
             }
         }
-        if forgotten {
+        if has_failed_orphan {
             self.notify("st_notify_history", &wire::done(), None);
         }
         found
@@ -299,9 +299,9 @@ impl Core {
             return false;
         }
         let Some(client) = self.clients.get_mut(client) else { return false };
-        let unknown =
+        let unreported =
             if client.is_controller() { self.down.take_unreported(&new.target) } else { None };
-        let unread = client.unacknowledged.after(acknowledged).chain(unknown);
+        let unread = client.unacknowledged.after(acknowledged).chain(unreported);
         unread.filter_map(|id| self.operations.get(id)).any(|op| {
             op.has_fenced()
                 && op.target.eq_ignore_ascii_case(&new.target)
@@ -335,7 +335,7 @@ impl Core {
         let to = ReplyTo::Peer(from.to_owned());
         match op {
             "st_query" => {
-                self.remember(from, message);
+                self.record_peer_operation(from, message);
                 self.on_query(now, &to, message);
             }
             "st_fence" => self.on_step_request(now, from, message),
@@ -349,7 +349,7 @@ impl Core {
     }
 
     /// Records an operation that a peer originates.
-    fn remember(&mut self, from: &str, message: &Element) {
+    fn record_peer_operation(&mut self, from: &str, message: &Element) {
         let get = |name: &str| message.get(name).unwrap_or_default();
         let id = get("st_remote_op");
         if id.is_empty() || self.operations.contains_key(id) {

@@ -70,7 +70,7 @@ pub struct Plan {
     /// The devices that each peer reported.
     candidates: BTreeMap<String, Vec<QueryResult>>,
     /// Peers that were asked and have not answered.
-    silent: BTreeSet<String>,
+    awaited_peers: BTreeSet<String>,
     /// Peers that tried the current step.
     tried: BTreeSet<String>,
     pub step_state: StepState,
@@ -129,7 +129,7 @@ impl Plan {
             levels,
             has_topology,
             candidates: BTreeMap::new(),
-            silent: asked,
+            awaited_peers: asked,
             tried: BTreeSet::new(),
             step_state: StepState::Choosing,
             query_until: now + with_margin(base_timeout_s),
@@ -183,7 +183,7 @@ impl Plan {
 
     /// Records a peer's reply to the query.
     pub fn record(&mut self, peer: &str, candidates: Vec<QueryResult>) {
-        self.silent.remove(peer);
+        self.awaited_peers.remove(peer);
         if candidates.is_empty() {
             self.candidates.remove(peer);
         } else {
@@ -191,22 +191,22 @@ impl Plan {
         }
     }
 
-    /// Keeps the peers for which `left` is true. Returns true if the current step's executor was
-    /// removed.
-    pub fn keep_peers(&mut self, left: impl Fn(&str) -> bool) -> bool {
-        self.silent.retain(|peer| left(peer));
-        self.candidates.retain(|peer, _| left(peer));
-        matches!(&self.step_state, StepState::Executing { peer, .. } if !left(peer))
+    /// Keeps the peers for which `is_present` is true. Returns true if the current step's executor
+    /// was removed.
+    pub fn keep_peers(&mut self, is_present: impl Fn(&str) -> bool) -> bool {
+        self.awaited_peers.retain(|peer| is_present(peer));
+        self.candidates.retain(|peer, _| is_present(peer));
+        matches!(&self.step_state, StepState::Executing { peer, .. } if !is_present(peer))
     }
 
     /// Whether all queried peers have replied.
     pub fn all_answered(&self) -> bool {
-        self.silent.is_empty()
+        self.awaited_peers.is_empty()
     }
 
     /// Whether the query is complete or has timed out.
     pub fn is_query_over(&self, now: Time) -> bool {
-        self.silent.is_empty() || self.query_until <= now
+        self.awaited_peers.is_empty() || self.query_until <= now
     }
 
     /// Whether enough replies have arrived to start: one verified device, or with a topology every
@@ -387,7 +387,7 @@ impl Plan {
 
     pub fn next_deadline(&self) -> Option<Time> {
         let step = match &self.step_state {
-            StepState::Choosing => (!self.silent.is_empty()).then_some(self.query_until),
+            StepState::Choosing => (!self.awaited_peers.is_empty()).then_some(self.query_until),
             StepState::Executing { until, .. } | StepState::Watchdog { until, .. } => Some(*until),
         };
         step.into_iter().chain(self.total_until).min()
@@ -458,7 +458,7 @@ mod tests {
     }
 
     #[test]
-    fn the_second_half_never_goes_to_the_target() {
+    fn the_on_phase_of_a_reboot_never_runs_on_the_target() {
         let mut op = plan("reboot", &[&["p", "q"]], &["t"]);
         op.record("t", vec![candidate("p", true), candidate("q", true)]);
         assert_eq!(op.choose(START), peer("t"));
@@ -476,19 +476,19 @@ mod tests {
         let mut op = plan("reboot", &[&["p", "q", "r"]], &["a"]);
         let mut automatic = candidate("q", true);
         automatic.on.required = true;
-        let mut mute = candidate("r", true);
-        mute.can_on = false;
-        op.record("a", vec![candidate("p", true), automatic, mute]);
-        let mut idle = Vec::new();
+        let mut without_on = candidate("r", true);
+        without_on.can_on = false;
+        op.record("a", vec![candidate("p", true), automatic, without_on]);
+        let mut skipped = Vec::new();
         while op.step().is_some() {
-            idle.push(op.is_skipped_step());
+            skipped.push(op.is_skipped_step());
             op.step_done();
         }
-        assert_eq!(idle, [false, false, false, false, true, true]);
+        assert_eq!(skipped, [false, false, false, false, true, true]);
     }
 
     #[test]
-    fn every_required_device_is_switched_on() {
+    fn unfencing_uses_every_required_device() {
         let required = |id: &str| {
             let mut candidate = candidate(id, true);
             candidate.requested.required = true;
@@ -513,7 +513,7 @@ mod tests {
     }
 
     #[test]
-    fn time_is_the_sum_of_what_may_be_tried() {
+    fn the_total_timeout_covers_all_devices_that_may_run() {
         let slow = |id: &str, seconds: u32| {
             let mut candidate = candidate(id, true);
             candidate.requested = ActionProperties {

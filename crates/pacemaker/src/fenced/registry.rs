@@ -242,7 +242,7 @@ mod tests {
         <st_device_id id='d' agent='fence_x'><attributes ip='1' CRM_meta_timeout='20000' crm_feature_set='3.16.1'/></st_device_id>
         </st_calldata></stonith_command>";
 
-    fn notes(core: &mut Core) -> Vec<String> {
+    fn take_log_lines(core: &mut Core) -> Vec<String> {
         std::iter::from_fn(|| core.poll_output())
             .filter_map(|output| match output {
                 Output::Log(_, text) => Some(text),
@@ -255,14 +255,14 @@ mod tests {
     fn cib_and_client_registrations_share_a_device() {
         let mut core = Core::new("n1", 1);
         core.handle_input(NOW, Input::Configured(configured(7, &[("ip", "1")])));
-        assert_eq!(notes(&mut core), ["Added 'd' to device list"]);
+        assert_eq!(take_log_lines(&mut core), ["Added 'd' to device list"]);
         let to = ReplyTo::Peer("n1".into());
         core.on_register(&to, &xml::parse(STARTED).unwrap());
         let device = &core.devices["d"];
         assert_eq!((device.priority, device.by_api, device.by_cib), (7, true, true));
-        notes(&mut core);
+        take_log_lines(&mut core);
         core.handle_input(NOW, Input::Configured(configured(7, &[("ip", "1")])));
-        assert_eq!(notes(&mut core), [""; 0], "nothing has changed");
+        assert_eq!(take_log_lines(&mut core), [""; 0], "nothing has changed");
         core.handle_input(NOW, Input::Configured(configured(8, &[("ip", "1")])));
         assert_eq!(core.devices["d"].priority, 8);
         // A disabled device stays registered until its resource stops.

@@ -60,7 +60,7 @@ struct Shell {
     wire: Wire,
     group: Group,
     core: Core,
-    places: AgentDirs,
+    agent_dirs: AgentDirs,
     runs: BTreeMap<u64, Run>,
     /// The runs that are recorded in the journal when they end.
     attempts: BTreeMap<u64, DeviceAttempt>,
@@ -122,7 +122,7 @@ fn run() -> io::Result<CrmExit> {
         wire,
         group,
         core: Core::new(&own, seed).with_pid(std::process::id()).with_incarnation(uuid()),
-        places: AgentDirs::system(),
+        agent_dirs: AgentDirs::system(),
         runs: BTreeMap::new(),
         attempts: BTreeMap::new(),
         last_metadata_run: METADATA_RUNS,
@@ -328,7 +328,7 @@ impl Shell {
     ) {
         self.attempts.extend(DeviceAttempt::of(device, &call).map(|attempt| (job, attempt)));
         let secrets = secrets::substitute(SECRETS_DIR.path(), device, &mut call.params);
-        match (secrets, self.places.fence_program(agent)) {
+        match (secrets, self.agent_dirs.fence_program(agent)) {
             (Err(error), _) => {
                 base::error!("Not running {agent} for {device}: {error}");
                 let ended = Ended::NoSecrets(error.to_string());
@@ -344,7 +344,7 @@ impl Shell {
     }
 
     fn read_metadata(&mut self, agent: String) {
-        let Some(program) = self.places.fence_program(&agent) else {
+        let Some(program) = self.agent_dirs.fence_program(&agent) else {
             return self.core.handle_input(now(), Input::MetadataRead { agent, abilities: None });
         };
         self.last_metadata_run += 1;

@@ -14,10 +14,10 @@ const LIST_MAX: usize = 16 << 10;
 /// The approximate size of a step in JSON, without its texts.
 const STEP_SIZE: usize = 80;
 /// The limit on an exit reason, in characters.
-const SAYS_MAX: usize = 500;
+const REASON_MAX: usize = 500;
 
-fn says(text: Option<&str>) -> Option<String> {
-    text.filter(|text| !text.is_empty()).map(|text| text.chars().take(SAYS_MAX).collect())
+fn truncated(text: Option<&str>) -> Option<String> {
+    text.filter(|text| !text.is_empty()).map(|text| text.chars().take(REASON_MAX).collect())
 }
 
 /// The ids in the XPath of a change in a CIB patch, outermost first.
@@ -59,7 +59,7 @@ pub(super) fn action(entry: &Element, node: &str) -> Option<Draft> {
         interval_s: f64::from(interval_ms) / 1000.0,
         result,
         code,
-        says: says(entry.get("exit-reason")),
+        says: truncated(entry.get("exit-reason")),
         took_s: number("exec-time").map(|ms| f64::from(ms) / 1000.0),
         transition: field(1).and_then(|number| number.try_into().ok()),
     };
@@ -155,8 +155,8 @@ pub fn change(notification: &Element, cib: &Element) -> Option<Draft> {
     let (_, version) = patch::versions(patch).filter(|_| !names.is_empty())?;
     let data = EventData::Change {
         number: version.epoch.try_into().ok()?,
-        by: says(cib.get("update-user")),
-        with: says(Some(client)),
+        by: truncated(cib.get("update-user")),
+        with: truncated(Some(client)),
         objects: names,
     };
     let node = notification.get("src").or(cib.get("update-origin"))?;
@@ -170,7 +170,7 @@ fn fencing(data: &Element, result: FencingResult, reason: Option<&str>) -> Optio
         action,
         device: None,
         result,
-        says: says(reason),
+        says: truncated(reason),
     }))
 }
 
@@ -216,7 +216,7 @@ impl DeviceAttempt {
         let DeviceAttempt { device, action, target } = self;
         let is_ok = *ended == Ended::Exited(0);
         let result = if is_ok { FencingResult::Ok } else { FencingResult::Failed };
-        let says = says(agents::fence::outcome_of(ended, stderr).reason.as_deref());
+        let says = truncated(agents::fence::outcome_of(ended, stderr).reason.as_deref());
         Draft::new(EventData::Fencing { target, action, device: Some(device), result, says })
     }
 }

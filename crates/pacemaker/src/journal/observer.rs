@@ -97,7 +97,7 @@ impl Observer {
     pub fn on_group(&mut self, group: &Group, event: &GroupEvent) -> Vec<Input> {
         match event {
             GroupEvent::Peer(PeerChange { peer, what: Change::Online(_) }) => {
-                let (state, is_news) = if peer.online {
+                let (state, should_record) = if peer.online {
                     // To a node that is still joining, all peers seem new.
                     let is_established = self.phase != Phase::Starting && self.dc.is_some();
                     (NodeState::Online, self.online.insert(peer.id) && is_established)
@@ -106,7 +106,7 @@ impl Observer {
                 } else {
                     (NodeState::Offline, self.online.remove(&peer.id))
                 };
-                Vec::from_iter(is_news.then(|| self.node(name(group, peer.id), state)))
+                Vec::from_iter(should_record.then(|| self.node(name(group, peer.id), state)))
             }
             GroupEvent::Membership { .. } => {
                 if self.phase == Phase::Starting {

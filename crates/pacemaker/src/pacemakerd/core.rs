@@ -156,9 +156,9 @@ pub struct Core {
     /// The status to exit with, after a daemon has exited with a fatal error.
     fatal: Option<CrmExit>,
     stopping: Option<Stopping>,
-    probe_at: Option<Time>,
+    check_at: Option<Time>,
     /// The index in [`Daemon::ALL`] of the daemon to check next.
-    next_probe: usize,
+    next_check: usize,
     last_good: Option<Time>,
     outputs: VecDeque<Output>,
 }
@@ -174,8 +174,8 @@ impl Core {
             first_start_done: false,
             fatal: None,
             stopping: None,
-            probe_at: None,
-            next_probe: 0,
+            check_at: None,
+            next_check: 0,
             last_good: None,
             outputs: VecDeque::new(),
         }
@@ -243,8 +243,8 @@ impl Core {
     }
 
     pub fn handle_timeout(&mut self, now: Time) {
-        if self.probe_at.is_some_and(|at| at <= now) {
-            self.probe_at = Some(now + CHECK_INTERVAL);
+        if self.check_at.is_some_and(|at| at <= now) {
+            self.check_at = Some(now + CHECK_INTERVAL);
             self.check_next();
         }
         if let Some(stopping) = &mut self.stopping {
@@ -268,7 +268,7 @@ impl Core {
             .stopping
             .iter()
             .flat_map(|stopping| std::iter::once(stopping.remind_at).chain(stopping.abort_at));
-        self.probe_at.into_iter().chain(stopping).min()
+        self.check_at.into_iter().chain(stopping).min()
     }
 
     fn child(&mut self, daemon: Daemon) -> &mut Child {
@@ -296,7 +296,7 @@ impl Core {
             self.outputs.push_back(Output::FirstStartDone);
         }
         self.last_good = Some(now);
-        self.probe_at = Some(now + CHECK_INTERVAL);
+        self.check_at = Some(now + CHECK_INTERVAL);
     }
 
     fn spawn(&mut self, daemon: Daemon) {
@@ -351,8 +351,8 @@ impl Core {
     fn check_next(&mut self) {
         // Round robin, skipping daemons that are not running.
         for _ in 0..Daemon::ALL.len() {
-            let daemon = Daemon::ALL[self.next_probe % Daemon::ALL.len()];
-            self.next_probe = (self.next_probe + 1) % Daemon::ALL.len();
+            let daemon = Daemon::ALL[self.next_check % Daemon::ALL.len()];
+            self.next_check = (self.next_check + 1) % Daemon::ALL.len();
             if self.pid(daemon).is_some() {
                 self.outputs.push_back(Output::CheckHealth(daemon));
                 return;
@@ -412,7 +412,7 @@ impl Core {
             return;
         }
         self.state = State::ShutdownComplete;
-        self.probe_at = None;
+        self.check_at = None;
         self.event(Event::AllStopped);
         if self.fatal.is_some() {
             self.outputs.push_back(Output::StopCluster);

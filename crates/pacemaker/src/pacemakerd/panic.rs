@@ -16,7 +16,7 @@ use crate::watchdog;
 pub struct Action {
     /// Flush the file systems first.
     pub sync: bool,
-    pub end: ResetMode,
+    pub mode: ResetMode,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -30,7 +30,7 @@ pub enum ResetMode {
 impl Action {
     /// Reads the option; anything unknown means `reboot`.
     pub fn parse(text: Option<&str>) -> Action {
-        let (sync, end) = match text.unwrap_or_default().trim() {
+        let (sync, mode) = match text.unwrap_or_default().trim() {
             "crash" => (false, ResetMode::Crash),
             "sync-crash" => (true, ResetMode::Crash),
             "sync-reboot" => (true, ResetMode::Reboot),
@@ -38,11 +38,11 @@ impl Action {
             "sync-off" => (true, ResetMode::Off),
             _ => (false, ResetMode::Reboot),
         };
-        Action { sync, end }
+        Action { sync, mode }
     }
 
     const fn sysrq(self) -> &'static str {
-        match self.end {
+        match self.mode {
             ResetMode::Reboot => "b",
             ResetMode::Off => "o",
             ResetMode::Crash => "c",
@@ -70,7 +70,7 @@ pub fn panic(action: Action) -> CrmExit {
             return CrmExit::Panic;
         }
     }
-    base::crit!("Resetting this host ({:?})", action.end);
+    base::crit!("Resetting this host ({:?})", action.mode);
     // If this is one of several simulated hosts on a machine, kill only its processes.
     base::processes::power_off();
     if action.sync {
@@ -81,7 +81,7 @@ pub fn panic(action: Action) -> CrmExit {
     {
         base::error!("Could not trigger SysRq: {error}");
     }
-    let command = match action.end {
+    let command = match action.mode {
         ResetMode::Off => RebootCommand::PowerOff,
         ResetMode::Reboot | ResetMode::Crash => RebootCommand::Restart,
     };
@@ -102,13 +102,13 @@ mod tests {
 
     #[test]
     fn actions_are_read() {
-        for (text, sync, end) in [
+        for (text, sync, mode) in [
             (None, false, ResetMode::Reboot),
             (Some("crash"), false, ResetMode::Crash),
             (Some("sync-off"), true, ResetMode::Off),
             (Some("nonsense"), false, ResetMode::Reboot),
         ] {
-            assert_eq!(Action::parse(text), Action { sync, end });
+            assert_eq!(Action::parse(text), Action { sync, mode });
         }
     }
 }

@@ -65,7 +65,7 @@ mod tests {
     #[test]
     fn exit_waits_until_sbd_has_seen_the_shutdown() {
         let runs = || true;
-        for (sbd, setting, asks, start_waits, end_waits) in [
+        for (sbd, setting, pings, start_waits, exit_waits) in [
             (true, Some(true), true, true, true),
             (true, Some(false), true, false, false),
             // With the variable unset, an sbd that pings expects the shutdown confirmation.
@@ -75,10 +75,10 @@ mod tests {
         ] {
             let mut sync = SbdSync::new(sbd, setting);
             assert_eq!(sync.waits_for_ping(), start_waits, "{setting:?}");
-            if asks {
+            if pings {
                 sync.on_ping(at(1));
             }
-            assert_eq!(!sync.may_exit(at(2), runs), end_waits, "{setting:?}");
+            assert_eq!(!sync.may_exit(at(2), runs), exit_waits, "{setting:?}");
             assert!(sync.may_exit(at(2), || false), "sbd is gone");
             sync.on_shutdown_seen();
             assert!(sync.may_exit(at(2), runs));

@@ -300,7 +300,7 @@ fn update_interest(lp: &Loop, client: u64, connection: &mut Connection) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use pacemaker_client::remote::executor::{Event as Heard, Failure, RemoteExecutor};
+    use pacemaker_client::remote::executor::{Event as ExecutorEvent, Failure, RemoteExecutor};
     use pacemaker_client::remote::gnutls::{self, Files};
     use pacemaker_client::remote::identity::Identity;
     use pacemaker_client::remote::key::Key;
@@ -355,7 +355,7 @@ mod tests {
             match controller.next(now()) {
                 Ok(None) => std::thread::sleep(Duration::from_millis(1)),
                 Ok(Some(event)) => {
-                    assert!(matches!(event, Heard::Registered(_)));
+                    assert!(matches!(event, ExecutorEvent::Registered(_)));
                     return (events, Ok(controller));
                 }
                 Err(failure) => return (events, Err(failure)),

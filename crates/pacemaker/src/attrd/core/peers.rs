@@ -45,7 +45,7 @@ impl Attrd {
                     self.lost.remove(&host.to_ascii_lowercase());
                 }
             }
-            Some("sync") => self.send_all(Some(&from)),
+            Some("sync") => self.send_all_values(Some(&from)),
             Some("sync-response") => self.on_sync_response(now, &from, message),
             Some("confirm") => {
                 if let Some(call) = call {
@@ -75,7 +75,7 @@ impl Attrd {
     /// Records that `node` has applied an update that a local client waits for.
     fn confirmed(&mut self, call: u32, node: &str) {
         if self.waiting.confirmed(call, node) {
-            self.finish_call(call, DONE);
+            self.finish_call(call, ACCEPTED);
         }
     }
 
@@ -127,17 +127,17 @@ impl Attrd {
         self.writer = Some(self.own_name.clone());
         let text = "Recorded local node as attribute writer (was unset)".to_owned();
         self.log(base::log::Priority::Notice, text);
-        self.send_all(None);
+        self.send_all_values(None);
         self.write_all(false);
         self.erase_lost(now);
     }
 
     /// Sends all values of all attributes to one peer or to all.
-    pub(super) fn send_all(&mut self, to: Option<&str>) {
+    pub(super) fn send_all_values(&mut self, to: Option<&str>) {
         let mut sync = Element::new("attrd_peer_sync").with("task", "sync-response");
         for attribute in self.attributes.values() {
             for host in attribute.values.keys() {
-                sync.push(add_value(attribute, host));
+                sync.push(sync_value_xml(attribute, host));
             }
         }
         self.send(to, sync);
@@ -204,7 +204,7 @@ impl Attrd {
         let mut sync = Element::new("attrd_peer_sync").with("task", "sync-response");
         for attribute in self.attributes.values() {
             if attribute.values.get(&own).is_some_and(|value| !value.seen) {
-                sync.push(add_value(attribute, &own));
+                sync.push(sync_value_xml(attribute, &own));
             }
         }
         if !sync.is_leaf() {
@@ -212,8 +212,8 @@ impl Attrd {
         }
     }
 
-    /// Applies one update. During a sync (`filter`), this node keeps its own values.
-    pub(super) fn apply(&mut self, now: Now, update: &Element, filter: bool) {
+    /// Applies one update. During a sync (`is_sync`), this node keeps its own values.
+    pub(super) fn apply(&mut self, now: Now, update: &Element, is_sync: bool) {
         let Some(name) = update.get("attr_name").filter(|name| !name.is_empty()) else {
             self.log(base::log::Priority::Error, "Peer update without attribute name".into());
             return;
@@ -262,7 +262,7 @@ impl Attrd {
         match update.get("attr_host") {
             Some(host) => {
                 let host = host.to_owned();
-                self.apply_value(now, &name, &host, update, filter);
+                self.apply_value(now, &name, &host, update, is_sync);
             }
             None => {
                 let hosts: Vec<String> = self
@@ -273,7 +273,7 @@ impl Attrd {
                     })
                     .unwrap_or_default();
                 for host in hosts {
-                    self.apply_value(now, &name, &host, update, filter);
+                    self.apply_value(now, &name, &host, update, is_sync);
                 }
             }
         }
@@ -295,7 +295,7 @@ impl Attrd {
         name: &str,
         host: &str,
         update: &Element,
-        filter: bool,
+        is_sync: bool,
     ) {
         let wanted = update.get("attr_value");
         let is_own = host.eq_ignore_ascii_case(&self.own_name);
@@ -314,13 +314,13 @@ impl Attrd {
             _ => true,
         };
         let mut write = false;
-        if filter && differs && is_own {
+        if is_sync && differs && is_own {
             let text = format!(
                 "{name}[{host}]: local value {:?} takes priority over {wanted:?} from {}",
                 value.current,
                 update.get("src").unwrap_or("the writer"),
             );
-            let mine = add_value(attribute, &host.to_ascii_lowercase());
+            let mine = sync_value_xml(attribute, &host.to_ascii_lowercase());
             self.log(base::log::Priority::Notice, text);
             let sync = Element::new("attrd_broadcast_value").with("task", "sync-response");
             self.send(None, sync.with_child(mine));
@@ -396,7 +396,7 @@ impl Attrd {
         match (change.what, change.peer.state) {
             (Change::Name, _) => {
                 if self.is_writer() {
-                    self.write_unknown();
+                    self.write_awaiting_node_id();
                 }
             }
             (Change::State(_), Some(State::Member)) => {
@@ -405,7 +405,7 @@ impl Attrd {
                     return;
                 }
                 if self.is_writer() {
-                    self.send_all(Some(&name));
+                    self.send_all_values(Some(&name));
                 } else {
                     self.announce_protocol(Some(&name));
                 }
@@ -414,7 +414,7 @@ impl Attrd {
                 self.forget_host(&name);
                 self.protocols.remove(&name.to_ascii_lowercase());
                 for call in self.waiting.left(&name) {
-                    self.finish_call(call, DONE);
+                    self.finish_call(call, ACCEPTED);
                 }
                 let lost = Lost { name: name.clone(), until: None };
                 self.lost.insert(name.to_ascii_lowercase(), lost);

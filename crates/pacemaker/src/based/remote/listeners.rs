@@ -68,7 +68,7 @@ pub struct RemoteListeners {
     changes: Vec<ClientEvent>,
     /// The number for the next connection.
     next: u64,
-    is_shut: bool,
+    is_shut_down: bool,
 }
 
 /// Whether the user is in the group `haclient`.
@@ -114,7 +114,7 @@ impl Default for RemoteListeners {
             pending_reads: BTreeSet::new(),
             changes: Vec::new(),
             next: 0,
-            is_shut: false,
+            is_shut_down: false,
         }
     }
 }
@@ -122,7 +122,7 @@ impl Default for RemoteListeners {
 impl RemoteListeners {
     /// Opens and closes ports to match the CIB.
     pub fn configure(&mut self, lp: &Loop, now: Time, document: &Element) {
-        if self.is_shut {
+        if self.is_shut_down {
             return;
         }
         for (at, entry) in self.ports.iter_mut().enumerate() {
@@ -155,7 +155,7 @@ impl RemoteListeners {
 
     /// Closes the listeners permanently.
     pub fn shut_down(&mut self, lp: &Loop) {
-        self.is_shut = true;
+        self.is_shut_down = true;
         for entry in &mut self.ports {
             entry.close(lp);
             entry.retry_at = None;

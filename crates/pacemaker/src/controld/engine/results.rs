@@ -130,12 +130,12 @@ impl EngineHandler<'_> {
                 return;
             }
         };
-        let classify = self.engine.graph.classify(&self.cx.setup.te_uuid, node, &record);
-        if matches!(classify, ResultKind::Unexpected(_) | ResultKind::Cancelled(_)) {
+        let kind = self.engine.graph.classify(&self.cx.setup.te_uuid, node, &record);
+        if matches!(kind, ResultKind::Unexpected(_) | ResultKind::Cancelled(_)) {
             self.count_event(&record.op_key, node, false);
         }
         let mut ignores = false;
-        match classify {
+        match kind {
             ResultKind::AlreadyConfirmed => return,
             ResultKind::Cancelled(wanted_by) => {
                 if let Some(id) = wanted_by {

@@ -187,7 +187,7 @@ impl Executor {
     fn acknowledge_deletion(&mut self, rsc: &str, requester: Option<Requester>) {
         let Some(requester) = requester else { return };
         let by_administrator = requester.sys != "tengine";
-        let op = self.deletion(rsc, &requester);
+        let op = self.deletion_result(rsc, &requester);
         self.output(Output::Acknowledge(requester, op));
         if by_administrator {
             self.output(Output::Refreshed);
@@ -195,7 +195,7 @@ impl Executor {
     }
 
     /// The successful result of a deletion.
-    fn deletion(&self, rsc: &str, requester: &Requester) -> OpRecord {
+    fn deletion_result(&self, rsc: &str, requester: &Requester) -> OpRecord {
         OpRecord {
             rsc: rsc.to_owned(),
             task: "delete".to_owned(),
@@ -250,7 +250,7 @@ impl Executor {
         op.rc_change = self.now.epoch;
         op.exit_reason = "Simulated failure".to_owned();
         op.key = None;
-        self.result(op.clone(), None);
+        self.process_result(op.clone(), None);
         op.rc = 0;
         op.key.clone_from(&requester.key);
         op.exit_reason.clear();
@@ -298,7 +298,7 @@ impl Executor {
             return self.delete_resource(&info, Some(requester));
         }
         // Result 4 is "insufficient privileges".
-        let op = OpRecord { rc: 4, status: status::ERROR, ..self.deletion(rsc, &requester) };
+        let op = OpRecord { rc: 4, status: status::ERROR, ..self.deletion_result(rsc, &requester) };
         self.output(Output::Acknowledge(requester, op));
     }
 }

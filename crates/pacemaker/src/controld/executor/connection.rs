@@ -21,7 +21,7 @@ use super::super::output::ConnectAttempt;
 use super::history::{OpRecord, status};
 
 /// The timeout of one connection attempt.
-const ATTEMPT_MAX: Duration = Duration::from_secs(10);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The delay between attempts.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// An attempt is retried only if more than this is left of the operation's timeout.
@@ -255,12 +255,12 @@ impl Connection {
         }
         let key = op.op_key();
         // An existing monitor keeps running, and its next success is reported again.
-        let is_waiting = self.monitors.get(&key).is_none_or(|monitor| monitor.next.is_some());
+        let must_queue = self.monitors.get(&key).is_none_or(|monitor| monitor.next.is_some());
         if let Some(current) = self.current.as_mut().filter(|current| current.op.op_key() == key) {
             current.op = op.clone();
         }
         self.monitors.insert(key.clone(), Monitor { op, reported_at: None, next: None });
-        if is_waiting {
+        if must_queue {
             self.queue.push_back(Job::Recurring(key));
         }
         self.run_queue();
@@ -352,7 +352,7 @@ impl Connection {
         let param = |name: &str| current.op.params.get(name).filter(|value| !value.is_empty());
         let host = param("addr").or_else(|| param("server")).unwrap_or(&self.node).clone();
         let port = param("port").and_then(|port| port.trim().parse().ok());
-        let timeout = current.deadline.since(self.now.mono).min(ATTEMPT_MAX);
+        let timeout = current.deadline.since(self.now.mono).min(ATTEMPT_TIMEOUT);
         self.n_links += 1;
         self.link = Link::Opening(self.n_links);
         self.output(Output::Open(ConnectAttempt { link: self.n_links, host, port, timeout }));
@@ -617,8 +617,12 @@ impl Connection {
     /// is reported again, the DC repeats the request indefinitely.
     pub fn report_loss_again(&mut self, now: Now) {
         self.now = now;
-        let is_known = now.mono < self.loss_reported_at + LOSS_REPORT_INTERVAL;
-        if is_known || !self.is_active || self.link != Link::Closed || self.current.is_some() {
+        let is_recently_reported = now.mono < self.loss_reported_at + LOSS_REPORT_INTERVAL;
+        if is_recently_reported
+            || !self.is_active
+            || self.link != Link::Closed
+            || self.current.is_some()
+        {
             return;
         }
         self.loss_reported_at = now.mono;

@@ -349,7 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn digests_are_upstreams() {
+    fn digests_match_upstream() {
         for (pairs, interval, expected) in [
             (&[][..], 0, "f2317cad3d54cec5d7d7aa7d0bf35cf8"),
             (&[("fake", "x y"), ("passwd", "secret")], 0, "89d6c0465e9ea30362ccbe2b3b2e7a3f"),
@@ -373,7 +373,7 @@ mod tests {
 
     /// The DC compares the digests with those that it computes.
     #[test]
-    fn digests_are_written_as_the_dc_does_it() {
+    fn digests_use_the_escaping_of_the_dc() {
         for (escaping, expected) in [
             (Escaping::Old, "4e9bbf1c872f78a4ddd6a0f9c00a7766"),
             (Escaping::New, "c1b4c5023554bec42ca6ffd39399bcef"),

@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reload_follows_the_standard_of_the_agent() {
+    fn reload_depends_on_the_agents_ocf_version() {
         let old = "<?xml version='1.0'?>\n<resource-agent name='x'><version>1.0</version>\
             <parameters><parameter name='state' unique='1'/><parameter name='passwd'/></parameters>\
             <actions><action name='reload'/><action name='reload-agent'/></actions>\

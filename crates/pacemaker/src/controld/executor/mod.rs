@@ -550,7 +550,7 @@ impl Executor {
             self.metadata.insert(key.to_owned(), found.cloned());
         }
         for (op, pending) in std::mem::take(&mut self.waiting) {
-            self.result(op, pending);
+            self.process_result(op, pending);
         }
     }
 

@@ -40,7 +40,7 @@ impl Executor {
         self.now = now;
         match self.calls.remove(&tag) {
             None | Some(Call::Plain) => {}
-            Some(Call::Describe { op }) => self.result(op, None),
+            Some(Call::Describe { op }) => self.process_result(op, None),
             Some(Call::Exec { op, lock }) if rc > 0 => self.accepted(op, lock, rc),
             Some(Call::Exec { mut op, .. }) => {
                 op.status = status::NOT_CONNECTED;
@@ -49,7 +49,7 @@ impl Executor {
                 op.run_time = self.now.epoch;
                 op.rc_change = self.now.epoch;
                 op.exit_reason = format!("Executor could not accept the operation: error {rc}");
-                self.result(op, None);
+                self.process_result(op, None);
             }
             Some(Call::Cancel { rsc, key, requester }) => {
                 if rc != 0 && self.pending.find_mut(&rsc, &key).is_some() {
@@ -85,8 +85,8 @@ impl Executor {
             // The executor replaces an operation of the same key.
             self.pending.remove_key(&op.rsc, &op.op_key());
         }
-        let late = op.interval_ms > 0 && op.start_delay_ms > START_DELAY_MAX_MS;
-        let accepted = late.then(|| OpRecord { rc: op.target_rc(), ..op.clone() });
+        let has_long_delay = op.interval_ms > 0 && op.start_delay_ms > START_DELAY_MAX_MS;
+        let accepted = has_long_delay.then(|| OpRecord { rc: op.target_rc(), ..op.clone() });
         if records_pending(&op).is_none() {
             self.records.began(self.now.mono, call);
         }
@@ -180,12 +180,12 @@ impl Executor {
         if self.waits_for_metadata(&op) {
             self.waiting.push((op, known));
         } else {
-            self.result(op, known);
+            self.process_result(op, known);
         }
     }
 
     /// Logs a result, and writes it to the history or sends it directly to the DC.
-    pub(super) fn result(&mut self, mut op: OpRecord, pending: Option<Pending>) {
+    pub(super) fn process_result(&mut self, mut op: OpRecord, pending: Option<Pending>) {
         // Not running (7), promoted (8), degraded (190) and degraded promoted (191) are states of
         // the resource, not execution errors.
         if op.status == status::ERROR && matches!(op.rc, 7 | 8 | 190 | 191) {
@@ -299,11 +299,11 @@ impl Executor {
         let mut resource = state.info.to_xml();
         // A shutdown lock is kept only if the resource was stopped, or a probe found it not running
         // (7). Any other final result clears it.
-        let gone = op.status == status::DONE
+        let is_stopped = op.status == status::DONE
             && ((op.task == "stop" && op.rc == 0)
                 || (op.task == "monitor" && op.interval_ms == 0 && op.rc == 7));
         match lock {
-            Some(lock) if gone => resource.set("shutdown-lock", lock),
+            Some(lock) if is_stopped => resource.set("shutdown-lock", lock),
             Some(_) if op.status != status::PENDING => resource.set("shutdown-lock", "0"),
             _ => {}
         }
@@ -521,7 +521,7 @@ impl Executor {
                 exit_reason: "Action was pending when executor connection was dropped".to_owned(),
                 ..pending.op.clone()
             };
-            self.result(op, Some(pending));
+            self.process_result(op, Some(pending));
         }
     }
 }

@@ -99,7 +99,8 @@ impl FeatureSetNegotiation {
     /// an election against that peer.
     fn recompute(&mut self) {
         if !self.has_dc {
-            self.set = self.lowest().unwrap_or_else(|| self.highest_agreed()).within_supported();
+            self.set =
+                self.lowest_fixed().unwrap_or_else(|| self.highest_agreed()).within_supported();
         }
     }
 
@@ -111,7 +112,7 @@ impl FeatureSetNegotiation {
         })
     }
 
-    fn lowest(&self) -> Option<FeatureSet> {
+    fn lowest_fixed(&self) -> Option<FeatureSet> {
         self.fixed().min()
     }
 
@@ -301,7 +302,7 @@ mod tests {
 
     /// Pacemaker 3.0.0 joins a cluster of 3.0.3, and then discards its CIB.
     #[test]
-    fn a_node_whose_third_number_is_lower_is_not_locked_out() {
+    fn a_node_with_a_lower_third_number_is_locked_out_until_the_next_takeover() {
         let mut dc = negotiation("3.20.5", &["=3.20.5"]);
         dc.become_dc(true);
         for (joiner, is_locked_out) in

@@ -37,9 +37,9 @@ pub(in crate::controld) struct Join {
     winner: Option<Winner>,
     quorum_history: QuorumHistory,
     /// The ring id at the time of the last offers.
-    offered_seq: u64,
+    offered_ring: u64,
     /// The ring id for which a new round has already been requested.
-    rejoined_seq: u64,
+    rejoined_ring: u64,
     /// `PCMK_node_start_state` is applied only on the first join.
     start_state_applied: bool,
 }
@@ -119,7 +119,7 @@ impl JoinHandler<'_> {
         for (id, name) in active {
             self.offer(id, &name);
         }
-        self.join.offered_seq = self.cx.quorum.ring;
+        self.join.offered_ring = self.cx.quorum.ring;
         let text = format!(
             "Waiting on join requests from {} outstanding nodes | join-{}",
             self.nodes.count(Phase::Welcomed),
@@ -142,7 +142,7 @@ impl JoinHandler<'_> {
     /// Sends an offer to the sender of `message` and to the DC itself. Without a message, sends one
     /// to every active node that is not in the round yet.
     pub fn offer_one(&mut self, message: Option<&Element>) {
-        self.join.offered_seq = self.cx.quorum.ring;
+        self.join.offered_ring = self.cx.quorum.ring;
         let announced = message.filter(|m| m.has("crm_task"));
         let Some(message) = announced else {
             let new: Vec<(NodeId, String)> = self
@@ -247,11 +247,11 @@ impl JoinHandler<'_> {
             return;
         }
         let state = self.cx.fsm.state();
-        if self.cx.quorum.ring != self.join.offered_seq {
-            if self.join.rejoined_seq != self.cx.quorum.ring
+        if self.cx.quorum.ring != self.join.offered_ring {
+            if self.join.rejoined_ring != self.cx.quorum.ring
                 && matches!(state, State::Integration | State::FinalizeJoin)
             {
-                self.join.rejoined_seq = self.cx.quorum.ring;
+                self.join.rejoined_ring = self.cx.quorum.ring;
                 self.cx.fsm.queue_input_first(FsmInput::NodeJoin, Cause::Internal, origin);
             }
             return;
@@ -472,7 +472,7 @@ impl JoinHandler<'_> {
         };
         self.operations().delete_state("operation history", xpath, cib_option::SCOPE_LOCAL);
         let state = if self.cx.is_own(&from) {
-            Some(self.executor_state("do_dc_join_ack"))
+            Some(self.own_node_state("do_dc_join_ack"))
         } else {
             envelope::data(message).cloned()
         };
@@ -498,7 +498,7 @@ impl JoinHandler<'_> {
         if n_confirmed > n_active {
             self.cx.log(Priority::Warning, "More join confirmations than active peers");
             self.cx.fsm.queue_input(FsmInput::Election, Cause::Internal, "do_state_transition");
-        } else if n_confirmed < n_active && self.cx.quorum.ring != self.join.offered_seq {
+        } else if n_confirmed < n_active && self.cx.quorum.ring != self.join.offered_ring {
             self.cx.fsm.queue_input(FsmInput::NodeJoin, Cause::Internal, "do_state_transition");
         }
     }

@@ -114,7 +114,7 @@ impl OperationsHandler<'_> {
 
     fn remote_node_up(&mut self, node: &str) {
         self.cx.log(Priority::Info, format!("Announcing Pacemaker Remote node {node}"));
-        let keeps_attributes = self.outlived_its_host(node);
+        let keeps_attributes = self.survived_host_loss(node);
         if !keeps_attributes {
             self.purge_attributes(node);
         }
@@ -138,7 +138,7 @@ impl OperationsHandler<'_> {
 
     /// Whether the remote daemon has been running since before its connection's previous host was
     /// lost. Its transient attributes are then still valid (`spec/versions.md` §9).
-    fn outlived_its_host(&self, node: &str) -> bool {
+    fn survived_host_loss(&self, node: &str) -> bool {
         let uptime =
             self.state.executors.remote(node).and_then(|remote| remote.connection.report().uptime);
         let lost_at = self.state.remote_hosts.get(node).and_then(|host| host.lost_at);

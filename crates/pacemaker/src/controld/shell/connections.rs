@@ -42,7 +42,7 @@ impl Shell {
         let Some(token) = reply.get("lrmd_clientid") else {
             return Err(ClientError::Protocol("no registration".into()));
         };
-        self.executor_token = token.to_owned();
+        self.executor_client_id = token.to_owned();
         self.watch(client.fd(), EXECUTOR);
         self.executor = Some(client);
         Ok(())

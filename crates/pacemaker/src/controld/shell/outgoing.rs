@@ -34,7 +34,7 @@ impl Shell {
     }
 
     pub(super) fn send_to_executor(&mut self, tag: u64, command: Element) {
-        let command = command.with("lrmd_async_id", self.executor_token.as_str());
+        let command = command.with("lrmd_async_id", self.executor_client_id.as_str());
         // -71 is `-EPROTO`, -107 is `-ENOTCONN`.
         let rc = match self.executor.as_mut().map(|client| client.call(&command, CALL_TIMEOUT)) {
             Some(Ok(reply)) => {
@@ -52,7 +52,7 @@ impl Shell {
     pub(super) fn run_alert(&mut self, call: &alerts::Call) {
         let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let command = alerts::executor_command(call.request(wall))
-            .with("lrmd_async_id", self.executor_token.as_str());
+            .with("lrmd_async_id", self.executor_client_id.as_str());
         let Some(executor) = self.executor.as_mut() else { return };
         let rc =
             executor.call(&command, CALL_TIMEOUT).map(|reply| reply.get("lrmd_rc") == Some("0"));

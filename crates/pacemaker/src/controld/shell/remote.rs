@@ -84,8 +84,8 @@ impl RemoteChannels {
 }
 
 impl Shell {
-    pub(super) fn perform_remote(&mut self, node: String, order: RemoteAction) {
-        match order {
+    pub(super) fn perform_remote(&mut self, node: String, action: RemoteAction) {
+        match action {
             RemoteAction::Open(ConnectAttempt { link, host, port, timeout }) => {
                 self.close_link(&node);
                 let port = port.or_else(port_of_environment).unwrap_or(PORT);

@@ -24,7 +24,7 @@ fn ok(seconds: u64) -> Option<(u64, String)> {
 
 /// A failed level falls back to the next one, for any requester and target.
 #[test]
-fn the_second_level_does_what_the_first_cannot() {
+fn a_failed_level_falls_back_to_the_next() {
     for from in ALL {
         for target in ALL {
             let mut net = Net::new(3);
@@ -295,7 +295,7 @@ fn clients_receive_timeout_updates() {
 
 /// A slow level does not use up the next level's timeout.
 #[test]
-fn levels_have_their_own_time() {
+fn each_level_has_its_own_timeout() {
     let mut net = Net::new(3);
     net.device(&ALL, "mute", "fence_x", &format!("{ANY} behave='mute' pcmk_off_timeout='100'"));
     net.device(&ALL, "slow", "fence_x", &format!("{ANY} slow='50'"));
@@ -318,7 +318,7 @@ fn enable_watchdog(net: &mut Net, seconds: u64, nodes: Option<&[&str]>) {
 }
 
 #[test]
-fn a_lost_node_with_a_watchdog_counts_as_fenced_after_its_time() {
+fn a_lost_node_counts_as_fenced_after_the_watchdog_timeout() {
     for nodes in [None, Some(&["n1"][..])] {
         let mut net = Net::new(3);
         enable_watchdog(&mut net, 10, nodes);
@@ -343,7 +343,7 @@ fn a_lost_node_with_a_watchdog_counts_as_fenced_after_its_time() {
 }
 
 #[test]
-fn a_living_node_with_a_watchdog_resets_itself() {
+fn a_running_node_with_a_watchdog_resets_itself() {
     for from in ["n1", "n2"] {
         let mut net = Net::new(3);
         enable_watchdog(&mut net, 10, None);
@@ -359,7 +359,7 @@ fn a_living_node_with_a_watchdog_resets_itself() {
 }
 
 #[test]
-fn real_devices_go_before_the_watchdog() {
+fn real_devices_are_preferred_to_the_watchdog() {
     let mut net = Net::new(3);
     enable_watchdog(&mut net, 10, None);
     net.device(&ALL, "d", "fence_x", &format!("{ANY} real='1'"));
@@ -606,7 +606,7 @@ fn a_restarted_controller_does_not_fence_again() {
 /// An administrator powers a node off, and the cluster detects the loss. A reboot would power it on
 /// again.
 #[test]
-fn a_node_that_is_being_switched_off_is_not_rebooted_by_the_cluster() {
+fn a_node_that_is_being_powered_off_is_not_rebooted_by_the_cluster() {
     let device = format!("{ANY} slow='8' real='1'");
     let off = |requester: &str, action: &str| {
         let mut net = Net::new(3);
@@ -625,7 +625,7 @@ fn a_node_that_is_being_switched_off_is_not_rebooted_by_the_cluster() {
 
 /// A restarted controller reuses the client and call numbers for a different request.
 #[test]
-fn a_client_gets_no_answer_of_its_predecessor() {
+fn a_reused_client_number_gets_no_stale_reply() {
     let mut net = Net::new(3);
     net.device(&["n1"], "f", "fence_x", &format!("{ANY} slow='8'"));
     net.connect("n1", 9, "pacemaker-controld");
@@ -652,7 +652,7 @@ fn queued_jobs_of_a_lost_originator_are_dropped() {
 
 /// The device takes as long as the node's boot, so each reboot hits a node that has just rejoined.
 #[test]
-fn after_a_reboot_that_its_target_outlived_the_node_is_switched_off_and_on() {
+fn a_reboot_is_split_if_the_target_rejoined_during_the_last_one() {
     let mut net = Net::new(3);
     net.device(&["n1"], "f", "fence_x", &format!("{ANY} slow='8'"));
     net.kill("n3");

@@ -23,7 +23,7 @@ pub(in crate::fenced) struct Search {
     /// Devices whose check has not finished.
     open: BTreeSet<String>,
     found: Vec<String>,
-    then: SearchPurpose,
+    purpose: SearchPurpose,
 }
 
 #[derive(Clone, Debug)]
@@ -44,8 +44,8 @@ impl Core {
                 .map(str::to_owned)
         };
         let action = get("st_device_action").unwrap_or_else(|| "off".into());
-        let then = SearchPurpose::Answer(to.clone(), request.clone());
-        self.search(now, get("st_target"), &action, then);
+        let purpose = SearchPurpose::Answer(to.clone(), request.clone());
+        self.search(now, get("st_target"), &action, purpose);
     }
 
     pub(super) fn search(
@@ -53,14 +53,14 @@ impl Core {
         now: Now,
         target: Option<String>,
         action: &str,
-        then: SearchPurpose,
+        purpose: SearchPurpose,
     ) {
         self.last_search += 1;
         let number = self.last_search;
         let relation = match &target {
             Some(target) if target.eq_ignore_ascii_case(&self.own) => {
                 // The originator has already checked whether self-fencing is allowed.
-                let allowed = match &then {
+                let allowed = match &purpose {
                     SearchPurpose::Do(..) => true,
                     SearchPurpose::Answer(_, request) => {
                         wire::number(request, "st_callopt") & options::ALLOW_SELF != 0
@@ -72,7 +72,7 @@ impl Core {
         };
         let open = self.devices.keys().cloned().collect();
         let (action, found) = (action.to_owned(), Vec::new());
-        let search = Search { target, action, relation, open, found, then };
+        let search = Search { target, action, relation, open, found, purpose };
         self.searches.insert(number, search);
         let ids: Vec<String> = self.devices.keys().cloned().collect();
         for id in ids {
@@ -146,7 +146,7 @@ impl Core {
         let mut found = search.found;
         let priority = |id: &String| self.devices.get(id).map_or(0, |device| device.priority);
         found.sort_by_key(|id| (std::cmp::Reverse(priority(id)), id.clone()));
-        match search.then {
+        match search.purpose {
             SearchPurpose::Answer(to, request) => {
                 let mut list = Element::new("stonith_query_capable_device_cb");
                 if let Some(target) = &search.target {

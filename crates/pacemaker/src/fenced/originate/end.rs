@@ -23,7 +23,7 @@ impl Core {
     pub(super) fn on_result(&mut self, now: Now, from: &str, message: &Element) {
         match message.descendants().find(|element| element.name() == "st_notify_fence") {
             Some(result) => self.on_end(now, from, result, message.has("st_op_merged")),
-            None => self.on_last_step(now, from, message),
+            None => self.on_broadcast_step_result(now, from, message),
         }
     }
 
@@ -73,7 +73,7 @@ impl Core {
 
     /// Handles a step result that was broadcast because the originator may be down. If this fencer
     /// is the originator, it treats it like any other step result.
-    fn on_last_step(&mut self, now: Now, from: &str, message: &Element) {
+    fn on_broadcast_step_result(&mut self, now: Now, from: &str, message: &Element) {
         let Some(id) = wire::attr(message, "st_remote_op").map(str::to_owned) else { return };
         let Some(op) = self.operations.get_mut(&id) else { return };
         if op.plan().is_some() {

@@ -38,7 +38,7 @@ impl Core {
                 plan.choose(now.mono)
             };
             match choice {
-                Choice::Peer(peer) => return self.order(now, id, &peer),
+                Choice::Peer(peer) => return self.request_step(now, id, &peer),
                 Choice::Wait => return,
                 Choice::NoPeer => {}
             }
@@ -74,8 +74,8 @@ impl Core {
     }
 
     /// Asks a peer to execute the current step.
-    fn order(&mut self, now: Now, id: &str, peer: &str) {
-        let by_target = self
+    fn request_step(&mut self, now: Now, id: &str, peer: &str) {
+        let is_watchdog_self_fencing = self
             .operations
             .get(id)
             .is_some_and(|op| peer.eq_ignore_ascii_case(&op.target) && self.watchdog_resets(id));
@@ -104,7 +104,7 @@ impl Core {
         op.delegate = Some(peer.to_owned());
         op.state = State::Exec;
         let topology = if step.device.is_some() { options::TOPOLOGY } else { 0 };
-        let mut order = Element::new("stonith_command")
+        let mut request = Element::new("stonith_command")
             .with("__name__", "stonith_command")
             .with("t", "stonith-ng")
             .with("st_async_id", id)
@@ -120,7 +120,7 @@ impl Core {
             .with("st_timeout", timeout_s.to_string())
             .with("st_delay", delay_s.to_string());
         if let Some(device) = &step.device {
-            order.set("st_device_id", device.as_str());
+            request.set("st_device_id", device.as_str());
         }
         let using = step.device.map(|device| format!(" using {device}")).unwrap_or_default();
         let text = format!(
@@ -135,8 +135,8 @@ impl Core {
                 u32::try_from(with_margin(seconds).as_secs()).unwrap_or(u32::MAX),
             );
         }
-        self.send(Some(peer), order);
-        if by_target {
+        self.send(Some(peer), request);
+        if is_watchdog_self_fencing {
             self.await_watchdog(now, id, Some(peer));
         }
     }
@@ -221,8 +221,8 @@ impl Core {
                 self.step_ended(now, id, outcome, true);
             }
             _ if plan.total_until.is_some_and(|until| until <= now.mono) => {
-                let is_off = plan.step().is_some_and(|step| step.phase == Phase::On);
-                let outcome = if is_off {
+                let is_already_off = plan.step().is_some_and(|step| step.phase == Phase::On);
+                let outcome = if is_already_off {
                     wire::done()
                 } else {
                     Outcome::new(1, ExecStatus::Timeout)

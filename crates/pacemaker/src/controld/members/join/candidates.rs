@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_document_of_those_with_quorum_wins() {
+    fn the_newest_cib_of_the_nodes_with_quorum_wins() {
         let (yes, some, no) = (Some("since-join"), Some("among-majority"), Some("no"));
         let without = QuorumHistory::default();
         for (dc, all, source, epoch) in [
@@ -381,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn a_document_keeps_the_ring_that_it_was_last_quorate_in() {
+    fn a_cib_keeps_its_last_quorate_ring() {
         let mut history = QuorumHistory::default();
         let announced = |history: QuorumHistory| {
             let mut request = Element::new("r");

@@ -105,7 +105,7 @@ impl JoinHandler<'_> {
         let own = self.cx.own_name().to_owned();
         let feature_set = self.cx.feature_set.current().to_string();
         self.operations().set_attribute(&own, "#feature-set", Some(&feature_set));
-        let state = self.executor_state("do_cl_join_finalize_respond");
+        let state = self.own_node_state("do_cl_join_finalize_respond");
         let mut confirm = self.cx.request("join_confirm", Some(&from), "dc", "crmd", Some(state));
         confirm.set("join_id", join_id);
         if !self.join.start_state_applied {
@@ -139,7 +139,7 @@ impl JoinHandler<'_> {
     }
 
     /// This node's `<node_state>` with its full history, for a join.
-    pub(super) fn executor_state(&mut self, origin: &str) -> Element {
+    pub(super) fn own_node_state(&mut self, origin: &str) -> Element {
         let (uuid, own) = (self.cx.own_uuid(), self.cx.own_name().to_owned());
         let fields = StateFields { cluster: true, peer: true, ..StateFields::default() };
         self.cx
