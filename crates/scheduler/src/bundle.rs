@@ -39,13 +39,13 @@ struct BundleConfig {
     runtime: EcoString,
     image: EcoString,
     network: Option<EcoString>,
-    host_network: Option<EcoString>,
+    host_interface: Option<EcoString>,
     netmask: Option<EcoString>,
     ip_start: Option<EcoString>,
     control_port: Option<EcoString>,
     add_host: bool,
     /// Extra command-line options for the runtime.
-    launcher_options: Option<EcoString>,
+    runtime_options: Option<EcoString>,
     run_command: Option<EcoString>,
     mounts: Vec<Mount>,
     ports: Vec<Port>,
@@ -74,12 +74,12 @@ fn parse_config(xml: &Element) -> Option<BundleConfig> {
         runtime: runtime.name().into(),
         image: runtime.get("image").unwrap_or("").into(),
         network: owned(runtime, "network"),
-        host_network: None,
+        host_interface: None,
         netmask: None,
         ip_start: None,
         control_port: None,
         add_host: true,
-        launcher_options: owned(runtime, "options"),
+        runtime_options: owned(runtime, "options"),
         run_command: owned(runtime, "run-command"),
         mounts: Vec::new(),
         ports: Vec::new(),
@@ -90,7 +90,7 @@ fn parse_config(xml: &Element) -> Option<BundleConfig> {
     if let Some(network) = xml.child("network") {
         config.ip_start = owned(network, "ip-range-start");
         config.netmask = owned(network, "host-netmask");
-        config.host_network = owned(network, "host-interface");
+        config.host_interface = owned(network, "host-interface");
         config.control_port = owned(network, "control-port");
         config.add_host = network.get("add-host").and_then(parse_bool).unwrap_or(true);
         for mapping in network.children_named("port-mapping") {
@@ -421,7 +421,7 @@ fn ip_xml(config: &BundleConfig, address: &str) -> Element {
     let id = format!("{}-ip-{}", config.prefix, valid_id(address));
     let mut params = Params::new(&id);
     params.add("ip", address);
-    if let Some(nic) = &config.host_network {
+    if let Some(nic) = &config.host_interface {
         params.add("nic", nic.clone());
     }
     params.add("cidr_netmask", config.netmask.clone().unwrap_or_else(|| "32".into()));
@@ -481,7 +481,7 @@ fn container_xml(
             None => {}
         }
     }
-    if let Some(options) = &config.launcher_options {
+    if let Some(options) = &config.runtime_options {
         run.push_str(&format!(" {options}"));
     }
     // The separator is there even when nothing follows.

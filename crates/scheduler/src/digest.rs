@@ -56,7 +56,7 @@ pub struct Parameters {
     /// `raw` without the parameters that digests ignore.
     kept: Attrs,
     /// The operation has instance attributes of its own.
-    of_op: bool,
+    has_op_params: bool,
     all: ParameterDigest,
     /// The restart digest, if the first history entry compared for this operation has one.
     restart: Option<ParameterDigest>,
@@ -229,8 +229,8 @@ impl Scheduler {
         let restart = known.restart.clone();
         // A non-recurring operation with instance attributes of its own cannot be reloaded, so any
         // change requires a restart.
-        let preset = interval_ms == 0 && known.of_op;
-        let mut change = if preset { Change::Restart } else { Change::Match };
+        let needs_restart_on_change = interval_ms == 0 && known.has_op_params;
+        let mut change = if needs_restart_on_change { Change::Restart } else { Change::Match };
         if let Some(history) = history {
             let old_all = history.get("op-digest");
             let needs_restart = restart
@@ -241,7 +241,7 @@ impl Scheduler {
                 _ if needs_restart => Change::Restart,
                 None => Change::Unknown,
                 Some(recorded) if known.all.matches(recorded) => Change::Match,
-                Some(_) if preset => change,
+                Some(_) if needs_restart_on_change => change,
                 Some(_) => Change::Mismatch,
             };
         }
@@ -266,7 +266,7 @@ impl Scheduler {
             return known.clone();
         }
         let host = self.assignments.bundle_remote_host(&self.cluster, rsc);
-        let (raw, of_op) = self.cluster.digest_params(rsc, node, host, task, interval_ms);
+        let (raw, has_op_params) = self.cluster.digest_params(rsc, node, host, task, interval_ms);
         let mut kept = raw.clone();
         filter(&mut kept, interval_ms);
         let all = digest_of(&kept);
@@ -279,7 +279,7 @@ impl Scheduler {
             }
             None => all.clone(),
         });
-        let found = Arc::new(Parameters { raw, kept, of_op, all, restart });
+        let found = Arc::new(Parameters { raw, kept, has_op_params, all, restart });
         self.digest_cache.insert(key, found.clone());
         found
     }

@@ -140,7 +140,7 @@ mod tests {
     }
 
     /// The space-separated device ids of each node. `N2` checks that names are case-insensitive.
-    fn of(cib: &Arc<Element>) -> [String; 2] {
+    fn device_ids(cib: &Arc<Element>) -> [String; 2] {
         ["n1", "N2"].map(|node| {
             let found = fence_devices(cib, node, Input::default()).devices;
             found.iter().map(|device| device.id.as_str()).collect::<Vec<_>>().join(" ")
@@ -201,7 +201,7 @@ mod tests {
                 ["", "f"],
             ),
         ] {
-            assert_eq!(of(&cib("", resources, &rest)), want, "{what}");
+            assert_eq!(device_ids(&cib("", resources, &rest)), want, "{what}");
         }
     }
 
@@ -213,18 +213,18 @@ mod tests {
             "<rsc_location id='l' rsc='D' node='n1' score='-INFINITY'/>
              <rsc_colocation id='k' rsc='f' with-rsc='D' score='INFINITY'/>",
         );
-        assert_eq!(of(&cib("", &resources, &rest)), ["f", "f"]);
+        assert_eq!(device_ids(&cib("", &resources, &rest)), ["f", "f"]);
         let none = cib("", "<primitive id='D' class='ocf' provider='p' type='Dummy'/>", "");
-        assert_eq!(of(&none), ["", ""]);
-        assert_eq!(of(&Arc::new(Element::new("cib"))), ["", ""]);
+        assert_eq!(device_ids(&none), ["", ""]);
+        assert_eq!(device_ids(&Arc::new(Element::new("cib"))), ["", ""]);
     }
 
     #[test]
     fn opt_in_cluster_requires_a_location() {
         let options = "<nvpair id='s' name='symmetric-cluster' value='false'/>";
         let rest = constraints("<rsc_location id='l' rsc='f' node='n2' score='0'/>");
-        assert_eq!(of(&cib(options, &device("f"), &rest)), ["", "f"]);
-        assert_eq!(of(&cib(options, &device("f"), "")), ["", ""]);
+        assert_eq!(device_ids(&cib(options, &device("f"), &rest)), ["", "f"]);
+        assert_eq!(device_ids(&cib(options, &device("f"), "")), ["", ""]);
     }
 
     #[test]
@@ -237,12 +237,12 @@ mod tests {
         let grouped = format!("<group id='g'>{meta}{}</group>", device("f"));
         let cloned = format!("<clone id='c'>{meta}{}</clone>", device("f"));
         for resources in [&own, &grouped, &cloned] {
-            assert_eq!(of(&cib("", resources, "")), ["", ""], "{resources}");
+            assert_eq!(device_ids(&cib("", resources, "")), ["", ""], "{resources}");
         }
         let defaults = format!("<rsc_defaults>{meta}</rsc_defaults>");
-        assert_eq!(of(&cib("", &device("f"), &defaults)), ["", ""]);
+        assert_eq!(device_ids(&cib("", &device("f"), &defaults)), ["", ""]);
         let unmanaged = own.replace("target-role", "is-managed").replace("Stopped", "false");
-        assert_eq!(of(&cib("", &unmanaged, "")), ["f", "f"]);
+        assert_eq!(device_ids(&cib("", &unmanaged, "")), ["f", "f"]);
     }
 
     #[test]

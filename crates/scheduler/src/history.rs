@@ -412,7 +412,7 @@ impl Scheduler {
         }
         let n = &self.cluster.nodes[node];
         if known_active && !n.online && !n.maintenance && self.cluster.rscs[rsc].managed {
-            self.fence_for_lost(rsc, node);
+            self.fence_offline_node(rsc, node);
         }
         if self.cluster.nodes[node].unclean {
             on_fail = OnFail::Ignore;
@@ -465,7 +465,7 @@ impl Scheduler {
     }
 
     /// Marks an offline node for fencing, because the resource is still recorded as active there.
-    fn fence_for_lost(&mut self, rsc: RscIx, node: NodeIx) {
+    fn fence_offline_node(&mut self, rsc: RscIx, node: NodeIx) {
         let id = self.cluster.rscs[rsc].id.clone();
         let mut fence = self.cluster.options.fencing;
         let mut reason = format!("{id} is thought to be active there");

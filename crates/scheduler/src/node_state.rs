@@ -54,7 +54,7 @@ impl Scheduler {
                 self.cluster.rscs[connection].next_role = Role::Stopped;
             }
             if !self.cluster.nodes[node].unpacked {
-                self.remote_online_state(node);
+                self.unpack_remote_state(node);
             }
             if self.is_being_fenced(node) {
                 self.fence_node(node, "its fencing began and is not known to have ended", false);
@@ -120,7 +120,7 @@ impl Scheduler {
         }
         // `in_ccm` is a boolean or a timestamp. The result is the time at which the node joined the
         // membership, 0 if it is not a member, or -1 if it was never seen.
-        let member = match state.get("in_ccm") {
+        let member_since = match state.get("in_ccm") {
             None => -1,
             Some(text) => {
                 match parse_bool(text).filter(|_| scan_int(text).is_none() || text.len() == 1) {
@@ -131,16 +131,16 @@ impl Scheduler {
             }
         };
         // The time at which its controller came online, or 0 if it is offline.
-        let online = match state.get("crmd") {
+        let online_since = match state.get("crmd") {
             None => 0,
             Some(text) if text.eq_ignore_ascii_case("offline") => 0,
             Some(text) if text.eq_ignore_ascii_case("online") => self.cluster.now.max(1),
             Some(text) => scan_int(text).filter(|when| *when >= 0).unwrap_or(0),
         };
         let online = if self.cluster.options.fencing {
-            self.online_with_fencing(node, state, member, online)
+            self.online_with_fencing(node, state, member_since, online_since)
         } else {
-            self.online_without_fencing(node, state, member, online)
+            self.online_without_fencing(node, state, member_since, online_since)
         };
         let n = &mut self.cluster.nodes[node];
         n.online = online;
@@ -158,13 +158,13 @@ impl Scheduler {
         &mut self,
         node: NodeIx,
         state: &Element,
-        member: i64,
-        online: i64,
+        member_since: i64,
+        online_since: i64,
     ) -> bool {
-        if member <= 0 {
+        if member_since <= 0 {
             return false;
         }
-        if online > 0 {
+        if online_since > 0 {
             return state.get("join").is_some_and(|join| join.eq_ignore_ascii_case("member"));
         }
         if self.cluster.nodes[node].expected_up {
@@ -174,14 +174,14 @@ impl Scheduler {
     }
 
     /// Returns whether a cluster node is online, and marks it as pending or for fencing if needed.
-    /// The times are positive if the node is a member and if its controller is online,
-    /// respectively. A negative membership time means that the node was never seen.
+    /// `member_since` and `online_since` are positive if the node is a member and if its controller
+    /// is online, respectively. A negative `member_since` means that the node was never seen.
     fn online_with_fencing(
         &mut self,
         node: NodeIx,
         state: &Element,
-        member: i64,
-        online: i64,
+        member_since: i64,
+        online_since: i64,
     ) -> bool {
         let join = state.get("join").unwrap_or("down");
         let expected = state.get("expected").unwrap_or("down");
@@ -191,38 +191,38 @@ impl Scheduler {
         });
         let timeout = self.cluster.options.node_pending_timeout_s;
         if self.cluster.nodes[node].shutdown {
-            return online > 0;
+            return online_since > 0;
         }
-        if member < 0 {
+        if member_since < 0 {
             self.fence_node(node, "peer has not been seen by the cluster", false);
             return false;
         }
         if join_is("banned") || join_is("nack") {
             self.fence_node(node, "peer failed Pacemaker membership criteria", false);
         } else if terminate {
-            if !(member <= 0 && online <= 0 && join_is("down")) {
+            if !(member_since <= 0 && online_since <= 0 && join_is("down")) {
                 self.fence_node(node, "fencing was requested", false);
             }
         } else if expected == "down" {
-            if timeout > 0 && member > 0 && online <= 0 {
-                if self.cluster.now >= member.saturating_add(timeout) {
+            if timeout > 0 && member_since > 0 && online_since <= 0 {
+                if self.cluster.now >= member_since.saturating_add(timeout) {
                     self.fence_node(
                         node,
                         "peer pending timed out on joining the process group",
                         false,
                     );
                 } else {
-                    self.cluster.recheck_at(member.saturating_add(timeout));
+                    self.cluster.recheck_at(member_since.saturating_add(timeout));
                     self.cluster.nodes[node].standby = true;
                     self.cluster.nodes[node].pending = true;
                 }
-            } else if member > 0 || online > 0 {
+            } else if member_since > 0 || online_since > 0 {
                 self.cluster.nodes[node].standby = true;
                 self.cluster.nodes[node].pending = true;
             }
-        } else if member <= 0 {
+        } else if member_since <= 0 {
             self.fence_node(node, "peer is no longer part of the cluster", true);
-        } else if online <= 0 {
+        } else if online_since <= 0 {
             self.fence_node(node, "peer process is no longer available", false);
         } else if join_is("member") {
             // The node is a healthy member.
@@ -232,7 +232,7 @@ impl Scheduler {
         } else {
             self.fence_node(node, "peer was in an unknown state", false);
         }
-        member > 0
+        member_since > 0
     }
 
     /// Makes one pass over the node histories. Returns true if any was unpacked. `all` includes the
@@ -246,12 +246,12 @@ impl Scheduler {
                 continue;
             }
             let Some(node) = self.cluster.find_node(id, name) else { continue };
-            if self.cluster.nodes[node].unpacked || !(all || self.history_counts(node)) {
+            if self.cluster.nodes[node].unpacked || !(all || self.can_unpack_history(node)) {
                 continue;
             }
             if self.cluster.is_remote_kind(node) {
-                self.remote_online_state(node);
-                self.remote_attrs(node, state);
+                self.unpack_remote_state(node);
+                self.unpack_remote_attrs(node, state);
             }
             self.cluster.nodes[node].unpacked = true;
             found = true;
@@ -261,7 +261,7 @@ impl Scheduler {
     }
 
     /// Whether the node's history can be unpacked, given the resource states known so far.
-    fn history_counts(&self, node: NodeIx) -> bool {
+    fn can_unpack_history(&self, node: NodeIx) -> bool {
         let n = &self.cluster.nodes[node];
         if n.kind == NodeKind::Cluster {
             return n.online || self.cluster.options.fencing || self.cluster.options.shutdown_lock;
@@ -276,7 +276,7 @@ impl Scheduler {
 
     /// Derives the state of a remote or guest node from its connection and its launcher (the
     /// guest's virtual machine or container).
-    fn remote_online_state(&mut self, node: NodeIx) {
+    fn unpack_remote_state(&mut self, node: NodeIx) {
         let Some(connection) = self.cluster.nodes[node].connection else {
             self.cluster.nodes[node].online = false;
             return;
@@ -316,7 +316,7 @@ impl Scheduler {
         }
     }
 
-    fn remote_attrs(&mut self, node: NodeIx, state: &Element) {
+    fn unpack_remote_attrs(&mut self, node: NodeIx, state: &Element) {
         let maintenance = state.get("node_in_maintenance").and_then(scan_int);
         self.cluster.nodes[node].remote_maint = maintenance.is_some_and(|n| n != 0);
         if !self.cluster.nodes[node].remote_reset {

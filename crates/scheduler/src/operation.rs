@@ -656,7 +656,7 @@ impl Scheduler {
     // --- migration ----------------------------------------------------------------------------
 
     /// Whether the node has no completed operation of the resource.
-    fn unknown_on(&self, rsc: &str, node: &str) -> bool {
+    fn state_unknown_on(&self, rsc: &str, node: &str) -> bool {
         !self.history_ops(rsc, node).iter().any(|op| op.get("rc-code") != Some("193"))
     }
 
@@ -739,7 +739,7 @@ impl Scheduler {
             return;
         }
         // `migrate_from` is pending or has not been recorded.
-        if target_online && self.unknown_on(&id, &target) {
+        if target_online && self.state_unknown_on(&id, &target) {
             return;
         }
         if active_on_target && let Some(target) = target_node {
@@ -766,7 +766,7 @@ impl Scheduler {
         let id = entry.history_id(self);
         self.cluster.rscs[rsc].orig_role = Role::Started;
         let from = self.find_history_op(&id, &target, "migrate_from", Some(&source), None);
-        if !self.unknown_on(&id, &target)
+        if !self.state_unknown_on(&id, &target)
             && !self.newer_after_migrate(&id, &target, Some(&entry.xml), from.as_deref())
         {
             if let Some(target) = self.cluster.node_by_name(&target)
@@ -785,7 +785,7 @@ impl Scheduler {
         let id = entry.history_id(self);
         self.cluster.rscs[rsc].orig_role = Role::Started;
         let to = self.find_history_op(&id, &source, "migrate_to", None, Some(&target));
-        if !self.unknown_on(&id, &source)
+        if !self.state_unknown_on(&id, &source)
             && !self.newer_after_migrate(&id, &source, to.as_deref(), Some(&entry.xml))
             && let Some(source) = self.cluster.node_by_name(&source)
             && self.cluster.nodes[source].online

@@ -43,17 +43,17 @@ impl fmt::Display for ScoreLine {
             }
             ScoreLine::Utilization { function, rsc, node, values } => {
                 write!(f, "{function}: {rsc} utilization on {node}:")?;
-                listed(f, values)
+                write_values(f, values)
             }
             ScoreLine::Capacity { comment, node, values } => {
                 write!(f, "{comment}: {node} capacity:")?;
-                listed(f, values)
+                write_values(f, values)
             }
             ScoreLine::Info(text) => f.write_str(text),
         }
     }
 }
 
-fn listed(f: &mut fmt::Formatter<'_>, values: &[(EcoString, i64)]) -> fmt::Result {
+fn write_values(f: &mut fmt::Formatter<'_>, values: &[(EcoString, i64)]) -> fmt::Result {
     values.iter().try_for_each(|(name, value)| write!(f, " {name}={value}"))
 }

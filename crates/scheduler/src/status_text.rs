@@ -243,18 +243,18 @@ impl Cluster {
         let (mut lines, mut lists) = (Vec::new(), BTreeMap::<u8, (&str, Vec<&str>)>::new());
         for node in self.node_order.iter().copied() {
             let n = &self.nodes[node];
-            let healthy = health(self, node);
+            let node_health = health(self, node);
             let special = n.unclean
                 || n.pending
                 || (n.fail_standby && n.online)
                 || n.standby
                 || n.maintenance
-                || healthy <= 0;
+                || node_health <= 0;
             let guest = self.is_guest(node);
             if special {
                 let mut text =
                     format!("{} {}: {}", self.node_label(node), n.name, self.node_status(node));
-                match healthy {
+                match node_health {
                     -1 => text.push_str(" (health is RED)"),
                     0 => text.push_str(" (health is YELLOW)"),
                     _ => {}

@@ -231,8 +231,8 @@ impl Summary<'_> {
     ) {
         let migrate = next.and_then(|n| self.task_on(rsc, "migrate_from", Some(n)));
         let r = &self.cluster.rscs[rsc];
-        let mut line = |verb, from, to, action: Option<ActIx>, source: Option<ActIx>| {
-            out.extend(self.change(verb, rsc, from, to, action, source));
+        let mut line = |verb, from, to, action: Option<ActIx>, reason_from: Option<ActIx>| {
+            out.extend(self.change(verb, rsc, from, to, action, reason_from));
         };
         if migrate.is_some_and(|m| self.actions[m].is(flag::RUNNABLE)) && current.is_some() {
             line("Migrate", current, next, start, None);
@@ -243,8 +243,8 @@ impl Summary<'_> {
                 line("Re-promote", current, next, promote, demote);
             }
         } else if self.lacks_flag(start, flag::RUNNABLE) {
-            let source = stop.filter(|s| self.actions[*s].reason.is_some()).or(start);
-            line("Stop", current, None, stop, source);
+            let reason_from = stop.filter(|s| self.actions[*s].reason.is_some()).or(start);
+            line("Stop", current, None, stop, reason_from);
         } else if moving {
             line(if r.failed { "Recover" } else { "Move" }, current, next, stop, None);
         } else if r.failed {
@@ -272,13 +272,13 @@ impl Summary<'_> {
         if stopping {
             for node in r.active.clone() {
                 let stop = self.task_on(rsc, "stop", Some(node));
-                let source = stop.filter(|s| self.actions[*s].reason.is_some()).or(start);
-                out.extend(self.change("Stop", rsc, Some(node), None, stop, source));
+                let reason_from = stop.filter(|s| self.actions[*s].reason.is_some()).or(start);
+                out.extend(self.change("Stop", rsc, Some(node), None, stop, reason_from));
             }
             return;
         }
-        let mut line = |verb, from, to, action: Option<ActIx>, source: Option<ActIx>| {
-            out.extend(self.change(verb, rsc, from, to, action, source));
+        let mut line = |verb, from, to, action: Option<ActIx>, reason_from: Option<ActIx>| {
+            out.extend(self.change(verb, rsc, from, to, action, reason_from));
         };
         if stop.is_some() && r.failed && r.stop_if_failed {
             line("Recover", current, next, stop, start);
@@ -298,7 +298,7 @@ impl Summary<'_> {
     }
 
     /// Builds one line. It is marked as blocked if `action` cannot run. The reason comes from
-    /// `source`, which defaults to `action`.
+    /// `reason_from`, which defaults to `action`.
     fn change(
         &self,
         verb: &'static str,
@@ -306,14 +306,14 @@ impl Summary<'_> {
         from: Option<NodeIx>,
         to: Option<NodeIx>,
         action: Option<ActIx>,
-        source: Option<ActIx>,
+        reason_from: Option<ActIx>,
     ) -> Option<Change> {
         let r = &self.cluster.rscs[rsc];
         if from.is_none() && to.is_none() {
             return None;
         }
         let name = |node: NodeIx| self.cluster.nodes[node].name.to_string();
-        let source = source.or(action);
+        let reason_from = reason_from.or(action);
         Some(Change {
             verb,
             rsc: r.id.to_string(),
@@ -321,7 +321,9 @@ impl Summary<'_> {
             to: to.map(name),
             roles: (r.orig_role.name(), r.next_role.name()),
             show_roles: r.orig_role > Role::Started || r.next_role > Role::Unpromoted,
-            reason: source.and_then(|s| self.actions[s].reason.as_ref()).map(ToString::to_string),
+            reason: reason_from
+                .and_then(|s| self.actions[s].reason.as_ref())
+                .map(ToString::to_string),
             blocked: action.is_some_and(|a| self.actions[a].not(flag::RUNNABLE)),
         })
     }

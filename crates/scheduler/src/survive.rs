@@ -277,7 +277,7 @@ impl FailureSimulator<'_> {
         };
         let applied = apply(&mut cib, &events, &self.state, baseline.input.now);
         debug_assert!(applied.is_ok(), "the node names come from the same state");
-        self.elect(&mut cib, failed);
+        self.replace_failed_dc(&mut cib, failed);
         let end = settle(
             &cib,
             SettleOptions {
@@ -302,7 +302,7 @@ impl FailureSimulator<'_> {
     }
 
     /// If the DC has failed, makes the first remaining node the DC.
-    fn elect(&self, cib: &mut Arc<Element>, failed: &[NodeIx]) {
+    fn replace_failed_dc(&self, cib: &mut Arc<Element>, failed: &[NodeIx]) {
         let lost = self.state.dc.is_some_and(|dc| failed.contains(&dc));
         let next = self.baseline.nodes.iter().find(|node| !failed.contains(node));
         if let Some(next) = next.filter(|_| lost) {

@@ -149,9 +149,9 @@ pub fn settle(cib: &Arc<Element>, settings: SettleOptions<'_>) -> Settled {
         let fulfilled = wanted.is_some_and(|wanted| wanted == placement);
         // Stop after a transition that has an empty summary and leaves the placement unchanged.
         // Actions whose results the simulation does not record would be repeated indefinitely.
-        let only_checks = !visible && before.as_ref().is_some_and(|(was, _)| *was == placement);
+        let is_unchanged = !visible && before.as_ref().is_some_and(|(was, _)| *was == placement);
         before = Some((placement, after));
-        if fulfilled || only_checks {
+        if fulfilled || is_unchanged {
             settled.stable = true;
             break;
         }

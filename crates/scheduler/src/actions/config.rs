@@ -19,7 +19,7 @@ use crate::scores::ScoreLine;
 use crate::text::{op_key, parse_interval_ms_attr};
 
 /// The reason recorded for a restart or reload after a configuration change.
-const DEFINITION: &str = "resource definition change";
+const DEFINITION_CHANGE: &str = "resource definition change";
 
 impl Scheduler {
     /// Compares all histories with the configuration.
@@ -235,7 +235,7 @@ impl Scheduler {
     fn force_restart(&mut self, rsc: RscIx, task: &str, interval: u32) {
         let key = op_key(&self.cluster.rscs[rsc].id, task, interval);
         let action = self.action(Some(rsc), &key, task, None, false);
-        self.actions.set_reason(action, DEFINITION, true);
+        self.actions.set_reason(action, DEFINITION_CHANGE, true);
     }
 
     fn schedule_reload(&mut self, rsc: RscIx, node: NodeIx) {
@@ -249,7 +249,7 @@ impl Scheduler {
         }
         self.recovery[rsc].reload = true;
         let reload = self.task_action(rsc, "reload-agent", Some(node), false);
-        self.actions.set_reason(reload, DEFINITION, false);
+        self.actions.set_reason(reload, DEFINITION_CHANGE, false);
         for task in ["stop", "demote"] {
             let then = End::key(rsc, op_key(&self.cluster.rscs[rsc].id, task, 0));
             let first = End { action: Some(reload), ..End::default() };

@@ -150,8 +150,8 @@ impl Scheduler {
             return;
         }
         for rsc in self.cluster.nodes[guest].running.clone() {
-            let leaves = self.assignments.node(rsc).is_some_and(|assigned| assigned != guest);
-            if leaves {
+            let moves_away = self.assignments.node(rsc).is_some_and(|assigned| assigned != guest);
+            if moves_away {
                 let (first, then) = ((launcher, "monitor"), (rsc, "start"));
                 self.deferred.order(LateOrdering::Precaution {
                     first,

@@ -170,8 +170,12 @@ impl Scheduler {
     }
 
     /// Formats entries as space-separated lists of resource ids and node names. An empty list is a
-    /// single space. Entries without a node are skipped unless `single` is set.
-    fn format_entries(&self, mut entries: Vec<Entry>, single: bool) -> (EcoString, EcoString) {
+    /// single space. Entries without a node are skipped unless `keep_nodeless` is set.
+    fn format_entries(
+        &self,
+        mut entries: Vec<Entry>,
+        keep_nodeless: bool,
+    ) -> (EcoString, EcoString) {
         let id_of = |entry: &Entry| self.cluster.rscs[entry.0].id.clone();
         entries.sort_by(|a, b| {
             let node =
@@ -188,7 +192,7 @@ impl Scheduler {
             if last.as_ref() == Some(&id) {
                 continue;
             }
-            if !single && entry.1.is_none() {
+            if !keep_nodeless && entry.1.is_none() {
                 continue;
             }
             if !resources.is_empty() {
@@ -268,30 +272,30 @@ impl Scheduler {
             return;
         }
         let notify_lists = self.notify_lists(clone);
-        let own_empty = match task {
+        let none_performs = match task {
             "start" => notify_lists.start.is_empty(),
             "stop" => notify_lists.stop.is_empty(),
             "promote" => notify_lists.promote.is_empty(),
             _ => notify_lists.demote.is_empty(),
         };
         let keys = self.notify_variables(clone, notify_lists);
-        self.notify_instances(clone, task, set, &keys, own_empty);
+        self.notify_instances(clone, task, set, &keys, none_performs);
     }
 
     /// Creates the notifications of a set for all instances. `keys` are the `notify_*` variables.
-    /// `own_empty` means that no instance performs `task`.
+    /// `none_performs` means that no instance performs `task`.
     fn notify_instances(
         &mut self,
         clone: RscIx,
         task: &str,
         set: NotifySet,
         keys: &Attrs,
-        own_empty: bool,
+        none_performs: bool,
     ) {
         let required = if task == "stop" {
-            keys.get("notify_stop_resource").is_some_and(|format_entries| format_entries != " ")
+            keys.get("notify_stop_resource").is_some_and(|resources| resources != " ")
         } else {
-            !own_empty
+            !none_performs
         };
         for ix in [set.pre, set.pre_done, set.post, set.post_done].into_iter().flatten() {
             if required {
@@ -299,7 +303,7 @@ impl Scheduler {
             }
         }
         for leaf in self.cluster.leaves(clone) {
-            self.notify_leaf(leaf, task, set, keys, own_empty);
+            self.notify_leaf(leaf, task, set, keys, none_performs);
         }
     }
 
@@ -309,7 +313,7 @@ impl Scheduler {
         task: &str,
         set: NotifySet,
         keys: &Attrs,
-        own_empty: bool,
+        none_performs: bool,
     ) {
         for ix in self.actions.of(leaf).to_vec() {
             let action = &mut self.actions[ix];
@@ -322,7 +326,7 @@ impl Scheduler {
             }
         }
         match task {
-            "start" | "promote" | "demote" if own_empty => return,
+            "start" | "promote" | "demote" if none_performs => return,
             _ => {}
         }
         let r = &self.cluster.rscs[leaf];

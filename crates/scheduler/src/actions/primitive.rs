@@ -56,7 +56,7 @@ impl Scheduler {
 
     /// Whether a restart skips this node, because `multiple-active=stop_unexpected` keeps the
     /// resource running there.
-    fn is_expected(&self, rsc: RscIx, node: Option<NodeIx>) -> bool {
+    fn keeps_running_on(&self, rsc: RscIx, node: Option<NodeIx>) -> bool {
         let r = &self.cluster.rscs[rsc];
         self.recovery[rsc].stop_unexpected
             && self.recovery[rsc].restarting
@@ -68,7 +68,7 @@ impl Scheduler {
     fn step_stop(&mut self, rsc: RscIx, optional: bool) {
         let assigned = self.assignments.node(rsc);
         for node in self.cluster.rscs[rsc].active.clone() {
-            if self.is_expected(rsc, Some(node)) {
+            if self.keeps_running_on(rsc, Some(node)) {
                 continue;
             }
             let mut optional = optional;
@@ -102,7 +102,7 @@ impl Scheduler {
         if self.actions[start].is(flag::RUNNABLE) && !optional {
             self.actions[start].flags &= !flag::OPTIONAL;
         }
-        if self.is_expected(rsc, node) {
+        if self.keeps_running_on(rsc, node) {
             self.actions[start].flags |= flag::PSEUDO;
         }
     }
@@ -116,7 +116,7 @@ impl Scheduler {
             .all(|start| self.actions[start].is(flag::RUNNABLE));
         if startable {
             let promote = self.task_action(rsc, "promote", node, optional);
-            if self.is_expected(rsc, node) {
+            if self.keeps_running_on(rsc, node) {
                 self.actions[promote].flags |= flag::PSEUDO;
             }
             return;
@@ -129,7 +129,7 @@ impl Scheduler {
 
     fn step_demote(&mut self, rsc: RscIx, optional: bool) {
         for node in self.cluster.rscs[rsc].active.clone() {
-            if !self.is_expected(rsc, Some(node)) {
+            if !self.keeps_running_on(rsc, Some(node)) {
                 self.task_action(rsc, "demote", Some(node), optional);
             }
         }

@@ -85,15 +85,21 @@ impl Scheduler {
         for op in self.cluster.ops(rsc) {
             let Some(op) = self.recurring_op(rsc, &op) else { continue };
             if op.role == Role::Stopped {
-                self.recurring_inactive(rsc, assigned, &op);
+                self.schedule_for_stopped(rsc, assigned, &op);
             } else if let Some(start) = start {
-                self.recurring_active(rsc, start, assigned, &op);
+                self.schedule_for_active(rsc, start, assigned, &op);
             }
         }
     }
 
     /// Whether the operation is already running on the node and need not be scheduled again.
-    fn keep_optional(&self, rsc: RscIx, node: Option<NodeIx>, key: &str, start: ActIx) -> bool {
+    fn is_already_running(
+        &self,
+        rsc: RscIx,
+        node: Option<NodeIx>,
+        key: &str,
+        start: ActIx,
+    ) -> bool {
         let Some(node) = node else { return false };
         if self.actions[start].not(flag::OPTIONAL) {
             return false;
@@ -116,9 +122,15 @@ impl Scheduler {
     }
 
     /// Schedules an operation on the assigned node, or cancels it if it is for another role.
-    fn recurring_active(&mut self, rsc: RscIx, start: ActIx, node: Option<NodeIx>, op: &Recurring) {
+    fn schedule_for_active(
+        &mut self,
+        rsc: RscIx,
+        start: ActIx,
+        node: Option<NodeIx>,
+        op: &Recurring,
+    ) {
         let next_role = self.cluster.rscs[rsc].next_role;
-        let optional = self.keep_optional(rsc, node, &op.key, start);
+        let optional = self.is_already_running(rsc, node, &op.key, start);
         let role_fits = match op.role {
             Role::Unknown => next_role != Role::Promoted,
             role => role == next_role,
@@ -176,7 +188,7 @@ impl Scheduler {
 
     /// Cancels an operation with `role=Stopped` on the assigned node, and schedules it on all
     /// others. Anonymous clones do not support such operations.
-    fn recurring_inactive(&mut self, rsc: RscIx, assigned: Option<NodeIx>, op: &Recurring) {
+    fn schedule_for_stopped(&mut self, rsc: RscIx, assigned: Option<NodeIx>, op: &Recurring) {
         if !self.cluster.rscs[rsc].unique {
             return;
         }

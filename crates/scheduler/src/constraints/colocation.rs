@@ -71,16 +71,16 @@ impl Scheduler {
             }
             (Target::Several(members), Target::Resource(_)) => {
                 let mut first = Scheduler::set_of(&format!("{id}-rsc"), &members, false);
-                copy(xml, "rsc-role", &mut first, "role");
+                copy_attr(xml, "rsc-role", &mut first, "role");
                 let mut second = Scheduler::set_of(&format!("{id}-with"), &[primary.into()], true);
-                copy(xml, "with-rsc-role", &mut second, "role");
+                copy_attr(xml, "with-rsc-role", &mut second, "role");
                 self.colocation_sets(xml, &[first, second]);
             }
             (Target::Resource(_), Target::Several(members)) => {
                 let mut first = Scheduler::set_of(&format!("{id}-rsc"), &[dependent.into()], true);
-                copy(xml, "rsc-role", &mut first, "role");
+                copy_attr(xml, "rsc-role", &mut first, "role");
                 let mut second = Scheduler::set_of(&format!("{id}-with"), &members, false);
-                copy(xml, "with-rsc-role", &mut second, "role");
+                copy_attr(xml, "with-rsc-role", &mut second, "role");
                 self.colocation_sets(xml, &[first, second]);
             }
             (Target::Several(_), Target::Several(_)) => {}
@@ -185,8 +185,8 @@ impl Scheduler {
             self.set_members(set).into_iter().map_while(|member| member).collect();
         if score > 0 {
             let with_last = set.get("ordering").is_none_or(|o| o.eq_ignore_ascii_case("group"));
-            for add_set_colocation in members.windows(2) {
-                let (previous, this) = (add_set_colocation[0], add_set_colocation[1]);
+            for pair in members.windows(2) {
+                let (previous, this) = (pair[0], pair[1]);
                 let (dependent, primary) =
                     if with_last { (this, previous) } else { (previous, this) };
                 let influence = self.influence(influence, dependent);
@@ -253,7 +253,7 @@ impl Scheduler {
 }
 
 /// Copies an attribute, if it is present, under another name.
-fn copy(from: &Element, name: &str, to: &mut Element, as_name: &str) {
+fn copy_attr(from: &Element, name: &str, to: &mut Element, as_name: &str) {
     if let Some(value) = from.get(name) {
         to.set(as_name, value);
     }

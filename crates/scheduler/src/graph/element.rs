@@ -39,9 +39,9 @@ impl Plan {
             return None;
         }
         let connection = self.cluster.nodes[node].connection?;
-        let began = self.cluster.current_node(connection);
-        let ended = self.assignments.node(connection);
-        let (began, ended) = match (began, ended) {
+        let old_host = self.cluster.current_node(connection);
+        let new_host = self.assignments.node(connection);
+        let (old_host, new_host) = match (old_host, new_host) {
             (None, other) | (other, None) => return other,
             (Some(a), Some(b)) if a == b => return Some(a),
             (Some(a), Some(b)) => (a, b),
@@ -58,7 +58,7 @@ impl Plan {
             }
             _ => false,
         };
-        Some(if before { began } else { ended })
+        Some(if before { old_host } else { new_host })
     }
 
     /// An action's element; the full form for the action set, the short one for a trigger.
@@ -167,13 +167,13 @@ impl Plan {
         let action = &self.actions[ix];
         let mut attrs = Attrs::new();
         // An XML attribute name cannot start with a digit, so these become `param` children.
-        let mut digits: Vec<(EcoString, EcoString)> = Vec::new();
+        let mut digit_named: Vec<(EcoString, EcoString)> = Vec::new();
         let usual = if self.compat_2_1 { FeatureSet::MIN } else { FeatureSet::MAX };
         let feature_set = self.cluster.feature_set.unwrap_or(usual);
         attrs.insert("crm_feature_set".into(), eco_format!("{feature_set}"));
         let mut add = |name: &EcoString, value: &EcoString| {
             if name.starts_with(|c: char| c.is_ascii_digit()) {
-                digits.push((name.clone(), value.clone()));
+                digit_named.push((name.clone(), value.clone()));
             } else {
                 attrs.insert_new(name.clone(), value.clone());
             }
@@ -218,7 +218,7 @@ impl Plan {
         for (name, value) in attrs {
             element.set(&name, value);
         }
-        for (name, value) in digits {
+        for (name, value) in digit_named {
             element.push(Element::new("param").with("name", name).with("value", value));
         }
         element

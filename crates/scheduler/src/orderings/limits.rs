@@ -15,7 +15,7 @@ const LOOP_STEPS_MAX: u32 = 5_000_000;
 /// Propagation does not converge.
 pub(super) struct Exceeded {
     /// No limit was exceeded before, so the caller reports the error.
-    pub is_first: bool,
+    pub is_first_time: bool,
 }
 
 #[derive(Clone, Default)]
@@ -33,7 +33,9 @@ impl Limits {
         self.updates += 1;
         if self.depth >= DEPTH_MAX || self.updates > STEPS_MIN + STEPS_PER_ACTION * n_actions as u64
         {
-            return Err(Exceeded { is_first: !std::mem::replace(&mut self.was_exceeded, true) });
+            return Err(Exceeded {
+                is_first_time: !std::mem::replace(&mut self.was_exceeded, true),
+            });
         }
         self.depth += 1;
         Ok(())

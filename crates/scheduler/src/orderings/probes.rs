@@ -15,7 +15,7 @@ impl Scheduler {
             self.cluster.top.iter().flat_map(|top| self.cluster.leaves(*top)).collect();
         let mut relevant = None;
         for rsc in leaves {
-            self.order_then_probes(rsc, &mut relevant);
+            self.order_probes_of(rsc, &mut relevant);
         }
         for ordering in orderings {
             self.order_probe_as_stop(ordering);
@@ -47,7 +47,7 @@ impl Scheduler {
     /// Orders a resource's probes before the instance starts and the restarts that depend on them.
     /// `relevant` caches [`Self::actions_before_restarts`], which is only needed if there are
     /// probes.
-    fn order_then_probes(&mut self, rsc: RscIx, relevant: &mut Option<Vec<bool>>) {
+    fn order_probes_of(&mut self, rsc: RscIx, relevant: &mut Option<Vec<bool>>) {
         let key = self.actions.task_key(rsc, "monitor");
         let mut visited = HashSet::new();
         for probe in self.actions.find(rsc, &key, None) {

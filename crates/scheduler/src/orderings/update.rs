@@ -19,21 +19,21 @@ impl Scheduler {
     pub(crate) fn update_action(&mut self, then: ActIx) {
         match self.limits.begin_update(self.actions.len()) {
             Ok(()) => {
-                self.update_action_here(then);
+                self.update_from_predecessors(then);
                 self.limits.end_update();
             }
-            Err(Exceeded { is_first: true }) => {
+            Err(Exceeded { is_first_time: true }) => {
                 let text = format!(
                     "Could not apply the orderings of {}: they do not converge. Check the constraints for cycles",
                     self.actions[then].key
                 );
                 self.cluster.add_message(Severity::Error, "update_action", text);
             }
-            Err(Exceeded { is_first: false }) => {}
+            Err(Exceeded { is_first_time: false }) => {}
         }
     }
 
-    fn update_action_here(&mut self, then: ActIx) {
+    fn update_from_predecessors(&mut self, then: ActIx) {
         let saved = self.actions[then].flags;
         let mut changed = 0;
         if self.actions[then].required_runnable_before > 0 {
@@ -42,7 +42,7 @@ impl Scheduler {
         }
         for at in (0..self.actions[then].before.len()).rev() {
             changed &= !FIRST;
-            let (first, change) = self.update_from(then, at);
+            let (first, change) = self.update_from_predecessor_at(then, at);
             changed |= change;
             if changed & FIRST != 0 {
                 self.update_following(first);
@@ -88,7 +88,7 @@ impl Scheduler {
 
     /// Applies the relation between `then` and its predecessor at index `at`. Returns the `first`
     /// action that was used, and the [`FIRST`] and [`THEN`] bits.
-    fn update_from(&mut self, then: ActIx, at: usize) -> (ActIx, u8) {
+    fn update_from_predecessor_at(&mut self, then: ActIx, at: usize) -> (ActIx, u8) {
         let relation = self.actions[then].before[at];
         let mut first = relation.action;
         let first_node = self.relation_node(first);
@@ -113,7 +113,7 @@ impl Scheduler {
             && a != b
             && !self.cluster.is_ancestor(a, b)
         {
-            first = self.ordered_as(first);
+            first = self.completion_action(first);
         }
         if first != relation.action {
             self.trace_relation_moved((relation.action, then), (first, then));
@@ -131,7 +131,7 @@ impl Scheduler {
 
     /// Maps an action of a group, clone or bundle to its completion (`start` to `running`), which
     /// is what other resources wait for.
-    fn ordered_as(&self, ix: ActIx) -> ActIx {
+    fn completion_action(&self, ix: ActIx) -> ActIx {
         let action = &self.actions[ix];
         let Some(rsc) = action.rsc else { return ix };
         if self.cluster.rscs[rsc].variant == Variant::Primitive || action.key.contains("notify") {
@@ -299,12 +299,12 @@ impl Scheduler {
                 }
             }
         }
-        self.after_relation(first, then, first_flags, then_flags, flags) | changed
+        self.finish_relation(first, then, first_flags, then_flags, flags) | changed
     }
 
     /// The last step of [`Self::apply_relation`]: forces actions into the graph, and makes `then`
     /// unrunnable if it depends on the stop of a blocked, unmanaged resource.
-    fn after_relation(
+    fn finish_relation(
         &mut self,
         first: ActIx,
         then: ActIx,

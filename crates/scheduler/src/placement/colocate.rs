@@ -34,7 +34,7 @@ impl Scheduler {
         if for_dependent {
             return match self.cluster.rscs[dependent].variant {
                 Variant::Primitive => self.apply_colocation(dependent, primary, ix, false),
-                Variant::Group => self.apply_to_group(dependent, primary, ix),
+                Variant::Group => self.apply_dependent_group(dependent, primary, ix),
                 Variant::Clone | Variant::Bundle => 0,
             };
         }
@@ -47,9 +47,9 @@ impl Scheduler {
                 }
                 Affects::Role => self.apply_primary_priority(dependent, primary, ix),
             },
-            Variant::Group => self.apply_group(dependent, primary, ix),
-            Variant::Clone => self.apply_clone(dependent, primary, ix),
-            Variant::Bundle => self.apply_bundle(dependent, primary, ix),
+            Variant::Group => self.apply_primary_group(dependent, primary, ix),
+            Variant::Clone => self.apply_primary_clone(dependent, primary, ix),
+            Variant::Bundle => self.apply_primary_bundle(dependent, primary, ix),
         }
     }
 
@@ -84,7 +84,7 @@ impl Scheduler {
     }
 
     /// Applies a colocation whose dependent is a group.
-    fn apply_to_group(&mut self, group: RscIx, primary: RscIx, ix: ColIx) -> i32 {
+    fn apply_dependent_group(&mut self, group: RscIx, primary: RscIx, ix: ColIx) -> i32 {
         if self.cluster.rscs[group].colocated {
             let Some(first) = self.cluster.rscs[group].children.first().copied() else { return 0 };
             let delta = self.apply_colocation(first, primary, ix, true);
@@ -108,7 +108,7 @@ impl Scheduler {
         sum
     }
 
-    fn apply_group(&mut self, dependent: RscIx, group: RscIx, ix: ColIx) -> i32 {
+    fn apply_primary_group(&mut self, dependent: RscIx, group: RscIx, ix: ColIx) -> i32 {
         if self.assignments.is_open(group) {
             return 0;
         }
@@ -141,7 +141,7 @@ impl Scheduler {
             && self.per_node_max(dependent) == self.per_node_max(colocation.primary)
     }
 
-    fn apply_clone(&mut self, dependent: RscIx, clone: RscIx, ix: ColIx) -> i32 {
+    fn apply_primary_clone(&mut self, dependent: RscIx, clone: RscIx, ix: ColIx) -> i32 {
         if self.assignments.is_open(clone) {
             return 0;
         }
@@ -181,7 +181,7 @@ impl Scheduler {
                     nodes.push(node);
                 }
             }
-            self.intersect(dependent, &nodes, ix);
+            self.restrict_to_nodes(dependent, &nodes, ix);
             return 0;
         }
         self.cluster.rscs[clone]
@@ -192,7 +192,7 @@ impl Scheduler {
     }
 
     /// Bans the dependent from every node that matches none of `nodes`.
-    fn intersect(&mut self, dependent: RscIx, nodes: &[NodeIx], ix: ColIx) {
+    fn restrict_to_nodes(&mut self, dependent: RscIx, nodes: &[NodeIx], ix: ColIx) {
         let colocation = self.constraints[ix].clone();
         let attribute = colocation.node_attribute.as_str();
         // Pacemaker 3 ignores the attribute here and requires the node of an instance.
@@ -211,7 +211,7 @@ impl Scheduler {
         self.trace_scores(dependent, |_| Source::With(ix));
     }
 
-    fn apply_bundle(&mut self, dependent: RscIx, bundle: RscIx, ix: ColIx) -> i32 {
+    fn apply_primary_bundle(&mut self, dependent: RscIx, bundle: RscIx, ix: ColIx) -> i32 {
         if self.assignments.is_open(bundle) {
             return 0;
         }
@@ -258,7 +258,7 @@ impl Scheduler {
             }
         }
         if colocation.score >= INFINITY {
-            self.intersect(dependent, &nodes, ix);
+            self.restrict_to_nodes(dependent, &nodes, ix);
         }
         sum
     }
@@ -505,7 +505,7 @@ impl Scheduler {
         {
             return;
         }
-        // As in `intersect`, Pacemaker 3 requires the node of an instance.
+        // As in `restrict_to_nodes`, Pacemaker 3 requires the node of an instance.
         let by_attribute = attribute != "#uname" && self.cluster.is_pacemaker_2();
         for node in self.cluster.in_order(&self.cluster.rscs[dependent].allowed) {
             let found = collected.iter().find(|(other, _)| {

@@ -17,7 +17,7 @@ use crate::score::INFINITY;
 use crate::scores::ScoreLine;
 
 /// Required amounts by utilization attribute.
-type Load = BTreeMap<EcoString, i64>;
+type Demand = BTreeMap<EcoString, i64>;
 
 impl Scheduler {
     /// Sorts the node with more free capacity first. Each utilization attribute has one vote.
@@ -144,12 +144,12 @@ impl Scheduler {
         if !set.contains(&rsc) {
             set.insert(0, rsc);
         }
-        let mut together = Load::new();
+        let mut together = Demand::new();
         self.sum_unassigned(&set, &mut together);
         let alone = self.cluster.rscs[rsc].utilization.clone();
         let mut any_capable = false;
         let (mut most_capable, mut incapable) = (None, Vec::new());
-        let mut cannot_alone = Vec::new();
+        let mut incapable_alone = Vec::new();
         // Among equal capacities, the node in the first slot of Pacemaker's hash table wins.
         // `nodes_in_hash_order` starts at the last slot.
         for node in self.nodes_in_hash_order(&self.cluster.rscs[rsc].allowed).into_iter().rev() {
@@ -163,20 +163,20 @@ impl Scheduler {
                 incapable.push(node);
             }
             if !self.has_capacity(node, &alone) {
-                cannot_alone.push(node);
+                incapable_alone.push(node);
             }
             if most_capable.is_none_or(|best| self.compare_capacity(node, best).is_lt()) {
                 most_capable = Some(node);
             }
         }
-        let banned = if any_capable { &incapable } else { &cannot_alone };
+        let banned = if any_capable { &incapable } else { &incapable_alone };
         for node in banned.iter().copied() {
             self.add_score(rsc, node, -INFINITY, &crate::trace::Source::Capacity);
         }
         if any_capable { None } else { most_capable }
     }
 
-    fn has_capacity(&self, node: NodeIx, demand: &Load) -> bool {
+    fn has_capacity(&self, node: NodeIx, demand: &Demand) -> bool {
         // An unspecified capacity is zero.
         demand.iter().all(|(name, value)| {
             *value <= self.cluster.nodes[node].utilization.get(name).copied().unwrap_or(0)
@@ -215,7 +215,7 @@ impl Scheduler {
         }
     }
 
-    fn sum_unassigned(&self, set: &[RscIx], total: &mut Load) {
+    fn sum_unassigned(&self, set: &[RscIx], total: &mut Demand) {
         for rsc in set.iter().copied() {
             if !self.assignments.is_open(rsc) {
                 continue;
@@ -226,7 +226,7 @@ impl Scheduler {
 
     /// Adds a resource's utilization to `total`. A clone or bundle counts as one instance. Members
     /// and instances that are in `set` are counted separately.
-    fn add_demand(&self, rsc: RscIx, set: &[RscIx], total: &mut Load) {
+    fn add_demand(&self, rsc: RscIx, set: &[RscIx], total: &mut Demand) {
         let r = &self.cluster.rscs[rsc];
         match r.variant {
             Variant::Primitive => {

@@ -128,7 +128,7 @@ impl Writer {
                 }
                 _ => {}
             }
-            self.runs(&name, at);
+            self.record_running(&name, at);
         }
     }
 
@@ -153,7 +153,7 @@ impl Writer {
             );
         }
         for j in 0..size {
-            self.runs(&format!("group{k:05}-m{j}"), k % self.nodes);
+            self.record_running(&format!("group{k:05}-m{j}"), k % self.nodes);
         }
     }
 
@@ -192,7 +192,7 @@ impl Writer {
     // --- status
 
     /// Records a primitive as running on node `at` and as stopped on all others.
-    fn runs(&mut self, id: &str, at: usize) {
+    fn record_running(&mut self, id: &str, at: usize) {
         if self.state == State::Start {
             return;
         }
@@ -291,7 +291,7 @@ mod tests {
 
     use super::*;
 
-    fn actions(state: State) -> usize {
+    fn count_changes(state: State) -> usize {
         let cib = Arc::new(xml::parse(&big(4, 40, state)).unwrap());
         let input = crate::Input { now: 1_700_000_100, ..Default::default() };
         let plan = crate::schedule(&cib, crate::PlanOptions { input, ..Default::default() });
@@ -306,8 +306,8 @@ mod tests {
 
     #[test]
     fn each_state_yields_the_expected_changes() {
-        assert_eq!(actions(State::Running), 0);
-        let (start, failed) = (actions(State::Start), actions(State::Failed));
+        assert_eq!(count_changes(State::Running), 0);
+        let (start, failed) = (count_changes(State::Start), count_changes(State::Failed));
         assert!(start > failed && failed > 0, "{start} {failed}");
     }
 }

@@ -15,7 +15,7 @@ use super::Dice;
 use crate::Input;
 
 /// The percentage of clusters that use a feature. It is 12 for features that are not listed.
-const SHARES: &[(&str, usize)] = &[
+const FEATURE_PERCENTAGES: &[(&str, usize)] = &[
     ("bundle", 50),
     ("bundle-promotable", 50),
     ("clone", 65),
@@ -127,7 +127,7 @@ impl Generator<'_, '_> {
         if let Some((_, is_used)) = self.features.iter().find(|(name, _)| *name == feature) {
             return *is_used;
         }
-        let share = SHARES.iter().find(|(name, _)| *name == feature);
+        let share = FEATURE_PERCENTAGES.iter().find(|(name, _)| *name == feature);
         let is_used = self.percent(share.map_or(12, |(_, share)| *share));
         self.features.push((feature, is_used));
         is_used

@@ -77,7 +77,7 @@ struct Generator<'d, 'a> {
     /// Ids that constraints may name.
     targets: Vec<String>,
     /// Primitives that have instances on several nodes.
-    spread: BTreeSet<String>,
+    cloned: BTreeSet<String>,
     /// Primitives as the history names them: id, class, provider, type.
     agents: Vec<(String, &'static str, &'static str, &'static str)>,
 }
@@ -108,7 +108,7 @@ fn make(dice: &mut Dice<'_>, history: HistoryKind) -> Element {
         dice,
         healthy,
         arbitrary,
-        spread: BTreeSet::new(),
+        cloned: BTreeSet::new(),
         serial: 0,
         nodes: Vec::new(),
         remotes: Vec::new(),

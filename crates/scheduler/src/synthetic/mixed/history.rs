@@ -27,7 +27,7 @@ struct Operation {
     is_failure_entry: bool,
     has_digest: bool,
     /// The source and the target of a migration.
-    ends: Option<(NodeIx, NodeIx)>,
+    migration_nodes: Option<(NodeIx, NodeIx)>,
 }
 
 impl Operation {
@@ -40,7 +40,7 @@ impl Operation {
             age_s: 20_000,
             is_failure_entry: false,
             has_digest: true,
-            ends: None,
+            migration_nodes: None,
         }
     }
 
@@ -119,7 +119,7 @@ impl Generator<'_, '_> {
                     .collect();
                 if !places.is_empty() {
                     let at = self.dice.pick(&places);
-                    self.disturb(feature, &mut histories[at]);
+                    self.add_incident(feature, &mut histories[at]);
                 }
             }
         }
@@ -175,7 +175,7 @@ impl Generator<'_, '_> {
     }
 
     /// Adds the failure, pending operation or fail count that `feature` names.
-    fn disturb(&mut self, feature: &str, history: &mut History) {
+    fn add_incident(&mut self, feature: &str, history: &mut History) {
         let monitor = history.operations.iter().find(|op| op.interval_ms != 0).cloned();
         let (mut failed, results): (Operation, &[i32]) = match feature {
             "monitor-failures" => (
@@ -246,9 +246,9 @@ impl Generator<'_, '_> {
             return;
         }
         let to = self.dice.pick(&targets);
-        let ends = Some((histories[from].node, histories[to].node));
+        let migration_nodes = Some((histories[from].node, histories[to].node));
         let step = |task, result| Operation {
-            ends,
+            migration_nodes,
             result,
             age_s: 8,
             has_digest: false,
@@ -345,7 +345,7 @@ impl Generator<'_, '_> {
             .with("op-status", status.to_string())
             .with("interval", interval_ms.to_string())
             .with("last-rc-change", (NOW - operation.age_s).to_string());
-        if let Some((source, target)) = operation.ends {
+        if let Some((source, target)) = operation.migration_nodes {
             entry.set("migrate_source", &cluster.nodes[source].name);
             entry.set("migrate_target", &cluster.nodes[target].name);
         }

@@ -15,7 +15,7 @@ impl Generator<'_, '_> {
         }
         for _ in 0..self.dice.roll(7) {
             if self.healthy {
-                self.forward().into_iter().for_each(|constraint| list.push(constraint));
+                self.acyclic_constraint().into_iter().for_each(|constraint| list.push(constraint));
                 continue;
             }
             let constraint = match self.dice.roll(9) {
@@ -32,7 +32,7 @@ impl Generator<'_, '_> {
     }
 
     /// A constraint that forms no cycle: a resource depends only on one that was generated earlier.
-    fn forward(&mut self) -> Option<Element> {
+    fn acyclic_constraint(&mut self) -> Option<Element> {
         let then = self.dice.roll(self.targets.len());
         let first = self.dice.roll(then.max(1));
         if self.dice.once_in(3) {

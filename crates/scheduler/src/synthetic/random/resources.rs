@@ -216,7 +216,7 @@ impl Generator<'_, '_> {
         let known = self.agents.len();
         let inner =
             if self.dice.once_in(3) { self.group(false) } else { self.primitive("i", false) };
-        self.spread.extend(self.agents.iter().skip(known).map(|(id, ..)| id.clone()));
+        self.cloned.extend(self.agents.iter().skip(known).map(|(id, ..)| id.clone()));
         clone.push(inner);
         clone
     }
@@ -248,7 +248,7 @@ impl Generator<'_, '_> {
         } else {
             self.agent("s", false, "ocf", "pacemaker", "Stateful")
         };
-        self.spread.extend(self.agents.iter().skip(known).map(|(id, ..)| id.clone()));
+        self.cloned.extend(self.agents.iter().skip(known).map(|(id, ..)| id.clone()));
         Element::new("clone").with("id", id).with_child(meta).with_child(inner)
     }
 

@@ -69,7 +69,7 @@ impl Generator<'_, '_> {
                 state.set(fact, value);
             }
             let down = state.get("expected") == Some("down");
-            self.fill(&mut state, &name, fresh || (down && !arbitrary), &active_nodes);
+            self.fill_node_state(&mut state, &name, fresh || (down && !arbitrary), &active_nodes);
             status.push(state);
         }
         for name in self.remotes.clone() {
@@ -78,7 +78,7 @@ impl Generator<'_, '_> {
                     .with("id", &name)
                     .with("uname", &name)
                     .with("remote_node", "true");
-                self.fill(&mut state, &name, fresh, &active_nodes);
+                self.fill_node_state(&mut state, &name, fresh, &active_nodes);
                 status.push(state);
             }
         }
@@ -86,7 +86,13 @@ impl Generator<'_, '_> {
     }
 
     /// Adds transient attributes to a `node_state` and, unless the node is `fresh`, histories.
-    fn fill(&mut self, state: &mut Element, node: &str, fresh: bool, active_nodes: &ActiveNodes) {
+    fn fill_node_state(
+        &mut self,
+        state: &mut Element,
+        node: &str,
+        fresh: bool,
+        active_nodes: &ActiveNodes,
+    ) {
         let owner = state.id().unwrap_or(node).to_owned();
         let mut attributes = self.some(
             &[
@@ -172,12 +178,12 @@ impl Generator<'_, '_> {
             ("migrate_to", 0),
             ("migrate_from", 0),
         ]);
-        let good = if (task, interval) == ("monitor", 0) { 7 } else { 0 };
+        let expected_rc = if (task, interval) == ("monitor", 0) { 7 } else { 0 };
         let rc = match self.dice.roll(10) {
             0 => self.dice.pick(&[1, 5, 8, 9, 190, 193]),
             1 => 0,
             2 => 7,
-            _ => good,
+            _ => expected_rc,
         };
         // Execution statuses: -1 pending (with exit status 193), 0 done, 1 cancelled, 2 timed out,
         // 4 error.
@@ -186,12 +192,12 @@ impl Generator<'_, '_> {
             (_, 0) => self.dice.pick(&[2, 4, 1]),
             _ => 0,
         };
-        let name = match (rc != good && status != -1, interval) {
+        let name = match (rc != expected_rc && status != -1, interval) {
             (true, _) => format!("{id}_last_failure_0"),
             (false, 0) => format!("{id}_last_0"),
             (false, _) => format!("{id}_{task}_{interval}"),
         };
-        let mut op = self.entry(&name, (id, task, interval), node, (rc, good, status));
+        let mut op = self.entry(&name, (id, task, interval), node, (rc, expected_rc, status));
         if task.starts_with("migrate_") {
             let (mine, other) = if task == "migrate_to" {
                 ("migrate_source", "migrate_target")
@@ -220,9 +226,9 @@ impl Generator<'_, '_> {
         let mut active_nodes = ActiveNodes::new();
         for (id, _, _, kind) in self.agents.clone() {
             let inside = id.starts_with("bi-");
-            let spread = self.spread.contains(&id);
-            let mut promoted = !inside && spread && kind == "Stateful" && self.dice.once_in(2);
-            let hosts = match (inside, spread) {
+            let cloned = self.cloned.contains(&id);
+            let mut promoted = !inside && cloned && kind == "Stateful" && self.dice.once_in(2);
+            let hosts = match (inside, cloned) {
                 (true, _) => self.remotes.iter().filter(|n| n.starts_with("b-")).cloned().collect(),
                 (false, true) => self.nodes.clone(),
                 (false, false) => {
@@ -284,11 +290,11 @@ impl Generator<'_, '_> {
         name: &str,
         (id, task, interval): (&str, &str, usize),
         node: &str,
-        (rc, good, status): (i32, i32, i32),
+        (rc, expected_rc, status): (i32, i32, i32),
     ) -> Element {
         self.serial += 1;
         let call = self.serial;
-        let key = format!("{call}:1:{good}:0c0de000-0000-4000-8000-000000000001");
+        let key = format!("{call}:1:{expected_rc}:0c0de000-0000-4000-8000-000000000001");
         Element::new("lrm_rsc_op")
             .with("id", name)
             .with("operation_key", format!("{id}_{task}_{interval}"))
