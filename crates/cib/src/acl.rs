@@ -61,12 +61,12 @@ fn entries(cib: &Element, user: &str, groups: &[String]) -> Vec<(Kind, String)> 
     };
     for subject in acls.children() {
         let name = subject.get("name").or_else(|| subject.id()).unwrap_or("");
-        let fits = match subject.name() {
+        let is_for_user = match subject.name() {
             "acl_target" | "acl_user" => name == user,
             "acl_group" => groups.iter().any(|group| group == name),
             _ => false,
         };
-        if fits {
+        if is_for_user {
             add_entries(acls, subject, 0, &mut found);
         }
     }

@@ -324,14 +324,14 @@ fn changed_in_place(old: &Element, new: &Element) -> Option<Vec<usize>> {
         changed.push(at);
     }
     // Their paths must not also match a sibling.
-    let is_alone = |at: &usize| {
+    let has_unique_path = |at: &usize| {
         let Some(Node::Element(child)) = new.nodes().get(*at) else { return false };
         let fits = |other: &&Element| {
             other.name() == child.name() && (child.id().is_none() || other.id() == child.id())
         };
         new.children().filter(fits).count() == 1
     };
-    changed.iter().all(is_alone).then_some(changed)
+    changed.iter().all(has_unique_path).then_some(changed)
 }
 
 /// Pairs new children with old ones: elements by name and id, comments by text and position. `None`
@@ -460,7 +460,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_captured_patch_is_reproduced() {
+    fn the_patch_equals_one_captured_from_pacemaker() {
         let old = xml::parse(
             "<cib epoch='1' num_updates='2' admin_epoch='0'><configuration><nodes>\
              <node id='1' uname='n1'/><node id='2' uname='n2'/><node id='3' uname='n3'/></nodes>\

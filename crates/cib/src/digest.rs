@@ -360,7 +360,7 @@ mod tests {
     /// The expected digests come from Pacemaker's `cibadmin`: `old_v1` from `--md5-sum` of 2.1.5,
     /// `new_v1` from `--md5-sum` of 3.0.0, and `new_v2` from `--md5-sum-versioned` of 3.0.0.
     #[test]
-    fn elements_have_the_digests_of_both_kinds_of_cibadmin() {
+    fn digests_match_old_and_new_cibadmin() {
         for (text, old_v1, new_v1, new_v2) in [
             (
                 "<a x='plain'/>",
@@ -434,7 +434,7 @@ mod tests {
     /// The old digests come from a resource history of Pacemaker 2.1.5, the new ones from
     /// `crm_resource --digests` of 3.0.0.
     #[test]
-    fn parameters_have_the_digests_of_daemons() {
+    fn parameter_digests_match_pacemaker() {
         for (value, old, new) in PARAMETERS {
             let digest = ParameterDigest::of([("fake", value)].into_iter());
             assert_eq!(digest.escaped(Escaping::Old), old, "{value:?}");

@@ -137,9 +137,10 @@ impl Journal {
         reverse_patch.retain_children(|child| child.name() != "version");
         hide_secrets(&mut reverse_patch);
         let text = |name: &str| now.get(name).unwrap_or_default().to_owned();
-        let is_taken = self.changes.back().is_some_and(|last| same_epoch(last.version, version));
+        let epoch_has_change =
+            self.changes.back().is_some_and(|last| same_epoch(last.version, version));
         self.changes.push_back(Change {
-            version: if is_taken { CibVersion::of(now) } else { version },
+            version: if epoch_has_change { CibVersion::of(now) } else { version },
             digest: digest::v2(&after),
             written: text("cib-last-written"),
             origin: text("update-origin"),
@@ -217,11 +218,11 @@ impl Journal {
         now: &Element,
         version: CibVersion,
     ) -> Result<(Element, Element), LookupError> {
-        let is_kept = self.changes.iter().any(|change| change.version == version);
+        let is_recorded = self.changes.iter().any(|change| change.version == version);
         let step = self.walk(now)?.find(|step| step.change.version == version);
         match step {
             Some(step) => Ok((step.before, step.after)),
-            None if is_kept => Err(LookupError::Broken),
+            None if is_recorded => Err(LookupError::Broken),
             None => Err(LookupError::Unknown),
         }
     }

@@ -234,24 +234,24 @@ impl<'a> Merge<'a> {
             Deletion::Ours => (&self.now, &self.wanted),
             Deletion::Theirs => (&self.wanted, &self.now),
         };
-        let mut named = key.clone();
+        let mut reported = key.clone();
         let mut at = key.clone();
         while let Some(entry) = kept.get(&at).filter(|_| deleting.get(&at).is_none()) {
             if entry.element().is_some_and(|element| !is_container(element)) {
-                named.clone_from(&at);
+                reported.clone_from(&at);
             }
             at.clone_from(&entry.parent);
         }
-        let Some(element) = kept.get(&named).and_then(Entry::element) else { return };
+        let Some(element) = kept.get(&reported).and_then(Entry::element) else { return };
         let conflict = if element.name() == "nvpair" {
             let value = element.get("value").map(str::to_owned);
-            let read = self.read.get(&named).and_then(Entry::element);
+            let read = self.read.get(&reported).and_then(Entry::element);
             let (ours, theirs) = match by {
                 Deletion::Ours => (None, value),
                 Deletion::Theirs => (value, None),
             };
             Conflict::Value {
-                place: kept.owner(&named),
+                place: kept.owner(&reported),
                 name: element.get("name").unwrap_or("").to_owned(),
                 read: read.and_then(|read| read.get("value")).map(str::to_owned),
                 ours,
@@ -260,7 +260,7 @@ impl<'a> Merge<'a> {
         } else {
             Conflict::Deleted { place: describe(element), by, changed: Box::new(element.clone()) }
         };
-        self.conflicts.insert(named, conflict);
+        self.conflicts.insert(reported, conflict);
     }
 
     /// Ensures that a surviving node has a parent. A deleted container is restored; any other
@@ -344,7 +344,7 @@ impl<'a> Merge<'a> {
 
     /// Reports a cycle: the sides moved two elements into each other.
     fn report_cycle(&mut self) {
-        let lost = self.surviving.iter().find(|(key, _)| {
+        let in_cycle = self.surviving.iter().find(|(key, _)| {
             let mut at = key.as_str();
             let mut steps = 0;
             while let Some(merged) =
@@ -355,7 +355,7 @@ impl<'a> Merge<'a> {
             }
             !at.is_empty()
         });
-        if let Some((key, merged)) = lost {
+        if let Some((key, merged)) = in_cycle {
             let conflict = Conflict::Moved {
                 place: describe_node(&merged.node),
                 ours: self

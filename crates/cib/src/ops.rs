@@ -252,11 +252,11 @@ fn merge(to: &mut Element, from: &Element) {
                 None => merge_child(to, child),
             },
             Node::Comment(text) => {
-                let there = to
+                let is_present = to
                     .nodes()
                     .iter()
                     .any(|node| matches!(node, Node::Comment(other) if other == text));
-                if !there {
+                if !is_present {
                     to.nodes_mut().push(node.clone());
                 }
             }
@@ -350,11 +350,11 @@ fn score_of(text: &str) -> i64 {
 /// shared with `old`.
 pub fn resolve_increments(old: &Element, new: &mut Element) {
     edit_unshared(Some(old), new, &mut |element| {
-        let settled: Vec<(String, String)> = element
+        let resolved: Vec<(String, String)> = element
             .attrs()
             .filter_map(|(name, value)| Some((name.to_owned(), increment(name, "0", value)?)))
             .collect();
-        for (name, value) in settled {
+        for (name, value) in resolved {
             element.set(&name, value);
         }
     });
@@ -529,19 +529,19 @@ pub fn delete_xpath(cib: &mut Element, xpath: &str, multiple: bool) -> Result<Ef
         return Err(ResultCode::EINVAL);
     }
     // Skip matches inside other matches. Delete in reverse order so that the paths stay valid.
-    let mut kept: Vec<NodePath> = Vec::new();
+    let mut outermost: Vec<NodePath> = Vec::new();
     for path in paths {
-        if !kept.last().is_some_and(|outer| path.is_within(outer)) {
-            kept.push(path);
+        if !outermost.last().is_some_and(|outer| path.is_within(outer)) {
+            outermost.push(path);
         }
     }
-    for path in kept.iter().rev() {
+    for path in outermost.iter().rev() {
         cib.remove_at(path);
     }
     Ok(Effect::default())
 }
 
-/// Replaces the first element with the name and id of the input. With `counts`, this is a
+/// Replaces the first element with the name and id of the input. With `force_change`, this is a
 /// change even if both are equal.
 ///
 /// # Errors
@@ -550,7 +550,7 @@ pub fn replace(
     cib: &mut Element,
     section: &str,
     input: &Element,
-    counts: bool,
+    force_change: bool,
 ) -> Result<Effect, ResultCode> {
     let top = if input.name() == section { "" } else { section };
     let top = find_section(cib, top).ok_or(ResultCode::ENXIO)?;
@@ -564,12 +564,12 @@ pub fn replace(
     let mut path = top;
     below.ok_or(ResultCode::ENXIO)?.steps().for_each(|step| path.push(step));
     // `configuration` itself changes only if something in it does.
-    let forced_configuration = counts
+    let forced_configuration = force_change
         && find_section(cib, "configuration")
             .is_some_and(|top| path != top && path.is_within(&top));
     let target = cib.element_at_mut(&path).ok_or(ResultCode::ENXIO)?;
     *target = input.clone();
-    Ok(Effect { forced: counts, forced_configuration, ..Effect::default() })
+    Ok(Effect { forced: force_change, forced_configuration, ..Effect::default() })
 }
 
 fn find_named(top: &Element, name: &str) -> Option<NodePath> {

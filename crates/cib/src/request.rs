@@ -222,20 +222,20 @@ struct Change {
     configuration: bool,
     /// The change raises the epoch. It may not, even if `configuration` is true: see
     /// [`Request::ignores_appended`].
-    counts: bool,
+    raises_epoch: bool,
     /// The version before the automatic increment: the old one, unless the request set it.
-    asked: CibVersion,
+    requested_version: CibVersion,
     upgrade_steps: Vec<Step>,
 }
 
 fn change(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Outcome {
-    let Change { mut new, configuration, counts, upgrade_steps, .. } =
+    let Change { mut new, configuration, raises_epoch, upgrade_steps, .. } =
         match attempt(cib, op, request) {
             Ok(Some(change)) => change,
             Ok(None) => return Outcome::answer(None),
             Err(refused) => return refused,
         };
-    let diff = finish_change(cib, &mut new, counts, request);
+    let diff = finish_change(cib, &mut new, raises_epoch, request);
     match validate_change(cib, new, request.section != "status") {
         Ok(document) => Outcome {
             document: Some(document),
@@ -264,19 +264,19 @@ fn attempt(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Result<Option<C
     if !configuration && !effect.forced && same(cib, &new) {
         return Ok(None);
     }
-    let counts = configuration && !(effect.appended && request.ignores_appended());
-    let asked = CibVersion::of(&new);
+    let raises_epoch = configuration && !(effect.appended && request.ignores_appended());
+    let requested_version = CibVersion::of(&new);
     if !(request.counters_given || request.has(call::INHIBIT_BCAST)) {
-        raise_counters(&mut new, counts);
+        raise_counters(&mut new, raises_epoch);
     }
-    Ok(Some(Change { new, configuration, counts, asked, upgrade_steps }))
+    Ok(Some(Change { new, configuration, raises_epoch, requested_version, upgrade_steps }))
 }
 
 /// Creates the patch. If the change raises the epoch, also records its time and author in `new`.
 fn finish_change(
     cib: &Element,
     new: &mut Element,
-    counts: bool,
+    raises_epoch: bool,
     request: &Request<'_>,
 ) -> Option<Element> {
     let mut patch = diff(cib, new);
@@ -286,7 +286,7 @@ fn finish_change(
     {
         patch.set("digest", digest);
     }
-    if counts && !request.has(call::NO_MTIME) {
+    if raises_epoch && !request.has(call::NO_MTIME) {
         stamp(new, request);
     }
     patch
@@ -392,8 +392,8 @@ fn apply_operation(
             replace_document(new, input, request).map_err(only_rc)
         }
         Op::Replace => {
-            let counts = request.counts_replacing();
-            ops::replace(new, section, input, counts).map_err(only_rc)
+            let force_change = request.counts_replacing();
+            ops::replace(new, section, input, force_change).map_err(only_rc)
         }
         Op::Patch => {
             *new = patch::apply(new, input).map_err(only_rc)?;

@@ -185,15 +185,15 @@ const fn setting(
 }
 
 /// The row that lists `name` as a deprecated former name of another option.
-const fn former(name: &'static str, short: &'static str, now: &'static Setting) -> Setting {
+const fn former(name: &'static str, short: &'static str, current: &'static Setting) -> Setting {
     Setting {
         name,
         short,
         long: SAME,
         deprecated: true,
-        replaced_with: Some(now.name),
+        replaced_with: Some(current.name),
         aliases: &[],
-        ..*now
+        ..*current
     }
 }
 

@@ -139,12 +139,16 @@ impl Store {
     fn finish_write(&self, notes: &mut Vec<String>) -> bool {
         let Ok((_, read)) = read(self.disk.as_ref(), &self.path()) else { return false };
         let Ok(entries) = self.disk.list(&self.dir) else { return false };
-        let left = entries.into_iter().find(|path| {
+        let leftover = entries.into_iter().find(|path| {
             path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(".cib-sig."))
                 && self.disk.read(path).is_ok_and(|sum| digest::is_v1(&read.root, sum.trim()))
         });
-        let Some(left) = left else { return false };
-        match self.disk.rename(&left, &self.signature()).and_then(|()| self.disk.sync(&self.dir)) {
+        let Some(leftover) = leftover else { return false };
+        match self
+            .disk
+            .rename(&leftover, &self.signature())
+            .and_then(|()| self.disk.sync(&self.dir))
+        {
             Ok(()) => {
                 notes.push(format!(
                     "{}: the last write had been interrupted before its signature was in place; \
@@ -154,7 +158,7 @@ impl Store {
                 true
             }
             Err(error) => {
-                notes.push(format!("cannot rename {}: {error}", left.display()));
+                notes.push(format!("cannot rename {}: {error}", leftover.display()));
                 false
             }
         }

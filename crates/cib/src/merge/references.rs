@@ -12,7 +12,7 @@ pub fn is_reference(name: &str) -> bool {
 }
 
 /// The ids that an element refers to.
-fn named(element: &Element) -> Vec<&str> {
+fn referenced_ids(element: &Element) -> Vec<&str> {
     let attributes: &[&str] = match element.name() {
         "rsc_location" | "rsc_colocation" | "rsc_order" | "rsc_ticket" => {
             &["rsc", "with-rsc", "first", "then"]
@@ -45,20 +45,20 @@ pub(super) fn dangling(
     now: &Element,
     read: &Element,
 ) -> Vec<Conflict> {
-    let there = ids(merged);
+    let merged_ids = ids(merged);
     let broken = |side: &Element| -> BTreeSet<String> {
         let ids = ids(side);
         let all = side.child("configuration").into_iter().flat_map(Element::descendants);
-        all.flat_map(named).filter(|id| !ids.contains(id)).map(str::to_owned).collect()
+        all.flat_map(referenced_ids).filter(|id| !ids.contains(id)).map(str::to_owned).collect()
     };
-    let known: BTreeSet<String> = broken(wanted).union(&broken(now)).cloned().collect();
+    let already_dangling: BTreeSet<String> = broken(wanted).union(&broken(now)).cloned().collect();
     let (before, theirs) = (ids(read), ids(now));
     let mut conflicts = Vec::new();
     let Some(configuration) = merged.child("configuration") else { return conflicts };
     for section in configuration.children() {
         for object in section.children() {
-            for id in object.descendants().flat_map(named) {
-                if there.contains(id) || known.contains(id) {
+            for id in object.descendants().flat_map(referenced_ids) {
+                if merged_ids.contains(id) || already_dangling.contains(id) {
                     continue;
                 }
                 let deleted = if before.contains(id) && !theirs.contains(id) {

@@ -94,8 +94,8 @@ impl Finder {
             is_unique.then_some(level.position)
         });
         let from = last.unwrap_or(0).min(nodes.len());
-        let (before, behind) = nodes.split_at(from);
-        let ahead = behind.iter().position(&matches).map(|at| from + at);
+        let (before, rest) = nodes.split_at(from);
+        let ahead = rest.iter().position(&matches).map(|at| from + at);
         ahead.or_else(|| before.iter().position(matches))
     }
 

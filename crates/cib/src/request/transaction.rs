@@ -57,7 +57,7 @@ fn attempt_all(cib: &Arc<Element>, request: &Request<'_>) -> Result<Outcome, Out
             ..Request::default()
         };
         let Some(change) = attempt(&document, op, &part)? else { continue };
-        sets_version |= change.asked != CibVersion::of(&document);
+        sets_version |= change.requested_version != CibVersion::of(&document);
         upgrade_steps.extend(change.upgrade_steps);
         document = validate_change(&document, change.new, part.section != "status")?;
     }

@@ -82,9 +82,9 @@ impl<'a> Change<'a> {
 
         let kept: HashSet<*const Element> = new.shared_children().map(Arc::as_ptr).collect();
         let mut gone: HashMap<(&str, Option<&str>), &'a Element> = HashMap::new();
-        let mut was: HashSet<*const Element> = HashSet::new();
+        let mut old_children: HashSet<*const Element> = HashSet::new();
         for child in old.shared_children() {
-            was.insert(Arc::as_ptr(child));
+            old_children.insert(Arc::as_ptr(child));
             if !kept.contains(&Arc::as_ptr(child))
                 && gone.insert((child.name(), child.id()), child).is_some()
             {
@@ -92,7 +92,9 @@ impl<'a> Change<'a> {
                 return false;
             }
         }
-        for child in new.shared_children().filter(|child| !was.contains(&Arc::as_ptr(child))) {
+        for child in
+            new.shared_children().filter(|child| !old_children.contains(&Arc::as_ptr(child)))
+        {
             match gone.remove(&(child.name(), child.id())) {
                 Some(counterpart) => {
                     if !self.pair(counterpart, child, Some(new)) {

@@ -70,11 +70,11 @@ pub(super) fn check(element: &Element, parent: Option<&Element>, version: Versio
         "resource_set" => resource_set(element, version, fail),
         "fencing-level" => {
             let by_attribute = element.has("target-attribute") && element.has("target-value");
-            let half = element.has("target-attribute") != element.has("target-value");
-            let ways = usize::from(element.has("target"))
+            let is_incomplete = element.has("target-attribute") != element.has("target-value");
+            let targets_given = usize::from(element.has("target"))
                 + usize::from(element.has("target-pattern"))
                 + usize::from(by_attribute);
-            if half || ways != 1 {
+            if is_incomplete || targets_given != 1 {
                 fail(
                     "needs `target`, `target-pattern`, or `target-attribute` with `target-value`"
                         .into(),
@@ -151,17 +151,17 @@ fn nvset(element: &Element, parent: Option<&Element>, version: Version, fail: Fa
         need(element, &["id"], fail);
     }
     let parent = parent.map_or("", Element::name);
-    let refused = forbidden_names(element.name(), parent, version);
+    let forbidden = forbidden_names(element.name(), parent, version);
     for pair in element.children_named("nvpair") {
         let name = pair.get("name").unwrap_or("");
-        if refused.names.contains(&name) {
+        if forbidden.names.contains(&name) {
             let since = if version < 400 { "3.0" } else { "4.0" };
             fail(format!(
                 "`{name}` (nvpair `{}`) was removed in pacemaker-{since}",
                 pair.id().unwrap_or("")
             ));
         }
-        if let Some((_, values)) = refused.values.filter(|refused| refused.0 == name)
+        if let Some((_, values)) = forbidden.values.filter(|forbidden| forbidden.0 == name)
             && pair.get("value").is_none_or(|value| values.contains(&value))
         {
             fail(format!(
@@ -219,11 +219,11 @@ const OLD_STACKS: &[&str] =
 /// The names forbidden in a set with this parent (§3.5).
 pub(super) fn forbidden_names(set: &str, parent: &str, version: Version) -> Forbidden {
     let only = |names| Forbidden { names, values: None };
-    let later = (300..=310).contains(&version);
+    let is_version_3 = (300..=310).contains(&version);
     let is_agent = matches!(parent, "primitive" | "template");
     let is_resource = is_agent || matches!(parent, "group" | "clone" | "bundle" | "rsc_defaults");
     match set {
-        "cluster_property_set" if later => {
+        "cluster_property_set" if is_version_3 => {
             Forbidden { names: OLD_OPTIONS, values: Some(("cluster-infrastructure", OLD_STACKS)) }
         }
         "cluster_property_set" if version >= 400 => Forbidden {
@@ -235,10 +235,10 @@ pub(super) fn forbidden_names(set: &str, parent: &str, version: Version) -> Forb
             ],
             values: Some(("stonith-action", &["poweroff"])),
         },
-        "meta_attributes" if later && is_agent => {
+        "meta_attributes" if is_version_3 && is_agent => {
             only(&["isolation", "isolation-host", "isolation-instance", "isolation-wrapper"])
         }
-        "meta_attributes" if later && parent == "op" => only(&["requires"]),
+        "meta_attributes" if is_version_3 && parent == "op" => only(&["requires"]),
         "meta_attributes" if version >= 400 && matches!(parent, "op" | "op_defaults") => {
             only(&["can_fail", "role_after_failure"])
         }

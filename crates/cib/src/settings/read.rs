@@ -46,8 +46,8 @@ impl Value for Duration {
     const KIND: Kind = Kind::Duration;
 
     fn read(text: &str) -> Option<Duration> {
-        let is_one = Kind::Duration.accepts(text);
-        is_one.then(|| Duration::from_millis(parse_interval(Some(text)).into()))
+        let is_valid = Kind::Duration.accepts(text);
+        is_valid.then(|| Duration::from_millis(parse_interval(Some(text)).into()))
     }
 }
 
@@ -331,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn sets_have_an_order_and_rules() {
+    fn sets_apply_by_precedence_and_rule() {
         let set = |id: &str, more: &str, value: &str| {
             format!(
                 "<cluster_property_set id='{id}' {more}<nvpair id='{id}-n' name='dc-deadtime' \

@@ -175,30 +175,30 @@ impl Disk for FaultyDisk {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        let stop = self.step()?;
+        let is_torn = self.step()?;
         let mut state = self.0.lock().unwrap();
         let changed = state.clock;
         let (text, _) = state.files.remove(from).ok_or_else(missing)?;
         state.files.insert(to.to_owned(), (text, changed));
-        if stop { Err(io::Error::other("killed")) } else { Ok(()) }
+        if is_torn { Err(io::Error::other("killed")) } else { Ok(()) }
     }
 
     fn link(&self, from: &Path, to: &Path) -> io::Result<()> {
-        let stop = self.step()?;
+        let is_torn = self.step()?;
         let mut state = self.0.lock().unwrap();
         let changed = state.clock;
         let (text, _) = state.files.get(from).cloned().ok_or_else(missing)?;
         state.files.insert(to.to_owned(), (text, changed));
-        if stop { Err(io::Error::other("killed")) } else { Ok(()) }
+        if is_torn { Err(io::Error::other("killed")) } else { Ok(()) }
     }
 
     fn remove(&self, path: &Path) -> io::Result<()> {
         if !self.exists(path) {
             return Err(missing());
         }
-        let stop = self.step()?;
+        let is_torn = self.step()?;
         self.0.lock().unwrap().files.remove(path);
-        if stop { Err(io::Error::other("killed")) } else { Ok(()) }
+        if is_torn { Err(io::Error::other("killed")) } else { Ok(()) }
     }
 
     fn sync(&self, _: &Path) -> io::Result<()> {

@@ -214,7 +214,7 @@ fn resources(resources: &mut Element, log: &mut Log) {
 /// Upgrades a primitive or template.
 fn agent(primitive: &mut Element, log: &mut Log) {
     let rsc_id = primitive.id().unwrap_or("").to_owned();
-    let mut of_operations = Log::default();
+    let mut op_attribute_log = Log::default();
     let mut emptied: Vec<String> = Vec::new();
     // The last `requires` attribute of a start or promote operation: operation id and value.
     let mut requires: Option<(String, String)> = None;
@@ -232,7 +232,7 @@ fn agent(primitive: &mut Element, log: &mut Log) {
             }
             "operations" => {
                 operations::log_pairs(child, &rsc_id, log);
-                operations::log_attributes(child, &rsc_id, &mut of_operations);
+                operations::log_attributes(child, &rsc_id, &mut op_attribute_log);
                 for op in child.children_mut() {
                     operations::operation(op, &mut requires, &mut sets_from_ops);
                 }
@@ -240,19 +240,19 @@ fn agent(primitive: &mut Element, log: &mut Log) {
             _ => {}
         }
     }
-    log.0.append(&mut of_operations.0);
+    log.0.append(&mut op_attribute_log.0);
     primitive.retain_children(|child| match child.name() {
         "instance_attributes" => child.has("id-ref") || !child.is_leaf(),
         "meta_attributes" => {
-            !child.id().is_some_and(|id| emptied.iter().any(|unsupported| unsupported == id))
+            !child.id().is_some_and(|id| emptied.iter().any(|emptied_id| emptied_id == id))
         }
         _ => true,
     });
-    let defined = primitive
+    let has_requires = primitive
         .children_named("meta_attributes")
         .filter(|set| set.child("rule").is_none())
         .any(|set| operations::has_pair(set, "requires"));
-    if defined {
+    if has_requires {
         sets_from_ops.retain(|set| set.1.child("rule").is_some());
     } else if let Some((op_id, value)) = requires {
         let pair = Element::new("nvpair")

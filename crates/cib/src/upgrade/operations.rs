@@ -90,8 +90,8 @@ pub(super) fn operation(
     {
         *requires = Some((op_id.clone(), value.to_string()));
     }
-    let mut plain: Vec<Element> = Vec::new();
-    let mut ruled: Vec<Element> = Vec::new();
+    let mut pairs_without_rule: Vec<Element> = Vec::new();
+    let mut sets_with_rule: Vec<Element> = Vec::new();
     for set in op.children_mut() {
         let is_instance = set.name() == "instance_attributes";
         let taken: Vec<Element> = set
@@ -106,22 +106,22 @@ pub(super) fn operation(
             continue;
         }
         set.retain_children(|child| !taken.contains(child));
-        let mut shell = set.clone();
-        shell.retain_children(|child| child.name() == "rule");
-        shell.rename("meta_attributes");
-        shell.set("id", format!("_2TO3_{}", set.id().unwrap_or("")));
+        let mut empty_set = set.clone();
+        empty_set.retain_children(|child| child.name() == "rule");
+        empty_set.rename("meta_attributes");
+        empty_set.set("id", format!("_2TO3_{}", set.id().unwrap_or("")));
         for pair in taken {
             let is_requires = pair.get("name") == Some("requires");
             if is_requires && uses_requires {
-                sets.push((!is_instance, shell.clone().with_child(pair)));
+                sets.push((!is_instance, empty_set.clone().with_child(pair)));
             } else if is_requires {
                 // It has no effect on other operations.
-            } else if shell.child("rule").is_some() {
-                ruled.push(shell.clone().with_child(pair));
+            } else if empty_set.child("rule").is_some() {
+                sets_with_rule.push(empty_set.clone().with_child(pair));
             } else {
                 // The last value of a name wins.
-                plain.retain(|other: &Element| other.get("name") != pair.get("name"));
-                plain.push(pair);
+                pairs_without_rule.retain(|other: &Element| other.get("name") != pair.get("name"));
+                pairs_without_rule.push(pair);
             }
         }
     }
@@ -130,13 +130,13 @@ pub(super) fn operation(
             || set.has("id-ref")
             || set.child("nvpair").is_some()
     });
-    if !plain.is_empty() {
+    if !pairs_without_rule.is_empty() {
         let target = op
             .children_mut()
             .find(|set| set.name() == "meta_attributes" && set.child("rule").is_none());
         match target {
             Some(set) => {
-                for pair in plain {
+                for pair in pairs_without_rule {
                     if !has_pair(set, pair.get("name").unwrap_or("")) {
                         set.push(pair);
                     }
@@ -145,12 +145,12 @@ pub(super) fn operation(
             None => {
                 let mut set =
                     Element::new("meta_attributes").with("id", format!("_2TO3_{op_id}-meta"));
-                plain.into_iter().for_each(|pair| set.push(pair));
+                pairs_without_rule.into_iter().for_each(|pair| set.push(pair));
                 op.push(set);
             }
         }
     }
-    ruled.into_iter().for_each(|set| op.push(set));
+    sets_with_rule.into_iter().for_each(|set| op.push(set));
 }
 
 pub(super) fn has_pair(set: &Element, name: &str) -> bool {

@@ -8,7 +8,7 @@ use xml::{Element, Node};
 use super::message::Log;
 
 /// The id prefix of copied sets and their contents.
-const SET: &str = "_cibtr-2_";
+const COPY_PREFIX: &str = "_cibtr-2_";
 
 fn is_set(element: &Element) -> bool {
     matches!(element.name(), "cluster_property_set" | "instance_attributes" | "meta_attributes")
@@ -49,11 +49,11 @@ fn copy(target: &Element, id: &str) -> Element {
             if element.name() != "resource_ref"
                 && let Some(own) = element.id().map(str::to_owned)
             {
-                element.set("id", format!("_{SET}{id}__{own}"));
+                element.set("id", format!("_{COPY_PREFIX}{id}__{own}"));
             }
         });
     }
-    copy.set("id", format!("{SET}{id}"));
+    copy.set("id", format!("{COPY_PREFIX}{id}"));
     copy
 }
 
@@ -61,7 +61,7 @@ fn copy(target: &Element, id: &str) -> Element {
 pub(super) fn collapse(cib: &mut Element, log: &mut Log) {
     fn walk(all: &Element, element: &mut Element, log: &mut Log) {
         for child in element.children_mut() {
-            let origin = child.id().and_then(|id| id.strip_prefix(SET)).map(str::to_owned);
+            let origin = child.id().and_then(|id| id.strip_prefix(COPY_PREFIX)).map(str::to_owned);
             match origin.filter(|_| is_set(child)) {
                 Some(id) => {
                     let original = all.descendants().find(|other| {

@@ -70,10 +70,10 @@ pub(super) fn of(s: &Scope) -> Vec<Element> {
             parts
         }
         "operations" => {
-            let mut filled = s.child("op").into_iter().map(many).collect::<Vec<_>>();
+            let mut ops_or_reference = s.child("op").into_iter().map(many).collect::<Vec<_>>();
             let mut parts = s.may("id");
-            filled.extend(s.must("id-ref"));
-            parts.extend(choice(filled));
+            ops_or_reference.extend(s.must("id-ref"));
+            parts.extend(choice(ops_or_reference));
             parts
         }
         "op" => {
@@ -187,16 +187,16 @@ fn nvset(s: &Scope) -> Vec<Element> {
 /// An nvpair is either a reference or has its own name and value, subject to the forbidden names.
 fn nvpair(s: &Scope) -> Vec<Element> {
     let (kind, set) = s.parent.split_once('.').unwrap_or(("", s.parent));
-    let refused = forbidden_names(set, example_of(kind), s.version);
-    let mut names: Vec<&str> = refused.names.to_vec();
-    names.extend(refused.values.map(|(name, _)| name));
+    let forbidden = forbidden_names(set, example_of(kind), s.version);
+    let mut names: Vec<&str> = forbidden.names.to_vec();
+    names.extend(forbidden.values.map(|(name, _)| name));
     let name = || attribute("name", text_except(&names));
     let plain_value = || {
         let value = s.must("value").into_iter();
         if s.version >= 400 { value.collect() } else { value.map(optional).collect::<Vec<_>>() }
     };
     let mut ways = vec![group([vec![name()], plain_value()].concat())];
-    if let Some((name, values)) = refused.values {
+    if let Some((name, values)) = forbidden.values {
         ways.push(group(vec![
             attribute("name", value(name).with("type", "string")),
             attribute("value", text_except(values)),

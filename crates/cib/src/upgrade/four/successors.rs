@@ -14,7 +14,7 @@ use super::{PREFIX, copies, replace_children};
 pub(super) fn rewrite(configuration: &mut Element) {
     configuration.for_each_mut(&mut |element| {
         if is_set(element.name()) {
-            first_values(element);
+            remove_duplicate_pairs(element);
         } else if element.name() == "master" {
             promotable(element);
         } else if element.name() == "bundle" {
@@ -52,17 +52,17 @@ pub(super) fn rewrite(configuration: &mut Element) {
 
 /// Keeps one nvpair per name: the last if it is `#default`, otherwise the first one after the last
 /// `#default`.
-fn first_values(set: &mut Element) {
+fn remove_duplicate_pairs(set: &mut Element) {
     let is_default = |pair: &Element| pair.get("value") == Some("#default");
     // For each name: the position of the pair to keep, and whether its value is `#default`.
-    let mut uses_requires: BTreeMap<String, (usize, bool)> = BTreeMap::new();
+    let mut kept_by_name: BTreeMap<String, (usize, bool)> = BTreeMap::new();
     for (at, pair) in set.children().enumerate().filter(|(_, pair)| pair.name() == "nvpair") {
         let Some(name) = pair.get("name") else { continue };
-        match uses_requires.get_mut(name) {
+        match kept_by_name.get_mut(name) {
             Some(kept) if is_default(pair) || kept.1 => *kept = (at, is_default(pair)),
             Some(_) => {}
             None => {
-                uses_requires.insert(name.to_owned(), (at, is_default(pair)));
+                kept_by_name.insert(name.to_owned(), (at, is_default(pair)));
             }
         }
     }
@@ -71,7 +71,7 @@ fn first_values(set: &mut Element) {
         let here = at;
         at += 1;
         let name = pair.get("name").filter(|_| pair.name() == "nvpair");
-        name.is_none_or(|name| uses_requires.get(name).is_none_or(|kept| kept.0 == here))
+        name.is_none_or(|name| kept_by_name.get(name).is_none_or(|kept| kept.0 == here))
     });
 }
 
