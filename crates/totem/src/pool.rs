@@ -6,7 +6,7 @@ use crate::Bytes;
 /// Maximum number of spare buffers: enough for a few rotations.
 const BUFFERS_MAX: usize = 256;
 /// Larger buffers are freed, to limit idle memory.
-const LARGEST: usize = 4096;
+const CAPACITY_MAX: usize = 4096;
 
 #[derive(Debug, Default)]
 pub(crate) struct Pool {
@@ -34,7 +34,7 @@ impl Pool {
     pub(crate) fn recycle(&mut self, bytes: Bytes) {
         if self.free.len() < BUFFERS_MAX
             && let Some(mut buffer) = bytes.reclaim()
-            && buffer.capacity() <= LARGEST
+            && buffer.capacity() <= CAPACITY_MAX
         {
             buffer.clear();
             self.free.push(buffer);
@@ -57,7 +57,7 @@ mod tests {
         assert_eq!(pool.free.len(), 1);
         assert_eq!(&*pool.copy_of(b"next"), b"next");
         assert!(pool.free.is_empty());
-        pool.recycle(Bytes::copy_of(&[0; LARGEST + 1]));
+        pool.recycle(Bytes::copy_of(&[0; CAPACITY_MAX + 1]));
         assert!(pool.free.is_empty());
     }
 }

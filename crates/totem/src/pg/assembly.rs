@@ -34,38 +34,38 @@ impl Assembler {
         out: &mut Vec<Assembled>,
     ) -> Result<bool, FrameError> {
         let parsed = Frame::parse(frame, order)?;
-        let known = parsed.continuation == self.last_fragment;
-        if !known {
+        let is_in_sequence = parsed.continuation == self.last_fragment;
+        if !is_in_sequence {
             self.partial.clear();
         }
         self.last_fragment = parsed.fragmented;
         let last = parsed.count().wrapping_sub(1);
-        let mut whole = known || parsed.continuation == 0;
+        let mut has_start = is_in_sequence || parsed.continuation == 0;
         for (index, piece) in parsed.pieces().enumerate() {
-            let cut = index == last && parsed.fragmented != 0;
+            let is_continued = index == last && parsed.fragmented != 0;
             if index == 0 && parsed.continuation != 0 {
-                if whole {
+                if has_start {
                     self.partial.extend_from_slice(&frame[piece]);
                     if self.partial.len() > MAX_MESSAGE {
                         self.partial = Vec::new();
-                        whole = false;
-                    } else if !cut {
+                        has_start = false;
+                    } else if !is_continued {
                         self.size_hint = self.partial.len();
                         out.push(Bytes::from(std::mem::take(&mut self.partial)));
                     }
                 }
-                if cut && !whole {
+                if is_continued && !has_start {
                     // The rest of this message will be dropped too.
                     self.last_fragment = 0;
                 }
-            } else if cut {
+            } else if is_continued {
                 self.partial.reserve(self.size_hint);
                 self.partial.extend_from_slice(&frame[piece]);
             } else {
                 out.push(frame.slice(piece));
             }
         }
-        Ok(known || parsed.continuation == 0)
+        Ok(is_in_sequence || parsed.continuation == 0)
     }
 }
 

@@ -114,8 +114,8 @@ impl Hold {
 
     /// When the held token must be processed.
     pub(super) fn held_until(&self, now: Time, ring: &RingView<'_>) -> Time {
-        let is_wanted = ring.send.backlog() > 0;
-        let back_off_until = if is_wanted { Time::ZERO } else { self.back_off_until };
+        let has_backlog = ring.send.backlog() > 0;
+        let back_off_until = if has_backlog { Time::ZERO } else { self.back_off_until };
         let is_batching = ring.is_operational
             && self.is_flooded(now)
             && !ring.send.waiting_trans_ack()

@@ -91,11 +91,11 @@ impl Srp {
             State::Gather => {
                 let mut expected = self.gathering.candidates();
                 expected.sort();
-                let mine = token.members.get(token.memb_index as usize) == Some(&self.me);
+                let is_our_turn = token.members.get(token.memb_index as usize) == Some(&self.me);
                 let is_valid = token.ring_id.rep != NodeId(0)
                     && token.members.is_sorted_by(|a, b| a < b)
                     && token.members == expected;
-                if mine && is_valid && token.ring_id.seq > self.ring_id.seq {
+                if is_our_turn && is_valid && token.ring_id.seq > self.ring_id.seq {
                     self.enter_commit(now, token);
                 }
             }
@@ -263,13 +263,13 @@ impl Srp {
         self.gathering.finish(&self.new_memb);
 
         self.event(Event::EnteringOperational);
-        let silent: Vec<NodeId> =
+        let left_unannounced: Vec<NodeId> =
             left.iter().copied().filter(|id| !self.gathering.leavers.contains(id)).collect();
         // Logged after the services' lines about the change, as upstream does.
         let formed = Event::NewMembership { ring_id: self.ring_id, joined, left };
         self.delivery.push(Item::Event(formed));
-        if !silent.is_empty() {
-            self.delivery.push(Item::Event(Event::LeaveMessageMissing(silent)));
+        if !left_unannounced.is_empty() {
+            self.delivery.push(Item::Event(Event::LeaveMessageMissing(left_unannounced)));
         }
         self.gathering.leavers.clear();
         self.state = State::Operational;

@@ -72,7 +72,7 @@ pub enum State {
 }
 
 /// Upper bound for a plausible stored ring sequence number.
-const STORED_MAX: u64 = 1 << 48;
+const STORED_RING_SEQ_MAX: u64 = 1 << 48;
 
 /// The last operational ring's counters, saved while a new ring forms.
 #[derive(Clone, Copy, Debug)]
@@ -138,7 +138,8 @@ impl Srp {
     /// [`Output::Persist`], or 0 on the first start. `seed` randomises the join delays.
     pub fn new(config: Config, me: NodeId, stored_ring_seq: u64, seed: u64) -> Srp {
         // A larger number means that the file is corrupt; other nodes would reject it.
-        let stored_ring_seq = if stored_ring_seq < STORED_MAX { stored_ring_seq } else { 0 };
+        let stored_ring_seq =
+            if stored_ring_seq < STORED_RING_SEQ_MAX { stored_ring_seq } else { 0 };
         let seq = stored_ring_seq + 1;
         let ring_id = RingId { rep: me, seq };
         let max_frame = config.net_mtu;
