@@ -86,19 +86,19 @@ impl Compression {
         if message.len() <= self.threshold() {
             return None;
         }
-        let made = self.run(message)?;
-        (made.len() < message.len()).then_some(made)
+        let compressed = self.run(message)?;
+        (compressed.len() < message.len()).then_some(compressed)
     }
 
     fn run(&self, message: &[u8]) -> Option<Vec<u8>> {
-        let time_stats = |default: u32, max: u32| {
+        let level_or = |default: u32, max: u32| {
             u32::try_from(self.level).ok().filter(|n| (1..=max).contains(n)).unwrap_or(default)
         };
         match self.model {
             Model::None => None,
             Model::Lzo2 => Some(crate::lzo::compress(message)),
             Model::Zlib => {
-                let level = flate2::Compression::new(time_stats(6, 9));
+                let level = flate2::Compression::new(level_or(6, 9));
                 let mut encoder = flate2::write::ZlibEncoder::new(Vec::new(), level);
                 encoder.write_all(message).ok()?;
                 encoder.finish().ok()
@@ -106,7 +106,7 @@ impl Compression {
             // Both models have the same format.
             Model::Lz4 | Model::Lz4hc => Some(lz4_flex::block::compress(message)),
             Model::Lzma => {
-                let mut options = lzma_rust2::XzOptions::with_preset(time_stats(6, 9));
+                let mut options = lzma_rust2::XzOptions::with_preset(level_or(6, 9));
                 // A dictionary larger than the message only costs memory on both sides.
                 options.lzma_options.dict_size = MESSAGE_MAX as u32;
                 options.set_check_sum_type(lzma_rust2::CheckType::None);
@@ -115,13 +115,13 @@ impl Compression {
                 encoder.finish().ok()
             }
             Model::Bzip2 => {
-                let level = bzip2::Compression::new(time_stats(9, 9));
+                let level = bzip2::Compression::new(level_or(9, 9));
                 let mut encoder = bzip2::write::BzEncoder::new(Vec::new(), level);
                 encoder.write_all(message).ok()?;
                 encoder.finish().ok()
             }
             Model::Zstd => {
-                let level = i32::try_from(time_stats(3, 22)).unwrap_or(3);
+                let level = i32::try_from(level_or(3, 22)).unwrap_or(3);
                 zstd::bulk::compress(message, level).ok()
             }
         }

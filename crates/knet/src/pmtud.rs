@@ -13,7 +13,7 @@ use base::Time;
 use std::time::Duration;
 
 /// Largest IP packet.
-const LARGEST: usize = 65_535;
+const IP_PACKET_MAX: usize = 65_535;
 /// Sizes tried before giving up.
 const ROUNDS: u32 = 30;
 /// How often a size is tried.
@@ -64,7 +64,7 @@ pub(crate) struct Discovery {
     /// Size of the last probe's datagram.
     pub(crate) probe_bytes: usize,
     /// The MTU that the kernel reported, if a probe of that size got no reply; logged once.
-    pub(crate) is_misconfigured: Option<usize>,
+    pub(crate) unanswered_kernel_mtu: Option<usize>,
 }
 
 impl Discovery {
@@ -84,12 +84,12 @@ impl Discovery {
             overhead,
             good: envelope.out_len(BEAT_SIZE) + overhead,
             bad: 0,
-            onwire: LARGEST,
+            onwire: IP_PACKET_MAX,
             rounds: 0,
             attempt: 0,
             kernel_mtu: None,
             probe_bytes: 0,
-            is_misconfigured: None,
+            unanswered_kernel_mtu: None,
         }
     }
 
@@ -124,7 +124,7 @@ impl Discovery {
             return self.probe(now);
         }
         if let Some(mtu) = self.kernel_mtu.take() {
-            self.is_misconfigured = Some(mtu);
+            self.unanswered_kernel_mtu = Some(mtu);
         }
         self.bad = self.onwire;
         self.next(now, (self.good + self.bad) / 2)
@@ -137,14 +137,14 @@ impl Discovery {
         }
         // Encrypted packets grow in steps of a block.
         let step = if self.envelope.cipher { 16 } else { 1 };
-        let finished = self.onwire + step >= LARGEST
+        let finished = self.onwire + step >= IP_PACKET_MAX
             || (self.bad != 0 && self.bad <= self.onwire + step)
             || self.bad == self.good;
         if finished {
             return Some(self.done());
         }
         self.good = self.onwire;
-        let next = if self.bad == 0 { LARGEST } else { (self.good + self.bad) / 2 };
+        let next = if self.bad == 0 { IP_PACKET_MAX } else { (self.good + self.bad) / 2 };
         Some(self.next(now, next))
     }
 

@@ -96,7 +96,7 @@ impl Knet {
     pub(super) fn run_pmtud(&mut self, now: Time) {
         if let Some(mut run) = self.discovery.take_if(|run| run.deadline <= now) {
             let step = run.timeout(now);
-            if let Some(mtu) = run.is_misconfigured.take() {
+            if let Some(mtu) = run.unanswered_kernel_mtu.take() {
                 let (host, link) = (run.host, run.link);
                 self.event(Event::MtuMisconfigured { host, link, mtu });
             }
@@ -177,11 +177,11 @@ impl Knet {
     /// Sets the data MTU to the minimum over all links.
     pub(super) fn update_data_mtu(&mut self) {
         let links = self.peers.values().flat_map(|peer| peer.links.iter().flatten());
-        let fits = links
+        let smallest = links
             .filter(|link| link.remote.is_some() && link.carries_data())
             .map(|link| link.mtu)
             .min();
-        let mtu = fits.unwrap_or_else(|| self.envelope().minimum());
+        let mtu = smallest.unwrap_or_else(|| self.envelope().minimum());
         if mtu != self.data_mtu {
             self.data_mtu = mtu;
             self.event(Event::GlobalMtu { mtu });

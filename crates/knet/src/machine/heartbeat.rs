@@ -16,8 +16,8 @@ impl Knet {
         let discovery = self.discovery.as_ref().map(|run| run.deadline);
         links
             .flat_map(|link| {
-                let run_pmtud = link.pmtud_at.filter(|_| self.discovery.is_none());
-                [link.ping_deadline(), link.pong_deadline(), run_pmtud]
+                let pmtud_deadline = link.pmtud_at.filter(|_| self.discovery.is_none());
+                [link.ping_deadline(), link.pong_deadline(), pmtud_deadline]
             })
             .chain([discovery])
             .flatten()
