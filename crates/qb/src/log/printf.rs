@@ -37,7 +37,7 @@ pub(super) fn expand(record: &[u8]) -> String {
                     continue;
                 }
                 '0'..='9' | '-' | '+' | ' ' | '#' | '.' | 'h' | 'q' | 'L' => continue,
-                _ => match one(c, &spec, is_long, &mut arguments) {
+                _ => match format_argument(c, &spec, is_long, &mut arguments) {
                     Some(shown) => text.push_str(&shown),
                     None => text.push_str(&spec),
                 },
@@ -76,7 +76,12 @@ impl<'a> Arguments<'a> {
 
 /// Formats the next argument. `spec` is the whole conversion, such as `%08x`, and `kind` is its
 /// last character.
-fn one(kind: char, spec: &str, is_long: bool, arguments: &mut Arguments<'_>) -> Option<String> {
+fn format_argument(
+    kind: char,
+    spec: &str,
+    is_long: bool,
+    arguments: &mut Arguments<'_>,
+) -> Option<String> {
     let size = if is_long { 8 } else { 4 };
     let signed = |value: u64| if is_long { value as i64 } else { i64::from(value as i32) };
     let shown = match kind {

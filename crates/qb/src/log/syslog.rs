@@ -94,7 +94,7 @@ impl Syslog {
         }
         let shared = Arc::clone(&self.state);
         let thread = std::thread::Builder::new().name("syslog".into()).stack_size(STACK);
-        let started = without_signals(|| thread.spawn(move || catch_up(&shared)));
+        let started = without_signals(|| thread.spawn(move || send_backlog(&shared)));
         // If spawning failed, the next line tries again.
         state.backlog.sender = started.is_ok().then_some(pid);
     }
@@ -118,7 +118,7 @@ fn lock(state: &Mutex<State>) -> MutexGuard<'_, State> {
 }
 
 /// The background thread: sends the backlog in order and exits when it is empty.
-fn catch_up(shared: &Mutex<State>) {
+fn send_backlog(shared: &Mutex<State>) {
     let path = lock(shared).connection.path.clone();
     let mut connection = Connection { path, socket: None };
     loop {

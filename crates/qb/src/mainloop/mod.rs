@@ -107,7 +107,7 @@ impl Loop {
         events.clear();
         crate::progress::step();
         let timeout = deadline.map(|deadline| {
-            let nanos = self.await_short(deadline.since(now())).as_nanos();
+            let nanos = self.wait_if_short(deadline.since(now())).as_nanos();
             // Rounded up to the next millisecond: waking too early would only make us spin.
             let millis = i64::try_from(nanos.div_ceil(1_000_000)).unwrap_or(i64::MAX);
             // Epoll's timeout is an i32 of milliseconds; an extra wakeup every 24 days is harmless.
@@ -136,7 +136,7 @@ impl Loop {
 
 impl Loop {
     /// Handles waits below epoll's resolution of one millisecond. Returns the time left to wait.
-    fn await_short(&self, left: Duration) -> Duration {
+    fn wait_if_short(&self, left: Duration) -> Duration {
         if left.is_zero() || left >= Duration::from_millis(1) {
             return left;
         }

@@ -8,14 +8,15 @@ use std::io;
 /// so it never receives signals meant for the main loop.
 pub fn without_signals<T>(start: impl FnOnce() -> T) -> T {
     // Faults stay unblocked so that their handlers still run.
-    const OWN: [i32; 5] = [libc::SIGSEGV, libc::SIGBUS, libc::SIGFPE, libc::SIGILL, libc::SIGABRT];
+    const FAULTS: [i32; 5] =
+        [libc::SIGSEGV, libc::SIGBUS, libc::SIGFPE, libc::SIGILL, libc::SIGABRT];
     // SAFETY: both sets are live locals. `sigfillset` initialises `all` and `pthread_sigmask`
     // initialises `before`. Only this thread's mask changes, and it is restored.
     unsafe {
         let mut all = std::mem::zeroed::<libc::sigset_t>();
         let mut before = std::mem::zeroed::<libc::sigset_t>();
         libc::sigfillset(&mut all);
-        for signal in OWN {
+        for signal in FAULTS {
             libc::sigdelset(&mut all, signal);
         }
         let is_blocked = libc::pthread_sigmask(libc::SIG_BLOCK, &all, &mut before) == 0;

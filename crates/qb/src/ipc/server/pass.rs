@@ -249,7 +249,7 @@ impl Server {
         let mut backlog = false;
         // The largest share of its transport's capacity that any client freed, in quarters.
         let mut freed_quarters = 0;
-        let (mut broken, mut freed) = (Vec::new(), Vec::new());
+        let (mut broken, mut resumed) = (Vec::new(), Vec::new());
         for (id, conn) in &mut self.conns {
             if let State::Open(open) = &mut conn.state
                 && open.has_backlog()
@@ -259,7 +259,7 @@ impl Server {
                     Ok(sent) => {
                         freed_quarters = freed_quarters.max(4 * sent / open.event_capacity());
                         if was_stopped && !open.is_stopped() {
-                            freed.push(*id);
+                            resumed.push(*id);
                         }
                     }
                     Err(_) => broken.push(*id),
@@ -270,7 +270,7 @@ impl Server {
         for id in broken {
             self.end(id);
         }
-        for id in freed {
+        for id in resumed {
             self.update_interest(id);
             self.wake(id);
         }
@@ -330,16 +330,16 @@ mod tests {
     /// never becomes empty.
     #[test]
     fn a_client_is_refilled_before_it_waits_and_not_for_every_message() {
-        for empties in [400_000, 1_000_000, 3_000_000, 8_000_000_i64] {
+        for drain_nanos in [400_000, 1_000_000, 3_000_000, 8_000_000_i64] {
             let mut wait = RETRY_MIN_NANOS;
             let mut waits = Vec::new();
             for _ in 0..100 {
                 waits.push(wait);
-                wait = next_retry(wait, (4 * wait / empties).min(4) as usize);
+                wait = next_retry(wait, (4 * wait / drain_nanos).min(4) as usize);
             }
             let settled = &waits[20..];
             assert!(
-                settled.iter().all(|wait| (empties / 4..empties).contains(wait)),
+                settled.iter().all(|wait| (drain_nanos / 4..drain_nanos).contains(wait)),
                 "{settled:?}"
             );
         }
