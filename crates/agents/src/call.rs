@@ -87,14 +87,14 @@ impl Plan {
 
 impl Call {
     /// Plans the call, resolving the class `service` to LSB or systemd.
-    pub fn plan(&self, places: &AgentDirs) -> Plan {
+    pub fn plan(&self, agent_dirs: &AgentDirs) -> Plan {
         match self.agent.class {
-            Class::Ocf => self.plan_ocf(places),
-            Class::Lsb => self.plan_lsb(places),
+            Class::Ocf => self.plan_ocf(agent_dirs),
+            Class::Lsb => self.plan_lsb(agent_dirs),
             Class::Systemd => self.plan_systemd(),
             Class::Service => {
-                let agent = places.resolve(&self.agent);
-                Call { agent, ..self.clone() }.plan(places)
+                let agent = agent_dirs.resolve(&self.agent);
+                Call { agent, ..self.clone() }.plan(agent_dirs)
             }
             // Only the fencer runs fence agents: it has the target and the secrets.
             Class::Stonith => Plan::Done(
@@ -108,16 +108,16 @@ impl Call {
         }
     }
 
-    fn plan_ocf(&self, places: &AgentDirs) -> Plan {
+    fn plan_ocf(&self, agent_dirs: &AgentDirs) -> Plan {
         let provider = self.agent.provider.as_deref().unwrap_or_default();
         let mut command =
-            Command::new(places.ocf_agent(provider, &self.agent.kind), &[&self.action]);
-        command.env = self.ocf_environment(places);
+            Command::new(agent_dirs.ocf_agent(provider, &self.agent.kind), &[&self.action]);
+        command.env = self.ocf_environment(agent_dirs);
         Plan::Steps(vec![Step::Run(command)], Rules::Ocf)
     }
 
     /// The variables an OCF agent gets on top of the daemon's environment.
-    pub fn ocf_environment(&self, places: &AgentDirs) -> Vec<(String, String)> {
+    pub fn ocf_environment(&self, agent_dirs: &AgentDirs) -> Vec<(String, String)> {
         let mut env: Vec<(String, String)> = Vec::with_capacity(self.params.len() + 8);
         for (name, value) in &self.params {
             // Skip variables that execve cannot pass.
@@ -133,7 +133,7 @@ impl Call {
         let mut add = |name: &str, value: &str| env.push((name.to_owned(), value.to_owned()));
         add("OCF_RA_VERSION_MAJOR", "1");
         add("OCF_RA_VERSION_MINOR", "1");
-        add("OCF_ROOT", &places.ocf_root.to_string_lossy());
+        add("OCF_ROOT", &agent_dirs.ocf_root.to_string_lossy());
         add("OCF_EXIT_REASON_PREFIX", EXIT_REASON_PREFIX);
         add("OCF_OUTPUT_FORMAT", "text");
         add("OCF_RESOURCE_INSTANCE", &self.resource);
@@ -149,7 +149,7 @@ impl Call {
         env
     }
 
-    fn plan_lsb(&self, places: &AgentDirs) -> Plan {
+    fn plan_lsb(&self, agent_dirs: &AgentDirs) -> Plan {
         let (action, rules) = match self.action.as_str() {
             "monitor" | "status" => ("status", Rules::LsbStatus),
             "meta-data" | "notify" | "validate-all" => {
@@ -157,7 +157,7 @@ impl Call {
             }
             other => (other, Rules::Lsb),
         };
-        let command = Command::new(places.init_script(&self.agent.kind), &[action]);
+        let command = Command::new(agent_dirs.init_script(&self.agent.kind), &[action]);
         Plan::Steps(vec![Step::Run(command)], rules)
     }
 
@@ -168,7 +168,7 @@ impl Call {
             let command = Command::new(&helper, &["systemd-unit", action, &unit]);
             Plan::Steps(vec![Step::Run(command)], Rules::Systemd)
         };
-        let around = |first: Step, action: &str| {
+        let with_reload = |first: Step, action: &str| {
             let reload = Step::Prepare(Command::new(&helper, &["systemd-unit", "reload"]));
             match run(action) {
                 Plan::Steps(steps, rules) => {
@@ -180,8 +180,8 @@ impl Call {
         let (drop_in, text) = systemd::override_file(&unit);
         match self.action.as_str() {
             "monitor" | "status" => run("monitor"),
-            "start" => around(Step::Write { path: drop_in, text }, "start"),
-            "stop" => around(Step::Remove(drop_in), "stop"),
+            "start" => with_reload(Step::Write { path: drop_in, text }, "start"),
+            "stop" => with_reload(Step::Remove(drop_in), "stop"),
             "restart" => run("restart"),
             _ => Plan::Done(Outcome::new(ocf::UNIMPLEMENTED, ExecStatus::NotSupported)),
         }
@@ -212,8 +212,8 @@ mod tests {
 
     #[test]
     fn ocf_agents_get_their_parameters_in_the_environment() {
-        let places = AgentDirs::under(Path::new("/nowhere"));
-        let Plan::Steps(steps, Rules::Ocf) = call("ocf:pacemaker:Dummy", "start").plan(&places)
+        let agent_dirs = AgentDirs::under(Path::new("/nowhere"));
+        let Plan::Steps(steps, Rules::Ocf) = call("ocf:pacemaker:Dummy", "start").plan(&agent_dirs)
         else {
             panic!("a plan with steps");
         };
@@ -232,9 +232,9 @@ mod tests {
     }
 
     #[test]
-    fn other_classes() {
-        let places = AgentDirs::under(Path::new("/nowhere"));
-        let run = |agent: &str, action: &str| match call(agent, action).plan(&places) {
+    fn classes_other_than_ocf_are_planned() {
+        let agent_dirs = AgentDirs::under(Path::new("/nowhere"));
+        let run = |agent: &str, action: &str| match call(agent, action).plan(&agent_dirs) {
             Plan::Steps(steps, rules) => match steps.into_iter().next_back() {
                 Some(Step::Run(command)) => Some((command.args.join(" "), rules)),
                 _ => None,
@@ -249,7 +249,7 @@ mod tests {
         );
         assert_eq!(run("systemd:x", "promote"), None);
         assert_eq!(run("nagios:x", "start"), None);
-        let Plan::Done(refused) = call("stonith:null", "monitor").plan(&places) else {
+        let Plan::Done(refused) = call("stonith:null", "monitor").plan(&agent_dirs) else {
             panic!("only the fencer runs fence agents");
         };
         assert_eq!((refused.rc, refused.status), (ocf::UNIMPLEMENTED, ExecStatus::Error));

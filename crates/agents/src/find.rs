@@ -34,23 +34,23 @@ impl AgentDirs {
     /// This host's directories. `OCF_ROOT` and `OCF_RA_PATH` override the defaults.
     pub fn system() -> AgentDirs {
         let root = std::env::var("OCF_ROOT").ok().filter(|root| root.starts_with('/'));
-        let mut places = AgentDirs::under(paths::root());
+        let mut agent_dirs = AgentDirs::under(paths::root());
         if paths::is_relocated() {
-            places.share(AgentDirs::under(Path::new("/")));
+            agent_dirs.share(AgentDirs::under(Path::new("/")));
         }
-        places.has_systemd = is_booted_with_systemd();
+        agent_dirs.has_systemd = is_booted_with_systemd();
         if let Some(root) = root {
-            places.ocf_root = PathBuf::from(&root);
-            places.ocf = vec![places.ocf_root.join("resource.d")];
+            agent_dirs.ocf_root = PathBuf::from(&root);
+            agent_dirs.ocf = vec![agent_dirs.ocf_root.join("resource.d")];
         }
         if let Ok(path) = std::env::var("OCF_RA_PATH") {
             let dirs: Vec<_> =
                 path.split(':').filter(|dir| !dir.is_empty()).map(PathBuf::from).collect();
             if !dirs.is_empty() {
-                places.ocf = dirs;
+                agent_dirs.ocf = dirs;
             }
         }
-        places
+        agent_dirs
     }
 
     /// Makes the real machine's agents available to a simulated host, which has its own root
@@ -278,7 +278,7 @@ mod tests {
     #[test]
     fn agents_are_listed_and_resolved() {
         let root = std::env::temp_dir().join(format!("agents-find-{}", std::process::id()));
-        let places = AgentDirs::under(&root);
+        let agent_dirs = AgentDirs::under(&root);
         for (path, mode) in [
             ("usr/lib/ocf/resource.d/a/X", 0o755),
             ("usr/lib/ocf/resource.d/b/X", 0o755),
@@ -295,19 +295,22 @@ mod tests {
         ] {
             file(&root.join(path), mode);
         }
-        assert_eq!(places.providers(), ["a", "b"]);
-        assert_eq!(places.agents(Class::Ocf, Some("b")), ["X", "Y"]);
-        assert_eq!(places.agents(Class::Ocf, None), ["X", "Y"]);
-        assert_eq!(places.providers_of("X"), ["a", "b"]);
-        assert_eq!(places.agents(Class::Stonith, None), ["fence_x"]);
-        assert_eq!(places.agents(Class::Systemd, None), ["db@", "job", "srv-data.mount", "web"]);
-        assert_eq!(places.resolve_service("web"), Class::Lsb);
-        assert_eq!(places.resolve_service("db@1"), Class::Systemd);
-        assert_eq!(places.resolve_service("nothing"), Class::Lsb);
-        assert!(places.exists(&"ocf:a:X".parse().unwrap()));
-        assert!(!places.exists(&"ocf:a:Y".parse().unwrap()));
-        assert!(places.exists(&"systemd:srv-data.mount".parse().unwrap()));
-        assert!(places.fence_agent("external/ssh").is_none());
+        assert_eq!(agent_dirs.providers(), ["a", "b"]);
+        assert_eq!(agent_dirs.agents(Class::Ocf, Some("b")), ["X", "Y"]);
+        assert_eq!(agent_dirs.agents(Class::Ocf, None), ["X", "Y"]);
+        assert_eq!(agent_dirs.providers_of("X"), ["a", "b"]);
+        assert_eq!(agent_dirs.agents(Class::Stonith, None), ["fence_x"]);
+        assert_eq!(
+            agent_dirs.agents(Class::Systemd, None),
+            ["db@", "job", "srv-data.mount", "web"]
+        );
+        assert_eq!(agent_dirs.resolve_service("web"), Class::Lsb);
+        assert_eq!(agent_dirs.resolve_service("db@1"), Class::Systemd);
+        assert_eq!(agent_dirs.resolve_service("nothing"), Class::Lsb);
+        assert!(agent_dirs.exists(&"ocf:a:X".parse().unwrap()));
+        assert!(!agent_dirs.exists(&"ocf:a:Y".parse().unwrap()));
+        assert!(agent_dirs.exists(&"systemd:srv-data.mount".parse().unwrap()));
+        assert!(agent_dirs.fence_agent("external/ssh").is_none());
         fs::remove_dir_all(root).unwrap();
     }
 }

@@ -272,7 +272,7 @@ long text
     }
 
     #[test]
-    fn versions_decide_about_reload() {
+    fn ocf_1_1_is_detected_from_the_version() {
         for (version, want) in
             [("1.0", false), ("1.1", true), ("1.10", true), ("2", true), ("x", false)]
         {

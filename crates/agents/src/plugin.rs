@@ -197,8 +197,8 @@ Its hosts</longdesc>
 
     fn plugins_are_agents(libraries: &str) {
         let root = std::env::temp_dir().join(format!("agents-plugin-{}", std::process::id()));
-        let places = AgentDirs::under(&root);
-        assert_eq!(places.fence_program("null"), None);
+        let agent_dirs = AgentDirs::under(&root);
+        assert_eq!(agent_dirs.fence_program("null"), None);
         let script = format!(
             "#!/bin/sh\ncase \"$*\" in *-L) echo external/ssh; echo null;; *'-t null -m') cat <<'X'\n{PRINTED}X\n;; *) exit 1;; esac\n"
         );
@@ -214,12 +214,15 @@ Its hosts</longdesc>
             ("", false),
         ] {
             let name = AgentName::new(Class::Stonith, None, kind);
-            assert_eq!(places.fence_program(kind).is_some(), exists, "{kind}");
-            assert_eq!(places.exists(&name), exists, "{kind}");
+            assert_eq!(agent_dirs.fence_program(kind).is_some(), exists, "{kind}");
+            assert_eq!(agent_dirs.exists(&name), exists, "{kind}");
         }
-        assert_eq!(places.agents(Class::Stonith, None), ["external/ssh", "null", "fence_legacy"]);
+        assert_eq!(
+            agent_dirs.agents(Class::Stonith, None),
+            ["external/ssh", "null", "fence_legacy"]
+        );
         let name = AgentName::new(Class::Stonith, None, "null");
-        let read = crate::run::metadata(&name, &places).unwrap();
+        let read = crate::run::metadata(&name, &agent_dirs).unwrap();
         assert!(read.parameter("hostlist").unwrap().required);
         assert_eq!(
             (read.longdesc.as_str(), read.shortdesc.as_str()),

@@ -24,13 +24,13 @@ pub struct RunResult {
 }
 
 /// Runs a call until it completes or times out.
-pub fn call(call: &Call, places: &AgentDirs) -> RunResult {
-    call_with(call, places, &[])
+pub fn call(call: &Call, agent_dirs: &AgentDirs) -> RunResult {
+    call_with(call, agent_dirs, &[])
 }
 
 /// Like [`call`], with additional variables in the agent's environment.
-pub fn call_with(call: &Call, places: &AgentDirs, env: &[(&str, &str)]) -> RunResult {
-    let plan = call.plan(places);
+pub fn call_with(call: &Call, agent_dirs: &AgentDirs, env: &[(&str, &str)]) -> RunResult {
+    let plan = call.plan(agent_dirs);
     let steps = match &plan {
         Plan::Done(outcome) => {
             return RunResult {
@@ -156,9 +156,9 @@ fn is_truncated(output: &str) -> bool {
 }
 
 /// The metadata text of an agent, as tools print it.
-pub fn metadata_text(agent: &AgentName, places: &AgentDirs) -> Result<String, FetchError> {
-    let agent = places.resolve(agent);
-    if !places.exists(&agent) {
+pub fn metadata_text(agent: &AgentName, agent_dirs: &AgentDirs) -> Result<String, FetchError> {
+    let agent = agent_dirs.resolve(agent);
+    if !agent_dirs.exists(&agent) {
         return Err(FetchError::NotFound(agent));
     }
     let failed = |why: String| FetchError::Failed { agent: agent.clone(), why };
@@ -171,7 +171,7 @@ pub fn metadata_text(agent: &AgentName, places: &AgentDirs) -> Result<String, Fe
                 params: Default::default(),
                 timeout: METADATA_TIMEOUT,
             };
-            let ran = self::call(&call, places);
+            let ran = self::call(&call, agent_dirs);
             if is_truncated(&ran.stdout) {
                 return Err(FetchError::TooLong(agent));
             }
@@ -183,23 +183,23 @@ pub fn metadata_text(agent: &AgentName, places: &AgentDirs) -> Result<String, Fe
             }
         }
         Class::Lsb => {
-            let path = places.init_script(&agent.kind);
+            let path = agent_dirs.init_script(&agent.kind);
             let script = fs::read(path).map_err(|error| failed(error.to_string()))?;
             Ok(crate::lsb::metadata(&agent.kind, &String::from_utf8_lossy(&script)))
         }
         Class::Systemd => {
-            let file = places.unit_file(&agent.kind).map(fs::read_to_string);
+            let file = agent_dirs.unit_file(&agent.kind).map(fs::read_to_string);
             let text = file.transpose().map_err(|error| failed(error.to_string()))?;
             let text = text.unwrap_or_default();
             let description = crate::systemd::description_of(&text).unwrap_or(&agent.kind);
             Ok(crate::systemd::metadata(&agent.kind, description))
         }
         Class::Stonith => {
-            let program = places.fence_program(&agent.kind);
+            let program = agent_dirs.fence_program(&agent.kind);
             let program = program.ok_or_else(|| FetchError::NotFound(agent.clone()))?;
             let spec = match &program {
                 FenceProgram::Agent(path) => crate::fence::metadata_command(path),
-                FenceProgram::Plugin { kind, .. } => places
+                FenceProgram::Plugin { kind, .. } => agent_dirs
                     .plugin_metadata(kind)
                     .ok_or_else(|| FetchError::NotFound(agent.clone()))?,
             };
@@ -225,8 +225,8 @@ pub fn metadata_text(agent: &AgentName, places: &AgentDirs) -> Result<String, Fe
 }
 
 /// Fetches and parses an agent's metadata.
-pub fn metadata(agent: &AgentName, places: &AgentDirs) -> Result<Metadata, FetchError> {
-    let text = metadata_text(agent, places)?;
+pub fn metadata(agent: &AgentName, agent_dirs: &AgentDirs) -> Result<Metadata, FetchError> {
+    let text = metadata_text(agent, agent_dirs)?;
     Metadata::parse(&text).map_err(|source| FetchError::Unreadable { agent: agent.clone(), source })
 }
 
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn a_daemon_that_keeps_the_pipe_does_not_hold_the_result() {
+    fn a_daemon_that_keeps_the_pipe_open_does_not_delay_the_result() {
         let started = Instant::now();
         let ran = command(&shell("sleep 20 & exit 0"), Duration::from_secs(30));
         assert_eq!(ran.ended, Ended::Exited(0));

@@ -295,7 +295,7 @@ mod tests {
     enum Answer {
         Reply(Value),
         /// Replies, then sends job signals (sender and result).
-        SignalsThenReply(Value, Vec<(&'static str, &'static str)>),
+        ReplyThenSignals(Value, Vec<(&'static str, &'static str)>),
         Failure(&'static str),
         /// Replies, then closes the connection.
         ReplyThenClose(Value),
@@ -347,7 +347,7 @@ mod tests {
                 Answer::Reply(value) | Answer::ReplyThenClose(value) => {
                     vec![Message { body: vec![value], ..reply }]
                 }
-                Answer::SignalsThenReply(value, signals) => {
+                Answer::ReplyThenSignals(value, signals) => {
                     let reply = Message { body: vec![value], ..reply };
                     std::iter::once(reply).chain(signals.iter().map(signal)).collect()
                 }
@@ -447,7 +447,7 @@ mod tests {
     fn job_signals_from_other_senders_are_ignored() {
         let end = ask("stop", |_, method| match method {
             "LoadUnit" => Answer::Reply(path("/unit/a")),
-            "StopUnit" => Answer::SignalsThenReply(
+            "StopUnit" => Answer::ReplyThenSignals(
                 path("/job/7"),
                 vec![(":1.66", "timeout"), (":1.1", "done")],
             ),

@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_frame_announces_the_address_twice() {
+    fn the_address_is_both_sender_and_target() {
         let frame = frame(Ipv4Addr::new(10, 0, 0, 9), [2, 0, 0, 0, 0, 1], 2);
         assert_eq!(frame.len(), 42);
         assert_eq!(frame[12..22], [8, 6, 0, 1, 8, 0, 6, 4, 0, 2]);

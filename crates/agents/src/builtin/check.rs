@@ -78,7 +78,7 @@ struct Settings {
     timeout: Option<Duration>,
     user: Option<String>,
     /// The parameter `init_fail`.
-    is_bad_at_first: bool,
+    starts_as_failed: bool,
 }
 
 fn settings() -> Result<Settings, String> {
@@ -86,7 +86,7 @@ fn settings() -> Result<Settings, String> {
         Ok(time) if !time.is_zero() => Ok(time),
         _ => Err(format!("timeout must be a time such as 5s, not `{text}`")),
     });
-    let is_bad_at_first = match param("init_fail").map(|text| text.to_ascii_lowercase()).as_deref()
+    let starts_as_failed = match param("init_fail").map(|text| text.to_ascii_lowercase()).as_deref()
     {
         None | Some("false" | "no" | "off" | "n" | "0") => false,
         Some("true" | "yes" | "on" | "y" | "1") => true,
@@ -106,7 +106,7 @@ fn settings() -> Result<Settings, String> {
         rise: number("rise")?,
         timeout: timeout.transpose()?,
         user,
-        is_bad_at_first,
+        starts_as_failed,
     })
 }
 
@@ -114,27 +114,31 @@ fn settings() -> Result<Settings, String> {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct State {
     is_good: bool,
-    others: u32,
+    opposite_count: u32,
 }
 
 impl State {
     fn parse(text: &str) -> Option<State> {
-        let (is_good, others) = text.trim().split_once(' ')?;
-        Some(State { is_good: is_good == "1", others: others.parse().ok()? })
+        let (is_good, opposite_count) = text.trim().split_once(' ')?;
+        Some(State { is_good: is_good == "1", opposite_count: opposite_count.parse().ok()? })
     }
 
     fn text(self) -> String {
-        format!("{} {}\n", u8::from(self.is_good), self.others)
+        format!("{} {}\n", u8::from(self.is_good), self.opposite_count)
     }
 
     /// The state after one more result.
     fn after(self, is_good: bool, fall: u32, rise: u32) -> State {
         if is_good == self.is_good {
-            return State { others: 0, ..self };
+            return State { opposite_count: 0, ..self };
         }
-        let others = self.others.saturating_add(1);
+        let opposite_count = self.opposite_count.saturating_add(1);
         let needed = if is_good { rise } else { fall };
-        if others >= needed { State { is_good, others: 0 } } else { State { others, ..self } }
+        if opposite_count >= needed {
+            State { is_good, opposite_count: 0 }
+        } else {
+            State { opposite_count, ..self }
+        }
     }
 }
 
@@ -160,7 +164,7 @@ pub(super) fn main(args: &[String]) -> i32 {
     };
     match action {
         Some("start") => {
-            let state = State { is_good: !settings.is_bad_at_first, others: 0 };
+            let state = State { is_good: !settings.starts_as_failed, opposite_count: 0 };
             if let Err(error) = fs::write(&file, state.text()) {
                 return failed(
                     ocf::UNKNOWN_ERROR,
@@ -196,11 +200,12 @@ fn monitor(settings: &Settings, file: &Path) -> i32 {
     if interval.is_zero() {
         return ocf::OK;
     }
-    let state =
-        State::parse(&text).unwrap_or(State { is_good: !settings.is_bad_at_first, others: 0 });
+    let state = State::parse(&text)
+        .unwrap_or(State { is_good: !settings.starts_as_failed, opposite_count: 0 });
     // The command must finish before the monitor operation times out.
-    let most = meta("timeout").map_or(interval, |time| time.saturating_sub(MARGIN).max(time / 2));
-    let timeout = settings.timeout.unwrap_or(interval).min(most);
+    let timeout_max =
+        meta("timeout").map_or(interval, |time| time.saturating_sub(MARGIN).max(time / 2));
+    let timeout = settings.timeout.unwrap_or(interval).min(timeout_max);
     let answer =
         shell::run(&settings.command, settings.user.as_deref(), Some(timeout), Stdio::null);
     let is_good = matches!(answer, Ok(Completion::Ended(0)));
@@ -226,7 +231,7 @@ mod tests {
 
     #[test]
     fn consecutive_results_change_the_attribute() {
-        let mut state = State { is_good: true, others: 0 };
+        let mut state = State { is_good: true, opposite_count: 0 };
         let mut seen = String::new();
         for answer in "0100110111".chars() {
             state = state.after(answer == '1', 2, 3);

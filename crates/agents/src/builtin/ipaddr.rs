@@ -181,8 +181,8 @@ fn start(settings: &Settings) -> io::Result<i32> {
             other => other?,
         }
     }
-    let choose_interface = present(&mut socket, settings)?;
-    let Some(address) = choose_interface.first() else { return Ok(ocf::UNKNOWN_ERROR) };
+    let added = present(&mut socket, settings)?;
+    let Some(address) = added.first() else { return Ok(ocf::UNKNOWN_ERROR) };
     let mac = interfaces
         .iter()
         .find(|interface| interface.index == address.interface)

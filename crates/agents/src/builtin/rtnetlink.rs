@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn the_kernel_lists_what_this_host_has() {
+    fn interfaces_and_addresses_are_listed() {
         let mut socket = Rtnetlink::open().unwrap();
         let interfaces = socket.interfaces().unwrap();
         assert!(interfaces.iter().any(|interface| interface.name == "lo"), "{interfaces:?}");

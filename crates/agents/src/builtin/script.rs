@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_active_between_start_and_stop() {
+    fn the_resource_is_active_between_start_and_stop() {
         let folder = std::env::temp_dir().join(format!("quorate-script-{}", std::process::id()));
         fs::create_dir_all(&folder).unwrap();
         let (marker, log) = (folder.join("mark"), folder.join("log"));

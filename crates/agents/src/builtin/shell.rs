@@ -62,7 +62,7 @@ pub(super) fn run(
             Ok(Some(ended)) => return Ok(Completion::Ended(status(ended))),
             Ok(None) if begun.elapsed() < timeout => thread::sleep(POLL_INTERVAL),
             Ok(None) => {
-                end(&mut child);
+                kill_group(&mut child);
                 return Ok(Completion::TimedOut);
             }
             Err(error) => return Err(error.to_string()),
@@ -84,7 +84,7 @@ fn status(ended: std::process::ExitStatus) -> i32 {
 }
 
 /// Kills the command's process group.
-fn end(child: &mut Child) {
+fn kill_group(child: &mut Child) {
     if let Some(group) = i32::try_from(child.id()).ok().and_then(Pid::from_raw) {
         let _ = kill_process_group(group, Signal::KILL);
     }
