@@ -148,14 +148,14 @@ impl Message {
 
     /// The total length of a message, from its first 16 bytes; `None` if they are invalid.
     pub fn length(head: &[u8; 16]) -> Option<usize> {
-        let big = match head[0] {
+        let big_endian = match head[0] {
             b'l' => false,
             b'B' => true,
             _ => return None,
         };
         let number = |at: usize| {
             let word = [head[at], head[at + 1], head[at + 2], head[at + 3]];
-            if big { u32::from_be_bytes(word) } else { u32::from_le_bytes(word) }
+            if big_endian { u32::from_be_bytes(word) } else { u32::from_le_bytes(word) }
         };
         let (body, fields) = (number(4) as usize, number(12) as usize);
         let total = 16usize.checked_add(fields)?.next_multiple_of(8).checked_add(body)?;
@@ -172,7 +172,7 @@ impl Message {
             4 => Kind::Signal,
             _ => return None,
         };
-        let mut reader = Reader { bytes, at: 4, big: *bytes.first()? == b'B' };
+        let mut reader = Reader { bytes, at: 4, big_endian: *bytes.first()? == b'B' };
         // Skip the body length.
         reader.u32()?;
         let mut message = Message { serial: reader.u32()?, ..Message::new(kind) };
@@ -274,7 +274,7 @@ impl Types<'_> {
 struct Reader<'a> {
     bytes: &'a [u8],
     at: usize,
-    big: bool,
+    big_endian: bool,
 }
 
 /// How deep values may be nested.
@@ -295,9 +295,9 @@ impl Reader<'_> {
 
     fn u32(&mut self) -> Option<u32> {
         self.align(4)?;
-        let big = self.big;
+        let big_endian = self.big_endian;
         let word: [u8; 4] = self.take(4)?.try_into().ok()?;
-        Some(if big { u32::from_be_bytes(word) } else { u32::from_le_bytes(word) })
+        Some(if big_endian { u32::from_be_bytes(word) } else { u32::from_le_bytes(word) })
     }
 
     fn text(&mut self, n: usize) -> Option<String> {
@@ -326,17 +326,22 @@ impl Reader<'_> {
             b'y' => Value::U32(u32::from(*self.take(1)?.first()?)),
             b'n' | b'q' => {
                 self.align(2)?;
-                let big = self.big;
+                let big_endian = self.big_endian;
                 let word: [u8; 2] = self.take(2)?.try_into().ok()?;
-                let number = if big { u16::from_be_bytes(word) } else { u16::from_le_bytes(word) };
+                let number =
+                    if big_endian { u16::from_be_bytes(word) } else { u16::from_le_bytes(word) };
                 Value::U32(u32::from(number))
             }
             b'b' | b'i' | b'u' | b'h' => Value::U32(self.u32()?),
             b'x' | b't' | b'd' => {
                 self.align(8)?;
-                let big = self.big;
+                let big_endian = self.big_endian;
                 let word: [u8; 8] = self.take(8)?.try_into().ok()?;
-                Value::U64(if big { u64::from_be_bytes(word) } else { u64::from_le_bytes(word) })
+                Value::U64(if big_endian {
+                    u64::from_be_bytes(word)
+                } else {
+                    u64::from_le_bytes(word)
+                })
             }
             b'v' => {
                 let n = usize::from(*self.take(1)?.first()?);
@@ -405,12 +410,12 @@ pub fn read_message(stream: &mut impl Read) -> io::Result<Option<Message>> {
         Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(None),
         Err(error) => return Err(error),
     }
-    let odd = || io::Error::new(io::ErrorKind::InvalidData, "no D-Bus message");
-    let length = Message::length(&head).ok_or_else(odd)?;
+    let invalid_message = || io::Error::new(io::ErrorKind::InvalidData, "no D-Bus message");
+    let length = Message::length(&head).ok_or_else(invalid_message)?;
     let mut bytes = head.to_vec();
     bytes.resize(length, 0);
     stream.read_exact(&mut bytes[head.len()..])?;
-    Message::decode(&bytes).map(Some).ok_or_else(odd)
+    Message::decode(&bytes).map(Some).ok_or_else(invalid_message)
 }
 
 #[derive(Debug, thiserror::Error)]
