@@ -309,7 +309,7 @@ pub fn read_event(event: &Element) -> Event {
     let text = |name: &str| event.get(name).unwrap_or("").to_owned();
     let number =
         |name: &str| event.get(name).and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
-    let small = |name: &str| u32::try_from(number(name)).unwrap_or(0);
+    let number_u32 = |name: &str| u32::try_from(number(name)).unwrap_or(0);
     let op = text("lrmd_op");
     if op != "lrmd_rsc_exec" {
         let resource = event.get("lrmd_rsc_id").map(str::to_owned);
@@ -320,16 +320,16 @@ pub fn read_event(event: &Element) -> Event {
         action: text("lrmd_rsc_action"),
         user_data: text("lrmd_rsc_userdata_str"),
         call_id: number("lrmd_callid") as i32,
-        interval_ms: small("lrmd_rsc_interval"),
-        timeout_ms: small("lrmd_timeout"),
-        start_delay_ms: small("lrmd_rsc_start_delay"),
+        interval_ms: number_u32("lrmd_rsc_interval"),
+        timeout_ms: number_u32("lrmd_timeout"),
+        start_delay_ms: number_u32("lrmd_rsc_start_delay"),
         rc: number("lrmd_exec_rc") as i32,
         status: number("lrmd_exec_op_status") as i32,
         is_deleted: number("lrmd_rsc_deleted") != 0,
         run_time: u64::try_from(number("lrmd_run_time")).unwrap_or(0),
         rc_change_time: u64::try_from(number("lrmd_rcchange_time")).unwrap_or(0),
-        exec_ms: small("lrmd_exec_time"),
-        queue_ms: small("lrmd_queue_time"),
+        exec_ms: number_u32("lrmd_exec_time"),
+        queue_ms: number_u32("lrmd_queue_time"),
         exit_reason: event.get("lrmd_rsc_exit_reason").map(str::to_owned),
         output: event.get("lrmd_rsc_output").map(str::to_owned),
         params: event.child("attributes").map(params_of).unwrap_or_default(),

@@ -12,7 +12,7 @@ use crate::frame::{MAX_TEXT, decompress, text_of};
 pub const HEADER_LEN: usize = 40;
 
 /// The magic number that starts a frame. It also shows the sender's byte order.
-const ENDIAN: u32 = 0xBADA_DBBD;
+const MAGIC: u32 = 0xBADA_DBBD;
 
 /// The version of the frame that we send.
 const VERSION: u32 = 1;
@@ -51,7 +51,7 @@ pub fn encode(id: u64, text: &str) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(HEADER_LEN + plain);
     let word = |number: usize| u32::try_from(number).unwrap_or(u32::MAX).to_ne_bytes();
     // Magic number, version, id, flags, then the four fields of `Header`.
-    bytes.extend_from_slice(&ENDIAN.to_ne_bytes());
+    bytes.extend_from_slice(&MAGIC.to_ne_bytes());
     bytes.extend_from_slice(&VERSION.to_ne_bytes());
     bytes.extend_from_slice(&id.to_ne_bytes());
     bytes.extend_from_slice(&0_u64.to_ne_bytes());
@@ -131,8 +131,8 @@ impl Decoder {
         // Check the magic number before the header is complete: a peer that uses another protocol
         // may already be waiting for a reply.
         if let Some(magic) = word(waiting, 0, false)
-            && magic != ENDIAN
-            && magic.swap_bytes() != ENDIAN
+            && magic != MAGIC
+            && magic.swap_bytes() != MAGIC
         {
             return Err(RemoteFrameError::Magic);
         }
@@ -173,8 +173,8 @@ fn word(bytes: &[u8], at: usize, swapped: bool) -> Option<u32> {
 fn read_header(head: &[u8]) -> Result<Header, RemoteFrameError> {
     let magic = word(head, 0, false).ok_or(RemoteFrameError::Header)?;
     let swapped = match magic {
-        ENDIAN => false,
-        other if other.swap_bytes() == ENDIAN => true,
+        MAGIC => false,
+        other if other.swap_bytes() == MAGIC => true,
         _ => return Err(RemoteFrameError::Magic),
     };
     let number = |at| word(head, at, swapped).map_or(0, |number| number as usize);

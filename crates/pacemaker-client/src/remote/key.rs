@@ -70,14 +70,14 @@ impl Key {
     }
 
     fn first<'a>(paths: impl Iterator<Item = &'a str>) -> Result<Key, KeyError> {
-        let mut wrong = Vec::new();
+        let mut errors = Vec::new();
         for path in paths {
             match Key::read(path) {
                 Ok(key) => return Ok(key),
-                Err(error) => wrong.push(format!("{path}: {error}")),
+                Err(error) => errors.push(format!("{path}: {error}")),
             }
         }
-        Err(KeyError(wrong.join("; ")))
+        Err(KeyError(errors.join("; ")))
     }
 }
 
