@@ -123,8 +123,9 @@ const SLOT_BITS: u32 = 10;
 /// to an arbitrary slot, which is harmless because the caller compares the name.
 const fn slot_of(name: &[u8], factor: u32) -> usize {
     let Some(last) = name.len().checked_sub(1) else { return 0 };
-    let traits = u32::from_le_bytes([name.len() as u8, name[0], name[name.len() / 3], name[last]]);
-    (traits.wrapping_mul(factor) >> (u32::BITS - SLOT_BITS)) as usize
+    let hash_input =
+        u32::from_le_bytes([name.len() as u8, name[0], name[name.len() / 3], name[last]]);
+    (hash_input.wrapping_mul(factor) >> (u32::BITS - SLOT_BITS)) as usize
 }
 
 /// A perfect hash: the first factor that gives each known name its own slot, and the resulting

@@ -182,7 +182,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn plain_tags_are_read_and_others_left() {
+    fn only_plain_tags_take_the_fast_path() {
         for (text, wanted) in [
             ("<a>", Some((false, 3, ""))),
             ("<a/> ", Some((true, 4, ""))),

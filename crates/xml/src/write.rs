@@ -177,7 +177,7 @@ mod tests {
     use crate::parse;
 
     #[test]
-    fn controls_are_references_or_numbers() {
+    fn control_characters_become_references_or_octal_escapes() {
         for (value, attr, text) in [
             ("a\tb\nc\rd", "a&#9;b&#10;c&#13;d", "a\tb\nc&#13;d"),
             ("\u{7f}\u{9b}2J\u{a0}", "&#127;&#155;2J\u{a0}", "&#127;&#155;2J\u{a0}"),

@@ -14,7 +14,7 @@ pub(super) fn call(
     args: Vec<Item>,
     context: Context,
 ) -> Result<Item> {
-    let own = || Item::Nodes(vec![context.node]);
+    let context_node = || Item::Nodes(vec![context.node]);
     let mut args = args.into_iter();
     let mut next = || args.next();
     Ok(match function {
@@ -23,16 +23,16 @@ pub(super) fn call(
         Function::Count => Item::Number(nodes_of(next())?.len() as f64),
         Function::Id => id(eval, next())?,
         Function::LocalName | Function::Name => {
-            let nodes = nodes_of(Some(next().unwrap_or_else(own)))?;
+            let nodes = nodes_of(Some(next().unwrap_or_else(context_node)))?;
             let name = nodes.first().map_or("", |node| name_of(eval, *node));
             let local = name.rsplit_once(':').map_or(name, |(_, local)| local);
             Item::Text(if function == Function::Name { name } else { local }.to_owned())
         }
         Function::NamespaceUri => {
-            nodes_of(Some(next().unwrap_or_else(own)))?;
+            nodes_of(Some(next().unwrap_or_else(context_node)))?;
             Item::Text(String::new())
         }
-        Function::String => Item::Text(eval.text(&next().unwrap_or_else(own))?),
+        Function::String => Item::Text(eval.text(&next().unwrap_or_else(context_node))?),
         Function::Concat => {
             let mut joined = String::new();
             for arg in args {
@@ -42,32 +42,32 @@ pub(super) fn call(
             Item::Text(joined)
         }
         Function::StartsWith => {
-            let (a, b) = two(eval, next(), next())?;
+            let (a, b) = two_texts(eval, next(), next())?;
             Item::Bool(a.starts_with(&b))
         }
         Function::Contains => {
-            let (a, b) = two(eval, next(), next())?;
+            let (a, b) = two_texts(eval, next(), next())?;
             Item::Bool(a.contains(&b))
         }
         Function::SubstringBefore => {
-            let (a, b) = two(eval, next(), next())?;
+            let (a, b) = two_texts(eval, next(), next())?;
             Item::Text(a.split_once(&b).map_or_else(String::new, |(before, _)| before.to_owned()))
         }
         Function::SubstringAfter => {
-            let (a, b) = two(eval, next(), next())?;
+            let (a, b) = two_texts(eval, next(), next())?;
             Item::Text(a.split_once(&b).map_or_else(String::new, |(_, after)| after.to_owned()))
         }
         Function::Substring => substring(eval, next(), next(), next())?,
         Function::StringLength => {
-            Item::Number(eval.text(&next().unwrap_or_else(own))?.chars().count() as f64)
+            Item::Number(eval.text(&next().unwrap_or_else(context_node))?.chars().count() as f64)
         }
         Function::NormalizeSpace => {
-            let text = eval.text(&next().unwrap_or_else(own))?;
+            let text = eval.text(&next().unwrap_or_else(context_node))?;
             let words = text.split([' ', '\t', '\n', '\r']).filter(|word| !word.is_empty());
             Item::Text(words.collect::<Vec<_>>().join(" "))
         }
         Function::Translate => {
-            let (text, from) = two(eval, next(), next())?;
+            let (text, from) = two_texts(eval, next(), next())?;
             let to: Vec<char> = text_of(eval, next())?.chars().collect();
             let from: Vec<char> = from.chars().collect();
             eval.spend(text.len().saturating_mul(1 + from.len() / 8))?;
@@ -85,7 +85,7 @@ pub(super) fn call(
             let wanted = text_of(eval, next())?;
             Item::Bool(lang(eval, context.node, &wanted))
         }
-        Function::Number => Item::Number(eval.number(&next().unwrap_or_else(own))?),
+        Function::Number => Item::Number(eval.number(&next().unwrap_or_else(context_node))?),
         Function::Sum => {
             let mut sum = 0.0;
             for node in nodes_of(next())? {
@@ -114,7 +114,7 @@ fn number_of(eval: &mut Eval<'_>, item: Option<Item>) -> Result<f64> {
     item.map_or(Ok(f64::NAN), |item| eval.number(&item))
 }
 
-fn two(eval: &mut Eval<'_>, a: Option<Item>, b: Option<Item>) -> Result<(String, String)> {
+fn two_texts(eval: &mut Eval<'_>, a: Option<Item>, b: Option<Item>) -> Result<(String, String)> {
     Ok((text_of(eval, a)?, text_of(eval, b)?))
 }
 
