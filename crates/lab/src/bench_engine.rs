@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 use crate::bench::{Side, bare_tree, median, number, show};
 use crate::lab::{Lab, address, name, wait_until};
 
-/// The token timeout. Rings of more than [`MANY`] nodes use five times this value.
+/// The token timeout. Rings of more than [`SMALL_RING_MAX`] nodes use five times this value.
 const TOKEN: Duration = Duration::from_millis(1000);
 /// Argument that runs the clients without real-time priority.
 const ORDINARY: &str = "ordinary";
@@ -28,7 +28,7 @@ const ORDINARY: &str = "ordinary";
 const LATENCY: &str = "latency";
 /// The largest ring that does not saturate the machine. Larger rings get a longer token timeout,
 /// and their latency is measured one side at a time.
-const MANY: usize = 4;
+const SMALL_RING_MAX: usize = 4;
 /// Throughput tests: message size in bytes, label, and the limit on messages in flight.
 const LOADS: [(usize, &str, &str); 4] = [
     (64, "64 B", "1000"),
@@ -69,7 +69,7 @@ impl Transport {
             Transport::Knet => "knet\n  crypto_cipher: none\n  crypto_hash: none",
             Transport::Encrypted => "knet\n  crypto_cipher: aes256\n  crypto_hash: sha256",
         };
-        let token = TOKEN.as_millis() as usize * if nodes > MANY { 5 } else { 1 };
+        let token = TOKEN.as_millis() as usize * if nodes > SMALL_RING_MAX { 5 } else { 1 };
         format!(
             "totem {{\n  version: 2\n  cluster_name: bench\n  transport: {transport}\n  token: {token}\n  \
              token_coefficient: 0\n}}\nnodelist {{\n{list}}}\nquorum {{\n  provider: \
@@ -156,12 +156,12 @@ struct Plan {
 /// Whether this is a valid argument for [`run`].
 pub(crate) fn is_known(word: &str) -> bool {
     ["full", ORDINARY, LATENCY].contains(&word)
-        || chosen(word).is_some()
+        || parse_ring(word).is_some()
         || word.parse::<usize>().is_ok_and(|rounds| rounds > 0)
 }
 
 /// The ring that a word like `udpu:8`, `knet:3` or `aes:2` names.
-fn chosen(word: &str) -> Option<Plan> {
+fn parse_ring(word: &str) -> Option<Plan> {
     let (wire, nodes) = word.split_once(':')?;
     let wire = match wire {
         "udpu" => Transport::Udpu,
@@ -191,15 +191,15 @@ fn plans(is_full: bool) -> Vec<Plan> {
 /// (`udpu:8 aes:3`), a number of rounds, `ordinary` and `latency`.
 pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
     let is_full = args.iter().any(|word| word == "full");
-    let mut plans: Vec<Plan> = args.iter().filter_map(|word| chosen(word)).collect();
-    let mut growth: Vec<usize> = Vec::new();
+    let mut plans: Vec<Plan> = args.iter().filter_map(|word| parse_ring(word)).collect();
+    let mut scaling: Vec<usize> = Vec::new();
     if plans.is_empty() {
         plans = self::plans(is_full);
-        growth = if is_full { vec![4, 16, 32] } else { vec![4, 16] };
+        scaling = if is_full { vec![4, 16, 32] } else { vec![4, 16] };
     }
     let only_latency = args.iter().any(|word| word == LATENCY);
     if only_latency {
-        growth.clear();
+        scaling.clear();
     }
     let rounds: usize = args.iter().find_map(|word| word.parse().ok()).unwrap_or(1);
     let sides: &[Side] = if Path::new("/usr/sbin/corosync").exists() {
@@ -209,7 +209,7 @@ pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
         &[Side::Ours]
     };
     let hosts = |plan: &Plan| plan.nodes * sides.len();
-    let sizes = plans.iter().map(hosts).chain(growth.iter().copied());
+    let sizes = plans.iter().map(hosts).chain(scaling.iter().copied());
     let largest = sizes.max().unwrap_or(1);
     let lab = Lab::new(largest, tree, &Transport::Udpu.conf(0, 1))?;
     let bare = bare_tree(&lab, tree)?;
@@ -245,17 +245,17 @@ pub(crate) fn run(tree: &Path, args: &[String]) -> io::Result<bool> {
                 }
             }
         }
-        for &count in &growth {
+        for &count in &scaling {
             for side in sides {
                 eprintln!("round {round}: growth, {}, {side:?}", nodes(count));
                 bench.side = *side;
-                if let Err(error) = bench.growth(count) {
+                if let Err(error) = bench.scaling(count) {
                     eprintln!("  given up: {error}");
                 }
             }
         }
     }
-    bench.off()?;
+    bench.power_off_all()?;
     for table in [&bench.throughput, &bench.latency, &bench.other] {
         table.print();
     }
@@ -276,14 +276,14 @@ fn outputs(children: Vec<Child>) -> io::Result<Vec<String>> {
 }
 
 impl Bench<'_> {
-    fn off(&mut self) -> io::Result<()> {
+    fn power_off_all(&mut self) -> io::Result<()> {
         (1..=self.lab.hosts().len()).try_for_each(|n| self.lab.power_off(n))
     }
 
     /// Powers all hosts off and starts a new ring. Returns the time until its first host is quorate
     /// with all members.
     fn form(&mut self, wire: Transport, count: usize) -> io::Result<Duration> {
-        self.off()?;
+        self.power_off_all()?;
         self.skipped = 0;
         self.add_ring(wire, count)
     }
@@ -304,12 +304,12 @@ impl Bench<'_> {
         for n in hosts {
             self.lab.start_engine(n)?;
         }
-        self.members(count, 60)?;
+        self.wait_for_members(count, 60)?;
         Ok(begun.elapsed())
     }
 
     /// Waits until the first host sees `count` members.
-    fn members(&self, count: usize, seconds: u64) -> io::Result<()> {
+    fn wait_for_members(&self, count: usize, seconds: u64) -> io::Result<()> {
         let sees_all = || {
             self.lab.sh(self.skipped + 1, "corosync-quorumtool -s").is_ok_and(|output| {
                 let has = |key: &str, value: &str| {
@@ -344,7 +344,7 @@ impl Bench<'_> {
             if let Some(pss) = self.memory() {
                 self.note(&format!("the same after all floods, MB: {at}"), pss);
             }
-            self.lose_one(&at, count)?;
+            self.measure_node_loss(&at, count)?;
         }
         Ok(())
     }
@@ -353,7 +353,7 @@ impl Bench<'_> {
     fn latency(&mut self, plan: &Plan, sides: &[Side], turns: usize) -> io::Result<()> {
         let (wire, count) = (plan.wire, plan.nodes);
         let at = format!("{}, {}", wire.text(), nodes(count));
-        self.off()?;
+        self.power_off_all()?;
         for side in sides {
             self.select_side(*side, count);
             self.add_ring(wire, count)?;
@@ -367,7 +367,7 @@ impl Bench<'_> {
         for turn in 0..turns {
             for (senders, words, label) in &measures {
                 // The clients of a large ring saturate the machine, so they run alone.
-                if count <= MANY {
+                if count <= SMALL_RING_MAX {
                     self.latency_of(sides, label, count, *senders, words)?;
                 } else {
                     // Alternate which side runs first.
@@ -396,7 +396,7 @@ impl Bench<'_> {
         let mut running = Vec::new();
         for (n, side) in (1..).zip(sides) {
             self.select_side(*side, count);
-            let spent = self.spent(count);
+            let spent = self.cpu_sample(count);
             let turn = format!("{n}/{}", sides.len());
             let words = [words, &["-t", &turn, "-d", &seconds]].concat();
             running.push((spent, self.start_load(count, senders, 64, &words)?));
@@ -404,7 +404,7 @@ impl Bench<'_> {
         for (side, (spent, children)) in sides.iter().zip(running) {
             self.select_side(*side, count);
             self.note_latency(label, children)?;
-            self.note_share(label, count, spent);
+            self.note_cpu_usage(label, count, spent);
         }
         Ok(())
     }
@@ -430,10 +430,11 @@ impl Bench<'_> {
     /// Measures throughput while all nodes send, each with at most `window` messages in flight ("0"
     /// is unlimited).
     fn flood(&mut self, label: &str, count: usize, size: usize, window: &str) {
-        let before = self.engine_seconds(count);
+        let before = self.engine_cpu_seconds(count);
         let running = self.start_load(count, count, size, &["-w", window]);
         let output = running.and_then(outputs).unwrap_or_default();
-        let spent = self.engine_seconds(count).zip(before).map(|(after, before)| after - before);
+        let spent =
+            self.engine_cpu_seconds(count).zip(before).map(|(after, before)| after - before);
         let sum: f64 = output.iter().filter_map(|text| number(text, "delivered")).sum();
         // Members deliver at different rates; report the lowest.
         let rates: Option<Vec<f64>> =
@@ -519,21 +520,23 @@ impl Bench<'_> {
     }
 
     /// CPU time of all engine threads on all hosts so far.
-    fn engine_seconds(&self, count: usize) -> Option<f64> {
+    fn engine_cpu_seconds(&self, count: usize) -> Option<f64> {
         const LINE: &str = "cat /proc/$(pgrep -xo corosync)/task/*/schedstat | \
                             awk '{s += $1} END {print s}'";
         let of = |n| self.lab.sh(self.skipped + n, LINE).ok()?.text.trim().parse::<f64>().ok();
         (1..=count).map(of).sum::<Option<f64>>().map(|nanos| nanos / 1e9)
     }
 
-    /// [`engine_seconds`](Self::engine_seconds) and the time, for [`note_share`](Self::note_share).
-    fn spent(&self, count: usize) -> Option<(f64, Instant)> {
-        self.engine_seconds(count).zip(Some(Instant::now()))
+    /// [`Self::engine_cpu_seconds`] and the current time, for [`Self::note_cpu_usage`].
+    fn cpu_sample(&self, count: usize) -> Option<(f64, Instant)> {
+        self.engine_cpu_seconds(count).zip(Some(Instant::now()))
     }
 
     /// Records each engine's CPU usage since an earlier sample.
-    fn note_share(&mut self, what: &str, count: usize, since: Option<(f64, Instant)>) {
-        let Some(((before, begun), (after, end))) = since.zip(self.spent(count)) else { return };
+    fn note_cpu_usage(&mut self, what: &str, count: usize, since: Option<(f64, Instant)>) {
+        let Some(((before, begun), (after, end))) = since.zip(self.cpu_sample(count)) else {
+            return;
+        };
         let share = (after - before) / end.duration_since(begun).as_secs_f64() / count as f64;
         self.note(&format!("% of a core for each engine: {what}"), share * 100.0);
     }
@@ -546,10 +549,10 @@ impl Bench<'_> {
     }
 
     /// Powers the last host off and measures the time until the others form a new ring.
-    fn lose_one(&mut self, at: &str, count: usize) -> io::Result<()> {
+    fn measure_node_loss(&mut self, at: &str, count: usize) -> io::Result<()> {
         let cut = Instant::now();
         self.lab.power_off(count)?;
-        self.members(count - 1, 30)?;
+        self.wait_for_members(count - 1, 30)?;
         let beyond = cut.elapsed().saturating_sub(TOKEN);
         self.note(
             &format!(
@@ -561,14 +564,14 @@ impl Bench<'_> {
     }
 
     /// Measures the cost per node of a larger ring.
-    fn growth(&mut self, count: usize) -> io::Result<()> {
+    fn scaling(&mut self, count: usize) -> io::Result<()> {
         let took = self.form(Transport::Udpu, count)?;
         let at = format!("{} (udpu)", nodes(count));
         self.note(&format!("scaling: start to quorum, s: {at}"), took.as_secs_f64());
         std::thread::sleep(Duration::from_secs(3));
-        let spent = self.spent(count);
+        let spent = self.cpu_sample(count);
         std::thread::sleep(Duration::from_secs(4));
-        self.note_share(&format!("scaling: idle, {at}"), count, spent);
+        self.note_cpu_usage(&format!("scaling: idle, {at}"), count, spent);
         if let Some(pss) = self.memory() {
             self.note(&format!("scaling: memory of an engine (PSS), MB: {at}"), pss);
         }
@@ -592,10 +595,12 @@ mod tests {
         for nodes in [1, 2, 3, 8] {
             assert!(quick.iter().any(|plan| plan.nodes == nodes));
         }
-        let one = chosen("aes:5").expect("a ring");
+        let one = parse_ring("aes:5").expect("a ring");
         assert!(one.wire == Transport::Encrypted && one.nodes == 5);
         assert!(
-            ["aes", "aes:0", "aes:33", "tcp:3", "3", "full"].iter().all(|w| chosen(w).is_none())
+            ["aes", "aes:0", "aes:33", "tcp:3", "3", "full"]
+                .iter()
+                .all(|w| parse_ring(w).is_none())
         );
         assert!(Transport::Encrypted.conf(0, 2).contains("crypto_cipher: aes256"));
         assert!(Transport::Udpu.conf(0, 8).contains("token: 5000"));

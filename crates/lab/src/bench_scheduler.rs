@@ -131,9 +131,9 @@ fn measure(sizes: &[(usize, usize)], timeout: Duration) -> io::Result<()> {
             let own = std::env::current_exe()?;
             let library = in_a_child(&own, *resources, *nodes, name, &file)?;
             let ours = best_of(3, &own, &file, timeout)?;
-            let is_there = Path::new(DEBIAN).exists();
+            let has_debian = Path::new(DEBIAN).exists();
             let debian =
-                if is_there { Some(one_run(Path::new(DEBIAN), &file, timeout)?) } else { None };
+                if has_debian { Some(one_run(Path::new(DEBIAN), &file, timeout)?) } else { None };
             let user = |cost: Cost| cost.user;
             let peak = |cost: Cost| cost.peak_mb;
             let theirs = |get, digits| debian.map_or("–".into(), |run| run.show(get, digits));
@@ -141,10 +141,10 @@ fn measure(sizes: &[(usize, usize)], timeout: Duration) -> io::Result<()> {
                 "| {resources} × {nodes} | {name} | {library:.3} | {} | {} | {} | {} | {} | {} |",
                 ours.show(user, 3),
                 theirs(user, 3),
-                times(debian, ours, user),
+                ratio(debian, ours, user),
                 ours.show(peak, 0),
                 theirs(peak, 0),
-                times(debian, ours, peak),
+                ratio(debian, ours, peak),
             );
         }
     }
@@ -152,7 +152,7 @@ fn measure(sizes: &[(usize, usize)], timeout: Duration) -> io::Result<()> {
 }
 
 /// The ratio of Debian's cost to ours, if both are known.
-fn times(theirs: Option<Run>, ours: Run, get: fn(Cost) -> f64) -> String {
+fn ratio(theirs: Option<Run>, ours: Run, get: fn(Cost) -> f64) -> String {
     match (theirs, ours) {
         // The time is below the clock's resolution.
         (_, Run::Done(ours)) if get(ours) <= 0.0 => "–".to_owned(),

@@ -50,11 +50,11 @@ pub fn connect(one: u32, other: u32, impairment: Arc<Impairment>, seed: u64) -> 
 }
 
 fn open(interface: u32) -> io::Result<OwnedFd> {
-    let every = u16::to_be(libc::ETH_P_ALL as u16);
+    let all_protocols = u16::to_be(libc::ETH_P_ALL as u16);
     let kind = libc::SOCK_RAW | libc::SOCK_CLOEXEC | libc::SOCK_NONBLOCK;
     // SAFETY: plain system call; the descriptor is new and ours.
     let socket = unsafe {
-        let raw = libc::socket(libc::AF_PACKET, kind, i32::from(every));
+        let raw = libc::socket(libc::AF_PACKET, kind, i32::from(all_protocols));
         if raw < 0 {
             return Err(io::Error::last_os_error());
         }
@@ -69,7 +69,7 @@ fn open(interface: u32) -> io::Result<OwnedFd> {
     // SAFETY: all zeros is a value of this structure of integers.
     let mut address: libc::sockaddr_ll = unsafe { std::mem::zeroed() };
     address.sll_family = libc::AF_PACKET as u16;
-    address.sll_protocol = every;
+    address.sll_protocol = all_protocols;
     address.sll_ifindex =
         i32::try_from(interface).map_err(|_| io::Error::from(io::ErrorKind::InvalidInput))?;
     // SAFETY: the pointer is to a live sockaddr_ll of the size that is given.
@@ -116,7 +116,7 @@ fn raise_priority() {
 fn forward(ends: &[OwnedFd; 2], impairment: &Impairment, seed: u64) {
     raise_priority();
     let mut numbers = Xorshift(seed | 1);
-    let mut rng = move |sides: u32| ((numbers.next() >> 32) as u32) % sides.max(1);
+    let mut rng = move |bound: u32| ((numbers.next() >> 32) as u32) % bound.max(1);
     let mut waiting = Waiting::new();
     let mut frames = 0u64;
     let mut buffer = vec![0u8; FRAME_MAX];

@@ -52,13 +52,13 @@ impl Client {
     pub fn start(address: Ipv4Addr, port: u16) -> Client {
         let samples = Arc::new(Mutex::new(Vec::new()));
         let stop = Arc::new(AtomicBool::new(false));
-        let (theirs, flag) = (Arc::clone(&samples), Arc::clone(&stop));
+        let (thread_samples, flag) = (Arc::clone(&samples), Arc::clone(&stop));
         let thread = std::thread::spawn(move || {
             while !flag.load(Ordering::Relaxed) {
                 let begun = Instant::now();
                 let page = get(address, port).ok();
                 let sample = Sample { at: Instant::now(), page };
-                if let Ok(mut samples) = theirs.lock() {
+                if let Ok(mut samples) = thread_samples.lock() {
                     samples.push(sample);
                 }
                 std::thread::sleep(INTERVAL.saturating_sub(begun.elapsed()));

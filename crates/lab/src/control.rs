@@ -139,7 +139,7 @@ pub(crate) fn acceptance(args: &[String]) -> i32 {
         names.extend(acceptance::scenarios().map(|(name, _)| name.to_owned()));
     }
     match acceptance::jobs::run(names, jobs) {
-        Ok(well) => i32::from(!well),
+        Ok(passed) => i32::from(!passed),
         Err(error) => report_error("acceptance", &error),
     }
 }
@@ -258,7 +258,7 @@ fn run_sandboxed(what: &str, args: &[String]) -> i32 {
 /// [`KEPT`].
 fn run(what: &str, args: &[String], keep: bool, holder: &str) -> i32 {
     // The host names would collide with those of the running lab.
-    if keep && !kept("lab-director").is_empty() {
+    if keep && !find_processes("lab-director").is_empty() {
         eprintln!(
             "quorate {what}: a lab is up already (`quorate lab hosts`); end it first: quorate lab stop"
         );
@@ -376,7 +376,7 @@ pub(crate) fn director(args: &[String]) -> i32 {
         _ => acceptance::run(tree, rest),
     };
     let code = match &result {
-        Ok(well) => i32::from(!well),
+        Ok(passed) => i32::from(!passed),
         Err(error) => report_error(what, error),
     };
     if stay == "keep" && code == 0 {
@@ -504,15 +504,15 @@ pub(crate) fn lab(args: &[String]) -> i32 {
             run_lab("up", &rest[1..], true, is_plain)
         }
         ["hosts"] => {
-            for (pid, name) in kept_hosts() {
+            for (pid, name) in running_hosts() {
                 println!("{name}\t{pid}");
             }
             0
         }
         ["enter", host, ref command @ ..] => {
             let found = match host {
-                "client" => kept("lab-director").into_iter().next().map(|(pid, _)| pid),
-                _ => kept_hosts().into_iter().find(|(_, name)| name == host).map(|(pid, _)| pid),
+                "client" => find_processes("lab-director").into_iter().next().map(|(pid, _)| pid),
+                _ => running_hosts().into_iter().find(|(_, name)| name == host).map(|(pid, _)| pid),
             };
             let Some(pid) = found else {
                 eprintln!("quorate lab: no host `{host}` here; `quorate lab hosts` lists them");
@@ -525,7 +525,7 @@ pub(crate) fn lab(args: &[String]) -> i32 {
             exec(&[&["lab-exec".to_owned(), pid.to_string()][..], &command[..]].concat())
         }
         ["stop"] => {
-            let directors = kept("lab-director");
+            let directors = find_processes("lab-director");
             for (pid, _) in &directors {
                 let killed = sandbox::pidfd(*pid).and_then(|process| {
                     Ok(rustix::process::pidfd_send_signal(&process, Signal::KILL)?)
@@ -536,8 +536,8 @@ pub(crate) fn lab(args: &[String]) -> i32 {
             }
             // The kernel kills the remaining processes asynchronously.
             let are_gone = || {
-                let left = ["lab-director", "lab-guardian"].into_iter().flat_map(kept);
-                left.chain(kept_hosts()).next().is_none()
+                let left = ["lab-director", "lab-guardian"].into_iter().flat_map(find_processes);
+                left.chain(running_hosts()).next().is_none()
             };
             if wait_until(STOP_TIMEOUT, are_gone).is_none() {
                 eprintln!(
@@ -556,13 +556,13 @@ pub(crate) fn lab(args: &[String]) -> i32 {
 }
 
 /// The PID and name of each running host.
-fn kept_hosts() -> Vec<(u32, String)> {
-    [kept("lab-init"), kept("lab-node")].concat()
+fn running_hosts() -> Vec<(u32, String)> {
+    [find_processes("lab-init"), find_processes("lab-node")].concat()
 }
 
 /// Finds the processes that run the subcommand `word`, and returns the PID and first argument of
 /// each.
-fn kept(word: &str) -> Vec<(u32, String)> {
+fn find_processes(word: &str) -> Vec<(u32, String)> {
     let Ok(entries) = fs::read_dir("/proc") else { return Vec::new() };
     let mut found = Vec::new();
     for entry in entries.flatten() {

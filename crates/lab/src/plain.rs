@@ -164,7 +164,7 @@ pub(crate) fn power_on(plan: &Plan) -> io::Result<u32> {
     fs::create_dir_all(root.join("dev/shm"))?;
     fs::create_dir_all(root.join("run/lock"))?;
     symlink(&plan.shared, root.join("run/lab"))?;
-    programs(plan)?;
+    populate_usr(plan)?;
     let mut first = reexec("lab-node");
     first.arg(&plan.name).env_clear().envs(environment(plan)).current_dir(root);
     first.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
@@ -199,7 +199,7 @@ fn environment(plan: &Plan) -> Vec<(&'static str, String)> {
 }
 
 /// Wrapper that makes `uname -n` and `hostname` print the host's name.
-const NAME: &str = "#!/bin/sh\ncase ${0##*/}:$* in\nhostname: | hostname:-s | uname:-n) \
+const UNAME: &str = "#!/bin/sh\ncase ${0##*/}:$* in\nhostname: | hostname:-s | uname:-n) \
                     exec cat \"$QUORATE_ROOT/etc/hostname\" ;;\nesac\nname=${0##*/}\n\
                     PATH=/usr/bin:/bin exec \"$name\" \"$@\"\n";
 
@@ -250,9 +250,10 @@ const BLOCKED_COMMANDS: [&str; 6] =
 
 /// Populates a host's `/usr` with the wrappers and with links to the agents of the tree and the
 /// machine.
-fn programs(plan: &Plan) -> io::Result<()> {
+fn populate_usr(plan: &Plan) -> io::Result<()> {
     let own = plan.own_usr();
-    for (name, text) in [("uname", NAME), ("hostname", NAME), ("pgrep", PGREP), ("pidof", PIDOF)] {
+    for (name, text) in [("uname", UNAME), ("hostname", UNAME), ("pgrep", PGREP), ("pidof", PIDOF)]
+    {
         write_executable(&own.join("bin").join(name), text)?;
     }
     for name in BLOCKED_COMMANDS {

@@ -30,7 +30,7 @@ const UNREACHABLE: i32 = 255;
 const WITH_ARGUMENT: &str = "oplicFbEJDLRSWPm";
 
 /// Returns the exit status, or prints the error and returns [`UNREACHABLE`].
-fn ended(what: &str, result: io::Result<i32>) -> i32 {
+fn exit_status(what: &str, result: io::Result<i32>) -> i32 {
     result.unwrap_or_else(|error| {
         eprintln!("{what}: {error}");
         UNREACHABLE
@@ -39,7 +39,7 @@ fn ended(what: &str, result: io::Result<i32>) -> i32 {
 
 /// `quorate lab-sshd`: serves until it is killed.
 pub(crate) fn server(_: &[String]) -> i32 {
-    ended("lab-sshd", serve())
+    exit_status("lab-sshd", serve())
 }
 
 fn serve() -> io::Result<i32> {
@@ -156,7 +156,10 @@ pub(crate) fn ssh(args: &[String]) -> i32 {
         eprintln!("usage: quorate lab-ssh [options] HOST COMMAND...");
         return UNREACHABLE;
     };
-    ended(&format!("ssh: connect to host {host}"), call(host, &command.join(" "), io::stdin()))
+    exit_status(
+        &format!("ssh: connect to host {host}"),
+        call(host, &command.join(" "), io::stdin()),
+    )
 }
 
 /// Runs a command on a host with this input, and relays its output.
@@ -216,7 +219,7 @@ pub(crate) fn scp(args: &[String]) -> i32 {
         eprintln!("usage: quorate lab-scp [options] FILE... HOST:DIRECTORY");
         return UNREACHABLE;
     };
-    ended(&format!("scp: {host}"), copy(files, host, dir))
+    exit_status(&format!("scp: {host}"), copy(files, host, dir))
 }
 
 fn copy(files: &[&str], host: &str, dir: &str) -> io::Result<i32> {
@@ -231,8 +234,8 @@ fn copy(files: &[&str], host: &str, dir: &str) -> io::Result<i32> {
     }
     let mut child = tar.spawn()?;
     let Some(archive) = child.stdout.take() else { return Err(io::Error::other("no archive")) };
-    let there = call(host, &format!("tar -x -p -f - -C '{dir}'"), archive)?;
-    Ok(if there == 0 { code(child.wait()?) } else { there })
+    let remote_status = call(host, &format!("tar -x -p -f - -C '{dir}'"), archive)?;
+    Ok(if remote_status == 0 { code(child.wait()?) } else { remote_status })
 }
 
 #[cfg(test)]

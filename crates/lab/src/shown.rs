@@ -80,9 +80,9 @@ fn prompt(line: &str) -> Option<Prompt<'_>> {
 pub fn difference(shown: &[String], printed: &str) -> Option<String> {
     let wanted: Vec<String> = shown.iter().map(|line| normalize(line)).collect();
     let printed: Vec<&str> = printed.lines().collect();
-    let shapes: Vec<String> = printed.iter().map(|line| normalize(line)).collect();
-    let end = shapes.iter().rposition(|line| !line.is_empty()).map_or(0, |last| last + 1);
-    let reached = furthest(&wanted, &shapes[..end]);
+    let normalized: Vec<String> = printed.iter().map(|line| normalize(line)).collect();
+    let end = normalized.iter().rposition(|line| !line.is_empty()).map_or(0, |last| last + 1);
+    let reached = furthest(&wanted, &normalized[..end]);
     let Reached::Line(shown_line, printed_line) = reached else { return None };
     let describe =
         |line: Option<&str>| line.map_or("nothing more".to_owned(), |line| format!("`{line}`"));
@@ -101,35 +101,36 @@ enum Reached {
     Line(usize, usize),
 }
 
-/// Matches expected lines against actual lines. `is_open[j]` is true if the expected lines so far
-/// can match the first `j` actual lines.
+/// Matches expected lines against actual lines. `is_reachable[j]` is true if the expected lines so
+/// far can match the first `j` actual lines.
 fn furthest(shown: &[String], printed: &[String]) -> Reached {
-    let mut is_open = vec![false; printed.len() + 1];
-    is_open[0] = true;
+    let mut is_reachable = vec![false; printed.len() + 1];
+    is_reachable[0] = true;
     for (at, line) in shown.iter().enumerate() {
         let mut next = vec![false; printed.len() + 1];
         if line.trim_start() == "…" {
-            let first = is_open.iter().position(|open| *open).unwrap_or(printed.len());
+            let first =
+                is_reachable.iter().position(|reachable| *reachable).unwrap_or(printed.len());
             next[first..].fill(true);
         } else {
             for (number, output) in printed.iter().enumerate() {
-                next[number + 1] = is_open[number] && is_like(output, line);
+                next[number + 1] = is_reachable[number] && matches_pattern(output, line);
             }
         }
         if !next.contains(&true) {
-            let last = is_open.iter().position(|open| *open).unwrap_or(0);
+            let last = is_reachable.iter().position(|reachable| *reachable).unwrap_or(0);
             return Reached::Line(at, last);
         }
-        is_open = next;
+        is_reachable = next;
     }
-    if is_open[printed.len()] {
+    if is_reachable[printed.len()] {
         return Reached::End;
     }
-    Reached::Line(shown.len(), is_open.iter().rposition(|open| *open).unwrap_or(0))
+    Reached::Line(shown.len(), is_reachable.iter().rposition(|reachable| *reachable).unwrap_or(0))
 }
 
 /// Whether a line matches an expected line, in which `…` is a wildcard.
-fn is_like(output: &str, shown: &str) -> bool {
+fn matches_pattern(output: &str, shown: &str) -> bool {
     let mut parts = shown.split('…');
     let Some(mut rest) = parts.next().and_then(|first| output.strip_prefix(first)) else {
         return false;
@@ -168,14 +169,14 @@ fn normalize_word(word: &str) -> String {
     if is_code {
         return "CODE".to_owned();
     }
-    let mut normalize = String::new();
+    let mut result = String::new();
     for c in word.chars() {
         let c = if c.is_ascii_digit() { '0' } else { c };
-        if c != '0' || !normalize.ends_with('0') {
-            normalize.push(c);
+        if c != '0' || !result.ends_with('0') {
+            result.push(c);
         }
     }
-    normalize
+    result
 }
 
 #[cfg(test)]

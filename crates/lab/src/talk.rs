@@ -16,7 +16,7 @@ use corosync_client::{CsError, retry};
 const GROUP: &[u8] = b"lab-talk";
 const MAGIC: u32 = 0x7461_6c6b;
 /// Size of the message header: [`MAGIC`], incarnation, message number and kind, each a `u32`.
-const HEAD: usize = 16;
+const HEADER_SIZE: usize = 16;
 /// Message kind with a payload.
 const DATA: u32 = 1;
 /// Message kind without a payload: the sender's final message.
@@ -115,7 +115,7 @@ struct Client<'a> {
     has_sent_last: bool,
     sent: u32,
     /// How many of the sent messages have been delivered back to this client.
-    own: u32,
+    own_delivered: u32,
     delivered: u64,
 }
 
@@ -146,28 +146,28 @@ impl<'a> Client<'a> {
             is_joined: false,
             has_sent_last: false,
             sent: 0,
-            own: 0,
+            own_delivered: 0,
             delivered: 0,
         })
     }
 
     fn run(mut self) -> Result<(), Error> {
         let mut next_poll = Instant::now();
-        let mut is_over = false;
+        let mut is_stopping = false;
         // When the burst ended, and how many messages had been sent by then.
         let mut paced: Option<(Instant, u32)> = None;
         loop {
             if next_poll <= Instant::now() {
                 next_poll = Instant::now() + POLL_INTERVAL;
-                is_over |= self.options.dir.join("stop").exists();
+                is_stopping |= self.options.dir.join("stop").exists();
                 self.write_status()?;
             }
             let has_begun = self.is_joined && self.present.len() >= self.options.members;
             let mut wait = POLL_INTERVAL;
-            if is_over && self.is_joined && !self.has_sent_last {
+            if is_stopping && self.is_joined && !self.has_sent_last {
                 self.has_sent_last = self.send(LAST, 0)?;
                 wait = Duration::from_millis(1);
-            } else if has_begun && !is_over {
+            } else if has_begun && !is_stopping {
                 let (since, before) = match paced {
                     Some(paced) => paced,
                     None if self.sent < self.options.burst => (Instant::now(), self.sent),
@@ -180,8 +180,8 @@ impl<'a> Client<'a> {
                         Duration::from_secs_f64(nth).saturating_sub(since.elapsed())
                     }
                 };
-                let is_blocked = self.sent - self.own >= WINDOW;
-                if due.is_zero() && !is_blocked && self.send(DATA, size_of(self.sent))? {
+                let is_blocked = self.sent - self.own_delivered >= WINDOW;
+                if due.is_zero() && !is_blocked && self.send(DATA, payload_size(self.sent))? {
                     wait = Duration::ZERO;
                 } else {
                     wait = due.clamp(Duration::from_micros(300), POLL_INTERVAL);
@@ -189,7 +189,7 @@ impl<'a> Client<'a> {
             }
             self.cpg.wait(Some(wait))?;
             while let Some(event) = self.cpg.dispatch()? {
-                self.take(event)?;
+                self.record_event(event)?;
             }
             if self.has_sent_last && self.present.iter().all(|(node, _)| self.ended.contains(node))
             {
@@ -204,7 +204,7 @@ impl<'a> Client<'a> {
 
     /// Returns whether the engine accepted the message.
     fn send(&mut self, kind: u32, size: usize) -> Result<bool, Error> {
-        let mut head = Vec::with_capacity(HEAD);
+        let mut head = Vec::with_capacity(HEADER_SIZE);
         for word in [MAGIC, self.options.incarnation, self.sent, kind] {
             head.extend_from_slice(&word.to_le_bytes());
         }
@@ -220,7 +220,7 @@ impl<'a> Client<'a> {
         }
     }
 
-    fn take(&mut self, event: Event) -> Result<(), Error> {
+    fn record_event(&mut self, event: Event) -> Result<(), Error> {
         match event {
             Event::Deliver { node, message, .. } => self.deliver(node.0, &message)?,
             Event::Confchg { members, left, joined, .. } => {
@@ -246,7 +246,7 @@ impl<'a> Client<'a> {
         for member in left {
             self.present.remove(&(member.node.0, member.pid));
             self.ended.remove(&member.node.0);
-            let why = by_itself(member.reason);
+            let why = is_process_change(member.reason);
             writeln!(self.record, "l {} {} {why}", member.node.0, member.pid)?;
         }
         if !self.is_joined {
@@ -258,7 +258,7 @@ impl<'a> Client<'a> {
         for member in joined {
             self.present.insert((member.node.0, member.pid));
             self.is_joined |= member.node.0 == self.me;
-            let why = by_itself(member.reason);
+            let why = is_process_change(member.reason);
             writeln!(self.record, "j {} {} {why}", member.node.0, member.pid)?;
         }
         Ok(())
@@ -271,9 +271,10 @@ impl<'a> Client<'a> {
         };
         let parts = (|| {
             let (magic, incarnation, count, kind) = (word(0)?, word(4)?, word(8)?, word(12)?);
-            let size = if kind == DATA { size_of(count) } else { 0 };
+            let size = if kind == DATA { payload_size(count) } else { 0 };
             let from = offset(incarnation, count);
-            let is_right = magic == MAGIC && message[HEAD..] == self.pattern[from..from + size];
+            let is_right =
+                magic == MAGIC && message[HEADER_SIZE..] == self.pattern[from..from + size];
             is_right.then_some((incarnation, count, kind))
         })();
         let Some((incarnation, count, kind)) = parts else {
@@ -284,7 +285,7 @@ impl<'a> Client<'a> {
         if kind == LAST {
             self.ended.insert(node);
         }
-        self.own += u32::from(node == self.me && incarnation == self.options.incarnation);
+        self.own_delivered += u32::from(node == self.me && incarnation == self.options.incarnation);
         writeln!(self.record, "m {node} {incarnation} {count}")?;
         Ok(())
     }
@@ -296,7 +297,7 @@ impl<'a> Client<'a> {
             "{} {} {} {} {}\n",
             self.options.incarnation,
             self.sent,
-            self.own,
+            self.own_delivered,
             self.delivered,
             self.present.len()
         );
@@ -307,7 +308,7 @@ impl<'a> Client<'a> {
 }
 
 /// 1 if the process itself joined or left the group, 0 if its node joined or left the ring.
-fn by_itself(reason: Reason) -> u32 {
+fn is_process_change(reason: Reason) -> u32 {
     u32::from(!matches!(reason, Reason::NodeDown | Reason::NodeUp))
 }
 
@@ -319,7 +320,7 @@ pub(crate) fn is_fragmented(count: u32) -> bool {
 
 /// The size of the message with this number: most are small, some span many packets, a few are
 /// fragmented.
-fn size_of(count: u32) -> usize {
+fn payload_size(count: u32) -> usize {
     let mixed = count.wrapping_mul(0x9e37_79b1) >> 8;
     let within = |from: u32, to: u32| (from + mixed % (to - from)) as usize;
     match count % 100 {
@@ -352,7 +353,7 @@ mod tests {
 
     #[test]
     fn sizes_are_mixed_and_covered_by_the_pattern() {
-        let sizes: Vec<usize> = (0..3000).map(size_of).collect();
+        let sizes: Vec<usize> = (0..3000).map(payload_size).collect();
         assert!(sizes.iter().all(|size| *size <= FRAGMENTED_SIZE));
         assert!(sizes.iter().filter(|size| **size < 400).count() > 1500);
         assert!(sizes.iter().filter(|size| **size > 60_000).count() > 20);
