@@ -61,7 +61,7 @@ fn check_incarnation(incarnation: &Incarnation, found: &mut Vec<Violation>) {
     let mut last: BTreeMap<(u32, u32), u32> = BTreeMap::new();
     let mut together: BTreeSet<NodeId> = BTreeSet::new();
     // Senders that have joined this node's ring. Their fragmented messages may be missing.
-    let mut long_gap = BTreeSet::new();
+    let mut joined_senders = BTreeSet::new();
     for seen in &incarnation.seen {
         match seen {
             Seen::Garbled => found.push(Violation::Garbled(name(incarnation))),
@@ -71,7 +71,7 @@ fn check_incarnation(incarnation: &Incarnation, found: &mut Vec<Violation>) {
             Seen::Config(change) => {
                 // A new member may have sent messages that this node never received.
                 last.retain(|(sender, _), _| together.contains(&NodeId(*sender)));
-                long_gap.extend(change.joined.iter().map(|id| id.0));
+                joined_senders.extend(change.joined.iter().map(|id| id.0));
             }
             Seen::Message(id) => {
                 if !all.insert(*id) {
@@ -81,7 +81,7 @@ fn check_incarnation(incarnation: &Incarnation, found: &mut Vec<Violation>) {
                 let previous = last.insert(key, id.count);
                 if let Some(previous) = previous
                     && id.count != previous + 1
-                    && !(id.count > previous && long_gap.contains(&id.sender))
+                    && !(id.count > previous && joined_senders.contains(&id.sender))
                 {
                     found.push(Violation::Gap(format!(
                         "{}: {previous} then {id:?}",

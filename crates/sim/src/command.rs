@@ -89,8 +89,8 @@ fn links_of(seed: u64) -> Links {
 /// The fixed packet latency, for seeds without jitter. A token rotation takes at most 30 ms; with a
 /// longer one, the ring would not deliver everything by the end of the run.
 fn latency_for(seed: u64, nodes: usize) -> Option<Duration> {
-    let round = Duration::from_millis([1, 5, 10, 30][(seed / 6 % 4) as usize]);
-    (seed % 6 == 3).then(|| round / nodes as u32)
+    let rotation = Duration::from_millis([1, 5, 10, 30][(seed / 6 % 4) as usize]);
+    (seed % 6 == 3).then(|| rotation / nodes as u32)
 }
 
 /// The run parameters for a seed.
@@ -409,7 +409,7 @@ mod tests {
     #[test]
     fn whole_clusters_recover() {
         // Seed, nodes, faults.
-        let once_lost = [
+        let regressions = [
             (16, 2, 12),
             (248, 2, 12),
             (276, 2, 12),
@@ -422,7 +422,7 @@ mod tests {
             (6014, 4, 30),
             (7011, 5, 30),
         ];
-        for (seed, nodes, faults) in once_lost {
+        for (seed, nodes, faults) in regressions {
             let run_config =
                 StackConfig { seed, nodes, faults, fencing: false, remotes: false, verbose: false };
             let outcome = run_stack(&run_config);

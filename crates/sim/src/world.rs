@@ -16,13 +16,13 @@ const RECENT: usize = 64;
 /// Limit on the links between two nodes.
 const LINKS: usize = knet::LINKS as usize;
 /// More events per virtual second indicate a livelock. The run then stops, and fails to converge.
-const MOST_EVENTS_A_SECOND: u64 = 2_000_000;
+const EVENTS_PER_SECOND_MAX: u64 = 2_000_000;
 /// The longest UDP payload that paths between linked nodes carry.
-const PATH: usize = 1472;
+const UDP_PAYLOAD_MAX: usize = 1472;
 /// The delay between a delivery and the ping-pong client's next message.
 const PING_DELAY: Duration = Duration::from_micros(15);
 /// The minimum delay before a timer fires, which models process scheduling.
-const SCHEDULING: Duration = Duration::from_micros(20);
+const WAKEUP_LATENCY: Duration = Duration::from_micros(20);
 
 /// How the network behaves.
 #[derive(Clone, Debug)]
@@ -142,7 +142,7 @@ impl World {
             let seed = self.random.random();
             let (now, config, count) = (self.now, self.config.clone(), self.nodes.len());
             self.nodes[index].start(now, config, seed, count, self.links);
-            self.settle(index);
+            self.process_outputs(index);
         }
     }
 
@@ -158,7 +158,7 @@ impl World {
             && let Some(srp) = &mut self.nodes[index].srp
         {
             srp.leave(now);
-            self.settle(index);
+            self.process_outputs(index);
         }
         self.nodes[index].crash();
     }
@@ -191,7 +191,7 @@ impl World {
         if !self.nodes[index].frozen {
             let now = self.now;
             self.nodes[index].send(now, size);
-            self.settle(index);
+            self.process_outputs(index);
         }
     }
 
@@ -217,10 +217,10 @@ impl World {
     /// Runs a node's due timers.
     fn wake(&mut self, index: usize) {
         let now = self.now;
-        for posted in self.nodes[index].handle_timeout(now) {
-            self.post(index, posted);
+        for datagram in self.nodes[index].handle_timeout(now) {
+            self.post(index, datagram);
         }
-        self.settle(index);
+        self.process_outputs(index);
     }
 
     /// The latest packets of all nodes.
@@ -231,9 +231,9 @@ impl World {
     /// Advances virtual time by `span` and handles the events that become due.
     pub fn run(&mut self, span: Duration) {
         let end = self.now + span;
-        let most = MOST_EVENTS_A_SECOND * (1 + end.as_nanos() / 1_000_000_000);
+        let events_max = EVENTS_PER_SECOND_MAX * (1 + end.as_nanos() / 1_000_000_000);
         while let Some(entry) = self.events.first_entry() {
-            if entry.key().0 > end || self.trace.0 > most {
+            if entry.key().0 > end || self.trace.0 > events_max {
                 break;
             }
             let ((at, _), event) = entry.remove_entry();
@@ -272,17 +272,17 @@ impl World {
 
     fn arrive(&mut self, from: usize, to: usize, link: u8, packet: &[u8]) {
         let now = self.now;
-        for posted in self.nodes[to].receive(now, from, link, packet) {
-            self.post(to, posted);
+        for datagram in self.nodes[to].receive(now, from, link, packet) {
+            self.post(to, datagram);
         }
-        self.settle(to);
+        self.process_outputs(to);
     }
 
     /// Acts on a node's outputs and arranges for its next deadline.
-    fn settle(&mut self, index: usize) {
+    fn process_outputs(&mut self, index: usize) {
         let now = self.now;
-        for posted in self.nodes[index].drain(now) {
-            self.post(index, posted);
+        for datagram in self.nodes[index].drain(now) {
+            self.post(index, datagram);
         }
         let node = &mut self.nodes[index];
         if std::mem::take(&mut node.is_ping_delivered) {
@@ -290,7 +290,7 @@ impl World {
         }
         let node = &mut self.nodes[index];
         let Some(at) = node.next_deadline() else { return };
-        let at = at.max(now + SCHEDULING);
+        let at = at.max(now + WAKEUP_LATENCY);
         if node.wakeup.is_none_or(|scheduled| at < scheduled) {
             node.wakeup = Some(at);
             self.schedule(at, Event::Wakeup { node: index });
@@ -298,9 +298,9 @@ impl World {
     }
 
     /// Puts a datagram on the network, which may drop, duplicate or delay it.
-    fn post(&mut self, from: usize, posted: Datagram) {
-        let Datagram { to, link, packet } = posted;
-        if to >= self.nodes.len() || (self.links.is_some() && packet.len() > PATH) {
+    fn post(&mut self, from: usize, datagram: Datagram) {
+        let Datagram { to, link, packet } = datagram;
+        if to >= self.nodes.len() || (self.links.is_some() && packet.len() > UDP_PAYLOAD_MAX) {
             return;
         }
         if self.recent.len() == RECENT {

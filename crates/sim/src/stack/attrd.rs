@@ -74,9 +74,9 @@ impl Host {
 
     /// Returns false if the attribute manager is not running.
     fn attrd_input(&mut self, env: &mut Env<'_>, input: Input<'_>) -> bool {
-        let age = self.age();
+        let cpu_time = self.cpu_time();
         let Some(side) = self.attrd() else { return false };
-        side.core.handle_input(env.clocks(), Input::CpuTime(age));
+        side.core.handle_input(env.clocks(), Input::CpuTime(cpu_time));
         side.core.handle_input(env.clocks(), input);
         self.drain_attrd(env);
         true
@@ -113,15 +113,15 @@ impl Host {
             }
         }
         let now = env.now;
-        let mut posts = Vec::new();
+        let mut requests = Vec::new();
         if let Some(side) = self.attrd() {
             let pid = side.pid;
             side.group.flush(now, |bytes| {
-                posts.push((Daemon::Attrd, pid, CpgRequest::Message(bytes.to_vec())));
+                requests.push((Daemon::Attrd, pid, CpgRequest::Message(bytes.to_vec())));
                 true
             });
         }
-        self.cpg_requests.extend(posts);
+        self.cpg_requests.extend(requests);
     }
 
     /// Sends a client's update. Returns false if the attribute manager is not running.
@@ -130,10 +130,10 @@ impl Host {
         self.attrd_input(env, Input::Request(Caller::default(), &update))
     }
 
-    pub(super) fn attrd_on_group(&mut self, env: &mut Env<'_>, notice: EngineEvent) {
+    pub(super) fn attrd_on_group(&mut self, env: &mut Env<'_>, engine_event: EngineEvent) {
         let now = env.now;
         let Some(side) = self.attrd() else { return };
-        let events = super::apply_to_group(&mut side.group, now, notice);
+        let events = super::apply_to_group(&mut side.group, now, engine_event);
         side.core.handle_input(env.clocks(), Input::Peers(side.group.peers()));
         for event in events {
             match event {
@@ -195,9 +195,9 @@ impl Host {
     }
 
     pub(super) fn attrd_timeout(&mut self, env: &mut Env<'_>) {
-        let age = self.age();
+        let cpu_time = self.cpu_time();
         let Some(side) = self.attrd() else { return };
-        side.core.handle_input(env.clocks(), Input::CpuTime(age));
+        side.core.handle_input(env.clocks(), Input::CpuTime(cpu_time));
         side.core.handle_timeout(env.clocks());
         self.drain_attrd(env);
     }

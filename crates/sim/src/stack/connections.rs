@@ -135,10 +135,10 @@ fn a_remote_node_runs_what_belongs_there() {
 fn a_remote_node_that_is_lost_comes_back() {
     for seed in 0..4 {
         let mut cluster = with_remote(seed);
-        cluster.remotes.cut(cluster.now, "rem");
+        cluster.remotes.power_off(cluster.now, "rem");
         cluster.run_for(SETTLED * 2);
         assert_eq!(cluster.holders("rem"), [0_usize; 0]);
-        cluster.remotes.restore("rem");
+        cluster.remotes.power_on("rem");
         // Each node has failed to connect, and may try again after `reconnect_interval`.
         cluster.run_for(SETTLED * 2);
         cluster.assert_stable("it is back");
@@ -276,13 +276,13 @@ fn a_remote_node_that_shuts_down_is_emptied_first() {
             assert!(cluster.step(cluster.now + SETTLED), "it is not disconnected");
         }
         assert_eq!(cluster.remotes.hosts["rem"].running.stops("far"), 1);
-        cluster.remotes.cut(cluster.now, "rem");
+        cluster.remotes.power_off(cluster.now, "rem");
         // A cluster node takes over `far` immediately, and runs it during the reconnect attempts.
         for _ in 0..20 {
             cluster.run_for(Duration::from_secs(3));
             assert_eq!(cluster.place_of("far").len(), 1);
         }
-        cluster.remotes.restore("rem");
+        cluster.remotes.power_on("rem");
         // The next transition reconnects, whatever triggers it.
         let option = "<cluster_property_set id='cib-bootstrap-options'><nvpair id='o-3' \
                       name='cluster-delay' value='50s'/></cluster_property_set>";

@@ -96,7 +96,7 @@ impl Host {
     }
 
     fn update_cpu_time(&mut self, env: &Env<'_>) {
-        self.feed_controld(env, Input::CpuTime(self.age()));
+        self.feed_controld(env, Input::CpuTime(self.cpu_time()));
     }
 
     /// Passes one input to the controller, leaving its outputs queued.
@@ -118,15 +118,15 @@ impl Host {
             self.perform(env, output);
         }
         let now = env.now;
-        let mut posts = Vec::new();
+        let mut requests = Vec::new();
         if let Some(side) = self.controld() {
             let pid = side.pid;
             side.core.group.flush(now, |bytes| {
-                posts.push((Daemon::Controld, pid, CpgRequest::Message(bytes.to_vec())));
+                requests.push((Daemon::Controld, pid, CpgRequest::Message(bytes.to_vec())));
                 true
             });
         }
-        self.cpg_requests.extend(posts);
+        self.cpg_requests.extend(requests);
     }
 
     fn perform(&mut self, env: &mut Env<'_>, output: Output) {
@@ -197,7 +197,7 @@ impl Host {
                     .unwrap_or(-71);
                 self.feed_controld(env, Input::ExecutorReply { tag, rc });
             }
-            Output::Remote(node, order) => self.orders.push((node, order)),
+            Output::Remote(node, action) => self.remote_requests.push((node, action)),
             Output::Scheduler(request) => self.put(env, Port::ToScheduler, Queued::Xml(request)),
             Output::Fencer(tag, command) => self.send_controld_to_fencer(env, tag, command),
             Output::Metadata { key, .. } => self.put(env, Port::Metadata, Queued::Key(key)),
@@ -345,8 +345,8 @@ impl Host {
 
     /// Handles a CPG event. As in the real daemon, pending quorum events are processed first.
     pub(super) fn on_controld_group_event(&mut self, env: &mut Env<'_>, event: EngineEvent) {
-        while let Some(mail) = self.take(Port::Quorum) {
-            if let Queued::Engine(event) = mail {
+        while let Some(entry) = self.take(Port::Quorum) {
+            if let Queued::Engine(event) = entry {
                 self.on_controld_quorum(env, event);
             }
         }

@@ -98,13 +98,13 @@ pub(super) const REMOTE: &str = "n9";
 pub(super) const FAR: &str = "far";
 
 /// The virtual machine, its guest node, and the resource located on that node.
-pub(super) const MACHINE: &str = "vm";
+pub(super) const VM: &str = "vm";
 pub(super) const GUEST: &str = "inside";
 pub(super) const WITHIN: &str = "within";
 
 fn guest() -> String {
     format!(
-        "<primitive id='{MACHINE}' class='ocf' provider='heartbeat' type='VirtualDomain'>\
+        "<primitive id='{VM}' class='ocf' provider='heartbeat' type='VirtualDomain'>\
          <meta_attributes id='vm-m'><nvpair id='vm-m1' name='remote-node' value='{GUEST}'/>\
          </meta_attributes><operations><op id='vm-o1' name='monitor' interval='10s' \
          timeout='20s'/></operations></primitive>\

@@ -72,7 +72,7 @@ pub(super) struct Engine {
     /// The member list last delivered to each daemon.
     seen: BTreeMap<Listener, Vec<Address>>,
     /// Each daemon's unprocessed requests, with the PID that sent them.
-    posts: BTreeMap<Listener, VecDeque<(u32, CpgRequest)>>,
+    requests: BTreeMap<Listener, VecDeque<(u32, CpgRequest)>>,
     /// Corosync's `two_node`, which implies `wait_for_all`: either node has quorum alone, once it
     /// has seen the other.
     two_node: bool,
@@ -93,7 +93,7 @@ impl Engine {
             next_ring: 4,
             joined: BTreeMap::new(),
             seen: BTreeMap::new(),
-            posts: BTreeMap::new(),
+            requests: BTreeMap::new(),
             two_node,
             has_seen_all: vec![false; hosts],
         }
@@ -137,17 +137,20 @@ impl Engine {
     }
 
     pub(super) fn post(&mut self, who: Listener, pid: u32, post: CpgRequest) {
-        self.posts.entry(who).or_default().push_back((pid, post));
+        self.requests.entry(who).or_default().push_back((pid, post));
     }
 
-    pub(super) fn has_posts(&self) -> bool {
-        self.posts.values().any(|queue| !queue.is_empty())
+    pub(super) fn has_requests(&self) -> bool {
+        self.requests.values().any(|queue| !queue.is_empty())
     }
 
     /// Processes the next request of a random daemon, and returns the resulting events.
-    pub(super) fn order(&mut self, random: &mut StdRng) -> Vec<(Listener, EngineEvent)> {
+    pub(super) fn process_next_request(
+        &mut self,
+        random: &mut StdRng,
+    ) -> Vec<(Listener, EngineEvent)> {
         let waiting: Vec<Listener> = self
-            .posts
+            .requests
             .iter()
             .filter(|((host, _), queue)| self.is_on(*host) && !queue.is_empty())
             .map(|(who, _)| *who)
@@ -156,7 +159,7 @@ impl Engine {
             return Vec::new();
         }
         let who = waiting[random.random_range(0..waiting.len())];
-        let Some((pid, post)) = self.posts.get_mut(&who).and_then(VecDeque::pop_front) else {
+        let Some((pid, post)) = self.requests.get_mut(&who).and_then(VecDeque::pop_front) else {
             return Vec::new();
         };
         match post {
@@ -189,7 +192,7 @@ impl Engine {
 
     /// Removes a dead daemon from its group.
     pub(super) fn died(&mut self, who: Listener) -> Vec<(Listener, EngineEvent)> {
-        self.posts.remove(&who);
+        self.requests.remove(&who);
         self.forget(who);
         self.group_changes(None)
     }
@@ -197,9 +200,9 @@ impl Engine {
     /// Resets a host within the token timeout. A new ring forms with the same members, but the
     /// host's daemons have left their groups.
     pub(super) fn reset(&mut self, host: usize, tracking: &[bool]) -> Vec<(Listener, EngineEvent)> {
-        for party in Daemon::ALL {
-            self.posts.remove(&(host, party));
-            self.forget((host, party));
+        for daemon in Daemon::ALL {
+            self.requests.remove(&(host, daemon));
+            self.forget((host, daemon));
         }
         let mut events = self.group_changes(Some(host));
         self.next_ring += 4;
@@ -226,9 +229,9 @@ impl Engine {
             let sees_all = self.members(host).len() == self.partition.len();
             self.has_seen_all[host] = self.is_on(host) && (self.has_seen_all[host] || sees_all);
             if !self.is_on(host) {
-                for party in Daemon::ALL {
-                    self.posts.remove(&(host, party));
-                    self.forget((host, party));
+                for daemon in Daemon::ALL {
+                    self.requests.remove(&(host, daemon));
+                    self.forget((host, daemon));
                 }
             }
         }

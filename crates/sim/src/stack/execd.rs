@@ -66,7 +66,7 @@ impl Host {
                     self.put(env, Port::FromExecutor, Queued::Xml(event));
                 }
                 Output::Start { job, call } => self.run_agent(env, job, call),
-                Output::Fence { job, call } => self.ask_about_device(env, job, call),
+                Output::Fence { job, call } => self.forward_to_fencer(env, job, call),
                 Output::Kill { job, .. } => self.kill_agent(env, job),
                 Output::Alert { .. }
                 | Output::CheckWatchdog { .. }
@@ -106,7 +106,7 @@ impl Host {
         else {
             return;
         };
-        self.cut(&[Port::Job(job.0)]);
+        self.clear_queues(&[Port::Job(job.0)]);
         self.running.killed(&call);
         self.put(env, Port::Killed(job.0), Queued::Ended(Box::new(call)));
     }
@@ -140,7 +140,7 @@ impl Host {
     // --- fence devices --------------------------------------------------------------------------
 
     /// Passes an action of a fence device resource to the fencer.
-    fn ask_about_device(&mut self, env: &mut Env<'_>, job: JobId, call: Call) {
+    fn forward_to_fencer(&mut self, env: &mut Env<'_>, job: JobId, call: Call) {
         let is_connected =
             self.daemons.as_ref().is_some_and(|daemons| daemons.fencer_requests.is_some())
                 || self.connect_fencer(env, EXECD, "pacemaker-execd", 1, &[]);

@@ -126,15 +126,15 @@ impl Host {
             }
         }
         let now = env.now;
-        let mut posts = Vec::new();
+        let mut requests = Vec::new();
         if let Some(side) = self.fenced() {
             let pid = side.pid;
             side.group.flush(now, |bytes| {
-                posts.push((Daemon::Fenced, pid, CpgRequest::Message(bytes.to_vec())));
+                requests.push((Daemon::Fenced, pid, CpgRequest::Message(bytes.to_vec())));
                 true
             });
         }
-        self.cpg_requests.extend(posts);
+        self.cpg_requests.extend(requests);
     }
 
     pub(super) fn fenced_timeout(&mut self, env: &mut Env<'_>) {
@@ -198,11 +198,11 @@ impl Host {
 
     // --- peers ----------------------------------------------------------------------------------
 
-    pub(super) fn fenced_on_group(&mut self, env: &mut Env<'_>, notice: EngineEvent) {
+    pub(super) fn fenced_on_group(&mut self, env: &mut Env<'_>, engine_event: EngineEvent) {
         let now = env.now;
         let Some(side) = self.fenced() else { return };
         let mut has_changed = false;
-        for event in super::apply_to_group(&mut side.group, now, notice) {
+        for event in super::apply_to_group(&mut side.group, now, engine_event) {
             match event {
                 GroupEvent::Message { name, xml, .. } => {
                     if std::mem::take(&mut has_changed) {
@@ -284,7 +284,8 @@ impl Host {
 
     fn run_fence_agent(&mut self, env: &mut Env<'_>, job: u64, input: &str, timeout: Duration) {
         let Some(pid) = self.fenced().map(|side| side.pid) else { return };
-        let agent_run = power::agent_run(input, timeout, &self.broken, self.hosts, env.random);
+        let agent_run =
+            power::agent_run(input, timeout, &self.unreachable_devices, self.hosts, env.random);
         self.next_id += 1;
         let port = Port::FenceAgent(self.next_id);
         for (after, power_action) in agent_run.power_actions {

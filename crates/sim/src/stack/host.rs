@@ -174,7 +174,7 @@ pub(super) struct Host {
     pub(super) next_pid: u32,
     pub(super) next_id: u64,
     /// Fence devices that this host cannot reach.
-    pub(super) broken: BTreeSet<String>,
+    pub(super) unreachable_devices: BTreeSet<String>,
     /// This field and the following ones hold effects that the cluster collects after each event.
     pub(super) power_actions: Vec<(Time, PowerAction)>,
     pub(super) reports: Vec<Report>,
@@ -186,7 +186,7 @@ pub(super) struct Host {
     /// The client numbers of administrators whose CIB change succeeded.
     pub(super) acknowledged: Vec<u64>,
     /// The controller's requests for remote node connections.
-    pub(super) orders: Vec<(String, RemoteAction)>,
+    pub(super) remote_requests: Vec<(String, RemoteAction)>,
 }
 
 impl Host {
@@ -210,14 +210,14 @@ impl Host {
             errors: Vec::new(),
             next_pid: 100,
             next_id: 0,
-            broken: BTreeSet::new(),
+            unreachable_devices: BTreeSet::new(),
             power_actions: Vec::new(),
             reports: Vec::new(),
             fenced_hosts: Vec::new(),
             started: Vec::new(),
             failed_stops: 0,
             acknowledged: Vec::new(),
-            orders: Vec::new(),
+            remote_requests: Vec::new(),
         }
     }
 
@@ -230,23 +230,23 @@ impl Host {
     // --- queues -------------------------------------------------------------------------------
 
     /// Queues an entry with a random latency.
-    pub(super) fn put(&mut self, env: &mut Env<'_>, port: Port, mail: Queued) {
+    pub(super) fn put(&mut self, env: &mut Env<'_>, port: Port, entry: Queued) {
         let micros = match env.random.random_range(0..50) {
             0 => env.random.random_range(0..200_000),
             1..10 => env.random.random_range(0..10_000),
             _ => env.random.random_range(0..1000),
         };
-        self.put_after(env.now + Duration::from_micros(micros), port, mail);
+        self.put_after(env.now + Duration::from_micros(micros), port, entry);
     }
 
-    pub(super) fn put_after(&mut self, ready: Time, port: Port, mail: Queued) {
+    pub(super) fn put_after(&mut self, ready: Time, port: Port, entry: Queued) {
         let queue = self.queues.entry(port).or_default();
         let ready = queue.back().map_or(ready, |(last, _)| ready.max(*last));
-        queue.push_back((ready, mail));
+        queue.push_back((ready, entry));
     }
 
     /// Discards the contents of these queues.
-    pub(super) fn cut(&mut self, ports: &[Port]) {
+    pub(super) fn clear_queues(&mut self, ports: &[Port]) {
         for port in ports {
             self.queues.remove(port);
         }
@@ -254,9 +254,9 @@ impl Host {
 
     /// The hosts that running fence agents have yet to power off.
     pub(super) fn targets(&self) -> BTreeSet<usize> {
-        let mail = self.queues.values().flatten().map(|(_, mail)| mail);
-        let power_actions = mail.filter_map(|mail| {
-            if let Queued::PowerAction(_, power_action) = mail { Some(power_action) } else { None }
+        let entries = self.queues.values().flatten().map(|(_, entry)| entry);
+        let power_actions = entries.filter_map(|entry| {
+            if let Queued::PowerAction(_, power_action) = entry { Some(power_action) } else { None }
         });
         power_actions
             .filter(|power_action| !power_action.on)
@@ -265,11 +265,11 @@ impl Host {
     }
 
     pub(super) fn take(&mut self, port: Port) -> Option<Queued> {
-        let mail = self.queues.get_mut(&port)?.pop_front();
+        let entry = self.queues.get_mut(&port)?.pop_front();
         if self.queues.get(&port).is_some_and(VecDeque::is_empty) {
             self.queues.remove(&port);
         }
-        mail.map(|(_, mail)| mail)
+        entry.map(|(_, entry)| entry)
     }
 
     /// The queues whose first entry is due.
@@ -308,9 +308,9 @@ impl Host {
             work: 0,
         });
         self.frozen_until = Time::ZERO;
-        for party in Daemon::ALL {
-            if party != Daemon::Fenced || self.has_fencer {
-                self.start(env, party);
+        for daemon in Daemon::ALL {
+            if daemon != Daemon::Fenced || self.has_fencer {
+                self.start(env, daemon);
             }
         }
     }
@@ -322,21 +322,21 @@ impl Host {
         self.queues.clear();
         self.cpg_requests.clear();
         self.deaths.clear();
-        self.orders.clear();
+        self.remote_requests.clear();
         self.panicked = false;
     }
 
-    fn start(&mut self, env: &mut Env<'_>, party: Daemon) {
+    fn start(&mut self, env: &mut Env<'_>, daemon: Daemon) {
         self.next_pid += 1;
         let pid = self.next_pid;
         let names = (0..self.hosts).map(|host| (id_of(host), format!("n{}", host + 1))).collect();
         let mut group = Group::new(
             Address { node: id_of(self.at), pid },
             &self.name,
-            party != Daemon::Controld,
+            daemon != Daemon::Controld,
         );
         group.set_names(names);
-        match party {
+        match daemon {
             Daemon::Based => {
                 // The status section is not restored from disk.
                 let mut document = self.disk.clone();
@@ -356,26 +356,38 @@ impl Host {
     }
 
     /// Handles a daemon's exit or kill. pacemakerd restarts it after [`RESPAWN`].
-    pub(super) fn die(&mut self, env: &mut Env<'_>, party: Daemon) {
+    pub(super) fn die(&mut self, env: &mut Env<'_>, daemon: Daemon) {
         let Some(daemons) = &mut self.daemons else { return };
-        match party {
+        match daemon {
             Daemon::Based => {
                 daemons.based = None;
-                self.cut(&[Port::ToCib(CONTROLD), Port::ToCib(ATTRD), Port::ToCib(ADMIN)]);
-                self.cut(&[Port::FromCib(CONTROLD), Port::FromCib(ATTRD), Port::FromCib(ADMIN)]);
-                self.cut(&[Port::ToCib(FENCER), Port::FromCib(FENCER)]);
+                self.clear_queues(&[Port::ToCib(CONTROLD), Port::ToCib(ATTRD), Port::ToCib(ADMIN)]);
+                self.clear_queues(&[
+                    Port::FromCib(CONTROLD),
+                    Port::FromCib(ATTRD),
+                    Port::FromCib(ADMIN),
+                ]);
+                self.clear_queues(&[Port::ToCib(FENCER), Port::FromCib(FENCER)]);
             }
             Daemon::Attrd => {
                 daemons.attrd = None;
-                self.cut(&[Port::ToCib(ATTRD), Port::FromCib(ATTRD), Port::AttrdReconnect]);
+                self.clear_queues(&[
+                    Port::ToCib(ATTRD),
+                    Port::FromCib(ATTRD),
+                    Port::AttrdReconnect,
+                ]);
                 self.client_gone(env, ATTRD);
             }
             Daemon::Controld => {
                 daemons.controld = None;
                 self.executor_loses_client(env);
-                self.cut(&[Port::ToCib(CONTROLD), Port::FromCib(CONTROLD), Port::Quorum]);
-                self.cut(&[Port::FromExecutor, Port::ToScheduler, Port::FromScheduler]);
-                self.cut(&[Port::Metadata, Port::ToFencer(CONTROLD), Port::FromFencer(CONTROLD)]);
+                self.clear_queues(&[Port::ToCib(CONTROLD), Port::FromCib(CONTROLD), Port::Quorum]);
+                self.clear_queues(&[Port::FromExecutor, Port::ToScheduler, Port::FromScheduler]);
+                self.clear_queues(&[
+                    Port::Metadata,
+                    Port::ToFencer(CONTROLD),
+                    Port::FromFencer(CONTROLD),
+                ]);
                 self.client_gone(env, CONTROLD);
                 self.fencer_client_gone(env, CONTROLD);
                 self.drain_executor(env);
@@ -383,22 +395,26 @@ impl Host {
             Daemon::Fenced => {
                 daemons.fenced = None;
                 for client in [CONTROLD, EXECD, ADMIN] {
-                    self.cut(&[Port::ToFencer(client), Port::FromFencer(client)]);
+                    self.clear_queues(&[Port::ToFencer(client), Port::FromFencer(client)]);
                 }
-                self.cut(&[Port::FromCib(FENCER), Port::FenceMetadata, Port::FencerReconnect]);
+                self.clear_queues(&[
+                    Port::FromCib(FENCER),
+                    Port::FenceMetadata,
+                    Port::FencerReconnect,
+                ]);
                 self.client_gone(env, FENCER);
             }
         }
-        self.cut(&[Port::Group(party)]);
-        self.cpg_requests.retain(|(whose, ..)| *whose != party);
-        self.deaths.push(party);
-        self.put_after(env.now + RESPAWN, Port::Respawn(party), Queued::Nothing);
-        if party == Daemon::Based {
+        self.clear_queues(&[Port::Group(daemon)]);
+        self.cpg_requests.retain(|(whose, ..)| *whose != daemon);
+        self.deaths.push(daemon);
+        self.put_after(env.now + RESPAWN, Port::Respawn(daemon), Queued::Nothing);
+        if daemon == Daemon::Based {
             self.controld_lost_cib(env);
             self.attrd_lost_cib(env);
             self.fenced_lost_cib(env);
         }
-        if party == Daemon::Fenced {
+        if daemon == Daemon::Fenced {
             self.controld_input(env, ControldInput::Disconnected(Service::Fencer));
             self.executor_lost_fencer(env);
         }
@@ -408,24 +424,26 @@ impl Host {
 
     /// Handles the first entry of a queue.
     pub(super) fn handle(&mut self, env: &mut Env<'_>, port: Port) {
-        let Some(mail) = self.take(port) else { return };
+        let Some(entry) = self.take(port) else { return };
         if let Some(daemons) = &mut self.daemons {
             daemons.work += 1;
         }
-        match (port, mail) {
-            (Port::Group(Daemon::Based), Queued::Engine(notice)) => {
-                self.based_on_group(env, notice)
+        match (port, entry) {
+            (Port::Group(Daemon::Based), Queued::Engine(engine_event)) => {
+                self.based_on_group(env, engine_event)
             }
-            (Port::Group(Daemon::Attrd), Queued::Engine(notice)) => {
-                self.attrd_on_group(env, notice)
+            (Port::Group(Daemon::Attrd), Queued::Engine(engine_event)) => {
+                self.attrd_on_group(env, engine_event)
             }
-            (Port::Group(Daemon::Controld), Queued::Engine(notice)) => {
-                self.on_controld_group_event(env, notice)
+            (Port::Group(Daemon::Controld), Queued::Engine(engine_event)) => {
+                self.on_controld_group_event(env, engine_event)
             }
-            (Port::Group(Daemon::Fenced), Queued::Engine(notice)) => {
-                self.fenced_on_group(env, notice)
+            (Port::Group(Daemon::Fenced), Queued::Engine(engine_event)) => {
+                self.fenced_on_group(env, engine_event)
             }
-            (Port::Quorum, Queued::Engine(notice)) => self.on_controld_quorum(env, notice),
+            (Port::Quorum, Queued::Engine(engine_event)) => {
+                self.on_controld_quorum(env, engine_event)
+            }
             (Port::ToCib(client), Queued::Xml(xml)) => {
                 self.based_input(
                     env,
@@ -463,9 +481,9 @@ impl Host {
             (Port::FenceAgent(_), Queued::AgentEnd(end)) => self.fence_agent_ended(env, *end),
             (Port::FenceMetadata, Queued::Key(agent)) => self.fenced_on_metadata(env, agent),
             (Port::FencerReconnect, _) => self.fenced_connect_cib(env),
-            (Port::Respawn(party), _) => {
-                self.log(env, format!("pacemakerd starts {party:?} again"));
-                self.start(env, party);
+            (Port::Respawn(daemon), _) => {
+                self.log(env, format!("pacemakerd starts {daemon:?} again"));
+                self.start(env, daemon);
             }
             (Port::AttrdReconnect, _) => self.attrd_connect_cib(env),
             _ => {}
@@ -508,7 +526,7 @@ impl Host {
     }
 
     /// The simulated CPU time for elections, as seconds and microseconds: 100 µs per event.
-    pub(super) fn age(&self) -> (u64, u64) {
+    pub(super) fn cpu_time(&self) -> (u64, u64) {
         let work = self.daemons.as_ref().map_or(0, |daemons| daemons.work);
         (work / 10_000, work % 10_000 * 100)
     }
@@ -593,9 +611,9 @@ impl Host {
                 other => outputs.push(other),
             }
         }
-        let (pid, posts) = (side.pid, &mut self.cpg_requests);
+        let (pid, requests) = (side.pid, &mut self.cpg_requests);
         side.group.flush(env.now, |bytes| {
-            posts.push((Daemon::Based, pid, CpgRequest::Message(bytes.to_vec())));
+            requests.push((Daemon::Based, pid, CpgRequest::Message(bytes.to_vec())));
             true
         });
         for output in outputs {
@@ -624,11 +642,11 @@ impl Host {
         answers
     }
 
-    fn based_on_group(&mut self, env: &mut Env<'_>, notice: EngineEvent) {
+    fn based_on_group(&mut self, env: &mut Env<'_>, engine_event: EngineEvent) {
         let Some(side) = self.daemons.as_mut().and_then(|daemons| daemons.based.as_mut()) else {
             return;
         };
-        let events = super::apply_to_group(&mut side.group, env.now, notice);
+        let events = super::apply_to_group(&mut side.group, env.now, engine_event);
         side.core
             .handle_input(env.clocks(), BasedInput::ActivePeers(side.group.peers().n_active()));
         for event in events {

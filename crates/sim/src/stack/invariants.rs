@@ -102,9 +102,9 @@ pub(super) struct Invariants {
     /// The last fencing of each host.
     fencings: BTreeMap<usize, FenceRecord>,
     /// When the membership of each host's partition last changed.
-    quiet: BTreeMap<usize, Time>,
+    last_disturbed: BTreeMap<usize, Time>,
     /// When two hosts last joined the same partition.
-    met: BTreeMap<(usize, usize), Time>,
+    last_merged: BTreeMap<(usize, usize), Time>,
     /// Hosts whose CIB manager died with the only copy of the status. They cannot pass earlier
     /// fencing results on to nodes that join.
     without_status: BTreeSet<usize>,
@@ -112,9 +112,9 @@ pub(super) struct Invariants {
     changes: BTreeSet<String>,
     /// Scheduler runs since the last external event.
     plans: u32,
-    plans_in_all: u32,
+    total_plans: u32,
     n_fencings: BTreeMap<usize, u32>,
-    broken: Vec<Violation>,
+    violations: Vec<Violation>,
     /// The rule and subject (such as a resource or host) of each violation reported so far.
     reported_rules: BTreeSet<(Rule, String)>,
 }
@@ -126,13 +126,13 @@ impl Invariants {
 
     /// Takes the violations found so far.
     pub(super) fn take(&mut self) -> Vec<Violation> {
-        std::mem::take(&mut self.broken)
+        std::mem::take(&mut self.violations)
     }
 
     fn report_violation(&mut self, rule: Rule, at: Time, subject: &str, what: String) {
         // Report a persistent violation only once.
         if self.reported_rules.insert((rule, subject.to_owned())) {
-            self.broken.push(Violation { rule, at, what });
+            self.violations.push(Violation { rule, at, what });
         }
     }
 
@@ -144,7 +144,7 @@ impl Invariants {
     /// Records a scheduler run.
     pub(super) fn planned(&mut self, at: Time, host: &str) {
         self.plans += 1;
-        self.plans_in_all += 1;
+        self.total_plans += 1;
         if self.plans > PLANS_MAX {
             let what =
                 format!("{host} plans for the {}th time since something happened", self.plans);
@@ -173,8 +173,8 @@ impl Invariants {
     }
 
     /// The total number of scheduler runs.
-    pub(super) fn plans_in_all(&self) -> u32 {
-        self.plans_in_all
+    pub(super) fn total_plans(&self) -> u32 {
+        self.total_plans
     }
 }
 
@@ -231,10 +231,10 @@ impl Invariants {
         for host in 0..hosts {
             let meets =
                 |other: &usize| !together(before, host, *other) && together(after, host, *other);
-            self.met.extend((0..hosts).filter(meets).map(|other| ((host, other), now)));
-            let alone =
+            self.last_merged.extend((0..hosts).filter(meets).map(|other| ((host, other), now)));
+            let has_lost =
                 |other: usize| together(before, host, other) && !together(after, host, other);
-            if (0..hosts).any(|other| other != host && alone(other) && Some(other) != *fenced)
+            if (0..hosts).any(|other| other != host && has_lost(other) && Some(other) != *fenced)
                 && Some(host) != *fenced
             {
                 self.allow_fencing(host);
@@ -242,19 +242,20 @@ impl Invariants {
             let changed = (0..hosts)
                 .any(|other| together(before, host, other) != together(after, host, other));
             if changed {
-                self.quiet.insert(host, now);
+                self.last_disturbed.insert(host, now);
             }
         }
         let parted = |a: usize, b: usize| together(before, a, b) && !together(after, a, b);
         // Only the originator knows the progress of a multi-step operation.
         if (0..hosts).any(|a| fencing[a] && (0..hosts).any(|b| parted(a, b))) {
-            self.orders_lost();
+            self.on_originator_contact_lost();
         }
         // A partition of newly started hosts has no record of earlier fencing.
         for partition in after.iter().flatten() {
             let members = || (0..hosts).filter(|host| after[*host] == Some(*partition));
-            let has_come = members().any(|host| before[host].is_none());
-            if has_come && members().all(|h| before[h].is_none() || self.without_status.remove(&h))
+            let has_booted = members().any(|host| before[host].is_none());
+            if has_booted
+                && members().all(|h| before[h].is_none() || self.without_status.remove(&h))
             {
                 for host in (0..hosts).filter(|host| after[*host] != Some(*partition)) {
                     self.allow_fencing(host);
@@ -274,13 +275,13 @@ impl Invariants {
         let now = self.now;
         let here = neighbours(partitions, by);
         let reasons = self.reasons.entry(host).or_default();
-        let allow_fencing = !reasons.is_empty();
-        if allow_fencing {
+        let is_justified = !reasons.is_empty();
+        if is_justified {
             reasons.remove(0);
         }
         // A node that missed the first fencing may request another.
         if let Some(last) = self.fencings.get(&host)
-            && !allow_fencing
+            && !is_justified
             && here.iter().all(|other| *other == host || last.known_to.contains(other))
         {
             let how = if last.is_reported { "" } else { " (whose result is not known yet)" };
@@ -293,7 +294,7 @@ impl Invariants {
         }
         // If the host rejoined around the agent's start, the result does not show whether the power
         // was cut before or after the join. The host could be alive, and must be fenced again.
-        if self.met.get(&(by, host)).is_some_and(|at| *at + JOIN_LATENCY > begun) {
+        if self.last_merged.get(&(by, host)).is_some_and(|at| *at + JOIN_LATENCY > begun) {
             self.allow_fencing(host);
         }
         *self.n_fencings.entry(host).or_default() += 1;
@@ -301,16 +302,17 @@ impl Invariants {
     }
 
     /// Records that the results of this host's fence agents are lost, so other nodes may repeat
-    /// their actions. `leads` means that its fencer was busy, and so may have been an originator.
-    pub(super) fn agent_results_lost(&mut self, host: usize, leads: bool) {
-        let unheard = |(target, fenced): (&usize, &mut FenceRecord)| {
-            let is_unheard = fenced.by == host && !std::mem::replace(&mut fenced.is_reported, true);
-            is_unheard.then_some(*target)
+    /// their actions. A busy fencer may also have been the originator of an operation.
+    pub(super) fn agent_results_lost(&mut self, host: usize, is_fencer_busy: bool) {
+        let unreported = |(target, fenced): (&usize, &mut FenceRecord)| {
+            let is_unreported =
+                fenced.by == host && !std::mem::replace(&mut fenced.is_reported, true);
+            is_unreported.then_some(*target)
         };
-        let targets: Vec<usize> = self.fencings.iter_mut().filter_map(unheard).collect();
+        let targets: Vec<usize> = self.fencings.iter_mut().filter_map(unreported).collect();
         targets.into_iter().for_each(|target| self.allow_fencing(target));
-        if leads {
-            self.orders_lost();
+        if is_fencer_busy {
+            self.on_originator_contact_lost();
         }
     }
 
@@ -332,7 +334,7 @@ impl Invariants {
 
     /// An originator lost contact with the peer that executes its step. The step continues while
     /// another peer repeats it, so each lost node may be fenced once more.
-    fn orders_lost(&mut self) {
+    fn on_originator_contact_lost(&mut self) {
         let lost: BTreeSet<usize> = self.losses.keys().map(|(_, lost)| *lost).collect();
         lost.into_iter().for_each(|host| self.allow_fencing(host));
     }
@@ -371,10 +373,10 @@ impl Invariants {
         if !self.fencing || resource == CLONED {
             return;
         }
-        let of = self.losses.iter().find(|((observer, _), loss)| {
+        let unfenced = self.losses.iter().find(|((observer, _), loss)| {
             *observer == host && !loss.is_confirmed && loss.resources.contains(resource)
         });
-        if let Some(((_, lost), _)) = of {
+        if let Some(((_, lost), _)) = unfenced {
             let what = format!(
                 "n{} starts {resource}, which n{} had when it was lost; its fencing is not confirmed",
                 host + 1,
@@ -403,13 +405,14 @@ impl Cluster {
             {
                 continue;
             }
-            let quiet = self.invariants.quiet.get(&at).copied().unwrap_or(Time::ZERO);
-            let quiet = quiet.max(host.frozen_until);
-            if self.now.since(quiet) > STOP_TIMEOUT && !host.running.has_faults() {
+            let last_disturbed =
+                self.invariants.last_disturbed.get(&at).copied().unwrap_or(Time::ZERO);
+            let last_disturbed = last_disturbed.max(host.frozen_until);
+            if self.now.since(last_disturbed) > STOP_TIMEOUT && !host.running.has_faults() {
                 let what = format!(
                     "{} has had no quorum for {} s and still runs {:?}",
                     host.name,
-                    self.now.since(quiet).as_secs(),
+                    self.now.since(last_disturbed).as_secs(),
                     host.running.resources()
                 );
                 self.invariants.report_violation(

@@ -31,7 +31,7 @@ mod scenario;
 mod services;
 
 pub use document::{Device, Fencing};
-use document::{GUEST, MACHINE, REMOTE};
+use document::{GUEST, REMOTE, VM};
 pub use invariants::{Rule, Violation};
 pub use run::{StackConfig, StackOutcome, run_stack};
 pub use scenario::Scenario;
@@ -53,7 +53,7 @@ use remotes::Remotes;
 use services::Services;
 
 /// The token timeout plus the consensus timeout.
-const TOKEN: Duration = Duration::from_millis(2200);
+const MEMBERSHIP_TIMEOUT: Duration = Duration::from_millis(2200);
 
 /// How long an administrator waits before powering on a fenced host.
 const POWER_ON_DELAY: Duration = Duration::from_secs(60);
@@ -62,8 +62,8 @@ const POWER_ON_DELAY: Duration = Duration::from_secs(60);
 const BOOT_POLL: Duration = Duration::from_millis(100);
 
 /// Applies a corosync event to a daemon's group.
-fn apply_to_group(group: &mut Group, now: Time, notice: EngineEvent) -> Vec<GroupEvent> {
-    match notice {
+fn apply_to_group(group: &mut Group, now: Time, engine_event: EngineEvent) -> Vec<GroupEvent> {
+    match engine_event {
         EngineEvent::Message { from, bytes } => group.deliver(from, &bytes),
         EngineEvent::Group { members, left, down } => {
             group.nodes_down(&down);
@@ -189,24 +189,24 @@ impl Cluster {
 
     /// Calls into a host, then applies the effects to the rest of the cluster.
     fn with_host<T>(&mut self, at: usize, call: impl FnOnce(&mut Host, &mut Env<'_>) -> T) -> T {
-        let tracked = self.tracks(at);
+        let tracked = self.tracks_quorum(at);
         let mut env = Env { now: self.now, random: &mut self.random, verbose: self.verbose };
         let result = call(&mut self.hosts[at], &mut env);
         self.hosts[at].update_deadline();
-        for party in std::mem::take(&mut self.hosts[at].deaths) {
-            if party == Daemon::Controld {
+        for daemon in std::mem::take(&mut self.hosts[at].deaths) {
+            if daemon == Daemon::Controld {
                 self.remotes.lose_host(self.now, at);
             }
-            let notice = self.engine.died((at, party));
-            self.deliver(notice);
+            let events = self.engine.died((at, daemon));
+            self.deliver(events);
         }
-        for (party, pid, post) in std::mem::take(&mut self.hosts[at].cpg_requests) {
-            self.engine.post((at, party), pid, post);
+        for (daemon, pid, post) in std::mem::take(&mut self.hosts[at].cpg_requests) {
+            self.engine.post((at, daemon), pid, post);
         }
         // A new quorum client receives the current state.
-        if !tracked && self.tracks(at) {
-            let notice = self.engine.quorum(at);
-            self.deliver(vec![((at, Daemon::Controld), notice)]);
+        if !tracked && self.tracks_quorum(at) {
+            let engine_event = self.engine.quorum(at);
+            self.deliver(vec![((at, Daemon::Controld), engine_event)]);
         }
         if self.hosts[at].panicked {
             self.crash(at);
@@ -233,8 +233,8 @@ impl Cluster {
         for client in std::mem::take(&mut self.hosts[at].acknowledged) {
             self.acknowledged(format!("change-{client}"));
         }
-        for (node, order) in std::mem::take(&mut self.hosts[at].orders) {
-            self.remotes.order(self.now, at, &node, order, &mut self.random);
+        for (node, action) in std::mem::take(&mut self.hosts[at].remote_requests) {
+            self.remotes.handle_request(self.now, at, &node, action, &mut self.random);
         }
         for (begun, power_action) in std::mem::take(&mut self.hosts[at].power_actions) {
             self.switch(at, begun, power_action);
@@ -242,22 +242,22 @@ impl Cluster {
     }
 
     /// Whether the host's controller has subscribed to quorum notifications.
-    fn tracks(&mut self, at: usize) -> bool {
+    fn tracks_quorum(&mut self, at: usize) -> bool {
         self.hosts[at].controld().is_some_and(|side| side.tracks_quorum)
     }
 
     /// Queues engine events for the daemons that receive them.
-    fn deliver(&mut self, notice: Vec<(Listener, EngineEvent)>) {
-        for ((at, party), notice) in notice {
+    fn deliver(&mut self, events: Vec<(Listener, EngineEvent)>) {
+        for ((at, daemon), engine_event) in events {
             if self.hosts[at].daemons.is_none() {
                 continue;
             }
-            let port = match notice {
+            let port = match engine_event {
                 EngineEvent::Quorum { .. } => Port::Quorum,
-                _ => Port::Group(party),
+                _ => Port::Group(daemon),
             };
             let mut env = Env { now: self.now, random: &mut self.random, verbose: self.verbose };
-            self.hosts[at].put(&mut env, port, Queued::Engine(notice));
+            self.hosts[at].put(&mut env, port, Queued::Engine(engine_event));
         }
     }
 
@@ -291,10 +291,10 @@ impl Cluster {
             Repartition { before: &before, after: &partitions, running, fencing: &fencing, fenced };
         self.invariants.on_repartition(self.now, &change);
         self.invariants.on_external_event();
-        let tracking: Vec<bool> = (0..self.hosts.len()).map(|at| self.tracks(at)).collect();
-        let notice = self.engine.repartition(partitions, &tracking);
+        let tracking: Vec<bool> = (0..self.hosts.len()).map(|at| self.tracks_quorum(at)).collect();
+        let events = self.engine.repartition(partitions, &tracking);
         self.services.repartition(self.now, &self.engine);
-        self.deliver(notice);
+        self.deliver(events);
     }
 
     fn boot(&mut self, at: usize) {
@@ -322,8 +322,8 @@ impl Cluster {
         }
         self.log(format!("n{} {}", at + 1, if fenced.is_some() { "is off" } else { "crashes" }));
         self.check_changes(Some(at));
-        let leads = self.hosts[at].is_fencing();
-        self.invariants.agent_results_lost(at, leads);
+        let is_fencer_busy = self.hosts[at].is_fencing();
+        self.invariants.agent_results_lost(at, is_fencer_busy);
         let running = self.running();
         self.hosts[at].crash();
         self.remotes.lose_host(self.now, at);
@@ -339,16 +339,16 @@ impl Cluster {
         }
         self.log(format!("n{} is reset and back at once", at + 1));
         self.check_changes(Some(at));
-        let leads = self.hosts[at].is_fencing();
-        self.invariants.agent_results_lost(at, leads);
+        let is_fencer_busy = self.hosts[at].is_fencing();
+        self.invariants.agent_results_lost(at, is_fencer_busy);
         self.invariants.on_external_event();
         self.invariants.on_reset(&self.partitions(), at);
         self.hosts[at].crash();
         self.remotes.lose_host(self.now, at);
-        let tracking: Vec<bool> = (0..self.hosts.len()).map(|at| self.tracks(at)).collect();
-        let notice = self.engine.reset(at, &tracking);
+        let tracking: Vec<bool> = (0..self.hosts.len()).map(|at| self.tracks_quorum(at)).collect();
+        let events = self.engine.reset(at, &tracking);
         self.services.reset(self.now, at);
-        self.deliver(notice);
+        self.deliver(events);
         self.with_host(at, |host, env| host.boot(env));
     }
 
@@ -380,8 +380,8 @@ impl Cluster {
                 if power_action.on { "on" } else { "off" }
             ));
             return match power_action.on {
-                true => self.remotes.restore(REMOTE),
-                false => self.remotes.cut(self.now, REMOTE),
+                true => self.remotes.power_on(REMOTE),
+                false => self.remotes.power_off(self.now, REMOTE),
             };
         }
         let Some(supplies) = self.supplies.get_mut(power_action.target) else { return };
@@ -416,11 +416,12 @@ impl Cluster {
         }
     }
 
-    /// Freezes a host. With fencing, it drops out of the ring if `span` exceeds [`TOKEN`].
+    /// Freezes a host. With fencing, it drops out of the ring if `span` exceeds
+    /// [`MEMBERSHIP_TIMEOUT`].
     fn freeze(&mut self, at: usize, span: Duration) {
         self.hosts[at].frozen_until = self.now + span;
         self.services.freeze(self.now, at, span);
-        if self.has_fencing && span > TOKEN && self.hosts[at].daemons.is_some() {
+        if self.has_fencing && span > MEMBERSHIP_TIMEOUT && self.hosts[at].daemons.is_some() {
             let mut partitions = self.partitions();
             // Partition numbers from `hosts.len()` up each isolate one frozen host.
             partitions[at] = Some(self.hosts.len() + at);
@@ -429,8 +430,8 @@ impl Cluster {
         }
     }
 
-    fn on_host_event(&mut self, plan: HostEvent) {
-        match plan {
+    fn on_host_event(&mut self, host_event: HostEvent) {
+        match host_event {
             // A host that rejoined before the agent's result would receive its own fencing
             // notification and shut down permanently.
             HostEvent::Boots(at) if self.is_being_fenced(at) => {
@@ -439,8 +440,8 @@ impl Cluster {
             HostEvent::Boots(at) if self.supplies[at].contains(&true) => self.boot(at),
             // A second freeze has extended the first.
             HostEvent::Thaws(at) if self.hosts[at].frozen_until > self.now => {
-                if !self.agenda.iter().any(|(_, event)| *event == plan) {
-                    self.agenda.push((self.hosts[at].frozen_until, plan));
+                if !self.agenda.iter().any(|(_, event)| *event == host_event) {
+                    self.agenda.push((self.hosts[at].frozen_until, host_event));
                 }
             }
             HostEvent::Thaws(at) if self.hosts[at].daemons.is_some() => {
@@ -471,15 +472,15 @@ impl Cluster {
 
     /// Keeps the guest node's power in sync with its virtual machine.
     fn sync_guest_power(&mut self) {
-        let runs = |host: &Host| host.running.resources().contains(MACHINE);
+        let runs = |host: &Host| host.running.resources().contains(VM);
         let is_on = self.hosts.iter().any(runs);
         if is_on == self.remotes.is_on(GUEST) {
             return;
         }
         self.log(format!("{GUEST} is {}", if is_on { "on" } else { "off" }));
         match is_on {
-            true => self.remotes.restore(GUEST),
-            false => self.remotes.cut(self.now, GUEST),
+            true => self.remotes.power_on(GUEST),
+            false => self.remotes.power_off(self.now, GUEST),
         }
     }
 
@@ -492,21 +493,21 @@ impl Cluster {
         }
         enum Choice {
             HostEvent(usize),
-            Order,
-            Mail(usize, Port),
-            Due(usize),
+            CpgRequest,
+            Queue(usize, Port),
+            Timer(usize),
             Remote,
         }
         let mut choices = Vec::new();
         let due = self.agenda.iter().position(|(at, _)| *at <= self.now);
         choices.extend(due.map(Choice::HostEvent));
-        if self.engine.has_posts() {
-            choices.push(Choice::Order);
+        if self.engine.has_requests() {
+            choices.push(Choice::CpgRequest);
         }
         for (at, host) in self.hosts.iter().enumerate().filter(|(_, host)| host.daemons.is_some()) {
-            choices.extend(host.ready(self.now).into_iter().map(|port| Choice::Mail(at, port)));
+            choices.extend(host.ready(self.now).into_iter().map(|port| Choice::Queue(at, port)));
             if host.is_due(self.now) {
-                choices.push(Choice::Due(at));
+                choices.push(Choice::Timer(at));
             }
         }
         if self.remotes.next_event().is_some_and(|at| at <= self.now) {
@@ -532,32 +533,33 @@ impl Cluster {
         // `mark` is an arbitrary number that identifies the event in the trace checksum.
         let mark = match choices.swap_remove(pick) {
             Choice::HostEvent(at) => {
-                let (_, plan) = self.agenda.swap_remove(at);
-                self.on_host_event(plan);
+                let (_, host_event) = self.agenda.swap_remove(at);
+                self.on_host_event(host_event);
                 3000
             }
-            Choice::Order => {
-                let notice = self.engine.order(&mut self.random);
-                let mark = notice.len() as u64;
-                self.deliver(notice);
+            Choice::CpgRequest => {
+                let events = self.engine.process_next_request(&mut self.random);
+                let mark = events.len() as u64;
+                self.deliver(events);
                 mark
             }
-            Choice::Mail(at, port) => {
+            Choice::Queue(at, port) => {
                 if port == Port::ToScheduler {
                     self.invariants.planned(self.now, &self.hosts[at].name);
                 }
                 self.with_host(at, |host, env| host.handle(env, port));
                 1000 + at as u64
             }
-            Choice::Due(at) => {
+            Choice::Timer(at) => {
                 self.with_host(at, Host::handle_timeout);
                 2000 + at as u64
             }
             Choice::Remote => {
-                if let Some((at, node, link, heard)) = self.remotes.step(self.now, &mut self.random)
+                if let Some((at, node, link, link_event)) =
+                    self.remotes.step(self.now, &mut self.random)
                 {
                     self.with_host(at, |host, env| {
-                        host.on_remote_link_event(env, &node, link, &heard)
+                        host.on_remote_link_event(env, &node, link, &link_event)
                     });
                 }
                 4000

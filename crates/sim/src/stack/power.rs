@@ -55,12 +55,12 @@ pub(super) fn host_of(name: &str) -> Option<usize> {
     name.strip_prefix('n')?.parse::<usize>().ok()?.checked_sub(1)
 }
 
-/// Simulates an agent on a host that cannot reach the switches in `broken`. `input` is the agent's
-/// standard input, with `name=value` lines.
+/// Simulates an agent on a host that cannot reach the switches in `unreachable_devices`. `input` is
+/// the agent's standard input, with `name=value` lines.
 pub(super) fn agent_run(
     input: &str,
     timeout: Duration,
-    broken: &BTreeSet<String>,
+    unreachable_devices: &BTreeSet<String>,
     hosts: usize,
     random: &mut StdRng,
 ) -> AgentRun {
@@ -75,7 +75,7 @@ pub(super) fn agent_run(
     let mut power_actions = Vec::new();
     let mut stdout = String::new();
     let short = Duration::from_millis(random.random_range(50..500));
-    let is_broken = broken.contains(get("ip"));
+    let is_broken = unreachable_devices.contains(get("ip"));
     let is_fencing = matches!(action, "off" | "reboot" | "on");
     let fault = match get("mood") {
         "flaky" if random.random_bool(0.4) => "fails",

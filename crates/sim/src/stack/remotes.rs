@@ -68,9 +68,9 @@ fn clocks(now: Time) -> Now {
 }
 
 impl Remote {
-    fn put(&mut self, at: Time, mail: Queued) {
+    fn put(&mut self, at: Time, entry: Queued) {
         let at = self.queue.last().map_or(at, |(last, _)| at.max(*last));
-        self.queue.push((at, mail));
+        self.queue.push((at, entry));
     }
 
     fn ask(&mut self, now: Time, client: u64, tag: u64, request: &Element, random: &mut StdRng) {
@@ -112,9 +112,9 @@ impl Remote {
         let soon = now + Duration::from_millis(random.random_range(1..30));
         self.n_links += 1;
         let client = self.n_links;
-        let came = Input::ControllerConnected { client, uuid: format!("remote-{client}") };
+        let connected = Input::ControllerConnected { client, uuid: format!("remote-{client}") };
         let executor = self.executor.get_or_insert_with(|| Executor::of_remote_node(now, None));
-        executor.handle_input(clocks(now), came);
+        executor.handle_input(clocks(now), connected);
         self.drain(now, 0, random);
         let hello = Element::new("lrmd_command")
             .with("t", "lrmd")
@@ -128,16 +128,16 @@ impl Remote {
     }
 
     fn close(&mut self, now: Time, host: usize) {
-        let over: Vec<u64> =
+        let closing: Vec<u64> =
             self.links.iter().filter(|(_, link)| link.host == host).map(|(c, _)| *c).collect();
-        for client in over {
+        for client in closing {
             self.links.remove(&client);
-            self.left(now, client);
+            self.on_disconnected(now, client);
         }
     }
 
     /// Reports a client's disconnection to the executor.
-    fn left(&mut self, now: Time, client: u64) {
+    fn on_disconnected(&mut self, now: Time, client: u64) {
         let Some(executor) = &mut self.executor else { return };
         executor.handle_input(clocks(now), Input::Disconnected { client });
         if self.links.is_empty() {
@@ -148,21 +148,22 @@ impl Remote {
 
 impl Remotes {
     /// Performs a request from a host's controller.
-    pub(super) fn order(
+    pub(super) fn handle_request(
         &mut self,
         now: Time,
         host: usize,
         node: &str,
-        order: RemoteAction,
+        action: RemoteAction,
         random: &mut StdRng,
     ) {
         let is_off = !self.is_on(node);
         let remote = self.hosts.entry(node.to_owned()).or_default();
-        match order {
+        match action {
             RemoteAction::Open(ConnectAttempt { link: number, .. }) if is_off => {
                 let unreachable = Err(Failure::Unreachable("no route to host".to_owned()));
-                let heard = Queued::Link(Link { host, number }, LinkEvent::Opened(unreachable));
-                remote.put(now + Duration::from_millis(3), heard);
+                let link_event =
+                    Queued::Link(Link { host, number }, LinkEvent::Opened(unreachable));
+                remote.put(now + Duration::from_millis(3), link_event);
             }
             RemoteAction::Open(ConnectAttempt { link: number, .. }) => {
                 remote.close(now, host);
@@ -213,13 +214,13 @@ impl Remotes {
     pub(super) fn break_links(&mut self, now: Time, node: &str) {
         let Some(remote) = self.hosts.get_mut(node) else { return };
         for (client, link) in std::mem::take(&mut remote.links) {
-            remote.left(now, client);
+            remote.on_disconnected(now, client);
             remote.put(now + Duration::from_millis(5), Queued::Link(link, LinkEvent::Lost));
         }
     }
 
     /// Powers a remote node off.
-    pub(super) fn cut(&mut self, now: Time, node: &str) {
+    pub(super) fn power_off(&mut self, now: Time, node: &str) {
         if self.is_on(node) {
             self.off.push(node.to_owned());
         }
@@ -237,7 +238,7 @@ impl Remotes {
     }
 
     /// Powers a remote node on.
-    pub(super) fn restore(&mut self, node: &str) {
+    pub(super) fn power_on(&mut self, node: &str) {
         self.off.retain(|off| off != node);
     }
 
@@ -267,8 +268,8 @@ impl Remotes {
                 continue;
             }
             match remote.queue.remove(0).1 {
-                Queued::Link(link, heard) => {
-                    return Some((link.host, name.clone(), link.number, heard));
+                Queued::Link(link, link_event) => {
+                    return Some((link.host, name.clone(), link.number, link_event));
                 }
                 Queued::Ended(job, call) => {
                     let outcome = remote.running.act(&call);

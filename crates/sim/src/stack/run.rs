@@ -11,7 +11,7 @@ use xml::Element;
 
 use super::agents::AgentFault;
 use super::check::check;
-use super::document::{FAR, Fencing, GUEST, MACHINE, REMOTE, WITHIN};
+use super::document::{FAR, Fencing, GUEST, REMOTE, VM, WITHIN};
 use super::engine::Daemon;
 use super::host::{ADMIN, Port, Queued, WAITING};
 use super::{BootMode, Cluster};
@@ -263,31 +263,31 @@ impl Cluster {
                 self.freeze(pick, Duration::from_millis(millis));
             }
             11 => {
-                let parties = if self.has_fencing { 4 } else { 3 };
-                let party = Daemon::ALL[self.random.random_range(0..parties)];
-                let is_up = self.hosts[pick].daemons.as_ref().is_some_and(|daemons| match party {
+                let daemon_count = if self.has_fencing { 4 } else { 3 };
+                let daemon = Daemon::ALL[self.random.random_range(0..daemon_count)];
+                let is_up = self.hosts[pick].daemons.as_ref().is_some_and(|daemons| match daemon {
                     Daemon::Fenced => daemons.fenced.is_some(),
                     Daemon::Based => daemons.based.is_some(),
                     Daemon::Attrd => daemons.attrd.is_some(),
                     Daemon::Controld => daemons.controld.is_some(),
                 });
                 if is_up {
-                    self.log(format!("n{}: {party:?} is killed", pick + 1));
+                    self.log(format!("n{}: {daemon:?} is killed", pick + 1));
                     self.invariants.allow_fencing(pick);
-                    if party == Daemon::Based {
+                    if daemon == Daemon::Based {
                         let partitions = self.partitions();
                         self.invariants.status_lost(&partitions, pick);
                     }
-                    if party == Daemon::Fenced {
-                        let leads = self.hosts[pick].is_fencing();
-                        self.invariants.agent_results_lost(pick, leads);
+                    if daemon == Daemon::Fenced {
+                        let is_fencer_busy = self.hosts[pick].is_fencing();
+                        self.invariants.agent_results_lost(pick, is_fencer_busy);
                         // Its agents keep running, while another peer repeats their actions.
                         let targets = self.hosts[pick].targets();
                         targets
                             .into_iter()
                             .for_each(|target| self.invariants.allow_fencing(target));
                     }
-                    self.with_host(pick, |host, env| host.die(env, party));
+                    self.with_host(pick, |host, env| host.die(env, daemon));
                 }
             }
             12 => {
@@ -348,13 +348,13 @@ impl Cluster {
                 ));
                 for (at, host) in self.hosts.iter_mut().enumerate() {
                     if everywhere || at == pick {
-                        host.broken.insert(switch.clone());
+                        host.unreachable_devices.insert(switch.clone());
                     }
                 }
             }
             8 => {
                 self.log("all switches work again");
-                self.hosts.iter_mut().for_each(|host| host.broken.clear());
+                self.hosts.iter_mut().for_each(|host| host.unreachable_devices.clear());
             }
             9 | 10 => {
                 let resource = ["a", "b", "c", "d", "e"][self.random.random_range(0..5)];
@@ -384,11 +384,11 @@ impl Cluster {
         match self.random.random_range(0..4) {
             0 => {
                 self.log(format!("{REMOTE} crashes"));
-                self.remotes.cut(self.now, REMOTE);
+                self.remotes.power_off(self.now, REMOTE);
             }
             1 => {
                 self.log(format!("{REMOTE} is switched on"));
-                self.remotes.restore(REMOTE);
+                self.remotes.power_on(REMOTE);
             }
             2 => {
                 self.log(format!("the links to {REMOTE} break"));
@@ -406,8 +406,8 @@ impl Cluster {
     fn fault_of_guest(&mut self) {
         match self.random.random_range(0..3) {
             0 => {
-                if self.hosts.iter_mut().any(|host| host.running.kill(MACHINE)) {
-                    self.log(format!("{MACHINE} dies"));
+                if self.hosts.iter_mut().any(|host| host.running.kill(VM)) {
+                    self.log(format!("{VM} dies"));
                 }
             }
             1 => {
@@ -447,9 +447,9 @@ impl Cluster {
     fn clear_faults(&mut self) {
         self.log("all faults are cleared");
         self.split_network(&vec![0; self.hosts.len()]);
-        self.remotes.restore(REMOTE);
+        self.remotes.power_on(REMOTE);
         for at in 0..self.hosts.len() {
-            self.hosts[at].broken.clear();
+            self.hosts[at].unreachable_devices.clear();
             self.hosts[at].running.clear_faults();
             if self.boot_mode[at] == BootMode::Manual {
                 self.boot_mode[at] = BootMode::After(Duration::from_secs(5));
@@ -465,16 +465,16 @@ impl Cluster {
             return check(self);
         }
         let end = self.now + RECOVERY_TIME_FENCING;
-        let mut troubles = Vec::new();
+        let mut all_problems = Vec::new();
         loop {
             self.run_for(Duration::from_secs(15));
             // Restart hosts that an administrator or an off-only device left powered off.
             for at in 0..self.hosts.len() {
                 self.switch_on(at);
             }
-            self.remotes.restore(REMOTE);
+            self.remotes.power_on(REMOTE);
             for host in &mut self.hosts {
-                troubles.append(&mut host.errors);
+                all_problems.append(&mut host.errors);
             }
             let mut problems = check(self);
             problems.extend(
@@ -484,8 +484,8 @@ impl Cluster {
                     .map(|host| format!("{}: its fencer is still busy", host.name)),
             );
             if problems.is_empty() || self.now >= end {
-                troubles.extend(problems);
-                return troubles;
+                all_problems.extend(problems);
+                return all_problems;
             }
         }
     }
@@ -563,8 +563,8 @@ pub fn run_stack(run_config: &StackConfig) -> StackOutcome {
     }
     problems.append(&mut cluster.changes_missing());
     problems.append(&mut cluster.services.finish(cluster.now));
-    let broken = cluster.invariants.take();
-    problems.splice(0..0, broken.iter().map(ToString::to_string));
+    let violations = cluster.invariants.take();
+    problems.splice(0..0, violations.iter().map(ToString::to_string));
     if run_config.verbose
         && let Some(cib) = cluster.hosts[0].document()
     {

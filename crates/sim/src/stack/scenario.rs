@@ -60,9 +60,9 @@ impl Scenario {
     pub fn set_reachable(&mut self, device: &str, works: bool) {
         for host in &mut self.cluster.hosts {
             if works {
-                host.broken.remove(device);
+                host.unreachable_devices.remove(device);
             } else {
-                host.broken.insert(device.to_owned());
+                host.unreachable_devices.insert(device.to_owned());
             }
         }
     }
@@ -152,6 +152,6 @@ impl Scenario {
 
     /// The number of scheduler runs.
     pub fn plans(&self) -> u32 {
-        self.cluster.invariants.plans_in_all()
+        self.cluster.invariants.total_plans()
     }
 }
