@@ -16,32 +16,32 @@ use subtle::ConstantTimeEq;
 
 /// Crockford's base 32, which omits I, L, O and U.
 const DIGITS: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
-const FINGERPRINT: usize = 16;
-const SECRET: usize = 8;
-const BYTES: usize = FINGERPRINT + SECRET + 1;
+const FINGERPRINT_BYTES: usize = 16;
+const SECRET_BYTES: usize = 8;
+const BYTES: usize = FINGERPRINT_BYTES + SECRET_BYTES + 1;
 /// Characters in a code. Each holds five bits, so the 200 bits need no padding.
 const LENGTH: usize = BYTES * 8 / 5;
-const GROUP: usize = 5;
+const GROUP_LENGTH: usize = 5;
 
 /// A truncated hash of a certificate.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Fingerprint([u8; FINGERPRINT]);
+pub struct Fingerprint([u8; FINGERPRINT_BYTES]);
 
 impl Fingerprint {
     /// Hashes a DER-encoded certificate.
     pub fn of(certificate: &[u8]) -> Fingerprint {
-        let mut bytes = [0; FINGERPRINT];
-        bytes.copy_from_slice(&digest(&SHA256, certificate).as_ref()[..FINGERPRINT]);
+        let mut bytes = [0; FINGERPRINT_BYTES];
+        bytes.copy_from_slice(&digest(&SHA256, certificate).as_ref()[..FINGERPRINT_BYTES]);
         Fingerprint(bytes)
     }
 }
 
 /// Proves that a host may join. It is only ever printed as part of a join code.
 #[derive(Clone, Copy, serde::Serialize, serde::Deserialize)]
-pub struct Secret([u8; SECRET]);
+pub struct Secret([u8; SECRET_BYTES]);
 
 impl Secret {
-    pub fn new(random: [u8; SECRET]) -> Secret {
+    pub fn new(random: [u8; SECRET_BYTES]) -> Secret {
         Secret(random)
     }
 
@@ -88,7 +88,7 @@ impl fmt::Display for JoinCode {
         for five in bytes.chunks(5) {
             let bits = five.iter().fold(0u64, |bits, byte| bits << 8 | u64::from(*byte));
             for shift in (0..8).rev() {
-                if count > 0 && count % GROUP == 0 {
+                if count > 0 && count % GROUP_LENGTH == 0 {
                     f.write_str("-")?;
                 }
                 count += 1;
@@ -149,9 +149,9 @@ impl FromStr for JoinCode {
         if checked != [checksum(content)] {
             return Err(CodeError::Checksum);
         }
-        let (mut fingerprint, mut secret) = ([0; FINGERPRINT], [0; SECRET]);
-        fingerprint.copy_from_slice(&content[..FINGERPRINT]);
-        secret.copy_from_slice(&content[FINGERPRINT..]);
+        let (mut fingerprint, mut secret) = ([0; FINGERPRINT_BYTES], [0; SECRET_BYTES]);
+        fingerprint.copy_from_slice(&content[..FINGERPRINT_BYTES]);
+        secret.copy_from_slice(&content[FINGERPRINT_BYTES..]);
         Ok(JoinCode { fingerprint: Fingerprint(fingerprint), secret: Secret(secret) })
     }
 }

@@ -136,22 +136,24 @@ impl Participant {
     fn on_message(&mut self, from: Peer, message: CommitMessage) -> Option<Output> {
         match (message, self.current) {
             (CommitMessage::Propose { leaving, .. }, _) if leaving == Some(self.own.0) => None,
-            (CommitMessage::Propose { .. }, Some((by, phase)))
-                if by != from && phase != Phase::Applied =>
+            (CommitMessage::Propose { .. }, Some((coordinator, phase)))
+                if coordinator != from && phase != Phase::Applied =>
             {
-                let reason =
-                    format!("node {} is already changing corosync.conf; try again later", by.node);
+                let reason = format!(
+                    "node {} is already changing corosync.conf; try again later",
+                    coordinator.node
+                );
                 Some(Output::Send(CommitMessage::Vote(Err(reason))))
             }
             (CommitMessage::Propose { old, new, .. }, _) => {
                 self.current = Some((from, Phase::Staging));
                 Some(Output::Stage { old, new })
             }
-            (CommitMessage::Apply, Some((by, Phase::Staged))) if by == from => {
-                self.current = Some((by, Phase::Applying));
+            (CommitMessage::Apply, Some((coordinator, Phase::Staged))) if coordinator == from => {
+                self.current = Some((coordinator, Phase::Applying));
                 Some(Output::Apply)
             }
-            (CommitMessage::Abort, Some((by, _))) if by == from => {
+            (CommitMessage::Abort, Some((coordinator, _))) if coordinator == from => {
                 self.current = None;
                 Some(Output::RollBack)
             }
@@ -160,21 +162,21 @@ impl Participant {
     }
 
     fn on_staged(&mut self, result: Result<(), String>) -> Option<Output> {
-        let (by, _) = self.current?;
-        self.current = result.is_ok().then_some((by, Phase::Staged));
+        let (coordinator, _) = self.current?;
+        self.current = result.is_ok().then_some((coordinator, Phase::Staged));
         Some(Output::Send(CommitMessage::Vote(result)))
     }
 
     fn on_applied(&mut self, result: Result<(), String>) -> Option<Output> {
-        let (by, _) = self.current?;
-        self.current = Some((by, Phase::Applied));
+        let (coordinator, _) = self.current?;
+        self.current = Some((coordinator, Phase::Applied));
         Some(Output::Send(CommitMessage::Applied(result)))
     }
 
     /// When the coordinator leaves the group, an applied change is committed and any other is
     /// rolled back.
     fn on_peer_left(&mut self, peer: Peer) -> Option<Output> {
-        let (_, phase) = self.current.filter(|(by, _)| *by == peer)?;
+        let (_, phase) = self.current.filter(|(coordinator, _)| *coordinator == peer)?;
         self.current = None;
         Some(if phase == Phase::Applied { Output::Commit } else { Output::RollBack })
     }

@@ -1,6 +1,6 @@
 use super::*;
 
-const PROPOSER: Peer = Peer { node: NodeId(1), pid: 99 };
+const COORDINATOR: Peer = Peer { node: NodeId(1), pid: 99 };
 
 impl Participant {
     fn feed(&mut self, input: Input) -> Option<Output> {
@@ -43,8 +43,8 @@ impl Cluster {
     /// Delivers a message to all participants and returns their replies.
     fn broadcast(&mut self, message: &CommitMessage) -> Vec<(Peer, CommitMessage)> {
         let mut replies = Vec::new();
-        for (id, (participant, file, before)) in &mut self.participants {
-            let mut output = participant.feed(Input::Message(PROPOSER, message.clone()));
+        for (id, (participant, file, other_version)) in &mut self.participants {
+            let mut output = participant.feed(Input::Message(COORDINATOR, message.clone()));
             while let Some(current) = output.take() {
                 output = match current {
                     Output::Stage { .. } if self.fails_to_stage == Some(id.0) => {
@@ -52,19 +52,21 @@ impl Cluster {
                     }
                     Output::Stage { old, new } => {
                         assert_eq!(file.as_bytes(), old);
-                        *before = Some(String::from_utf8(new).unwrap());
+                        *other_version = Some(String::from_utf8(new).unwrap());
                         participant.feed(Input::Staged(Ok(())))
                     }
                     Output::Apply if self.fails_to_apply == Some(id.0) => {
                         participant.feed(Input::Applied(Err("torn".into())))
                     }
                     Output::Apply => {
-                        std::mem::swap(file, before.as_mut().unwrap());
+                        std::mem::swap(file, other_version.as_mut().unwrap());
                         participant.feed(Input::Applied(Ok(())))
                     }
                     Output::RollBack => {
-                        if let Some(before) = before.take().filter(|before| before == "old") {
-                            *file = before;
+                        if let Some(other_version) =
+                            other_version.take().filter(|other_version| other_version == "old")
+                        {
+                            *file = other_version;
                         }
                         None
                     }
@@ -129,39 +131,39 @@ fn a_failure_to_apply_rolls_back_all_nodes() {
 }
 
 #[test]
-fn a_proposer_that_dies_leaves_nothing_half_done() {
+fn a_dead_coordinators_change_is_committed_only_if_applied() {
     let propose = || CommitMessage::Propose { old: vec![], new: vec![], leaving: None };
     let mut participant = Participant::new(NodeId(1));
     assert!(matches!(
-        participant.feed(Input::Message(PROPOSER, propose())),
+        participant.feed(Input::Message(COORDINATOR, propose())),
         Some(Output::Stage { .. })
     ));
     assert_eq!(
         participant.feed(Input::Staged(Ok(()))),
         Some(Output::Send(CommitMessage::Vote(Ok(()))))
     );
-    let other = Peer { pid: 3, ..PROPOSER };
+    let other = Peer { pid: 3, ..COORDINATOR };
     assert_eq!(participant.feed(Input::PeerLeft(other)), None);
     // Other processes can neither apply the pending change nor propose another.
     assert_eq!(participant.feed(Input::Message(other, CommitMessage::Apply)), None);
     let refusal = participant.feed(Input::Message(other, propose()));
     assert!(matches!(refusal, Some(Output::Send(CommitMessage::Vote(Err(_))))), "{refusal:?}");
-    assert_eq!(participant.feed(Input::PeerLeft(PROPOSER)), Some(Output::RollBack));
-    participant.feed(Input::Message(PROPOSER, propose()));
+    assert_eq!(participant.feed(Input::PeerLeft(COORDINATOR)), Some(Output::RollBack));
+    participant.feed(Input::Message(COORDINATOR, propose()));
     participant.feed(Input::Staged(Ok(())));
     assert_eq!(
-        participant.feed(Input::Message(PROPOSER, CommitMessage::Apply)),
+        participant.feed(Input::Message(COORDINATOR, CommitMessage::Apply)),
         Some(Output::Apply)
     );
     participant.feed(Input::Applied(Ok(())));
-    assert_eq!(participant.feed(Input::PeerLeft(PROPOSER)), Some(Output::Commit));
+    assert_eq!(participant.feed(Input::PeerLeft(COORDINATOR)), Some(Output::Commit));
 }
 
 #[test]
 fn a_leaving_node_is_skipped_and_a_lost_node_is_reported() {
     let mut participant = Participant::new(NodeId(2));
     let leaving = CommitMessage::Propose { old: vec![], new: vec![], leaving: Some(2) };
-    assert_eq!(participant.feed(Input::Message(PROPOSER, leaving)), None);
+    assert_eq!(participant.feed(Input::Message(COORDINATOR, leaving)), None);
     let mut coordinator =
         Coordinator::new(Time::ZERO, [(NodeId(1), "m1".into()), (NodeId(3), "m3".into())].into());
     assert_eq!(coordinator.feed(CoordinatorInput::NodeLeft(NodeId(2))), None);

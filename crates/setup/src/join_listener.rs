@@ -175,11 +175,11 @@ impl JoinListener {
                 let _ = stream.shutdown(Shutdown::Both);
             }
             self.handshaking.retain(|_, (_, since)| !is_expired(since));
-            let mut closed = self.perform()?;
+            let mut should_exit = self.perform()?;
             self.update_pending_file();
             self.server.handle_timeout(self.now());
-            closed |= self.perform()?;
-            if closed {
+            should_exit |= self.perform()?;
+            if should_exit {
                 // Give the connection thread time to send the last reply.
                 std::thread::sleep(Duration::from_millis(500));
                 return Ok(());
@@ -205,7 +205,7 @@ impl JoinListener {
 
     /// Carries out the pending outputs. Returns whether the server should exit.
     fn perform(&mut self) -> Result<bool, String> {
-        let mut closed = false;
+        let mut should_exit = false;
         while let Some(output) = self.server.poll_output() {
             match output {
                 Output::Reply(conn, reply) => self.reply(conn, reply),
@@ -241,10 +241,10 @@ impl JoinListener {
                     self.reply(conn, Reply::Welcome { next });
                 }
                 Output::Log(text) => eprintln!("{}", base::text::escape_for_terminal(&text)),
-                Output::Close => closed = true,
+                Output::Close => should_exit = true,
             }
         }
-        Ok(closed)
+        Ok(should_exit)
     }
 }
 

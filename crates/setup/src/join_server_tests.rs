@@ -196,7 +196,7 @@ fn a_rejected_host_gets_the_reason_and_can_retry() {
 }
 
 #[test]
-fn a_machine_waits_for_one_that_joins_at_another_node() {
+fn a_host_waits_while_another_joins_through_a_different_node() {
     let wait = Output::Reply(1, Reply::Wait("m3".into()));
     let mut server = server();
     let plan = |_: &JoinRequest, _, _| Err(Rejection::Joining("m3".to_owned()));

@@ -266,24 +266,25 @@ pub fn with_node(
         return Err(LayoutError::NameTaken(joiner.name.clone()));
     }
     let links = local_node.links(&nodes);
-    let word = |address: &Option<Address>| address.as_ref().map_or("?".into(), network);
+    let network_of = |address: &Option<Address>| address.as_ref().map_or("?".into(), network);
     if !joiner.links.is_empty() && joiner.links.len() != links.len() {
         return Err(LayoutError::LinkCount {
             wanted: links.len(),
             found: joiner.links.len(),
-            networks: links.iter().map(|(_, own)| word(own)).collect::<Vec<_>>().join(", "),
+            networks: links.iter().map(|(_, own)| network_of(own)).collect::<Vec<_>>().join(", "),
         });
     }
     let mut addresses = Vec::new();
     for (at, (link, own)) in links.iter().enumerate() {
-        let near = || {
+        let in_same_network = || {
             let own = own.as_ref()?;
-            let is_near = |a: &&Address| same_network(a.ip, own.ip, own.netmask) && a.ip != own.ip;
-            joiner.addresses.iter().find(is_near).map(|address| address.ip)
+            let is_in_network =
+                |a: &&Address| same_network(a.ip, own.ip, own.netmask) && a.ip != own.ip;
+            joiner.addresses.iter().find(is_in_network).map(|address| address.ip)
         };
         // For a host behind a router, link 0 can use the connection's source address.
         let routed = || joiner.addresses.iter().map(|a| a.ip).find(|ip| *ip == from && at == 0);
-        let ip = joiner.links.get(at).copied().or_else(near).or_else(routed);
+        let ip = joiner.links.get(at).copied().or_else(in_same_network).or_else(routed);
         if let (None, Some(own)) = (ip, own)
             && joiner.addresses.iter().any(|address| address.ip == own.ip)
         {
@@ -291,7 +292,7 @@ pub fn with_node(
         }
         let ip = ip.ok_or_else(|| LayoutError::NoLink {
             name: joiner.name.clone(),
-            network: word(own),
+            network: network_of(own),
             link: *link,
         })?;
         addresses.push((*link, ip.to_string()));

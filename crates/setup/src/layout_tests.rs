@@ -170,7 +170,7 @@ fn a_cluster_is_renamed() {
 }
 
 #[test]
-fn an_imported_file_begins_with_one_node() {
+fn an_imported_file_is_reduced_to_the_local_node() {
     let text = "totem {\n\ttoken: 4540\n}\nnodelist {\n\tnode {\n\t\tring0_addr: db1\n\t\tname: db1\n\t\tnodeid: 1\n\t}\n\t\
                 node {\n\t\tring0_addr: db2\n\t\tname: db2\n\t\tnodeid: 2\n\t}\n}\nquorum {\n\tprovider: \
                 corosync_votequorum\n\ttwo_node: 1\n\twait_for_all: 0\n}\n";

@@ -35,8 +35,9 @@ pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), String> {
     let started = Instant::now();
     change::commit(&mut source, &before, &after).map_err(|error| error.to_string())?;
     loop {
-        let now = source.document().map_err(|rc| format!("cannot connect to the cluster: {rc}"))?;
-        if is_online(&now, name) {
+        let current_cib =
+            source.document().map_err(|rc| format!("cannot connect to the cluster: {rc}"))?;
+        if is_online(&current_cib, name) {
             return Ok(());
         }
         if started.elapsed() > CONNECT_TIMEOUT {

@@ -66,8 +66,8 @@ pub fn prepare(request: &SbdOptions, confirm: &dyn Fn(&str) -> bool) -> Result<V
         }
         // A node counts as fenced after `msgwait` (option -4), so set that to twice the watchdog
         // timeout (option -1).
-        let (wait, timeout) = ((2 * WATCHDOG_TIMEOUT).to_string(), WATCHDOG_TIMEOUT.to_string());
-        run(PROGRAM, &["-4", &wait, "-1", &timeout, "-d", device, "create"])?;
+        let (msgwait, timeout) = ((2 * WATCHDOG_TIMEOUT).to_string(), WATCHDOG_TIMEOUT.to_string());
+        run(PROGRAM, &["-4", &msgwait, "-1", &timeout, "-d", device, "create"])?;
     }
     let before = std::fs::read(settings()).unwrap_or_default();
     let timeout = WATCHDOG_TIMEOUT.to_string();

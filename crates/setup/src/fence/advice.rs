@@ -20,7 +20,7 @@ pub fn proposals(host: &Host, node: &str, count: usize) -> Vec<Proposal> {
     found
 }
 
-fn add(agent: &str, words: &str) -> String {
+fn add_fence_command(agent: &str, words: &str) -> String {
     format!("quorate cluster add-fence {agent} {words}")
 }
 
@@ -35,7 +35,7 @@ fn by_bmc(bmc: Bmc, node: &str) -> Proposal {
              operating system hangs. Run this once per node, with the address of that node's \
              controller:"
         ),
-        lines: vec![add(
+        lines: vec![add_fence_command(
             agent,
             &format!("--node {node} ip=ADDRESS username=USER password=- {more}"),
         )],
@@ -64,7 +64,10 @@ fn by_hypervisor(host: &Host, node: &str) -> Option<Proposal> {
             "This is a virtual machine on {name}, which can power it off. Run this once for the \
              whole cluster, with the VM name of each node:"
         ),
-        lines: vec![add(agent, &format!("--node {node}={own} --node NODE=NAME … {words}"))],
+        lines: vec![add_fence_command(
+            agent,
+            &format!("--node {node}={own} --node NODE=NAME … {words}"),
+        )],
     })
 }
 
@@ -82,7 +85,7 @@ fn by_disk(disks: &[Disk], host: &Host) -> Option<Proposal> {
             disk.device
         ),
         "run `systemctl enable sbd` on every node, then `crm cluster restart --all`".to_owned(),
-        add("fence_sbd", &format!("--node NODE … devices={}", disk.device)),
+        add_fence_command("fence_sbd", &format!("--node NODE … devices={}", disk.device)),
     ];
     if !disk.is_sbd {
         lines.insert(

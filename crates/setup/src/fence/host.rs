@@ -63,7 +63,7 @@ pub struct Host {
     pub disks: Vec<Disk>,
 }
 
-fn text(path: &Path) -> String {
+fn read_text(path: &Path) -> String {
     // Firmware strings may have any encoding.
     fs::read(path).map(|b| String::from_utf8_lossy(&b).trim().to_owned()).unwrap_or_default()
 }
@@ -79,7 +79,7 @@ fn names(dir: &Path) -> Vec<String> {
 
 impl Host {
     pub fn detect(root: &Path) -> Host {
-        let dmi = |name: &str| text(&root.join("sys/class/dmi/id").join(name));
+        let dmi = |name: &str| read_text(&root.join("sys/class/dmi/id").join(name));
         let kind = kind(root, &dmi);
         let tag = dmi("board_asset_tag");
         Host {
@@ -113,7 +113,7 @@ fn kind(root: &Path, dmi: &dyn Fn(&str) -> String) -> Kind {
         ("Xen", _) if dmi("bios_version").ends_with(".amazon") => Kind::Ec2,
         ("Xen", _) => Kind::Xen,
         ("QEMU", _) | (_, "KVM") => Kind::Kvm,
-        _ if text(&root.join("sys/hypervisor/type")) == "xen" => Kind::Xen,
+        _ if read_text(&root.join("sys/hypervisor/type")) == "xen" => Kind::Xen,
         _ => Kind::BareMetal,
     }
 }
@@ -131,11 +131,11 @@ fn bmc(root: &Path) -> Option<Bmc> {
 fn watchdogs(root: &Path) -> Vec<Watchdog> {
     let dir = root.join("sys/class/watchdog");
     let watchdog = |name: String| {
-        let identity = text(&dir.join(&name).join("identity"));
+        let identity = read_text(&dir.join(&name).join("identity"));
         Watchdog {
             device: format!("/dev/{name}"),
             is_software: identity == "Software Watchdog",
-            is_in_use: text(&dir.join(&name).join("state")) == "active",
+            is_in_use: read_text(&dir.join(&name).join("state")) == "active",
             identity,
         }
     };
@@ -145,7 +145,7 @@ fn watchdogs(root: &Path) -> Vec<Watchdog> {
 /// Infers a disk's bus from its sysfs path. Returns `None` for local disks.
 fn bus(root: &Path, name: &str) -> Option<&'static str> {
     let dir = root.join("sys/block").join(name);
-    if text(&dir.join("dm/uuid")).starts_with("mpath-") {
+    if read_text(&dir.join("dm/uuid")).starts_with("mpath-") {
         return Some("multipath");
     }
     let place = dir.canonicalize().ok()?;
@@ -171,11 +171,11 @@ fn disks(root: &Path) -> Vec<Disk> {
         let bus = bus(root, &name)?;
         let is_used = !names(&dir.join("holders")).is_empty()
             || names(&dir).iter().any(|part| dir.join(part).join("partition").exists())
-            || text(&dir.join("ro")) == "1";
+            || read_text(&dir.join("ro")) == "1";
         if is_used {
             return None;
         }
-        let sectors: u64 = text(&dir.join("size")).parse().ok()?;
+        let sectors: u64 = read_text(&dir.join("size")).parse().ok()?;
         let device = root.join("dev").join(&name);
         let is_sbd = has_sbd_header(&device);
         if !is_sbd && !is_blank(&device) {

@@ -68,7 +68,7 @@ fn the_firmware_names_the_hypervisor() {
 }
 
 #[test]
-fn a_server_with_a_controller_watchdogs_and_a_shared_disk() {
+fn a_servers_bmc_watchdogs_and_shared_disks_are_detected() {
     let remote = "sys/devices/pci0/host3/session1/target3/block";
     let tree = Tree::new(
         "server",
