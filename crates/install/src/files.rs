@@ -148,7 +148,7 @@ pub fn remove(root: &Path, prefix: &Prefix) -> io::Result<Outcome> {
     let list = below(root, &prefix.path(MANIFEST));
     if !manifest.is_empty() {
         fs::remove_file(&list).map_err(with_path(&list))?;
-        remove_empty(root, &list);
+        remove_empty_parents(root, &list);
     }
     Ok(outcome)
 }
@@ -161,7 +161,7 @@ fn remove_unmodified(root: &Path, manifest: &Manifest) -> io::Result<Outcome> {
             None => {}
             Some(found) if found == *digest => {
                 fs::remove_file(&path).map_err(with_path(&path))?;
-                remove_empty(root, &path);
+                remove_empty_parents(root, &path);
                 outcome.changed.push(known.clone());
             }
             Some(_) => outcome.foreign.push(known.clone()),
@@ -171,7 +171,7 @@ fn remove_unmodified(root: &Path, manifest: &Manifest) -> io::Result<Outcome> {
 }
 
 /// Removes a file's empty parent folders, except the top two levels, such as `/usr/lib`.
-fn remove_empty(root: &Path, path: &Path) {
+fn remove_empty_parents(root: &Path, path: &Path) {
     for folder in path.ancestors().skip(1) {
         let depth = folder.strip_prefix(root).map_or(0, |below| below.components().count());
         if depth < 3 || fs::remove_dir(folder).is_err() {

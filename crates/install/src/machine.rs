@@ -72,13 +72,13 @@ impl Machine {
 
     /// Creates the group and the user with `groupadd` and `useradd`, or BusyBox's equivalents.
     fn make_account(&self) -> io::Result<Vec<String>> {
-        let (group, user) = (self.gid(GROUP).is_ok(), self.uid(USER).is_ok());
+        let (has_group, has_user) = (self.gid(GROUP).is_ok(), self.uid(USER).is_ok());
         let release = ["/etc/os-release", "/usr/lib/os-release"]
             .iter()
             .find_map(|path| fs::read_to_string(below(&self.root, Path::new(path))).ok());
         let id = release.and_then(|text| reserved_id(&text)).unwrap_or("");
         let mut created = Vec::new();
-        if !group {
+        if !has_group {
             self.run_with_id(
                 &[&["groupadd", "--system", GROUP], &["addgroup", "-S", GROUP]],
                 "--gid",
@@ -87,7 +87,7 @@ impl Machine {
             self.gid(GROUP)?;
             created.push(format!("group {GROUP}"));
         }
-        if !user {
+        if !has_user {
             let nologin = "/usr/sbin/nologin";
             let commands: [&[&str]; 2] = [
                 &[
@@ -246,10 +246,10 @@ impl Machine {
             let output = command.output().ok()?;
             Some(String::from_utf8_lossy(&output.stdout).into_owned())
         };
-        let admin = below(&self.root, Path::new("/var/lib/dpkg"));
+        let dpkg_database = below(&self.root, Path::new("/var/lib/dpkg"));
         let mut owners = BTreeSet::new();
-        if admin.is_dir() {
-            let folder = format!("--admindir={}", admin.display());
+        if dpkg_database.is_dir() {
+            let folder = format!("--admindir={}", dpkg_database.display());
             let text = query("dpkg-query", &[&folder, "--search"]).unwrap_or_default();
             owners.extend(text.lines().flat_map(packages_in).map(str::to_owned));
         }
