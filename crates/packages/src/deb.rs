@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn a_package_needs_the_executable_and_takes_debians_place() {
+    fn a_package_depends_on_quorate_and_has_an_epoch() {
         let package = package_of("/usr/sbin/corosync").unwrap();
         let text = control(package, &[file("/usr/sbin/corosync", "x")], "0.1.0-1");
         for line in [
