@@ -128,12 +128,12 @@ impl Ledger {
                 Problem { since, ..problem.clone() }
             })
             .collect();
-        let is_news = |problem: &&Problem| {
+        let is_new_or_worse = |problem: &&Problem| {
             let level = self.reported(&problem.id).and_then(|old| Level::parse(&old.level));
             // A worse level compares as less.
             level.is_none_or(|level| problem.level < level)
         };
-        let begun = selected.iter().filter(is_news).cloned().collect();
+        let begun = selected.iter().filter(is_new_or_worse).cloned().collect();
         let mut changes = ProblemChanges { begun, over: self.resolved(problems, node), held: 0 };
         self.record(&changes, &stamp);
         if let Some(oldest) = self.sent.iter().rev().nth(MESSAGES_PER_HOUR - 1) {
@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_node_that_sees_a_link_resolves_it() {
+    fn only_the_node_that_reported_a_link_failure_resolves_it() {
         let mut ledger = Ledger::default();
         let link = [problem(Level::Watch, Kind::LinkDown, "n2/1")];
         assert_eq!(step(&mut ledger, &link, &Level::ALL, "n1"), "+n2/1");

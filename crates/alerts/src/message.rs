@@ -34,7 +34,7 @@ impl Message {
             }
             Content::ProblemChanges(ProblemChanges { begun, over, .. }) => {
                 match (&begun[..], &over[..]) {
-                    ([], [(_, one)]) => self.over_text(one),
+                    ([], [(_, one)]) => self.resolved_text(one),
                     ([], several) => format!("{} problems are resolved.", several.len()),
                     (begun, _) => problems::headline(begun),
                 }
@@ -47,7 +47,7 @@ impl Message {
         (self.at.0 / 1000).saturating_sub(old.since).clamp(0, i64::MAX / 1000)
     }
 
-    fn over_text(&self, old: &Reported) -> String {
+    fn resolved_text(&self, old: &Reported) -> String {
         let lasted = status::text::format_duration(self.lasted_s(old).max(1) * 1000);
         format!("Resolved after {lasted}: {}", old.text)
     }
@@ -60,7 +60,7 @@ impl Message {
                 parts.push(problems::text(&changes.begun).trim_end().to_owned());
             }
             if !changes.begun.is_empty() || changes.held > 0 || changes.over.len() > 1 {
-                let lines = changes.over.iter().map(|(_, old)| self.over_text(old));
+                let lines = changes.over.iter().map(|(_, old)| self.resolved_text(old));
                 parts.extend(lines.map(|line| escape_line(&line).into_owned()));
             }
         }
@@ -103,7 +103,7 @@ impl Message {
                         "problem": id,
                         "subject": old.subject,
                         "lasted_s": self.lasted_s(old),
-                        "text": self.over_text(old),
+                        "text": self.resolved_text(old),
                     })
                 });
                 held.into_iter().chain(changes.begun.iter().map(begun_json)).chain(over).collect()

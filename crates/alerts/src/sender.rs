@@ -25,7 +25,7 @@ const CLAIM_TIME: Duration = Duration::from_secs(1);
 const RETRY_DELAYS_S: [u64; 3] = [5, 30, 120];
 /// For how long after an event the sender keeps polling the problems while the cluster is still
 /// solving one. Polling is needed because not every change of the problems raises an event.
-const FOLLOW_TIME: Duration = Duration::from_secs(600);
+const POLLING_TIME: Duration = Duration::from_secs(600);
 /// The number of nodes that store the ledger. One is not enough, because a node's attributes are
 /// lost when it leaves.
 const COPIES: usize = 3;
@@ -52,7 +52,7 @@ pub fn run(name: &Name, trigger: &Trigger) {
             Next::Never
         });
         match next {
-            Next::Soon if last_event.elapsed() < FOLLOW_TIME => {}
+            Next::Soon if last_event.elapsed() < POLLING_TIME => {}
             Next::Soon | Next::Never => return,
             Next::At(time) => {
                 while At::now() < time && !trigger.is_set() {

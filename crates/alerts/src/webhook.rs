@@ -156,7 +156,7 @@ mod tests {
     use super::*;
     use crate::mocks::{TlsServer, answer_http, message, serve, settings};
 
-    const GENEROUS: Duration = Duration::from_secs(60);
+    const LONG_TIMEOUT: Duration = Duration::from_secs(60);
 
     fn webhook(url: &str) -> Webhook {
         Webhook::parse(&settings(&[(key::URL, url), (key::PASSWORD, "key")])).unwrap()
@@ -166,7 +166,7 @@ mod tests {
     fn the_request_is_signed_json() {
         let (port, server) = serve(|stream| answer_http(stream, "204 No Content"));
         let hook = webhook(&format!("http://127.0.0.1:{port}/hook?x=1"));
-        assert_eq!(hook.deliver_with(&message(), RootCertStore::empty(), GENEROUS), Ok(()));
+        assert_eq!(hook.deliver_with(&message(), RootCertStore::empty(), LONG_TIMEOUT), Ok(()));
         let (head, body) = server.join().unwrap().unwrap();
         assert!(head.starts_with("POST /hook?x=1 HTTP/1.1\r\n"), "{head}");
         let signature = head.lines().find_map(|line| line.strip_prefix("Quorate-Signature: t="));
@@ -184,7 +184,7 @@ mod tests {
         let (port, _) = serve(|stream| answer_http(stream, "302 Found"));
         let hook = webhook(&format!("http://127.0.0.1:{port}/s3cret"));
         assert_eq!(
-            hook.deliver_with(&message(), RootCertStore::empty(), GENEROUS),
+            hook.deliver_with(&message(), RootCertStore::empty(), LONG_TIMEOUT),
             Err(format!("http://127.0.0.1:{port}/… replied with status 302 Found; check the URL"))
         );
         let silent = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -202,7 +202,11 @@ mod tests {
         let deliver = |roots| {
             let identity = identity.clone();
             let (port, _) = serve(move |stream| answer_http(identity.accept(stream), "200 OK"));
-            webhook(&format!("https://127.0.0.1:{port}")).deliver_with(&message(), roots, GENEROUS)
+            webhook(&format!("https://127.0.0.1:{port}")).deliver_with(
+                &message(),
+                roots,
+                LONG_TIMEOUT,
+            )
         };
         let mut roots = RootCertStore::empty();
         assert!(deliver(roots.clone()).unwrap_err().contains("certificate"));
