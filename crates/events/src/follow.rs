@@ -60,7 +60,7 @@ impl Journal {
         let segments = self.segments()?;
         // The last segment may be empty, so the cursor may be in the one before.
         let skipped = if after.is_some() { 0 } else { segments.len().saturating_sub(2) };
-        let (mut missed, mut is_found, mut is_covered) = (Vec::new(), false, false);
+        let (mut missed, mut is_found, mut has_id_up_to_after) = (Vec::new(), false, false);
         for segment in &segments[skipped..] {
             (follower.segment, follower.offset) = (*segment, 0);
             for line in lines(&self.bytes(*segment, 0)?) {
@@ -68,7 +68,7 @@ impl Journal {
                 let Some(id) = record::id_of(line) else { continue };
                 follower.cursor = Some(id);
                 let Some(after) = after else { continue };
-                is_covered |= id <= after;
+                has_id_up_to_after |= id <= after;
                 // Concurrent events of different nodes may be written out of id order. So return
                 // the lines that follow `after`, and compare ids only if it is not found.
                 if id == after {
@@ -81,7 +81,10 @@ impl Journal {
         }
         let missed = follower.without_repeats(missed);
         // Events may be lost if all ids are greater than `after` and segment 1 was deleted.
-        if after.is_some() && !is_covered && segments.first().is_some_and(|first| *first > 1) {
+        if after.is_some()
+            && !has_id_up_to_after
+            && segments.first().is_some_and(|first| *first > 1)
+        {
             follower.backlog = Some(JournalUpdate::Reset);
         } else if !missed.is_empty() {
             follower.backlog = Some(JournalUpdate::Events(missed));
@@ -106,7 +109,7 @@ impl Follower {
         }
         let began = Instant::now();
         loop {
-            self.rearm();
+            self.renew_watch();
             let update = self.read()?;
             let left = timeout.saturating_sub(began.elapsed());
             if left.is_zero()
@@ -125,7 +128,7 @@ impl Follower {
     }
 
     /// Discards pending notifications, and watches the folder, which may have been replaced.
-    fn rearm(&mut self) {
+    fn renew_watch(&mut self) {
         let flags = inotify::CreateFlags::CLOEXEC | inotify::CreateFlags::NONBLOCK;
         let changes = inotify::WatchFlags::MODIFY | inotify::WatchFlags::DELETE_SELF;
         if !self.journal.folder.is_dir() {

@@ -106,13 +106,13 @@ impl Recorder {
             Input::Dc(dc) => self.dc = dc,
             Input::Members(members) => self.on_members(now, members),
             Input::Message(message) => self.on_message(now, &message),
-            Input::Shutdown => self.run(now),
+            Input::Shutdown => self.finish_joining(now),
         }
     }
 
     pub fn handle_timeout(&mut self, now: Time) {
         if self.next_deadline().is_some_and(|deadline| deadline <= now) {
-            self.run(now);
+            self.finish_joining(now);
         }
     }
 
@@ -139,7 +139,7 @@ impl Recorder {
             && draft.node.as_ref() == Some(&self.name)
     }
 
-    fn run(&mut self, now: Time) {
+    fn finish_joining(&mut self, now: Time) {
         if let Phase::Joining { drafts, .. } = std::mem::replace(&mut self.phase, Phase::Running) {
             drafts.into_iter().for_each(|draft| self.on_draft(now, draft));
         }
@@ -171,7 +171,7 @@ impl Recorder {
             self.outputs.push_back(Output::Send([&[LATEST], latest.as_bytes()].concat()));
         }
         if self.members == [self.own] {
-            self.run(now);
+            self.finish_joining(now);
         }
         if has_lost_reporter && self.reporter() == self.own {
             for (_, draft) in std::mem::take(&mut self.held).into_iter().filter(|held| now < held.0)
@@ -186,7 +186,7 @@ impl Recorder {
             Some((&LATEST, id)) => {
                 if let Ok(id) = String::from_utf8_lossy(id).parse::<EventId>() {
                     self.clock.observe(id);
-                    self.run(now);
+                    self.finish_joining(now);
                 }
             }
             Some((&RECORD, line)) if !line.contains(&b'\n') => {
